@@ -63,12 +63,13 @@ async function writeStored(build: Build, folder: string): Promise<Stored> {
 
 const [source = ROOT] = process.argv.slice(2);
 const { version } = JSON.parse(readFileSync(join(source, "package.json"), "utf8"));
-const folder = join(CONTRACT, "stored", version);
-if (existsSync(folder)) throw new Error(`what ${version} stores is there: remove ${folder} to have it written anew`);
+const commit = tool("git", ["rev-parse", "HEAD"], source);
+// Several releases can have one version number.
+const folder = join(CONTRACT, "stored", `${version}-${commit.slice(0, 7)}`);
+if (existsSync(folder)) throw new Error(`This release is already recorded. Remove ${folder} to record it again.`);
 if (source === ROOT) await writePromises();
 mkdirSync(folder, { recursive: true });
 const stored = await writeStored(await buildIn(source), folder);
-const commit = tool("git", ["rev-parse", "HEAD"], source);
 writeFileSync(join(folder, "stored.json"), JSON.stringify({ commit, ...stored }));
 tool("biome", ["format", "--write", folder]);
 process.stdout.write(`wrote ${folder}\n`);
