@@ -1,9 +1,9 @@
 import { sleep } from "../base/wait.ts";
 import type { Environment } from "../config/load.ts";
 import type { Settings } from "../config/settings.ts";
+import type { GuardServer } from "../proxy/listener.ts";
 import { logLibraryMessages } from "../server/grpc/library-log.ts";
 import { startGrpcServer } from "../server/grpc/server.ts";
-import type { GuardServer } from "../server/guard/listener.ts";
 import { startOpsServer } from "../server/http/ops.ts";
 import type { RpcServer } from "../server/http/rpc.ts";
 import { setSocketMode } from "../server/listen-address.ts";
@@ -111,6 +111,6 @@ async function startWebServer(deps: ServiceDeps): Promise<RpcServer | undefined>
 /** Starts the listener in front of a service where one is asked for. Its code is loaded only then. */
 async function startGuard(deps: ServiceDeps, environment: Environment): Promise<GuardServer | undefined> {
   if (deps.settings.http_listen === "") return undefined;
-  const { startGuardServer } = await import("../server/guard/listener.ts");
+  const { startGuardServer } = await import("../proxy/listener.ts");
   return startGuardServer(deps, environment);
 }

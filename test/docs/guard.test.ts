@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createServer } from "node:net";
 import { afterEach, expect, it, vi } from "vitest";
-import { PROBLEMS } from "../../src/server/guard/problem.ts";
+import { PROBLEMS } from "../../src/proxy/http/problem.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { linesOf, page, ROOT, run } from "./followed.ts";
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, expect, it, vi } from "vitest";
-import { PROBLEMS } from "../../src/server/guard/problem.ts";
+import { PROBLEMS } from "../../src/proxy/http/problem.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { page, ROOT, run } from "./followed.ts";
 

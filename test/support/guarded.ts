@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type RequestListener, type ServerRe
 import type { AddressInfo } from "node:net";
 import { readHttp } from "../../src/config/http-routes.ts";
 import type { Environment } from "../../src/config/load.ts";
-import { type GuardServer, startGuardServer } from "../../src/server/guard/listener.ts";
+import { type GuardServer, startGuardServer } from "../../src/proxy/listener.ts";
 import { openReference } from "./reference-store.ts";
 import { serviceOver } from "./service.ts";
 

@@ -1,0 +1,150 @@
+/**
+ * An HTTP answer as a record's result. The middlewares of the clients store the same, so that a service may move from
+ * one to the guard and back.
+ */
+import { isUtf8 } from "node:buffer";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { promisify } from "node:util";
+import { brotliDecompress, gunzip, inflate, zstdDecompress } from "node:zlib";
+import type { Record as RecordMessage } from "../../api/gen/onceward/v1/Record.ts";
+import type { Result__Output } from "../../api/gen/onceward/v1/Result.ts";
+import { METADATA_BYTES_MAX } from "../../base/limits.ts";
+import { metadataBytes } from "../../domain/result.ts";
+import type { RawHeaders } from "../http/headers.ts";
+
+const STATUS = "status";
+/** Marks an answer that was sent while it was made, and is not kept. */
+const STREAMED = "streamed";
+const HEADER = "header:";
+/** For headers that are not UTF-8, which HTTP allows and metadata does not. */
+const HEADER_BASE64 = "header-base64:";
+/** Headers that belong to one answer or one caller, besides those of one connection. */
+const NOT_STORED: ReadonlySet<string> = new Set([
+  ...["authorization", "content-length", "date", "set-cookie", "trailer", "www-authenticate"],
+]);
+/** Longest answer that is unpacked for a caller, bytes. */
+const UNPACKED_BYTES_MAX = 32 * 1024 * 1024;
+
+const UNPACK: Readonly<Record<string, (body: Buffer, options: { maxOutputLength: number }) => Promise<Buffer>>> = {
+  gzip: promisify(gunzip),
+  "x-gzip": promisify(gunzip),
+  deflate: promisify(inflate),
+  br: promisify(brotliDecompress),
+  zstd: promisify(zstdDecompress),
+};
+
+interface EndedAnswer {
+  readonly status: number;
+  /** Without those of one connection. */
+  readonly headers: RawHeaders;
+  /** Undefined = it was too long to be kept. */
+  readonly body: Buffer | undefined;
+}
+
+/**
+ * What is stored of an answer, the names of its headers in lower case. Where its headers are more than a record holds,
+ * the longest are left out.
+ */
+export function toHttpResult({
+  status,
+  headers,
+  body,
+}: EndedAnswer): Pick<Result__Output, "body" | "contentType" | "metadata"> {
+  const values = new Map<string, string[]>();
+  let contentType = "";
+  for (let n = 0; n + 1 < headers.length; n += 2) {
+    const [name = "", value = ""] = [headers[n], headers[n + 1]];
+    const lower = name.toLowerCase();
+    if (NOT_STORED.has(lower)) continue;
+    if (lower === "content-type") contentType = value;
+    const known = values.get(lower);
+    if (known === undefined) values.set(lower, [value]);
+    else known.push(value);
+  }
+  const stored = [...values].map(([name, all]) => storedHeader(name, all.join("\n")));
+  const metadata = { [STATUS]: String(status), ...(body === undefined && { [STREAMED]: "true" }) };
+  return { body: body ?? Buffer.alloc(0), contentType, metadata: { ...metadata, ...fitting(metadata, stored) } };
+}
+
+/** Node has the bytes of a header as characters. */
+function storedHeader(name: string, text: string): readonly [string, string] {
+  if (/^[\t -~\n]*$/.test(text)) return [HEADER + name, text];
+  const bytes = Buffer.from(text, "latin1");
+  return isUtf8(bytes) ? [HEADER + name, bytes.toString()] : [HEADER_BASE64 + name, bytes.toString("base64")];
+}
+
+function fitting(
+  others: Readonly<Record<string, string>>,
+  stored: readonly (readonly [string, string])[],
+): Readonly<Record<string, string>> {
+  const all = Object.fromEntries(stored);
+  if (metadataBytes({ ...others, ...all }) <= METADATA_BYTES_MAX) return all;
+  const kept: Record<string, string> = {};
+  let bytes = metadataBytes(others);
+  const sized = stored.map(([name, value]) => ({ name, value, bytes: metadataBytes({ [name]: value }) }));
+  for (const header of sized.sort((a, b) => a.bytes - b.bytes)) {
+    bytes += header.bytes;
+    if (bytes <= METADATA_BYTES_MAX) kept[header.name] = header.value;
+  }
+  return kept;
+}
+
+/** Sends a stored answer again; false = it was not kept, and nothing has been sent. */
+export async function replayAnswer(
+  request: IncomingMessage,
+  response: ServerResponse,
+  record: RecordMessage,
+): Promise<boolean> {
+  const { metadata = {}, body = "" } = record.result ?? {};
+  const status = Number(metadata[STATUS]);
+  if (!(status >= 200 && status <= 999) || metadata[STREAMED] !== undefined || record.resultOmitted) return false;
+  const headers: string[] = [];
+  for (const [name, text] of Object.entries(metadata)) {
+    if (name.startsWith(HEADER)) addHeader(headers, name.slice(HEADER.length), Buffer.from(text).toString("latin1"));
+    else if (name.startsWith(HEADER_BASE64))
+      addHeader(headers, name.slice(HEADER_BASE64.length), Buffer.from(text, "base64").toString("latin1"));
+  }
+  const readable = await readableBody(request, headers, Buffer.from(body as Uint8Array));
+  if (response.closed) return true;
+  const length = status === 204 || status === 304 ? [] : ["Content-Length", String(readable.body.length)];
+  response.writeHead(status, [...exposed(readable.headers), ...length, "Idempotent-Replayed", "true"]);
+  response.end(readable.body);
+  return true;
+}
+
+function addHeader(headers: string[], name: string, text: string): void {
+  for (const value of text.split("\n")) headers.push(name, value);
+}
+
+/** Unpacks a compressed body for a caller who does not take it so, as the first one did. */
+async function readableBody(request: IncomingMessage, headers: string[], body: Buffer) {
+  const at = headers.findIndex((name, n) => n % 2 === 0 && name.toLowerCase() === "content-encoding");
+  const coding = headers[at + 1]?.trim().toLowerCase() ?? "";
+  const unpack = at >= 0 && Object.hasOwn(UNPACK, coding) ? UNPACK[coding] : undefined;
+  if (unpack === undefined || body.length === 0 || accepts(request, coding)) return { headers, body };
+  try {
+    const plain = await unpack(body, { maxOutputLength: UNPACKED_BYTES_MAX });
+    return { headers: headers.toSpliced(at, 2), body: plain };
+  } catch {
+    return { headers, body };
+  }
+}
+
+function accepts({ headers }: IncomingMessage, coding: string): boolean {
+  const given = headers["accept-encoding"];
+  if (given === undefined) return false;
+  const wanted = String(given)
+    .toLowerCase()
+    .split(",")
+    .map((part) => part.split(";").map((one) => one.trim()));
+  const found =
+    wanted.find(([name]) => name === coding || (coding === "x-gzip" && name === "gzip")) ??
+    wanted.find(([name]) => name === "*");
+  return found !== undefined && !found.slice(1).some((weight) => /^q=0(\.0*)?$/.test(weight));
+}
+
+/** Lets pages of other origins read that an answer is a repeated one, where the service lets them read it at all. */
+function exposed(headers: readonly string[]): readonly string[] {
+  const isShared = headers.some((name, n) => n % 2 === 0 && name.toLowerCase() === "access-control-allow-origin");
+  return isShared ? [...headers, "Access-Control-Expose-Headers", "Idempotent-Replayed, Retry-After"] : headers;
+}

@@ -1,0 +1,56 @@
+import { Agent, type ClientRequest, type ClientRequestArgs, request } from "node:http";
+import { hostAndPort, socketPath } from "../../server/listen-address.ts";
+import type { RawHeaders } from "./headers.ts";
+
+/**
+ * How long an idle connection to the service is used again, ms. Shorter than any server keeps one by default, since a
+ * request that meets a connection's end has an unknown fate.
+ */
+const IDLE_MS_MAX = 1000;
+/** Longest head of an answer that is taken, bytes. */
+const HEAD_BYTES_MAX = 256 * 1024;
+
+export interface ServiceRequest {
+  readonly method: string;
+  /** Path and query as they are sent. */
+  readonly path: string;
+  readonly headers: RawHeaders;
+}
+
+/** The service behind the listener, and the connections to it. */
+export class Upstream {
+  readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: 1024, timeout: IDLE_MS_MAX });
+  readonly #work = new Set<Promise<void>>();
+  readonly #options: ClientRequestArgs;
+  /** For callers of HTTP/1.0, who name no host. */
+  readonly host: string;
+
+  /** @param address `host:port` or `unix:/path` */
+  constructor(address: string) {
+    const path = socketPath(address);
+    this.host = path === undefined ? address : "localhost";
+    const target = path === undefined ? hostAndPort(address) : { socketPath: path };
+    this.#options = { ...target, agent: this.#agent, maxHeaderSize: HEAD_BYTES_MAX, setDefaultHeaders: false };
+  }
+
+  /** Starts a request; its caller sends the body and takes the events. */
+  request({ method, path, headers }: ServiceRequest): ClientRequest {
+    return request({ ...this.#options, method, path, headers });
+  }
+
+  /** Notes work that must come to its end, whether or not its caller waits for it. It never rejects. */
+  hold(work: Promise<void>): void {
+    this.#work.add(work);
+    void work.finally(() => this.#work.delete(work));
+  }
+
+  /** Resolves when all such work has ended. */
+  async settled(): Promise<void> {
+    while (this.#work.size > 0) await Promise.all(this.#work);
+  }
+
+  /** Ends every connection, and with them what still runs. */
+  close(): void {
+    this.#agent.destroy();
+  }
+}

@@ -1,0 +1,93 @@
+/** The listener in front of a service: webhooks, guarded requests, and all others on their way through. */
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { within } from "../base/wait.ts";
+import { type Environment, variableName } from "../config/load.ts";
+import { listenWith } from "../server/listen.ts";
+import type { ServiceDeps } from "../service/context.ts";
+import { openGuard } from "./guard/guard.ts";
+import { findRoute, isGuarded } from "./guard/route.ts";
+import { forward } from "./http/forward.ts";
+import { hasUnknownEnd, refuseMalformed } from "./http/malformed.ts";
+import { mayUpgrade, passUpgrade } from "./http/upgrade.ts";
+import { Upstream } from "./http/upstream.ts";
+import { openObserver } from "./observe/observer.ts";
+import { watchRoutes } from "./reload.ts";
+import { webhookFinder } from "./webhooks/paths.ts";
+import { openWebhooks } from "./webhooks/webhooks.ts";
+
+/** How long a connection stays open for the next request, ms: longer than balancers in front keep theirs. */
+const IDLE_MS_MAX = 75_000;
+/** Longest head of a request that is taken, bytes: no shorter than that of any service behind. */
+const HEAD_BYTES_MAX = 256 * 1024;
+
+/**
+ * How long guarded requests that run may go on when the process stops, ms: one that is cut off has an unknown fate, and
+ * its key is held. Docker kills after ten seconds.
+ */
+const WORK_MS_MAX = 8000;
+
+const OPTIONS = {
+  ...{ keepAliveTimeout: IDLE_MS_MAX, maxHeaderSize: HEAD_BYTES_MAX },
+  // The service has its own say about these.
+  ...{ requestTimeout: 0, requireHostHeader: false },
+};
+
+export interface GuardServer {
+  /** `host:port` or `unix:/path`, the port being the real one. */
+  readonly address: string;
+  /** Takes no new connection, lets those requests that run go on for `drainMs`, then breaks them off. */
+  stop(drainMs: number): Promise<void>;
+}
+
+/**
+ * Binds and serves. Rejects when the address cannot be bound.
+ * @param environment names the settings file, whose routes are read again when it changes
+ */
+export async function startGuardServer(deps: ServiceDeps, environment: Environment = {}): Promise<GuardServer> {
+  const { settings, logger, stopping } = deps;
+  let { routes } = settings.http;
+  const upstream = new Upstream(settings.http_upstream);
+  const webhooks = openWebhooks(deps, upstream);
+  const findWebhook = webhookFinder(settings.webhooks);
+  const guard = openGuard(deps, upstream);
+  const observer = openObserver(deps, upstream);
+  const serve = (request: IncomingMessage, response: ServerResponse) => {
+    if (stopping.aborted) response.shouldKeepAlive = false;
+    if (hasUnknownEnd(request) || webhooks(request, response)) return;
+    const route = findRoute(routes, request);
+    if (route !== undefined && isGuarded(route, request)) guard(request, response, route);
+    else if (route?.mode === "observe") observer.observe(request, response, route);
+    else {
+      deps.http.count("passed");
+      void forward(request, response, upstream);
+    }
+  };
+  const mayChange = (request: IncomingMessage) =>
+    mayUpgrade(request) && findWebhook(request) === undefined && !isGuarded(findRoute(routes, request), request);
+  const server = createServer({ ...OPTIONS, shouldUpgradeCallback: mayChange }, serve);
+  server.maxHeadersCount = 0;
+  server.on("upgrade", (request, socket, first) => passUpgrade(request, socket, upstream, first));
+  refuseMalformed(server, deps.http);
+  server.on("checkContinue", serve);
+  server.on("checkExpectation", serve);
+  const address = await listenWith(server, { listen: settings.http_listen, setting: variableName("http_listen") });
+  const stopWatching = watchRoutes({ environment, logger }, (found) => {
+    routes = found;
+  });
+  const stop = async (drainMs: number) => {
+    stopWatching();
+    await closeServer(server, upstream, drainMs);
+    await observer.close();
+  };
+  return { address, stop };
+}
+
+/** What reaches the service once goes on to its end; all else has the configured time. */
+async function closeServer(server: Server, upstream: Upstream, drainMs: number): Promise<void> {
+  const closed = new Promise((resolve) => server.close(resolve));
+  const done = Promise.all([upstream.settled(), within(closed, drainMs)]);
+  await within(done, Math.max(drainMs, WORK_MS_MAX));
+  server.closeAllConnections();
+  await closed;
+  upstream.close();
+}

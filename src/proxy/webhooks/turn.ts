@@ -1,0 +1,101 @@
+/** Asks for the turn of an event, and waits for it as long as its sender does. */
+import type { Ordering__Output } from "../../api/gen/onceward/v1/Ordering.ts";
+import { monotonicMs } from "../../base/clock.ts";
+import { sleep } from "../../base/wait.ts";
+import { policiesOf } from "../../config/settings.ts";
+import type { WebhookSettings } from "../../config/webhooks.ts";
+import { type BeginResult, beginAttempt } from "../../service/attempt.ts";
+import type { Caller } from "../../service/caller.ts";
+import type { ServiceDeps } from "../../service/context.ts";
+import type { WebhookEvent } from "./event.ts";
+
+/** How soon a place in a stream is asked for again, ms: other sidecars do not tell when it is free. It doubles. */
+const ASK_AGAIN_MS = 50;
+const ASK_AGAIN_MS_MAX = 1000;
+/** Longest lease of an attempt, ms: where a sidecar dies, its events wait for so long. */
+const LEASE_MS_MAX = 10_000;
+const MAY_CHANGE: ReadonlySet<unknown> = new Set(["IN_PROGRESS", "BACKING_OFF", "GAP", "CONFLICT"]);
+
+/** Events of this process that wait for their turn, by stream. */
+export class StreamWaiters {
+  readonly #waiting = new Map<string, Set<AbortController>>();
+
+  /** Waits until another event of the stream is over here, at most `ms`, and not longer than its caller. */
+  async wait(stream: string, ms: number, gone: AbortSignal): Promise<void> {
+    const over = new AbortController();
+    const others = this.#waiting.get(stream) ?? new Set();
+    this.#waiting.set(stream, others.add(over));
+    await sleep(ms, AbortSignal.any([over.signal, gone]));
+    others.delete(over);
+    if (others.size === 0 && this.#waiting.get(stream) === others) this.#waiting.delete(stream);
+  }
+
+  /** Lets all who wait ask again. */
+  wake(stream: string): void {
+    for (const over of this.#waiting.get(stream) ?? []) over.abort();
+  }
+}
+
+interface Turn {
+  readonly webhook: WebhookSettings;
+  readonly event: WebhookEvent;
+  readonly waiters: StreamWaiters;
+}
+
+/**
+ * Begins an event. A lapsed attempt is taken over: the sidecar that made it has died, and its sender, who has had no
+ * answer, comes again.
+ */
+export async function beginInTurn(
+  deps: ServiceDeps,
+  { webhook, event, waiters }: Turn,
+  caller: Caller,
+): Promise<BeginResult> {
+  const { namespace, path: operation } = webhook;
+  const stream = event.place?.stream ?? "";
+  const address = { namespace, operation, stream, key: event.key };
+  const leaseMs = Math.min(policiesOf(deps.settings, namespace).lease, LEASE_MS_MAX);
+  const until = monotonicMs() + webhook.wait;
+  let isOfRecord = true;
+  for (let pauseMs = ASK_AGAIN_MS; ; pauseMs = Math.min(2 * pauseMs, ASK_AGAIN_MS_MAX)) {
+    const leftMs = Math.max(0, Math.floor(until - monotonicMs()));
+    const ordering = orderingOf(webhook, event, deps.clock.nowUs());
+    const waitMs = isOfRecord ? leftMs : 0;
+    const wanted = { address, fingerprint: null, lapsePolicy: "TAKE_OVER", waitMs, leaseMs, ordering } as const;
+    const result = await beginAttempt(deps, wanted, caller);
+    const mayChange =
+      "response" in result && (MAY_CHANGE.has(result.response.outcome) || isTie(webhook, event, result));
+    if (!mayChange || leftMs === 0 || caller.signal().aborted) return result;
+    // A Begin waits for another attempt of its record, and not for a place in a stream.
+    isOfRecord = result.response.record !== null && result.response.record !== undefined;
+    await waiters.wait(stream, Math.min(leftMs, pauseMs), caller.signal());
+    // An attempt that began for nobody would reach the service all the same, but out of the sender's sight.
+    if (caller.signal().aborted) return result;
+  }
+}
+
+/**
+ * Instants have gaps and mostly whole seconds. So in `newer` an event passes whatever comes before it, and of two with
+ * one instant the one that arrives later counts as the later one: none of them is left out.
+ */
+function orderingOf({ order }: WebhookSettings, { place }: WebhookEvent, nowUs: number): Ordering__Output | null {
+  if (place === undefined) return null;
+  const common = {
+    ...{ sequence: String(place.sequence), epoch: "0", tiebreak: "0" },
+    onUnknownStream: "UNKNOWN_STREAM_UNSPECIFIED",
+    onTerminalFailure: "TERMINAL_FAILURE_UNSPECIFIED",
+  } as const;
+  return order === "next"
+    ? { ...common, mode: "STRICT_NEXT" }
+    : { ...common, mode: "LAST_WRITE_WINS", tiebreak: String(nowUs) };
+}
+
+/**
+ * Whether an event is refused though its instant is the last one that was taken: the clock of the sidecar that took the
+ * other event is ahead, and it is this one's turn a little later.
+ */
+export function isTie({ order }: WebhookSettings, { place }: WebhookEvent, result: BeginResult): boolean {
+  if (order === "next" || place === undefined || !("response" in result)) return false;
+  const { outcome, expectedSequence = 0 } = result.response;
+  return outcome === "STALE" && BigInt(String(expectedSequence)) === place.sequence + 1n;
+}

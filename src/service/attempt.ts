@@ -1,0 +1,228 @@
+/** An attempt at a request that reaches the service once: begun, kept alive and ended by calls within the process. */
+import { hostname } from "node:os";
+import type { BeginRequest__Output } from "../api/gen/onceward/v1/BeginRequest.ts";
+import type { BeginResponse } from "../api/gen/onceward/v1/BeginResponse.ts";
+import type { CompleteRequest__Output } from "../api/gen/onceward/v1/CompleteRequest.ts";
+import type { RecordAddress__Output } from "../api/gen/onceward/v1/RecordAddress.ts";
+import type { Result__Output } from "../api/gen/onceward/v1/Result.ts";
+import { monotonicMs } from "../base/clock.ts";
+import { uniqueId } from "../base/random.ts";
+import { runAfter, sleep } from "../base/wait.ts";
+import { type CallResult, type Rpc, runCall } from "./call.ts";
+import type { Caller } from "./caller.ts";
+import type { ServiceDeps } from "./context.ts";
+import { RPCS } from "./rpcs.ts";
+import type { ErrorStatus } from "./status.ts";
+
+/** How long a Begin is repeated while the store does not answer, ms: as long as clients do. */
+const BEGIN_MS_MAX = 5000;
+/** How long an attempt that may have begun for nobody is looked for, ms: a store is mostly back by then. */
+const GIVE_UP_MS_MAX = 60_000;
+/** How long a Complete is repeated, ms: the request has been carried out, and nobody else may do it again. */
+const COMPLETE_MS_MAX = 30_000;
+/** Share of the lease after which it is renewed, and after a renewal without an answer. */
+const RENEW_SHARE = 1 / 3;
+const RENEW_SHARE_AFTER_FAILURE = 1 / 20;
+
+const { IdempotencyService: RPC } = RPCS;
+const OWNER = hostname().slice(0, 64);
+
+export interface AttemptRequest {
+  readonly address: RecordAddress__Output;
+  /** What the request asks for; another one under the same key is a mismatch. */
+  readonly fingerprint: BeginRequest__Output["fingerprint"];
+  /** Whether a request whose fate is unknown is held for an operator, or may reach the service again. */
+  readonly lapsePolicy: "HOLD" | "TAKE_OVER";
+  /** How long to wait for the attempt of another request, ms. */
+  readonly waitMs: number;
+  /** Lease, ms; 0 = the namespace's. */
+  readonly leaseMs: number;
+  /** Place in a stream; null = none. */
+  readonly ordering?: BeginRequest__Output["ordering"];
+}
+
+/** `attempt` is there if, and only if, the outcome is STARTED. */
+export type BeginResult =
+  | { readonly response: BeginResponse; readonly attempt: GuardedAttempt | undefined }
+  | { readonly error: ErrorStatus };
+
+/** Calls an RPC of this process. */
+function call<Request extends object, Response>(
+  deps: ServiceDeps,
+  [name, rpc]: readonly [name: string, rpc: Rpc<Request, Response>],
+  { request, caller }: { readonly request: Request; readonly caller: Caller },
+): Promise<CallResult<Response>> {
+  const path = `/onceward.v1.IdempotencyService/${name}`;
+  return runCall(deps, { path, rpc, message: request, request, room: deps.answers, caller });
+}
+
+/** Asks whether a request may reach the service. The caller's signal ends only the wait for another attempt. */
+export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, caller: Caller): Promise<BeginResult> {
+  const { address, fingerprint, lapsePolicy, ordering = null } = wanted;
+  const request: BeginRequest__Output = {
+    ...{ address, fingerprint, lapsePolicy, ordering, attemptId: uniqueId(), owner: OWNER },
+    ...{ leaseMs: String(wanted.leaseMs), waitMs: "0", retentionMs: "0", maxAttempts: 0 },
+  };
+  // Most requests are the first of their key: to look first costs less than to prepare a wait.
+  let result = await askBegin(deps, { request, caller }, BEGIN_MS_MAX);
+  const waitMs = Math.min(wanted.waitMs, deps.settings.wait_max);
+  if ("response" in result && result.response.outcome === "IN_PROGRESS" && waitMs > 0 && !caller.signal().aborted) {
+    result = await askBegin(deps, { request: { ...request, waitMs: String(waitMs) }, caller }, BEGIN_MS_MAX);
+  }
+  if ("response" in result) return { ...result, attempt: startedAttempt(deps, address, result.response, caller) };
+  if (isPassing(result.error)) void giveUp(deps, { request, caller });
+  return result;
+}
+
+interface BeginCall {
+  readonly request: BeginRequest__Output;
+  readonly caller: Caller;
+}
+
+/** Repeats a Begin until it is answered, since one without an answer may have begun. */
+async function askBegin(deps: ServiceDeps, begin: BeginCall, forMs: number): Promise<CallResult<BeginResponse>> {
+  return untilAnswered(() => call(deps, ["Begin", RPC.Begin], begin), { forMs, stopping: deps.stopping });
+}
+
+/** Looks for an attempt that may have begun for nobody, and gives it back, so that the key is not held for nothing. */
+async function giveUp(deps: ServiceDeps, begin: BeginCall): Promise<void> {
+  const result = await askBegin(deps, begin, GIVE_UP_MS_MAX);
+  if ("response" in result) {
+    await startedAttempt(deps, begin.request.address, result.response, begin.caller)?.release();
+  }
+}
+
+function startedAttempt(
+  deps: ServiceDeps,
+  address: BeginRequest__Output["address"],
+  { outcome, attempt }: BeginResponse,
+  caller: Caller,
+): GuardedAttempt | undefined {
+  if (outcome !== "STARTED" || !attempt || address === null) return undefined;
+  const { fencingToken = 0, number = 1, leaseMs = 0, unguarded = false } = attempt;
+  const token = unguarded ? undefined : String(fencingToken);
+  return new GuardedAttempt(deps, { address, token, number, leaseMs: Number(leaseMs), caller });
+}
+
+interface Started {
+  readonly address: RecordAddress__Output;
+  /** Undefined = it runs unguarded, and there is no record. */
+  readonly token: string | undefined;
+  readonly number: number;
+  readonly leaseMs: number;
+  readonly caller: Caller;
+}
+
+/** Renews its lease until it is ended one way or the other. */
+export class GuardedAttempt {
+  readonly #deps: ServiceDeps;
+  readonly #started: Started;
+  #stopTimer = () => {};
+  #isOver = false;
+
+  constructor(deps: ServiceDeps, started: Started) {
+    this.#deps = deps;
+    this.#started = started;
+    if (started.token !== undefined) this.#renewAfter(started.leaseMs * RENEW_SHARE);
+  }
+
+  /** Fencing token; undefined = the store gave no answer, and the namespace lets requests pass then. */
+  get token(): string | undefined {
+    return this.#started.token;
+  }
+
+  /** 1 for the first attempt. */
+  get number(): number {
+    return this.#started.number;
+  }
+
+  /**
+   * The request has been carried out, or refused for good. Resolves with false if that could not be stored.
+   * `bodySize`: of a body that is not kept. `rememberMs`: how long no other request runs; 0 = as the namespace says.
+   */
+  succeed(
+    result: Pick<Result__Output, "body" | "contentType" | "metadata">,
+    { bodySize = 0, rememberMs = 0 }: { readonly bodySize?: number; readonly rememberMs?: number } = {},
+  ): Promise<boolean> {
+    const whole = { ...result, reference: "", bodySize: String(bodySize), bodySha256: NOTHING, omitted: [] };
+    return this.#complete({ kind: "SUCCEEDED", result: whole, tombstoneRetentionMs: String(rememberMs) });
+  }
+
+  /** Nothing has happened, or it does not matter: the next request reaches the service. */
+  letRetry(why: string): Promise<boolean> {
+    // When to come again is said in the answer, if at all.
+    return this.#complete({ kind: "RETRYABLE", error: why, retryAfterMs: "1" });
+  }
+
+  /** Nobody knows what has happened: the lease lapses, and `why` is what an operator finds. */
+  async hold(why: string): Promise<void> {
+    this.#end();
+    const { token, address, caller } = this.#started;
+    if (token === undefined) return;
+    const request = { address, fencingToken: token, name: why, data: NOTHING, leaseMs: "100", step: "1" };
+    await call(this.#deps, ["Checkpoint", RPC.Checkpoint], { request, caller });
+  }
+
+  /** The request has not been sent: as if it had never begun. */
+  async release(): Promise<void> {
+    this.#end();
+    const { token, address, caller } = this.#started;
+    if (token === undefined) return;
+    const request = { address, fencingToken: token };
+    const { stopping } = this.#deps;
+    const again = () => call(this.#deps, ["Release", RPC.Release], { request, caller });
+    await untilAnswered(again, { forMs: COMPLETE_MS_MAX, stopping });
+  }
+
+  async #complete(ended: Partial<CompleteRequest__Output> & Pick<CompleteRequest__Output, "kind">): Promise<boolean> {
+    const { token, address, caller } = this.#started;
+    if (token === undefined) return true;
+    const request = { ...NO_ENDING, ...ended, address, fencingToken: token };
+    // What has happened is recorded even while the process stops.
+    const again = () => call(this.#deps, ["Complete", RPC.Complete], { request, caller });
+    const result = await untilAnswered(again, { forMs: COMPLETE_MS_MAX });
+    this.#end();
+    return "response" in result && result.response.outcome !== "FENCED" && result.response.outcome !== "NOT_FOUND";
+  }
+
+  #end(): void {
+    this.#isOver = true;
+    this.#stopTimer();
+  }
+
+  #renewAfter(ms: number): void {
+    this.#stopTimer = runAfter(ms, () => void this.#renew());
+  }
+
+  async #renew(): Promise<void> {
+    const { token = "", address, leaseMs, caller } = this.#started;
+    const request = { address, fencingToken: token, leaseMs: String(leaseMs) };
+    const result = await call(this.#deps, ["Renew", RPC.Renew], { request, caller });
+    if (this.#isOver) return;
+    // The service cannot be called back: where the lease is lost, its answer is recorded as a late one.
+    if ("response" in result && result.response.outcome !== "RENEWED") return;
+    this.#renewAfter(leaseMs * ("response" in result ? RENEW_SHARE : RENEW_SHARE_AFTER_FAILURE));
+  }
+}
+
+const NOTHING = Buffer.alloc(0);
+const NO_ENDING = { result: null, error: "", retryAfterMs: "0", retentionMs: "0", tombstoneRetentionMs: "0" };
+
+function isPassing({ retryAfterMs }: ErrorStatus): boolean {
+  return retryAfterMs !== undefined;
+}
+
+/** Repeats a call until it gets an answer, or an error that repeating does not mend. */
+async function untilAnswered<Response>(
+  again: () => Promise<CallResult<Response>>,
+  { forMs, stopping }: { readonly forMs: number; readonly stopping?: AbortSignal },
+): Promise<CallResult<Response>> {
+  const until = monotonicMs() + forMs;
+  for (;;) {
+    const result = await again();
+    if ("response" in result || !isPassing(result.error)) return result;
+    const pauseMs = result.error.retryAfterMs ?? 0;
+    if (stopping?.aborted || monotonicMs() + pauseMs >= until) return result;
+    await sleep(pauseMs, stopping);
+  }
+}

@@ -1,0 +1,64 @@
+import { describe, expect, it } from "vitest";
+import { readPayload, sequenceIn, textAt } from "../../../src/proxy/webhooks/payload.ts";
+
+const payload = readPayload(
+  Buffer.from(`{
+    "order": { "id": 12345678901234567890123, "parts": [{ "sku": "a" }, { "sku": "b" }], "": 3 },
+    "total": 10.00, "none": null, "empty": "", "paid": true, "__proto__": { "id": "x" }
+  }`),
+);
+
+/** Names as the settings have them. */
+const namesIn = (pointer: string) => pointer.slice(1).split("/");
+
+describe("a pointer into a payload", () => {
+  it.each([
+    ["/order/id", "12345678901234567890123"],
+    ["/order/parts/1/sku", "b"],
+    ["/order/", "3"],
+    ["/total", "10.00"],
+    ["/__proto__/id", "x"],
+  ])("%s leads to %s, as it was written", (pointer, text) => {
+    expect(textAt(payload, namesIn(pointer))).toBe(text);
+  });
+
+  it.each([
+    ...["/order", "/order/parts", "/none", "/empty", "/paid", "/nowhere/id"],
+    ...["/order/parts/01/sku", "/order/parts/-", "/order/parts/length", "/constructor/name", "/toString"],
+  ])("%s leads to no text and no number", (pointer) => {
+    expect(textAt(payload, namesIn(pointer))).toBeUndefined();
+  });
+
+  it("leads nowhere in what is no JSON object", () => {
+    for (const text of ["", "payload=%7B%7D", "[1]", "null", "7", "{", "[".repeat(100_000)]) {
+      expect(readPayload(Buffer.from(text))).toBeUndefined();
+    }
+  });
+});
+
+describe("a place in a stream", () => {
+  it.each([
+    ["7", 7n],
+    ["18446744073709551614", 18_446_744_073_709_551_614n],
+    ["2026-12-24T20:00:00Z", 1_798_142_400_000_000_000n],
+    ["2026-12-24T21:00:00+01:00", 1_798_142_400_000_000_000n],
+    ["2026-12-24T20:00:00.5Z", 1_798_142_400_500_000_000n],
+    ["2026-12-24t20:00:00.123456789z", 1_798_142_400_123_456_789n],
+    ["1798142400.000200", 1_798_142_400_000_200_000n],
+  ])("is %s", (text, place) => {
+    expect(sequenceIn(text)).toBe(place);
+  });
+
+  it.each([
+    "-1",
+    "1e9",
+    "18446744073709551615",
+    "soon",
+    "2026-12-24",
+    "2026-13-24T20:00:00Z",
+    "2026-12-24T20:00:00",
+    "1e400",
+  ])("is not %s", (text) => {
+    expect(sequenceIn(text)).toBeUndefined();
+  });
+});
