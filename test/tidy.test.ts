@@ -28,10 +28,15 @@ const RANKS: Readonly<Record<string, number>> = {
   "src/store/quorum/": 4,
   "src/service/": 4,
   "src/server/": 5,
-  "src/injector/": 6,
-  "src/app/": 7,
-  "src/cli/": 8,
-  "src/main.ts": 9,
+  "src/proxy/http/": 6,
+  "src/proxy/guard/": 7,
+  "src/proxy/webhooks/": 7,
+  "src/proxy/observe/": 8,
+  "src/proxy/": 9,
+  "src/injector/": 10,
+  "src/app/": 11,
+  "src/cli/": 12,
+  "src/main.ts": 13,
 };
 
 /** The rooms that know about a package. One that is not named here may be used anywhere but in `base` and `domain`. */
