@@ -4,7 +4,7 @@ import { CountReporter } from "./test/support/count-reporter.ts";
 
 /** Tests that start no server and need no Redis: what `npm run check` runs while one works. */
 const QUICK = [
-  "test/{names,tidy}.test.ts",
+  "test/tidy.test.ts",
   "test/docs/{contributing,links}.test.ts",
   "test/{base,config,domain,injector,scripts,telemetry}/**/*.test.ts",
   "test/{store,conformance}/embedded*{.test.ts,/**/*.test.ts}",

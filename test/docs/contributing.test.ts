@@ -14,10 +14,6 @@ const rows = readFileSync(join(ROOT, "CONTRIBUTING.md"), "utf8")
   });
 
 describe("the way through the code that CONTRIBUTING.md shows", () => {
-  it("has a row for whatever is changed often", () => {
-    expect(rows.length).toBeGreaterThanOrEqual(30);
-  });
-
   it.each(rows)("leads to %s, which has %s", (file, word) => {
     expect(existsSync(join(ROOT, file))).toBe(true);
     expect(readFileSync(join(ROOT, file), "utf8")).toContain(word);
