@@ -24,22 +24,22 @@ export function describeSettings(): string {
 
 Generated from \`src/config/settings.ts\` by \`npm run generate\`; do not edit.
 
-Every setting is an environment variable, or, in the YAML file that \`ONCEWARD_CONFIG\` points to, the same name in
-lower case without its prefix: \`ONCEWARD_LEASE_TOTAL\` is \`lease_total\`. The environment beats the file.
-\`onceward config\` prints what is in force and where each value came from; \`onceward config --check\` only checks it.
-A bad configuration names every problem at once, one a line, with what to write, and exits with status 78.
+Configure the sidecar with environment variables, or with the YAML file that \`ONCEWARD_CONFIG\` points to. In the file,
+names are lowercase and have no prefix: \`ONCEWARD_LEASE_TOTAL\` is \`lease_total\`. The environment overrides the file.
+\`onceward config\` prints the effective settings and their sources; \`onceward config --check\` only validates them.
+If the configuration is invalid, onceward prints every problem with its fix, one per line, and exits with status 78.
 
-* Durations take a unit (\`ms\`, \`s\`, \`m\`, \`h\`, \`d\`), sizes too (\`B\`, \`KiB\`, \`MiB\`). Other
-  spellings that mean one thing only are taken as well: \`1h30m\`, \`0.5m\`, \`30 sec\`, \`64Ki\`.
-* Spaces and quotes round a value are not part of it, and the letter case of words does not matter.
-* An empty variable is one that is not set. Where the default is none (–) it means none, and beats the file. An empty
-  \`ONCEWARD_STORE\` is refused, unless the file names a store.
-* The file is UTF-8 or UTF-16. Words with commas may be a list in YAML, and the shards of \`store\` a mapping of names
-  to URLs.
+* Durations need a unit (\`ms\`, \`s\`, \`m\`, \`h\`, \`d\`), and so do sizes (\`B\`, \`KiB\`, \`MiB\`). Other
+  unambiguous spellings are accepted too: \`1h30m\`, \`0.5m\`, \`30 sec\`, \`64Ki\`.
+* Spaces and quotes around a value are ignored, and keywords are case-insensitive.
+* An empty variable counts as unset. For a setting without a default (–), it clears the value from the file. An empty
+  \`ONCEWARD_STORE\` is rejected unless the file sets a store.
+* The file can be UTF-8 or UTF-16. A comma-separated value can be written as a YAML list, and the shards of \`store\` as
+  a mapping from names to URLs.
 
 ${settingsTable()}
 
-A namespace may have policies of its own, in the file only:
+The file can override the settings marked "per namespace" for individual namespaces:
 
 \`\`\`yaml
 retention: 24h
@@ -49,12 +49,12 @@ namespaces:
     backoff_cap: 1m
 \`\`\`
 
-Which webhooks are taken is a list in the file, too: [webhooks.md](webhooks.md#settings).
+Webhooks are also configured in the file: [webhooks.md](webhooks.md#settings).
 
 ## The injector
 
-\`onceward inject\`, the webhook of a Kubernetes cluster ([kubernetes.md](kubernetes.md)), is another process. It takes
-its settings from the environment only; the chart sets what has to be set.
+\`onceward inject\`, the Kubernetes admission webhook ([kubernetes.md](kubernetes.md)), is a separate process. It reads
+its settings from the environment only. The chart sets the required ones.
 
 ${injectorSettingsTable()}
 `;

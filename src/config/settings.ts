@@ -39,21 +39,21 @@ const DAY = 86_400 * SECOND;
 
 /** The settings that a namespace can override in the settings file. */
 export const POLICIES = {
-  lease: setting(duration({ min: LEASE_MS_MIN, max: LEASE_MS_MAX }), "30s", "Lease of an attempt that names none."),
+  lease: setting(duration({ min: LEASE_MS_MIN, max: LEASE_MS_MAX }), "30s", "Default lease duration of an attempt."),
   lease_total: setting(
     duration({ min: LEASE_MS_MIN, max: 30 * DAY }),
     "24h",
-    "Longest an attempt may hold its lease by renewals, from its start.",
+    "Maximum total lease duration of an attempt, including renewals.",
   ),
   retention: setting(
     duration({ min: RETENTION_MS_MIN, max: RETENTION_MS_MAX }),
     "24h",
-    "How long a finished record's result is replayed, from finishing, unless Begin or Complete says otherwise.",
+    "How long a result is replayed after its record finishes. Begin or Complete can override it.",
   ),
   tombstone_retention: setting(
     duration({ min: RETENTION_MS_MIN, max: TOMBSTONE_MS_MAX }),
     "7d",
-    "How long a finished record still prevents a second run, from finishing; the body goes with `retention`.",
+    "How long a record prevents a second execution after it finishes. The result body expires with `retention`.",
   ),
   unfinished_retention: setting(
     duration({ min: RETENTION_MS_MIN, max: TOMBSTONE_MS_MAX }),
@@ -63,14 +63,14 @@ export const POLICIES = {
   backoff_base: setting(
     duration({ min: 1, max: 60 * MINUTE }),
     "1s",
-    "First ceiling of the full-jitter exponential back-off after a retryable failure.",
+    "Initial upper bound of the exponential backoff (full jitter) after a retryable failure.",
   ),
-  backoff_cap: setting(duration({ min: 1, max: DAY }), "5m", "Highest ceiling of that back-off."),
+  backoff_cap: setting(duration({ min: 1, max: DAY }), "5m", "Maximum backoff after a retryable failure."),
   fail_open: setting(
     flag,
     "false",
-    "Answer STARTED without a token (`unguarded`) when the store is unreachable: the effect may then run twice. " +
-      "The default's policy keeps the sidecar ready, for health and /readyz.",
+    "Return STARTED without a token (`unguarded`) when the store is unreachable, so an effect may run twice. When " +
+      "set as the default policy, it also keeps gRPC health and /readyz ready.",
   ),
 } as const;
 
@@ -83,133 +83,137 @@ export const SETTINGS = {
   ops_listen: setting(
     listenAddressLike("127.0.0.1:7601"),
     "127.0.0.1:7601",
-    "Listener of /livez, /readyz and /metrics.",
+    "HTTP listener for /livez, /readyz and /metrics.",
   ),
   web_listen: setting(
     optionalListenAddress("127.0.0.1:7602"),
     "",
-    "Listener that takes every call but streams as JSON by HTTP, such as 127.0.0.1:7602.",
+    "Listener that serves every non-streaming RPC as JSON over HTTP, such as 127.0.0.1:7602.",
   ),
   web_hosts: setting(
     hostNames,
     "",
-    "Names by which others call that listener, separated by commas, such as a Service's: it knows localhost, its " +
-      "addresses, and the name in `web_listen`. Any other may be a page in a browser that leads here.",
+    "Comma-separated extra host names that `web_listen` accepts, such as a Service name. It always accepts " +
+      "localhost, its IP addresses and the name in `web_listen`. Other names are rejected to prevent DNS rebinding.",
   ),
   ...HTTP_SETTINGS,
   socket_mode: setting(
     fileMode,
     "600",
-    "Who may connect to a listener on unix:/path, as chmod takes it: 600 = the same user only, 666 = everybody.",
+    "File permissions of unix:/path listeners, in chmod notation: 600 = the same user only, 666 = all users.",
   ),
   store: setting(
     inputSchema(parseStore, { list: true }),
     "embedded:./.onceward",
-    "Where records live: `embedded:<directory>`, one Redis (redis://, rediss://, redis+unix:///path), " +
-      "or independent shards (a=redis://h1,b=redis://h2).",
+    "Where records are stored: `embedded:<directory>`, one Redis (redis://, rediss://, redis+unix:///path), or " +
+      "independent shards (a=redis://h1,b=redis://h2).",
     describeStore,
   ),
   ...POLICIES,
   result_inline: setting(
     size({ min: 0, max: RESULT_BYTES_MAX }),
     "256KiB",
-    "Longest result body that is kept; of a longer one only size and digest are.",
+    "Maximum size of a stored result body. For a larger body, only the size and digest are stored.",
   ),
-  checkpoint_inline: setting(size({ min: 0, max: RESULT_BYTES_MAX }), "64KiB", "Longest checkpoint that is taken."),
-  wait_max: setting(duration({ min: 0, max: WAIT_MS_MAX }), "30s", "Longest a Begin, Get or Acquire may ask to wait."),
-  waiters: setting(integer({ min: 0, max: 100_000 }), "1000", "Calls that may wait at once in this process."),
+  checkpoint_inline: setting(size({ min: 0, max: RESULT_BYTES_MAX }), "64KiB", "Maximum size of a checkpoint."),
+  wait_max: setting(
+    duration({ min: 0, max: WAIT_MS_MAX }),
+    "30s",
+    "Maximum wait that a Begin, Get or Acquire can request.",
+  ),
+  waiters: setting(integer({ min: 0, max: 100_000 }), "1000", "Maximum number of waiting calls in this process."),
   waiters_per_record: setting(
     integer({ min: 0, max: 100_000 }),
     "100",
-    "Calls that may wait at once for one record or lease.",
+    "Maximum number of calls waiting for the same record or lease.",
   ),
   in_flight: setting(
     integer({ min: 8, max: 1_000_000 }),
     "4096",
-    "Calls in flight at once; the last eighth is kept for Complete, Renew, Checkpoint and Release.",
+    "Maximum number of concurrent calls. The last eighth is reserved for Complete, Renew, Checkpoint and Release.",
   ),
   connection_age_max: setting(
     duration({ min: 0, max: DAY }),
     "0s",
-    "About how old a caller's connection gets before it takes no new calls: the caller makes another one, which a " +
-      "balancer may lead to another sidecar. Calls and streams that run on it go on to their end. 0s = no limit.",
+    "Approximate age at which a connection stops accepting new calls. The client reconnects, which lets a load " +
+      "balancer pick another sidecar. Calls and streams in flight run to completion. 0s = no limit.",
   ),
   stop_notice: setting(
     duration({ min: 0, max: 10 * MINUTE }),
     "0s",
-    "How long after SIGTERM all calls are served as before while health and /readyz say that this sidecar stops, " +
-      "so that proxies turn to others first. A second signal ends it; then comes `drain`.",
+    "How long the sidecar keeps serving after SIGTERM while gRPC health and /readyz report shutdown, so that " +
+      "proxies can move traffic away. A second signal ends this period early. `drain` follows it.",
   ),
-  drain: setting(duration({ min: 0, max: 10 * MINUTE }), "1500ms", "How long running calls may go on after SIGTERM."),
+  drain: setting(
+    duration({ min: 0, max: 10 * MINUTE }),
+    "1500ms",
+    "How long in-flight calls may continue after SIGTERM.",
+  ),
   lease_nodes: setting(
     inputSchema(parseLeaseNodes, { list: true }),
     "",
-    "Independent Redis masters of the leases (LeaseService), an odd number up to 7 separated by commas: " +
-      "a majority has to agree. None = the store itself is the only node. The same for every sidecar.",
+    "Comma-separated independent Redis masters for LeaseService: an odd number up to 7, of which a majority must " +
+      "agree. If unset, the store is the only node. Must be the same on every sidecar.",
     describeLeaseNodes,
   ),
   lease_ttl: setting(
     duration({ min: LEASE_MS_MIN, max: LEASE_MS_MAX }),
     "30s",
-    "Length of a LeaseService lease whose Acquire names none.",
+    "Default duration of a LeaseService lease.",
   ),
   lease_ttl_max: setting(
     duration({ min: SECOND, max: LEASE_MS_MAX }),
     "5m",
-    "Longest a LeaseService lease may be asked for; renewals have no total. The same for every sidecar: " +
-      "a lease node that has lost its data is kept out for as long.",
+    "Maximum duration of a LeaseService lease; renewals have no total limit. Must be the same on every sidecar, " +
+      "because a lease node that lost its data is quarantined for this long.",
   ),
   lease_clock_floor: setting(
     flag,
     "true",
-    "No token of a lease node is below its clock, so that tokens rise even when every lease node has lost its data.",
+    "Use each lease node's clock as a lower bound for tokens, so they increase even if every node loses its data.",
   ),
   lease_node_timeout: setting(
     duration({ min: 10, max: 10 * SECOND }),
     "150ms",
-    "Longest wait for one lease node before it counts as not having voted.",
+    "Timeout for one lease node. A node that times out counts as not having voted.",
   ),
   fingerprint_secrets: setting(
     inputSchema(parseSecrets, { list: true }),
     "",
-    "Secrets that turn fingerprints into HMACs: id=base64,id=base64; the first is used, the others are still compared.",
+    "HMAC secrets for fingerprints: id=base64,id=base64. The first signs new records; the others still match old ones.",
     (secrets) => secrets.map(({ id }) => `${id}=***`).join(","),
   ),
   redis_command_timeout: setting(
     duration({ min: 10, max: MINUTE }),
     "1s",
-    "Longest wait for a Redis reply before the call is UNAVAILABLE.",
+    "Redis command timeout. A call that exceeds it fails with UNAVAILABLE.",
   ),
-  redis_connect_timeout: setting(duration({ min: 10, max: MINUTE }), "1s", "Longest wait for a connection to Redis."),
+  redis_connect_timeout: setting(duration({ min: 10, max: MINUTE }), "1s", "Redis connection timeout."),
   redis_ca: setting(
     path,
     "",
-    "PEM file of the CAs that may have signed the certificate of a rediss:// server, lease nodes included; " +
-      "none = those that Node trusts. Read for each connection, as the three below are.",
+    "PEM file of the CAs trusted for rediss:// servers, including lease nodes. If unset, Node's default CAs apply. " +
+      "This file and the next three are reloaded for each connection.",
   ),
-  redis_certificate: setting(path, "", "PEM file of the certificate that is shown to a Redis that asks for one."),
-  redis_private_key: setting(path, "", "PEM file of its private key."),
+  redis_certificate: setting(path, "", "PEM file of the client certificate, for a Redis that requires mutual TLS."),
+  redis_private_key: setting(path, "", "PEM file of the client certificate's private key."),
   redis_password_file: setting(
     path,
     "",
-    "File with the password of every Redis whose URL has none, lease nodes included: lists of processes show URLs.",
+    "Password file for every Redis whose URL has none, including lease nodes. Keeps the password out of process lists.",
   ),
   strict: setting(
     flag,
     "false",
-    "Refuse to serve when the store has lost records, or a Redis may (eviction, no persistence), rather than warn.",
+    "Stop serving, instead of warning, if the store lost records or Redis could lose them (eviction, no persistence).",
   ),
-  log_level: setting(logLevel, "info", "Least severe event that is logged; duplicates are at `debug`."),
+  log_level: setting(logLevel, "info", "Minimum log level. Duplicates are logged at `debug`."),
   log_format: setting(
     oneOf(LOG_FORMATS),
     "auto",
-    "`json`: a line an event; `pretty`: for people; `auto`: for people where stdout is a terminal.",
+    "`json`: one event per line; `pretty`: human-readable; `auto`: `pretty` if stdout is a terminal, otherwise `json`.",
   ),
-  log_redact: setting(
-    names,
-    "",
-    "Fields of log lines whose values are not written, separated by commas, such as `actor,reason`.",
-  ),
+  log_redact: setting(names, "", "Comma-separated log fields whose values are redacted, such as `actor,reason`."),
 } as const;
 
 export type SettingName = keyof typeof SETTINGS;
