@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { invariant } from "../base/assert.ts";
 import { decodeText, readErrorReason } from "../base/file-text.ts";
 import { type HttpRoute, readHttp } from "./http-routes.ts";
+import { proxyWarnings } from "./http-warnings.ts";
 import { trimInput } from "./input-schema.ts";
 import { checkValue, readMapping, type Setting } from "./setting.ts";
 import { isNamespace, POLICIES, type Policies, SETTINGS, type SettingName, type Settings } from "./settings.ts";
@@ -96,10 +97,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   if (path !== "" && Object.keys(file).length === 0) {
     hints.push({ name: CONFIG_FILE_VARIABLE, text: `${path} holds no settings` });
   }
-  if (settings.http_observations !== "" && !http.routes.some(({ mode }) => mode === "observe")) {
-    const name = variableName("http_observations");
-    hints.push({ name, text: `${name} is of no use yet: no route in http.routes has mode: observe` });
-  }
+  hints.push(...proxyWarnings(settings, sources.http_namespace?.source !== "default"));
   return { settings, sources, unknown, hints };
 }
 
