@@ -1,5 +1,6 @@
-import type { IncomingMessage } from "node:http";
-import type { RawHeaders } from "./headers.ts";
+import type { ClientRequest, IncomingMessage } from "node:http";
+import { pipeline, type Readable } from "node:stream";
+import { type RawHeaders, valuesOf } from "./headers.ts";
 import type { ServiceRequest, Upstream } from "./upstream.ts";
 
 /** The service's answer as a whole. */
@@ -34,20 +35,49 @@ export function wasSent(error: NodeJS.ErrnoException): boolean {
 /** What Node does not report: a service that changes the protocol, though nobody has asked for it, gives no answer. */
 export const NO_ANSWER: ServiceSilence = {
   sent: true,
-  error: Object.assign(new Error("the connection ended without an answer"), { code: "ECONNRESET" }),
+  error: Object.assign(new Error("the connection ended without a response"), { code: "ECONNRESET" }),
 };
 
+interface SendOptions {
+  /** A stream is sent chunked. */
+  readonly body: Buffer | Readable;
+  /** How much of the response body is kept, bytes. */
+  readonly answerMax: number;
+  /** Closes the connection. The upstream may still execute the request. */
+  readonly signal?: AbortSignal;
+}
+
+/** Starts a request, or reports it as not sent: Node's parser accepts a few requests that its client rejects. */
+export function tryRequest(
+  upstream: Upstream,
+  request: ServiceRequest,
+  signal?: AbortSignal,
+): ClientRequest | ServiceSilence {
+  try {
+    signal?.throwIfAborted();
+    return upstream.request(request, signal);
+  } catch (error) {
+    return { sent: false, error: error as NodeJS.ErrnoException };
+  }
+}
+
 /**
- * Sends the service a request whose body has been read, and takes its answer, up to `answerMax` bytes of body. It goes
- * on whoever else may leave, and never rejects. The headers must not say how long the body is.
+ * Sends a request and buffers the response, independently of any client connection. Never rejects. The headers must
+ * not include `Content-Length` or `Transfer-Encoding`.
  */
 export function send(
   upstream: Upstream,
   { headers, ...head }: ServiceRequest,
-  { body, answerMax }: { readonly body: Buffer; readonly answerMax: number },
+  { body, answerMax, signal }: SendOptions,
 ): Promise<ServiceAnswer | ServiceSilence> {
+  const host = valuesOf(headers, "host").length === 0 ? ["Host", upstream.host] : [];
+  const framing = Buffer.isBuffer(body) ? ["Content-Length", String(body.length)] : ["Transfer-Encoding", "chunked"];
   return new Promise((resolve) => {
-    const outgoing = upstream.request({ ...head, headers: [...headers, "Content-Length", String(body.length)] });
+    const outgoing = tryRequest(upstream, { ...head, headers: [...host, ...headers, ...framing] }, signal);
+    if ("sent" in outgoing) {
+      if (!Buffer.isBuffer(body)) body.destroy();
+      return resolve(outgoing);
+    }
     let answer: IncomingMessage | undefined;
     outgoing.once("response", (incoming) => {
       answer = incoming;
@@ -59,7 +89,9 @@ export function send(
     outgoing.once("close", () => {
       if (answer === undefined) resolve(NO_ANSWER);
     });
-    outgoing.end(body);
+    if (Buffer.isBuffer(body)) outgoing.end(body);
+    // A failed pipeline destroys the request, which the listeners above report.
+    else pipeline(body, outgoing, () => {});
   });
 }
 

@@ -34,8 +34,8 @@ export class Upstream {
   }
 
   /** Starts a request; its caller sends the body and takes the events. */
-  request({ method, path, headers }: ServiceRequest): ClientRequest {
-    return request({ ...this.#options, method, path, headers });
+  request({ method, path, headers }: ServiceRequest, signal?: AbortSignal): ClientRequest {
+    return request({ ...this.#options, method, path, headers, signal });
   }
 
   /** Notes work that must come to its end, whether or not its caller waits for it. It never rejects. */
