@@ -1,5 +1,5 @@
 /** A guarded request on its way to the service, and what its answer means for the record. */
-import type { ClientRequest, IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { within } from "../../base/wait.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
 import type { GuardedAttempt } from "../../service/attempt.ts";
@@ -7,10 +7,10 @@ import type { ServiceDeps } from "../../service/context.ts";
 import type { HttpAnswers } from "../../telemetry/http-answers.ts";
 import { passAnswer } from "../http/forward.ts";
 import { ATTEMPT_HEADER, endToEnd, TOKEN_HEADER, without } from "../http/headers.ts";
-import { endWith } from "../http/pass-on.ts";
+import { endWith, passInformational } from "../http/pass-on.ts";
 import { PROBLEM_TYPE, type Problem, problemText } from "../http/problem.ts";
-import { NO_ANSWER, type ServiceSilence, wasSent } from "../http/send.ts";
-import type { ServiceRequest, Upstream } from "../http/upstream.ts";
+import { NO_ANSWER, type ServiceSilence, tryRequest, wasSent } from "../http/send.ts";
+import type { Upstream } from "../http/upstream.ts";
 import { refuse } from "./refusals.ts";
 import { AnswerRelay, type RelayedAnswer } from "./relay.ts";
 import { toHttpResult } from "./stored-answer.ts";
@@ -87,26 +87,16 @@ function ask(
   headers.push("Content-Length", String(body.length), ATTEMPT_HEADER, String(attempt.number));
   if (attempt.token !== undefined) headers.push(TOKEN_HEADER, attempt.token);
   return new Promise((resolve) => {
-    const outgoing = startRequest(upstream, { method, path, headers });
+    const outgoing = tryRequest(upstream, { method, path, headers });
     if ("sent" in outgoing) return resolve(outgoing);
-    outgoing.on("information", ({ statusCode, rawHeaders }) => {
-      const isTaken = request.httpVersionMinor > 0 && !response.headersSent && !response.closed;
-      if (isTaken && statusCode !== 100) response.writeInformation(statusCode, rawHeaders);
+    outgoing.on("information", (information) => {
+      if (information.statusCode !== 100) passInformational(response, information);
     });
     outgoing.once("response", resolve);
     outgoing.on("error", (error) => resolve({ sent: wasSent(error), error }));
     outgoing.once("close", () => resolve(NO_ANSWER));
     endWith(outgoing, body);
   });
-}
-
-/** The parser takes a few requests that cannot be written again. */
-function startRequest(upstream: Upstream, request: ServiceRequest): ClientRequest | ServiceSilence {
-  try {
-    return upstream.request(request);
-  } catch (error) {
-    return { sent: false, error: error as NodeJS.ErrnoException };
-  }
 }
 
 /** Records an answer that has come to its end; false = it could not be done. */

@@ -1,7 +1,7 @@
 /** The way of a request through the listener to the service, and of the answer back, while both are still coming. */
 import type { ClientRequest, IncomingMessage, ServerResponse } from "node:http";
 import { endToEnd, without } from "./headers.ts";
-import { passOn, writeAnswerHead } from "./pass-on.ts";
+import { passInformational, passOn, writeAnswerHead } from "./pass-on.ts";
 import { sendProblem } from "./problem.ts";
 import { NO_ANSWER, wasSent } from "./send.ts";
 import type { Upstream } from "./upstream.ts";
@@ -49,9 +49,7 @@ export function forward(
     const end = (isSent: boolean) => {
       resolve({ status: answer?.statusCode, complete: answer?.complete === true, isSent });
     };
-    outgoing.on("information", ({ statusCode, rawHeaders }) => {
-      if (request.httpVersionMinor > 0 && !response.headersSent) response.writeInformation(statusCode, rawHeaders);
-    });
+    outgoing.on("information", (information) => passInformational(response, information));
     outgoing.on("response", (incoming: IncomingMessage) => {
       answer = incoming;
       incoming.once("close", () => end(true));

@@ -1,4 +1,4 @@
-import type { ClientRequest, IncomingMessage, ServerResponse } from "node:http";
+import type { ClientRequest, IncomingMessage, InformationEvent, ServerResponse } from "node:http";
 import { endToEnd, inPairs, type RawHeaders, without } from "./headers.ts";
 
 /** Longest piece that is copied to be sent together with the headers, bytes: a second buffer costs more than that. */
@@ -24,6 +24,16 @@ export function writeAnswerHead(
   response.sendDate = false;
   const reason = REASON.test(statusMessage) ? statusMessage : "";
   response.writeHead(statusCode < 100 ? 502 : statusCode, reason, sent);
+}
+
+/** Forwards a 1xx response. Early releases of Node 24 lack `writeInformation`: there only 100 is forwarded. */
+export function passInformational(
+  response: ServerResponse & { writeInformation?(status: number, headers: string[]): void },
+  { statusCode, rawHeaders }: InformationEvent,
+): void {
+  if (response.req.httpVersionMinor === 0 || response.headersSent || response.closed) return;
+  if (response.writeInformation !== undefined) response.writeInformation(statusCode, rawHeaders);
+  else if (statusCode === 100) response.writeContinue();
 }
 
 /** Sends the last piece of a body and its end as one write, with the headers where they have not been sent. */
