@@ -1,4 +1,5 @@
 /** The part `http` of the settings file: which requests to a service are guarded, and how. */
+import { formatJsonPointer, parseJsonPointer } from "../base/json-pointer.ts";
 import { OPERATION_BYTES_MAX, WAIT_MS_MAX } from "../base/limits.ts";
 import { type DurationMs, durationMs } from "../base/units.ts";
 import { type HttpScope, parseScope } from "./http-scope.ts";
@@ -6,10 +7,10 @@ import { inputSchema } from "./input-schema.ts";
 import { readFields, readList, readMapping, type Setting, setting } from "./setting.ts";
 import { duration, flag, oneOf, path, size } from "./values.ts";
 
-/** A place in a request: a header, or a member of a JSON body by its pointer (RFC 6901). */
+/** A place in a request: a header, a field of a JSON body, or a field of a urlencoded form. */
 export interface HttpField {
-  readonly kind: "header" | "json";
-  /** Name of the header in lower case, or the pointer's names from the outermost to the innermost. */
+  readonly kind: "header" | "json" | "form";
+  /** The header's name in lower case, the segments of the JSON pointer, or the form field's name. */
   readonly names: readonly string[];
 }
 
@@ -41,6 +42,8 @@ export interface HttpRoute {
 export interface HttpSettings {
   /** Longest body of a guarded request, bytes. */
   readonly body_max: number;
+  /** False if `body_max` is the default, which a webhook scheme may exceed. */
+  readonly isBodyMaxSet: boolean;
   /** Most bytes that the bodies of all guarded requests take at once. */
   readonly body_memory: number;
   /** File with the public keys that bearer tokens are verified by; empty = none. */
@@ -56,7 +59,10 @@ const ALL_PATHS = "/*";
 
 /** What applies where the file says nothing. It is written out, since reading it would take each start milliseconds. */
 const DEFAULTS: HttpSettings = {
-  ...{ body_max: 10 * MIB, body_memory: 32 * MIB, jwks: "" },
+  body_max: 10 * MIB,
+  isBodyMaxSet: false,
+  body_memory: 32 * MIB,
+  jwks: "",
   routes: [
     {
       ...{ methods: ["POST", "PATCH"], path: ALL_PATHS, operation: "", preset: "ietf", mode: "guard" },
@@ -110,7 +116,12 @@ export function readHttp(content: unknown, problems: string[]): HttpSettings {
   const part = readMapping(content ?? {}, `${label} (in the file)`, problems);
   const fields = readFields(httpFields(), part, { label, nested: ["routes"], problems });
   const routes = readList(part.routes, "http.routes", problems).map((route, n) => readRoute(route, n, problems));
-  return { ...fields, routes: [...routes, readRoute({}, routes.length, problems)] };
+  return {
+    ...fields,
+    isBodyMaxSet: Object.hasOwn(part, "body_max"),
+    body_memory: Math.max(fields.body_memory, Object.hasOwn(part, "body_memory") ? 0 : fields.body_max),
+    routes: [...routes, readRoute({}, routes.length, problems)],
+  };
 }
 
 function readRoute(content: unknown, index: number, problems: string[]): HttpRoute {
@@ -143,11 +154,16 @@ function parseOperation(text: string): string {
 function parseField(text: string): HttpField {
   const [, header] = /^header:\s*([!#$%&'*+.^`|~\w-]+)$/i.exec(text) ?? [];
   if (header !== undefined) return { kind: "header", names: [header.toLowerCase()] };
-  const [, pointer] = /^json:\s*((?:\/(?:[^~/]|~[01])*)+)$/i.exec(text) ?? [];
-  if (pointer === undefined)
-    throw new Error("must be like header:x-request-id, or json:/request_id for one in the body");
-  const names = pointer.slice(1).split("/");
-  return { kind: "json", names: names.map((name) => name.replaceAll("~1", "/").replaceAll("~0", "~")) };
+  const [, field] = /^form:\s*(\S.*)$/i.exec(text) ?? [];
+  if (field !== undefined) return { kind: "form", names: [field] };
+  const names = parseJsonPointer(/^json:\s*(.*)$/is.exec(text)?.[1] ?? "");
+  if (names !== undefined) return { kind: "json", names };
+  throw new Error("must be like header:x-request-id, json:/request_id or form:request_id");
+}
+
+/** Formats a field as it is written in the settings file. */
+export function showField({ kind, names }: HttpField): string {
+  return `${kind}:${kind === "json" ? formatJsonPointer(names) : names[0]}`;
 }
 
 function parseCurrency(text: string): HttpField | string {

@@ -20,3 +20,8 @@ export function parseScope(text: string): HttpScope {
   if (/^header$/i.test(kind)) return { kind: "header", name: name.toLowerCase() };
   return { kind: /^cookie$/i.test(kind) ? "cookie" : "jwt", name };
 }
+
+/** Formats a scope as it is written in the settings. */
+export function showScope(scope: HttpScope): string {
+  return scope.kind === "shared" ? scope.kind : `${scope.kind}:${scope.name}`;
+}

@@ -66,7 +66,7 @@ describe("http.routes", () => {
     ["routes: [{ ambiguous: keep }]", "http.routes[0].ambiguous: must be hold, store or retry"],
     ["routes: [{ required: yes }]", "http.routes[0].required: must be true or false: write true"],
     ["routes: [{ wait: 1h }]", "http.routes[0].wait: must be 0ms to 30s, not 1h"],
-    ["routes: [{ key: request_id }]", "http.routes[0].key: must be like header:x-request-id, or json:/request_id"],
+    ["routes: [{ key: request_id }]", "http.routes[0].key: must be like header:x-request-id, json:/request_id"],
     ["routes: [{}, { preset: paypal }]", "http.routes[1].preset: must be ietf, stripe or acp"],
   ])("say what is wrong with %s", (yaml, why) => {
     expect(() => load(`http:\n  ${yaml}\n`)).toThrow(why);

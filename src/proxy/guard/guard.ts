@@ -69,7 +69,7 @@ async function serveRoute(tools: GuardTools, exchange: Exchange, route: HttpRout
   if (body === undefined) return;
   if (!Buffer.isBuffer(body)) return refuse(exchange, body, route);
   try {
-    const found = key ?? keyInBody(body, route.key);
+    const found = key ?? keyInBody(body.toString(), route.key);
     if (typeof found === "object") refuse(exchange, found, route);
     else if (found === undefined && route.required) refuse(exchange, keyMissing(route), route);
     else if (found === undefined) await forward(request, response, tools.upstream, { body });

@@ -1,4 +1,6 @@
-import type { HttpField } from "../../config/http-routes.ts";
+import { valueAtPointer } from "../../base/json-pointer.ts";
+import { type HttpField, showField } from "../../config/http-routes.ts";
+import { formValues, parseJsonBody } from "../http/content.ts";
 import type { Problem } from "../http/problem.ts";
 
 /** Longest key, characters: what is left of a record's key beside the scope. */
@@ -13,27 +15,17 @@ export function keyInHeader(values: readonly string[], { names }: HttpField): st
   return checked(unquoted(value.trim()));
 }
 
-/** The key that a member of a JSON body gives; undefined = there is none. */
-export function keyInBody(body: Buffer, { names }: HttpField): string | Problem | undefined {
-  const value = memberOf(body, names);
+/** The key in a JSON body or a form, given as the result of `bodyText`; undefined = there is none. */
+export function keyInBody(text: string, field: HttpField): string | Problem | undefined {
+  if (field.kind === "form") {
+    const [first, ...others] = new Set(formValues(text, field.names[0] ?? ""));
+    if (others.length > 0) return invalid(`The request has different keys in ${showField(field)}. Send one.`);
+    return first === undefined ? undefined : checked(first);
+  }
+  const value = valueAtPointer(parseJsonBody(text), field.names);
   if (value === undefined || value === null) return undefined;
   if (typeof value === "string" || Number.isSafeInteger(value)) return checked(String(value));
-  return invalid(`The member /${names.join("/")} of the body is the request's key: it must be a text.`);
-}
-
-/** A member of a JSON text by the names that lead to it; undefined = there is none, or the text is no JSON. */
-function memberOf(json: Buffer, names: readonly string[]): unknown {
-  let value: unknown;
-  try {
-    value = JSON.parse(json.toString());
-  } catch {
-    return undefined;
-  }
-  for (const name of names) {
-    if (typeof value !== "object" || value === null || !Object.hasOwn(value, name)) return undefined;
-    value = (value as Readonly<Record<string, unknown>>)[name];
-  }
-  return value;
+  return invalid(`The idempotency key in ${showField(field)} must be a string or an integer below 2^53.`);
 }
 
 /** A key in quotes, as the draft of the header has it, is the same as a bare one. */

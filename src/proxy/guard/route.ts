@@ -14,7 +14,7 @@ export function findRoute(
 /** Whether a request of this route is one that the guard has to look at. */
 export function isGuarded(route: HttpRoute | undefined, { headers }: IncomingMessage): boolean {
   if (route?.mode !== "guard") return false;
-  return route.required || route.key.kind === "json" || headers[route.key.names[0] ?? ""] !== undefined;
+  return route.required || route.key.kind !== "header" || headers[route.key.names[0] ?? ""] !== undefined;
 }
 
 /**

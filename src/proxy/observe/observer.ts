@@ -101,7 +101,9 @@ export function openObserver({ settings, clock, logger }: ServiceDeps, upstream:
 
 function keyOf({ rawHeaders }: IncomingMessage, { key }: HttpRoute, body: Buffer | undefined): string | undefined {
   const isHeader = key.kind === "header";
-  const found = isHeader ? keyInHeader(valuesOf(rawHeaders, key.names[0] ?? ""), key) : body && keyInBody(body, key);
+  const found = isHeader
+    ? keyInHeader(valuesOf(rawHeaders, key.names[0] ?? ""), key)
+    : body && keyInBody(body.toString(), key);
   return typeof found === "string" ? found : undefined;
 }
 

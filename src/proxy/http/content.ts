@@ -1,0 +1,81 @@
+/** Reads a request body the way web frameworks do. The upstream always receives the original bytes. */
+import type { IncomingHttpHeaders } from "node:http";
+import { brotliDecompressSync, gunzipSync, inflateRawSync, inflateSync, zstdDecompressSync } from "node:zlib";
+import { decodeText } from "../../base/file-text.ts";
+import { showSize } from "../../config/values.ts";
+import type { Problem } from "./problem.ts";
+
+type Decoder = (body: Buffer, options: { readonly maxOutputLength: number }) => Buffer;
+
+/** Synchronous, so that only one decompressed body is in memory at a time. Parsing it takes longer anyway. */
+const DECODERS: ReadonlyMap<string, Decoder> = new Map<string, Decoder>([
+  ["gzip", gunzipSync],
+  ["x-gzip", gunzipSync],
+  // Some clients omit the zlib header, whose low four bits are always 8.
+  ["deflate", (body, options) => ((body[0] ?? 0) % 16 === 8 ? inflateSync : inflateRawSync)(body, options)],
+  ["br", brotliDecompressSync],
+  ["zstd", zstdDecompressSync],
+]);
+/** Bounds the work for one request. Real clients apply one coding. */
+const CODINGS_MAX = 3;
+
+/**
+ * Decompresses and decodes a body, and drops its byte order mark. Returns a 413 problem if it decompresses to more than
+ * `maxBytes`. A body with an unknown or wrong `Content-Encoding` is read as it is, as most frameworks do.
+ */
+export function bodyText(headers: IncomingHttpHeaders, body: Buffer, maxBytes: number): string | Problem {
+  const codings = headers["content-encoding"]?.toLowerCase().split(",") ?? [];
+  let bytes = body;
+  try {
+    for (const coding of codings.slice(-CODINGS_MAX).reverse()) {
+      bytes = DECODERS.get(coding.trim())?.(bytes, { maxOutputLength: maxBytes }) ?? bytes;
+    }
+  } catch (error) {
+    if (error instanceof RangeError) {
+      const detail = `The decompressed body exceeds ${showSize(maxBytes)}. Send less, or raise http.body_max.`;
+      return { name: "body_too_long", detail };
+    }
+  }
+  return decodeText(bytes) ?? new TextDecoder().decode(bytes);
+}
+
+export function isUrlencoded(headers: IncomingHttpHeaders): boolean {
+  return /^application\/x-www-form-urlencoded\s*(;|$)/i.test(headers["content-type"] ?? "");
+}
+
+/** All values of a field in a urlencoded form. */
+export function formValues(text: string, name: string): readonly string[] {
+  return new URLSearchParams(text).getAll(name);
+}
+
+/** Parses JSON of any depth. Returns undefined if the text is not JSON. */
+export function parseJsonBody(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+const NUMBER = /[\d.eE+-]+/y;
+
+/**
+ * Like {@link parseJsonBody}, but each number becomes the string it was written as, so long ids keep their digits.
+ * A reviver could do this too, but overflows the stack on deeply nested input.
+ */
+export function parseJsonKeepingDigits(text: string): unknown {
+  if (parseJsonBody(text) === undefined) return undefined;
+  let [quoted, copied, inString] = ["", 0, false];
+  for (let at = 0; at < text.length; at++) {
+    const character = text.charAt(at);
+    if (character === "\\") at++;
+    else if (character === '"') inString = !inString;
+    else if (!inString && (character === "-" || (character >= "0" && character <= "9"))) {
+      NUMBER.lastIndex = at;
+      quoted += `${text.slice(copied, at)}"${NUMBER.exec(text)?.[0]}"`;
+      copied = NUMBER.lastIndex;
+      at = copied - 1;
+    }
+  }
+  return JSON.parse(quoted + text.slice(copied));
+}

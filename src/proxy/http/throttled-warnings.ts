@@ -1,0 +1,18 @@
+import { monotonicMs } from "../../base/clock.ts";
+import type { Logger } from "../../telemetry/logger.ts";
+
+const INTERVAL_MS = 60_000;
+
+/** `topic` must come from the configuration, such as a route's path, and never from a request: each is remembered. */
+export type ThrottledWarn = (topic: string, fields: Readonly<Record<string, unknown>>, message: string) => void;
+
+/** Logs at most one warning per topic a minute, for conditions that any request can trigger. */
+export function throttledWarnings(logger: Logger): ThrottledWarn {
+  const loggedAt = new Map<string, number>();
+  return (topic, fields, message) => {
+    const now = monotonicMs();
+    if (now - (loggedAt.get(topic) ?? Number.NEGATIVE_INFINITY) < INTERVAL_MS) return;
+    loggedAt.set(topic, now);
+    logger.warn(fields, message);
+  };
+}
