@@ -1,8 +1,8 @@
 /** An attempt at a request that reaches the service once: begun, kept alive and ended by calls within the process. */
-import { hostname } from "node:os";
 import type { BeginRequest__Output } from "../api/gen/onceward/v1/BeginRequest.ts";
 import type { BeginResponse } from "../api/gen/onceward/v1/BeginResponse.ts";
 import type { CompleteRequest__Output } from "../api/gen/onceward/v1/CompleteRequest.ts";
+import type { GetResponse } from "../api/gen/onceward/v1/GetResponse.ts";
 import type { RecordAddress__Output } from "../api/gen/onceward/v1/RecordAddress.ts";
 import type { Result__Output } from "../api/gen/onceward/v1/Result.ts";
 import { monotonicMs } from "../base/clock.ts";
@@ -11,6 +11,7 @@ import { runAfter, sleep } from "../base/wait.ts";
 import { type CallResult, type Rpc, runCall } from "./call.ts";
 import type { Caller } from "./caller.ts";
 import type { ServiceDeps } from "./context.ts";
+import { MARKED_OWNER, withOldAddress } from "./old-address.ts";
 import { RPCS } from "./rpcs.ts";
 import type { ErrorStatus } from "./status.ts";
 
@@ -25,10 +26,11 @@ const RENEW_SHARE = 1 / 3;
 const RENEW_SHARE_AFTER_FAILURE = 1 / 20;
 
 const { IdempotencyService: RPC } = RPCS;
-const OWNER = hostname().slice(0, 64);
 
 export interface AttemptRequest {
   readonly address: RecordAddress__Output;
+  /** Where earlier builds stored this record, if that differs from `address`. It costs one more read. */
+  readonly oldAddress?: RecordAddress__Output | undefined;
   /** What the request asks for; another one under the same key is a mismatch. */
   readonly fingerprint: BeginRequest__Output["fingerprint"];
   /** Whether a request whose fate is unknown is held for an operator, or may reach the service again. */
@@ -58,30 +60,47 @@ function call<Request extends object, Response>(
 
 /** Asks whether a request may reach the service. The caller's signal ends only the wait for another attempt. */
 export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, caller: Caller): Promise<BeginResult> {
-  const { address, fingerprint, lapsePolicy, ordering = null } = wanted;
+  const { address, oldAddress, fingerprint, lapsePolicy, ordering = null } = wanted;
   const request: BeginRequest__Output = {
-    ...{ address, fingerprint, lapsePolicy, ordering, attemptId: uniqueId(), owner: OWNER },
+    ...{ address, fingerprint, lapsePolicy, ordering, attemptId: uniqueId(), owner: MARKED_OWNER },
     ...{ leaseMs: String(wanted.leaseMs), waitMs: "0", retentionMs: "0", maxAttempts: 0 },
   };
+  const begin = { request, caller, oldAddress };
   // Most requests are the first of their key: to look first costs less than to prepare a wait.
-  let result = await askBegin(deps, { request, caller }, BEGIN_MS_MAX);
+  let result = await askBegin(deps, begin, BEGIN_MS_MAX);
   const waitMs = Math.min(wanted.waitMs, deps.settings.wait_max);
   if ("response" in result && result.response.outcome === "IN_PROGRESS" && waitMs > 0 && !caller.signal().aborted) {
-    result = await askBegin(deps, { request: { ...request, waitMs: String(waitMs) }, caller }, BEGIN_MS_MAX);
+    result = await askBegin(deps, { ...begin, request: { ...request, waitMs: String(waitMs) } }, BEGIN_MS_MAX);
   }
   if ("response" in result) return { ...result, attempt: startedAttempt(deps, address, result.response, caller) };
-  if (isPassing(result.error)) void giveUp(deps, { request, caller });
+  if (isPassing(result.error)) void giveUp(deps, begin);
   return result;
 }
 
-interface BeginCall {
+/** Reads a record. While the store is unavailable it retries for `forMs`, by default as long as a Begin does. */
+export function getRecord(
+  deps: ServiceDeps,
+  address: RecordAddress__Output,
+  caller: Caller,
+  forMs: number = BEGIN_MS_MAX,
+): Promise<CallResult<GetResponse>> {
+  const get = () => call(deps, ["Get", RPC.Get], { request: { address, waitMs: "0" }, caller });
+  return untilAnswered(get, { forMs, stopping: deps.stopping });
+}
+
+interface BeginCall extends Pick<AttemptRequest, "oldAddress"> {
   readonly request: BeginRequest__Output;
   readonly caller: Caller;
 }
 
 /** Repeats a Begin until it is answered, since one without an answer may have begun. */
 async function askBegin(deps: ServiceDeps, begin: BeginCall, forMs: number): Promise<CallResult<BeginResponse>> {
-  return untilAnswered(() => call(deps, ["Begin", RPC.Begin], begin), { forMs, stopping: deps.stopping });
+  const store = begin.oldAddress === undefined ? deps.store : withOldAddress(deps.store, begin.oldAddress);
+  const rpc: Rpc<BeginRequest__Output, BeginResponse> = {
+    priority: RPC.Begin.priority,
+    run: (_, request, caller) => RPC.Begin.run(deps, request, caller, store),
+  };
+  return untilAnswered(() => call(deps, ["Begin", rpc], begin), { forMs, stopping: deps.stopping });
 }
 
 /** Looks for an attempt that may have begun for nobody, and gives it back, so that the key is not held for nothing. */
@@ -117,6 +136,7 @@ interface Started {
 export class GuardedAttempt {
   readonly #deps: ServiceDeps;
   readonly #started: Started;
+  readonly #leaseLost = new AbortController();
   #stopTimer = () => {};
   #isOver = false;
 
@@ -129,6 +149,14 @@ export class GuardedAttempt {
   /** Fencing token; undefined = the store gave no answer, and the namespace lets requests pass then. */
   get token(): string | undefined {
     return this.#started.token;
+  }
+
+  /**
+   * Aborts when a renewal finds that the attempt was taken over, resolved, forgotten or lost. An unavailable store does
+   * not abort it: a lapsed lease can still be renewed or completed until another attempt starts.
+   */
+  get signal(): AbortSignal {
+    return this.#leaseLost.signal;
   }
 
   /** 1 for the first attempt. */
@@ -199,8 +227,10 @@ export class GuardedAttempt {
     const request = { address, fencingToken: token, leaseMs: String(leaseMs) };
     const result = await call(this.#deps, ["Renew", RPC.Renew], { request, caller });
     if (this.#isOver) return;
-    // The service cannot be called back: where the lease is lost, its answer is recorded as a late one.
-    if ("response" in result && result.response.outcome !== "RENEWED") return;
+    if ("response" in result && result.response.outcome !== "RENEWED") {
+      this.#leaseLost.abort(new Error(`the lease was lost (${result.response.outcome})`));
+      return;
+    }
     this.#renewAfter(leaseMs * ("response" in result ? RENEW_SHARE : RENEW_SHARE_AFTER_FAILURE));
   }
 }

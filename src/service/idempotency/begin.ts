@@ -31,6 +31,8 @@ const LEASE: Bounds = { min: LEASE_MS_MIN, max: LEASE_MS_MAX };
 const RETENTION: Bounds = { min: RETENTION_MS_MIN, max: RETENTION_MS_MAX };
 const LAPSE_POLICY = { TAKE_OVER: "take_over", HOLD: "hold" } as const;
 
+type BeginStore = Pick<ServiceDeps["store"], "begin">;
+
 /** A Begin whose fields are within their bounds and whose defaults are filled in. */
 interface PreparedBegin {
   readonly at: RecordAddress;
@@ -39,11 +41,16 @@ interface PreparedBegin {
 }
 
 /** May I run this effect now? Waits, if asked to, while another attempt of the address is live. */
-export async function begin(deps: ServiceDeps, request: BeginRequest__Output, caller: Caller): Promise<BeginResponse> {
+export async function begin(
+  deps: ServiceDeps,
+  request: BeginRequest__Output,
+  caller: Caller,
+  store: BeginStore = deps.store,
+): Promise<BeginResponse> {
   const prepared = prepareBegin(deps, request, caller.traceparent, deps.settings.wait_max);
   const progress = { answered: false };
   try {
-    return answered(deps, prepared.at, await beginOrWait(deps, prepared, caller, progress));
+    return answered(deps, prepared.at, await beginOrWait({ store, waiting: deps.waiting }, prepared, caller, progress));
   } catch (error) {
     return unguardedStart(deps, prepared, error, progress.answered);
   }
@@ -104,7 +111,7 @@ export function prepareBegin(
 
 /** `progress.answered` is set once the store has said that another attempt is live. */
 function beginOrWait(
-  { store, waiting }: ServiceDeps,
+  { store, waiting }: Pick<ServiceDeps, "waiting"> & { readonly store: BeginStore },
   { at, command, waitMs }: PreparedBegin,
   caller: Caller,
   progress: { answered: boolean },
