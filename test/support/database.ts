@@ -34,7 +34,7 @@ export function toolPath(name: string): string {
   try {
     return realpathSync(join(TOOLS, name));
   } catch (cause) {
-    throw new Error(`${name} is missing: npm test installs it, or says what to install`, { cause });
+    throw new Error(`${name} is missing: npm run test:all installs it, or says what to install`, { cause });
   }
 }
 
