@@ -11,7 +11,7 @@ import {
 import { recordNow, type TransitionContext } from "./transition-context.ts";
 
 /** Saves a recovery point and renews the lease. */
-export interface CheckpointCommand extends RenewCommand {
+export interface CheckpointCommand extends Omit<RenewCommand, "endLease"> {
   readonly name: string;
   /** Rises with each checkpoint of a record. With 0 the last arrival wins. */
   readonly step: bigint;

@@ -19,6 +19,8 @@ export interface RenewCommand {
   /** Longest time that an attempt may hold its lease by renewing it, from its start. */
   readonly leaseTotalMs: DurationMs;
   readonly retention: Retention;
+  /** Ends the lease now instead of extending it. */
+  readonly endLease?: boolean;
 }
 
 /** Why a call that needs the current attempt is rejected. */
@@ -35,11 +37,18 @@ export function decideRenew(
   const asOf = recordNow(record, at);
   const held = findHeldAttempt(record, command.token, asOf);
   if (held.kind !== "held") return { outcome: held };
+  if (command.endLease) return endLease(held.record, asOf);
   const now = attemptNow(held.record, at, asOf);
   const write = extendLease(held.record, command, now);
   const reservation = renewReservation(write, at, now);
   if (reservation === "gone") return { outcome: { kind: "fenced" } };
   return { outcome: { kind: "renewed", leaseLeftMs: timeLeft(write.leaseUntil, now) }, write, ...reservation };
+}
+
+/** The stream is not changed: other records stay out until the reservation ends, as after a crash. */
+function endLease(record: RunningRecord, now: EpochMs): Decision<RenewOutcome> {
+  const write = { ...record, leaseUntil: earliestOf(record.leaseUntil, now), updatedAt: now };
+  return { outcome: { kind: "renewed", leaseLeftMs: durationMs(0) }, write };
 }
 
 /** The current time for decisions about a running record: never before its last change, nor before its stream's. */

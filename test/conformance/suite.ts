@@ -7,6 +7,7 @@ import { checkpointCases } from "./checkpoint.cases.ts";
 import { clockCases } from "./clock.cases.ts";
 import { completeCases } from "./complete.cases.ts";
 import { correctedCases } from "./corrected.cases.ts";
+import { endLeaseCases } from "./end-lease.cases.ts";
 import { forgetCases } from "./forget.cases.ts";
 import type { Harness, OpenHarness } from "./harness.ts";
 import { lackingCases } from "./lacking.cases.ts";
@@ -47,6 +48,7 @@ export function conformance(name: string, open: OpenHarness): void {
     orderingRowCases(on);
     beginCases(on);
     lapseCases(on);
+    endLeaseCases(on);
     completeCases(on);
     lackingCases(on);
     attemptCases(on);

@@ -33,6 +33,7 @@ const ENDINGS: readonly (readonly [string, (subject: Subject, token: bigint) => 
   ["a failure", (subject, token) => subject.complete(token, { kind: "failed" })],
   ["a retryable failure", (subject, token) => subject.complete(token, { kind: "retryable" })],
   ["a release", (subject, token) => subject.release(token)],
+  ["the end of its lease", (subject, token) => subject.renew(token, { endLease: true })],
   ["a forget", (subject) => subject.forget()],
 ];
 const RESOLUTIONS = ["succeeded", "failed", "retry"] as const;

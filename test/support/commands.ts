@@ -94,6 +94,7 @@ export function renewCommand(token: bigint, parts: RenewParts = {}): RenewComman
     token: fencingToken(token),
     leaseMs: durationMs(parts.leaseMs ?? 0),
     leaseTotalMs: durationMs(parts.leaseTotalMs ?? LEASE_TOTAL),
+    endLease: parts.endLease ?? false,
     retention: retention(parts.retention),
   };
 }

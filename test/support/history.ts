@@ -167,7 +167,11 @@ const complete = fc.record({
 });
 
 const renewal = { leaseMs: lengthOrDefault, leaseTotalMs: fc.constantFrom(MINUTE, HOUR, DAY), retention };
-const renew = fc.record({ call: fc.constant("renew" as const), token, parts: fc.record(renewal) });
+const renew = fc.record({
+  call: fc.constant("renew" as const),
+  token,
+  parts: fc.record({ ...renewal, endLease: fc.constantFrom(false, false, true) }),
+});
 const checkpoint = fc.record({
   call: fc.constant("checkpoint" as const),
   token,

@@ -189,7 +189,8 @@ class ReferenceStore implements IdempotencyStore {
     const ended = write !== undefined && write.state !== "in_progress";
     const record = duplicate ? { ...left, duplicates: left.duplicates + 1 } : left;
     this.#entries.set(id, { record, waited: !ended && (before?.waited ?? false) });
-    if (ended && before?.waited) for (const wake of this.#watches.get(id) ?? []) setImmediate(wake);
+    const lapsed = write?.state === "in_progress" && write.leaseUntil <= write.updatedAt;
+    if ((ended || lapsed) && before?.waited) for (const wake of this.#watches.get(id) ?? []) setImmediate(wake);
     return outcome;
   }
 

@@ -289,7 +289,7 @@ function getRequest(reader: ProtobufReader, into?: GetRequest__Output | null): G
 }
 
 function renewRequest(reader: ProtobufReader, into?: RenewRequest__Output | null): RenewRequest__Output {
-  const message: RenewRequest__Output = into ?? { address: null, fencingToken: "0", leaseMs: "0" };
+  const message: RenewRequest__Output = into ?? { address: null, fencingToken: "0", leaseMs: "0", endLease: false };
   let outer = 0;
   for (;;) {
     switch (reader.next()) {
@@ -305,6 +305,9 @@ function renewRequest(reader: ProtobufReader, into?: RenewRequest__Output | null
         break;
       case 3:
         message.leaseMs = reader.uint64();
+        break;
+      case 4:
+        message.endLease = reader.boolean();
         break;
       default:
         reader.skip();

@@ -460,6 +460,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":1,"name":"address","type":"onceward.v1.RecordAddress"},
     {"number":2,"name":"fencingToken","type":"uint64"},
     {"number":3,"name":"leaseMs","type":"uint64"},
+    {"number":4,"name":"endLease","type":"bool"},
   ],
   "onceward.v1.RenewResponse": [
     {"number":1,"name":"outcome","type":["OUTCOME_UNSPECIFIED","RENEWED","FENCED","FINISHED","NOT_FOUND"]},

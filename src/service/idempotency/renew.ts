@@ -22,7 +22,7 @@ export async function renew(deps: ServiceDeps, request: RenewRequest__Output): P
   fields.check();
   const outcome: RenewOutcome = isUnguarded(command.token)
     ? { kind: "not_found" }
-    : await deps.store.renew(at, command);
+    : await deps.store.renew(at, { ...command, endLease: request.endLease });
   observe(deps, at, "Renew", outcome.kind);
   return { outcome: OUTCOME[outcome.kind], leaseMs: outcome.kind === "renewed" ? outcome.leaseLeftMs : 0 };
 }

@@ -255,7 +255,9 @@ export class EmbeddedStore implements IdempotencyStore {
     if (lastToken !== undefined) this.#lastToken = lastToken;
     this.#counts.clear(id);
     const before = found.entry?.record;
-    const ends = before?.state === "in_progress" && (next.state !== "in_progress" || next.token !== before.token);
+    const ends =
+      before?.state === "in_progress" &&
+      (next.state !== "in_progress" || next.token !== before.token || next.leaseUntil < before.leaseUntil);
     const onDurable = ends && this.#watchers.has(id) ? () => this.#watchers.wake(id) : undefined;
     return this.#commit.add({ id, entry, stream, writes, lastToken, onDurable });
   }

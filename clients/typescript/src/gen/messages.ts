@@ -433,6 +433,7 @@ export interface Messages {
     readonly address: Messages["RecordAddress"] | undefined;
     readonly fencingToken: Uint64;
     readonly leaseMs: Uint64;
+    readonly endLease: boolean;
   };
   RenewResponse: {
     readonly outcome: "OUTCOME_UNSPECIFIED" | "RENEWED" | "FENCED" | "FINISHED" | "NOT_FOUND";
@@ -600,7 +601,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   RecordAddress: [[1,"namespace","string"], [2,"operation","string"], [3,"stream","string"], [4,"key","string"]],
   ReleaseRequest: [[1,"address","RecordAddress"], [2,"fencingToken","uint64"]],
   ReleaseResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RELEASED","FENCED","FINISHED","NOT_FOUND"]]],
-  RenewRequest: [[1,"address","RecordAddress"], [2,"fencingToken","uint64"], [3,"leaseMs","uint64"]],
+  RenewRequest: [[1,"address","RecordAddress"], [2,"fencingToken","uint64"], [3,"leaseMs","uint64"], [4,"endLease","bool"]],
   RenewResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RENEWED","FENCED","FINISHED","NOT_FOUND"]], [2,"leaseMs","uint64"]],
   Reservation: [[1,"sequence","uint64"], [2,"leaseMs","uint64"], [3,"revoked","bool"]],
   ResetRequest: [[1,"namespace","string"], [2,"stream","string"], [4,"to","uint64"], [5,"reason","string"], [6,"actor","string"], [3,"expectedLast","uint64","optional","_expectedLast"], [7,"epoch","uint64","optional","_epoch"]],

@@ -68,6 +68,7 @@ export interface RenewRequest {
   address?: RecordAddress | null | undefined;
   fencingToken?: bigint | undefined;
   leaseMs?: number | undefined;
+  endLease?: boolean | undefined;
 }
 
 export interface CheckpointRequest {
@@ -185,6 +186,7 @@ function renewRequest(out: ProtobufWriter, message: RenewRequest): void {
   }
   out.integer(2, message.fencingToken);
   out.integer(3, message.leaseMs);
+  out.boolean(4, message.endLease);
 }
 
 function checkpointRequest(out: ProtobufWriter, message: CheckpointRequest): void {

@@ -1078,7 +1078,15 @@ type RenewRequest struct {
 	FencingToken uint64 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	// Length of the lease from now, milliseconds. 100..3600000 (1 h); 0 = the length given at Begin. A lease
 	// never moves backward, nor past its total of 24 h by default.
-	LeaseMs       uint64 `protobuf:"varint,3,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
+	LeaseMs uint64 `protobuf:"varint,3,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
+	// End the lease now instead of extending it: the effect has stopped and its outcome is unknown. Waiting
+	// calls wake, and the record's lapse policy applies to the next Begin. A late Complete is still accepted,
+	// and a reservation in a stream keeps its end. The response is `RENEWED` with `lease_ms` 0.
+	//
+	// Set it only if the effect is safe to repeat while one of its requests is still in flight. Wait for any
+	// other Renew first, which would revive the lease. Send `lease_ms` 100 with it, so that a sidecar that does
+	// not know this field does not extend the lease by its full length.
+	EndLease      bool `protobuf:"varint,4,opt,name=end_lease,json=endLease,proto3" json:"end_lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1132,6 +1140,13 @@ func (x *RenewRequest) GetLeaseMs() uint64 {
 		return x.LeaseMs
 	}
 	return 0
+}
+
+func (x *RenewRequest) GetEndLease() bool {
+	if x != nil {
+		return x.EndLease
+	}
+	return false
 }
 
 // Whether the attempt is still the caller's.
@@ -2301,11 +2316,12 @@ const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	"\await_ms\x18\x02 \x01(\x04R\x06waitMs\"P\n" +
 	"\vGetResponse\x12\x14\n" +
 	"\x05found\x18\x01 \x01(\bR\x05found\x12+\n" +
-	"\x06record\x18\x02 \x01(\v2\x13.onceward.v1.RecordR\x06record\"\x84\x01\n" +
+	"\x06record\x18\x02 \x01(\v2\x13.onceward.v1.RecordR\x06record\"\xa1\x01\n" +
 	"\fRenewRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12#\n" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x12\x19\n" +
-	"\blease_ms\x18\x03 \x01(\x04R\aleaseMs\"\xc2\x01\n" +
+	"\blease_ms\x18\x03 \x01(\x04R\aleaseMs\x12\x1b\n" +
+	"\tend_lease\x18\x04 \x01(\bR\bendLease\"\xc2\x01\n" +
 	"\rRenewResponse\x12<\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\".onceward.v1.RenewResponse.OutcomeR\aoutcome\x12\x19\n" +
 	"\blease_ms\x18\x02 \x01(\x04R\aleaseMs\"X\n" +

@@ -82,12 +82,16 @@ function writeDurations(into: Buffer, from: number, durations: readonly Duration
 }
 
 export function renewArguments(command: RenewCommand): Argument[] {
+  return [...leaseArguments(command), command.endLease ? 1 : 0];
+}
+
+function leaseArguments(command: RenewCommand): Argument[] {
   return [token(command.token), command.leaseMs, command.leaseTotalMs, command.retention.unfinished];
 }
 
 export function checkpointArguments(command: CheckpointCommand): Argument[] {
   const { name, step, data } = command;
-  return [...renewArguments(command), packCheckpoint({ name, step, data, savedAt: epochMs(0) })];
+  return [...leaseArguments(command), packCheckpoint({ name, step, data, savedAt: epochMs(0) })];
 }
 
 export function releaseArguments(command: ReleaseCommand): Argument[] {

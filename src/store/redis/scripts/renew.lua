@@ -4,6 +4,7 @@ ARGV[1]  fencing token held by the caller, decimal string, at most 2^53
 ARGV[2]  lease length asked for, ms; 0 = the length given at Begin
 ARGV[3]  longest lease in all, from the attempt's start, ms
 ARGV[4]  retention of an unfinished record, ms
+ARGV[5]  1 = end the lease now and leave the stream unchanged; 0 = extend it
 Returns  {"renewed", lease_left_ms} | {"fenced"} | {"finished"} | {"not_found"}
 Writes   the record's instants, its entry in the index and its stream, on "renewed"; nothing otherwise
 ]]
@@ -11,6 +12,12 @@ Writes   the record's instants, its entry in the index and its stream, on "renew
 if damaged then return { 'damaged' } end
 local caller_token = tonumber(ARGV[1])
 -- @include lib/find-held-attempt.lua
+if tonumber(ARGV[5]) == 1 then
+  call('SETRANGE', record_key, '16', pack('>I6I6', math.min(deadline, now), now))
+  -- @include lib/add-to-index.lua
+  -- @include lib/wake.lua
+  return { 'renewed', 0 }
+end
 local asked, total, unfinished = tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])
 local lease_until, record_until
 if n_ordering > 0 then

@@ -531,6 +531,7 @@ class RenewRequest(google.protobuf.message.Message):
     ADDRESS_FIELD_NUMBER: builtins.int
     FENCING_TOKEN_FIELD_NUMBER: builtins.int
     LEASE_MS_FIELD_NUMBER: builtins.int
+    END_LEASE_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
         """Which effect: the address given to Begin, with all its parts. Required."""
@@ -542,15 +543,25 @@ class RenewRequest(google.protobuf.message.Message):
     """Length of the lease from now, milliseconds. 100..3600000 (1 h); 0 = the length given at Begin. A lease
     never moves backward, nor past its total of 24 h by default.
     """
+    end_lease: builtins.bool
+    """End the lease now instead of extending it: the effect has stopped and its outcome is unknown. Waiting
+    calls wake, and the record's lapse policy applies to the next Begin. A late Complete is still accepted,
+    and a reservation in a stream keeps its end. The response is `RENEWED` with `lease_ms` 0.
+
+    Set it only if the effect is safe to repeat while one of its requests is still in flight. Wait for any
+    other Renew first, which would revive the lease. Send `lease_ms` 100 with it, so that a sidecar that does
+    not know this field does not extend the lease by its full length.
+    """
     def __init__(
         self,
         *,
         address: onceward.v1.types_pb2.RecordAddress | None = ...,
         fencing_token: builtins.int = ...,
         lease_ms: builtins.int = ...,
+        end_lease: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["address", b"address"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "fencing_token", b"fencing_token", "lease_ms", b"lease_ms"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "end_lease", b"end_lease", "fencing_token", b"fencing_token", "lease_ms", b"lease_ms"]) -> None: ...
 
 global___RenewRequest = RenewRequest
 

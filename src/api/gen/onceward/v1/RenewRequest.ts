@@ -7,10 +7,12 @@ export interface RenewRequest {
   'address'?: (_onceward_v1_RecordAddress | null);
   'fencingToken'?: (number | string | Long);
   'leaseMs'?: (number | string | Long);
+  'endLease'?: (boolean);
 }
 
 export interface RenewRequest__Output {
   'address': (_onceward_v1_RecordAddress__Output | null);
   'fencingToken': (string);
   'leaseMs': (string);
+  'endLease': (boolean);
 }

@@ -1,0 +1,48 @@
+import { describe, expect, it } from "vitest";
+import { LEASE } from "../support/commands.ts";
+import { streamOf } from "../support/ordered.ts";
+import { reach } from "../support/situations.ts";
+import type { Harness } from "./harness.ts";
+
+const END = { endLease: true, leaseMs: 100 };
+
+/** Renew with `end_lease`: the effect has stopped, and its outcome is unknown. */
+export function endLeaseCases(on: () => Harness): void {
+  async function ended() {
+    const subject = await reach(on(), "with a live lease");
+    expect(await subject.renew(subject.token, END)).toEqual({ kind: "renewed", leaseLeftMs: 0 });
+    return subject;
+  }
+
+  describe("ending a lease", () => {
+    it("lets the next Begin take over immediately, with maybe_executed", async () => {
+      const record = { attempts: 2, maybeExecuted: true };
+      expect(await (await ended()).begin()).toMatchObject({ kind: "started", takeover: true, record });
+    });
+
+    it("leaves the outcome unresolved under HOLD", async () => {
+      expect(await (await ended()).begin({ lapsePolicy: "hold" })).toMatchObject({ kind: "unresolved" });
+    });
+
+    it("still accepts a late Complete", async () => {
+      const subject = await ended();
+      expect(await subject.complete(subject.token)).toMatchObject({ kind: "stored" });
+      expect(await subject.begin()).toMatchObject({ kind: "replay" });
+    });
+
+    it("does not affect a later attempt when the request is delayed", async () => {
+      const subject = await ended();
+      await subject.begin();
+      expect(await subject.renew(subject.token, END)).toEqual({ kind: "fenced" });
+      expect(await subject.begin()).toMatchObject({ kind: "in_progress" });
+    });
+
+    it("keeps the stream reserved for the retry", async () => {
+      const stream = streamOf(on(), "monotonic");
+      const first = stream.effect(1n);
+      await first.renew((await first.start()).record.token, END);
+      expect(await stream.effect(2n).begin()).toMatchObject({ kind: "stream_busy", leaseLeftMs: LEASE });
+      expect(await first.begin()).toMatchObject({ kind: "started", takeover: true });
+    });
+  });
+}
