@@ -15,6 +15,7 @@ const UNASKED: Readonly<Record<string, Message>> = {
   renew: { outcome: "RENEWED", lease_ms: "30000" },
   renew_lease: { outcome: "RENEWED", validity_ms: "30000" },
   release_lease: { outcome: "RELEASED" },
+  get: { found: false },
 };
 
 /** What has been asked, and what of it was not as the scenario says. */
@@ -35,6 +36,8 @@ class Script {
 
   /** Steps of different keys may come in any order, those of one key in theirs. */
   answer(rpc: string, request: Message): Promise<Fate> {
+    // Unlike a heartbeat, it needs a step: ending a lease too early can run an effect twice.
+    if (rpc === "renew" && request.end_lease === true) return this.answer("end_lease", request);
     const key = keyOf(request);
     const index = this.#left.findIndex(({ expect }) => {
       const wanted = Object.values(expect)[0];
