@@ -1,7 +1,7 @@
 /** What the Java programs of the tests need beside them. */
 import { startDatabase } from "../../support/database.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
-import { openTcp } from "./tcp.ts";
+import { openTcp } from "../../support/tcp.ts";
 
 /** A sidecar, PostgreSQL, MariaDB, a file for SQLite and H2; `env` tells the programs where they are. */
 export async function startServers() {
