@@ -5,8 +5,6 @@ import { metricsPage } from "../monitoring/source/metrics-page.ts";
 import { rulesFile } from "../monitoring/source/rules.ts";
 import { ERRORS } from "../src/base/errors.ts";
 import { describeSettings } from "../src/config/describe.ts";
-import { variableName } from "../src/config/load.ts";
-import { SETTINGS } from "../src/config/settings.ts";
 import { ANNOTATIONS, PREFIX } from "../src/injector/annotations.ts";
 import { LIBRARY_SCHEMA, librarySchema, valuesTable } from "./charts.ts";
 
@@ -20,7 +18,7 @@ export interface Document {
 
 /** Pages with parts that are generated. */
 const PARTLY = [
-  ...["README.md", "docs/calling.md", "docs/ordering.md", "docs/leases.md", "docs/kubernetes.md"],
+  ...["docs/calling.md", "docs/ordering.md", "docs/leases.md", "docs/kubernetes.md"],
   ...["charts/onceward-lib/README.md", "charts/onceward/README.md"],
 ];
 
@@ -53,7 +51,6 @@ export const DOCUMENTS: readonly Document[] = [
 
 /** What stands in a page between `<!-- generated: name -->` and `<!-- end -->`. */
 const PARTS: Readonly<Record<string, () => string>> = {
-  "main settings": mainSettingsTable,
   annotations: annotationsTable,
   "values of onceward-lib": () => valuesTable("onceward-lib"),
   "values of onceward": () => valuesTable("onceward"),
@@ -61,19 +58,6 @@ const PARTS: Readonly<Record<string, () => string>> = {
   "consumer example": () => python("consume.py"),
   "lease example": () => python("report.py"),
 };
-
-/** What most people set, by what they want to do; `docs/configuration.md` has the others. */
-const MAIN_SETTINGS = ["store", "listen", "lease", "retention", "tombstone_retention"] as const;
-
-function mainSettingsTable(): string {
-  const rows = MAIN_SETTINGS.map((name) => {
-    const { default: value, meaning } = SETTINGS[name];
-    return `| \`${variableName(name)}\` | \`${value}\` | ${meaning} |`;
-  });
-  const telemetry = "Where traces and metrics are pushed by OTLP; `/metrics` is served in any case.";
-  rows.push(`| \`OTEL_EXPORTER_OTLP_ENDPOINT\` | – | ${telemetry} |`);
-  return ["| environment | default | meaning |", "|---|---|---|", ...rows].join("\n");
-}
 
 function annotationsTable(): string {
   const rows = Object.entries(ANNOTATIONS).map(([name, { meaning }]) => `| \`${PREFIX}${name}\` | ${meaning} |`);

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
@@ -6,14 +6,14 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { sleep } from "../../src/base/wait.ts";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { type RunningSidecar, startProcess } from "../support/sidecar.ts";
-import { follow, page, ROOT, run, sqlOf, stepsOf } from "./followed.ts";
+import { exampleOf, follow, page, ROOT, run, sqlOf, stepsOf } from "./followed.ts";
 
 const PYTHON_PACKAGES = ["grpcio-tools==1.85.1", "googleapis-common-protos==1.76.0"];
 const INSTALL_MS = 240_000;
 
 /** Each page with what people are told to try, and at least how many commands that is. */
 const PAGES = [
-  ["README.md", 3],
+  ["docs/concepts.md", 3],
   ["docs/calling.md", 6],
   ["docs/ordering.md", 12],
   ["docs/leases.md", 3],
@@ -40,6 +40,16 @@ describe("a page, followed by a stranger", () => {
     for await (const { asked, printed, prints } of follow(steps, sidecar.ready)) {
       expect(printed, asked).toContain(prints);
     }
+  });
+});
+
+describe("the README's client example", () => {
+  it("charges on the first run and replays on the second", { timeout: 120_000 }, async () => {
+    const script = join(directory, "readme.mts");
+    const client = JSON.stringify(join(ROOT, "clients/typescript/src/index.ts"));
+    writeFileSync(script, exampleOf(page("README.md")).replace('"@onceward/client"', client));
+    const charge = () => run(process.execPath, [script], { ONCEWARD_ADDRESS: sidecar.ready.listen });
+    expect([await charge(), await charge()]).toEqual(["charging\n100\n", "100\n"]);
   });
 });
 

@@ -17,7 +17,7 @@ const projectOf = (way: string) => join(folder, `${way}, für 100 %`);
 const checkout = join(folder, "onceward");
 /** What the README says to a stranger, who has the checkout beside the project. */
 const [start = ""] = linesOf(page("README.md"), "checkout");
-const [install = "", serve = ""] = linesOf(page("README.md"), "install");
+const [install = "", serve = ""] = linesOf(page("docs/install.md"), "install");
 let tarball = "";
 let oldNode = "";
 /** By version. */
