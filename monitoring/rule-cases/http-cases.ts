@@ -1,7 +1,9 @@
-import { PROCESS, type RuleCase } from "./rule-case.ts";
+import { PROCESS, type RuleCase, webhooks } from "./rule-case.ts";
 
 const answered = (answer: string) => `onceward_http_requests_total{${PROCESS},onceward_http_answer="${answer}"}`;
 const labels = { instance: "a" };
+const listening = `onceward_http_listening{${PROCESS}}`;
+const idle = { [`onceward_uptime_seconds{${PROCESS}}`]: "0+60x90", [listening]: "1x90", [answered("passed")]: "0x90" };
 
 /** When the alerts about the listener in front of a service fire and when they do not. */
 export const HTTP_CASES: readonly RuleCase[] = [
@@ -61,6 +63,41 @@ export const HTTP_CASES: readonly RuleCase[] = [
     story: "a few are repeated early",
     series: { [answered("in_progress")]: "0+1x60", [answered("carried_out")]: "0+600x60" },
     at: "45m",
+    fires: [],
+  },
+  {
+    rule: "OncewardHttpNoRequests",
+    story: "a Service bypasses the guard",
+    series: idle,
+    at: "61m",
+    fires: [{ labels, summary: "The guard at a has received no request since it started over an hour ago" }],
+  },
+  {
+    rule: "OncewardHttpNoRequests",
+    story: "the first hour has not passed",
+    series: idle,
+    at: "59m",
+    fires: [],
+  },
+  {
+    rule: "OncewardHttpNoRequests",
+    story: "one request arrived before the first scrape",
+    series: { ...idle, [answered("carried_out")]: "1x90" },
+    at: "90m",
+    fires: [],
+  },
+  {
+    rule: "OncewardHttpNoRequests",
+    story: "the proxy receives only webhooks",
+    series: { ...idle, [webhooks("taken")]: "0x5 1x85" },
+    at: "90m",
+    fires: [],
+  },
+  {
+    rule: "OncewardHttpNoRequests",
+    story: "the sidecar has no guard",
+    series: { ...idle, [listening]: "0x90" },
+    at: "90m",
     fires: [],
   },
 ];

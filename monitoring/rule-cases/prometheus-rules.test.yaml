@@ -683,3 +683,78 @@ tests:
       - eval_time: 45m
         alertname: OncewardHttpInProgress
         exp_alerts: []
+  - name: "OncewardHttpNoRequests: a Service bypasses the guard"
+    interval: 1m
+    input_series:
+      - series: onceward_uptime_seconds{job="onceward",instance="a"}
+        values: 0+60x90
+      - series: onceward_http_listening{job="onceward",instance="a"}
+        values: 1x90
+      - series: onceward_http_requests_total{job="onceward",instance="a",onceward_http_answer="passed"}
+        values: "0x90"
+    alert_rule_test:
+      - eval_time: 61m
+        alertname: OncewardHttpNoRequests
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: a
+            exp_annotations:
+              summary: The guard at a has received no request since it started over an hour ago
+              description: Traffic may be bypassing the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN.
+  - name: "OncewardHttpNoRequests: the first hour has not passed"
+    interval: 1m
+    input_series:
+      - series: onceward_uptime_seconds{job="onceward",instance="a"}
+        values: 0+60x90
+      - series: onceward_http_listening{job="onceward",instance="a"}
+        values: 1x90
+      - series: onceward_http_requests_total{job="onceward",instance="a",onceward_http_answer="passed"}
+        values: "0x90"
+    alert_rule_test:
+      - eval_time: 59m
+        alertname: OncewardHttpNoRequests
+        exp_alerts: []
+  - name: "OncewardHttpNoRequests: one request arrived before the first scrape"
+    interval: 1m
+    input_series:
+      - series: onceward_uptime_seconds{job="onceward",instance="a"}
+        values: 0+60x90
+      - series: onceward_http_listening{job="onceward",instance="a"}
+        values: 1x90
+      - series: onceward_http_requests_total{job="onceward",instance="a",onceward_http_answer="passed"}
+        values: "0x90"
+      - series: onceward_http_requests_total{job="onceward",instance="a",onceward_http_answer="carried_out"}
+        values: 1x90
+    alert_rule_test:
+      - eval_time: 90m
+        alertname: OncewardHttpNoRequests
+        exp_alerts: []
+  - name: "OncewardHttpNoRequests: the proxy receives only webhooks"
+    interval: 1m
+    input_series:
+      - series: onceward_uptime_seconds{job="onceward",instance="a"}
+        values: 0+60x90
+      - series: onceward_http_listening{job="onceward",instance="a"}
+        values: 1x90
+      - series: onceward_http_requests_total{job="onceward",instance="a",onceward_http_answer="passed"}
+        values: "0x90"
+      - series: onceward_webhooks_total{job="onceward",instance="a",onceward_webhook_path="/hooks/pay",onceward_webhook_result="taken"}
+        values: 0x5 1x85
+    alert_rule_test:
+      - eval_time: 90m
+        alertname: OncewardHttpNoRequests
+        exp_alerts: []
+  - name: "OncewardHttpNoRequests: the sidecar has no guard"
+    interval: 1m
+    input_series:
+      - series: onceward_uptime_seconds{job="onceward",instance="a"}
+        values: 0+60x90
+      - series: onceward_http_listening{job="onceward",instance="a"}
+        values: "0x90"
+      - series: onceward_http_requests_total{job="onceward",instance="a",onceward_http_answer="passed"}
+        values: "0x90"
+    alert_rule_test:
+      - eval_time: 90m
+        alertname: OncewardHttpNoRequests
+        exp_alerts: []

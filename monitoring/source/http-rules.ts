@@ -1,5 +1,5 @@
 import type { HttpAnswer } from "../../src/telemetry/http-answers.ts";
-import { increase, rate, type Scope } from "./expressions.ts";
+import { increase, rate, type Scope, select } from "./expressions.ts";
 import type { Rule } from "./rule.ts";
 
 const QUARTER: Scope = { all: "", namespaced: "", range: "15m" };
@@ -59,5 +59,20 @@ export const HTTP: readonly Rule[] = [
     severity: "info",
     summary: "Callers at {{ $labels.instance }} repeat requests that are still being worked on",
     remedy: "The service takes longer than they wait. Raise their time-out, or `wait` of the route.",
+  },
+  {
+    name: "OncewardHttpNoRequests",
+    // The counters start at 0 with the process, so their totals cover its whole uptime.
+    measure:
+      `max by (instance) (${select("uptime", FIVE)} and ${select("httpListening", FIVE)} == 1 ` +
+      `unless on (job, instance) (${select("httpRequests", FIVE)} > 0 or ${select("webhooks", FIVE)} > 0))`,
+    comparison: ">",
+    threshold: 3600,
+    lasts: "0m",
+    severity: "warning",
+    summary: "The guard at {{ $labels.instance }} has received no request since it started over an hour ago",
+    remedy:
+      "Traffic may be bypassing the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded " +
+      "port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN.",
   },
 ];

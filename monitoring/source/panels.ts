@@ -32,13 +32,8 @@ function query(expression: string, legend = "") {
 }
 
 function perSecond(by: string, ...of: Parameters<typeof rate>) {
-  return query(
-    `sum by (${by}) (${rate(...of)})`,
-    by
-      .split(", ")
-      .map((label) => `{{${label}}}`)
-      .join(" "),
-  );
+  const labels = by.split(", ").map((label) => `{{${label}}}`);
+  return query(`sum by (${by}) (${rate(...of)})`, labels.join(" "));
 }
 
 const OUTCOME = "onceward_outcome";
@@ -232,12 +227,16 @@ const WAITING: readonly Panel[] = [
   },
 ];
 
+const IS_PROXY = `on (instance) ${select("httpListening", HERE)} == 1`;
 const HTTP: readonly Panel[] = [
   {
     title: "Requests in front of a service",
     meaning: "By how they were answered; metrics.md has the words.",
     unit: "reqps",
-    queries: [perSecond("onceward_http_answer", "httpRequests", HERE)],
+    queries: [
+      perSecond("onceward_http_answer", "httpRequests", HERE),
+      query(`min(sum by (instance) (${rate("httpRequests", HERE)}) and ${IS_PROXY})`, "least busy proxy"),
+    ],
   },
 ];
 

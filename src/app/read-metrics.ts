@@ -32,7 +32,7 @@ export function metricsReader(deps: ServiceDeps): MetricsReader {
   };
 }
 
-function readCalls({ counters, http }: ServiceDeps) {
+function readCalls({ counters, http, settings }: ServiceDeps) {
   return {
     calls: [...counters.calls({ includeZeros: true })].map(({ namespace, call, outcome, count }) => ({
       attributes: { "onceward.namespace": namespace, "onceward.call": call, "onceward.outcome": outcome },
@@ -42,6 +42,7 @@ function readCalls({ counters, http }: ServiceDeps) {
       attributes: { "error.type": reason },
       value: counters.errors().get(reason) ?? 0,
     })),
+    httpListening: single(settings.http_listen === "" ? 0 : 1),
     httpRequests: (Object.keys(HTTP_ANSWERS) as HttpAnswer[]).map((answer) => ({
       attributes: { "onceward.http.answer": answer },
       value: http.countOf(answer),

@@ -76,6 +76,13 @@ export const METRICS = {
     meaning: "Calls ended with an error status, but for those that gRPC itself refuses.",
     attributes: ["error.type"],
   },
+  httpListening: {
+    name: "onceward.http.listening",
+    kind: "gauge",
+    unit: "{listener}",
+    meaning: "1 if the HTTP proxy is enabled (`http_listen`), otherwise 0.",
+    attributes: [],
+  },
   httpRequests: {
     name: "onceward.http.requests",
     kind: "counter",

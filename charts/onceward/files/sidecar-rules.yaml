@@ -200,3 +200,11 @@ groups:
         annotations:
           summary: Callers at {{ $labels.instance }} repeat requests that are still being worked on
           description: The service takes longer than they wait. Raise their time-out, or `wait` of the route.
+      - alert: OncewardHttpNoRequests
+        expr: max by (instance) (onceward_uptime_seconds and onceward_http_listening == 1 unless on (job, instance) (onceward_http_requests_total > 0 or onceward_webhooks_total > 0)) > 3600
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: The guard at {{ $labels.instance }} has received no request since it started over an hour ago
+          description: Traffic may be bypassing the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN.
