@@ -12,6 +12,10 @@ imagePullSecrets: []
 nativeSidecar: auto
 transport: tcp
 guardedPort: 0
+observations:
+  enabled: false
+  volume: ""
+  sizeLimit: 1Gi
 
 store:
   url: ""
@@ -47,6 +51,7 @@ resources:
     cpu: 25m
     memory: 128Mi
   limits:
+    # heapMiB + 2 x http.body_memory (guard and webhooks) + 32 MiB. See "Memory sizing" in README.md.
     memory: 256Mi
 heapMiB: 160
 

@@ -30,6 +30,15 @@
 - name: ONCEWARD_HTTP_UPSTREAM
   value: {{ printf "127.0.0.1:%d" (int $o.guardedPort) | quote }}
 {{- end }}
+{{- if and ($o.observations).enabled (not ($o.settings).http_observations) }}
+{{- /* Each sidecar needs its own file, also on a volume that replicas share. */}}
+- name: OBSERVED_POD
+  valueFrom:
+    fieldRef:
+      fieldPath: metadata.name
+- name: ONCEWARD_HTTP_OBSERVATIONS
+  value: /var/log/onceward/$(OBSERVED_POD).log
+{{- end }}
 {{- range $name, $value := $o.settings }}
 - name: ONCEWARD_{{ upper $name }}
   value: {{ $value | toString | quote }}
@@ -97,6 +106,10 @@ readinessProbe:
 {{- if include "onceward.v1.isEmbedded" . }}
 - name: {{ $o.store.data.volume | default "onceward-data" }}
   mountPath: /var/lib/onceward
+{{- end }}
+{{- if ($o.observations).enabled }}
+- name: {{ $o.observations.volume | default "onceward-observations" | quote }}
+  mountPath: /var/log/onceward
 {{- end }}
 {{- with $o.extraVolumeMounts }}
 {{ toYaml . }}

@@ -23,6 +23,11 @@
 {{- if and (include "onceward.v1.isEmbedded" .) (not $o.store.data.volume) -}}
 {{ include "onceward.v1.dataVolume" . }}
 {{ end -}}
+{{- if and ($o.observations).enabled (not ($o.observations).volume) -}}
+- name: onceward-observations
+  emptyDir:
+    sizeLimit: {{ $o.observations.sizeLimit | default "1Gi" | quote }}
+{{ end -}}
 {{- with $o.extraVolumes -}}
 {{ toYaml . }}
 {{- end -}}

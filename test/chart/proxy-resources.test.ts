@@ -1,0 +1,51 @@
+import { afterAll, describe, expect, it } from "vitest";
+import { loadSettings } from "../../src/config/load.ts";
+import { readTemplate } from "../../src/injector/template.ts";
+import { Charts, HELMS, only } from "./support/helm.ts";
+
+const charts = new Charts();
+afterAll(() => charts.remove());
+
+const MIB = 1024 * 1024;
+const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { url: "redis://redis.data:6379" } };
+
+describe.each(HELMS)("resources of the HTTP proxy, by %s", (_major, helm) => {
+  function render(values: object = {}) {
+    const objects = charts.render({ helm, values: { sidecar: { ...SIDECAR, ...values } } });
+    const { sidecar, volumes } = readTemplate(only(objects, "ConfigMap").data["sidecar.json"]).variants.tcp;
+    return { ...sidecar, volumes };
+  }
+
+  it("fits the heap, both body pools and the idle process into the default memory limit", () => {
+    const { env, resources } = render();
+    const heapMiB = Number(/--max-old-space-size=(\d+)/.exec(JSON.stringify(env))?.[1]);
+    const limitMiB = Number(resources.limits?.memory?.replace(/Mi$/, ""));
+    const poolMiB = loadSettings({}).settings.http.body_memory / MIB;
+    const idleMiB = 32;
+    expect(heapMiB + 2 * poolMiB + idleMiB).toBeLessThanOrEqual(limitMiB);
+  });
+
+  it("writes the observation log to an emptyDir, in a file named after the pod", () => {
+    const { env, volumes, volumeMounts } = render({ observations: { enabled: true, sizeLimit: "2Gi" } });
+    expect(volumes).toEqual([{ name: "onceward-observations", emptyDir: { sizeLimit: "2Gi" } }]);
+    expect(volumeMounts).toEqual([{ name: "onceward-observations", mountPath: "/var/log/onceward" }]);
+    // The kubelet expands only variables that come earlier in the list.
+    expect(env.filter(({ name }) => name.includes("OBSERV"))).toEqual([
+      { name: "OBSERVED_POD", valueFrom: { fieldRef: { fieldPath: "metadata.name" } } },
+      { name: "ONCEWARD_HTTP_OBSERVATIONS", value: "/var/log/onceward/$(OBSERVED_POD).log" },
+    ]);
+  });
+
+  it("uses an existing volume and an explicit path for the observation log", () => {
+    const extraVolumes = [{ name: "logs", persistentVolumeClaim: { claimName: "logs" } }];
+    const value = "/var/log/onceward/shop.log";
+    const { env, volumes, volumeMounts } = render({
+      observations: { enabled: true, volume: "logs" },
+      settings: { http_observations: value },
+      extraVolumes,
+    });
+    expect(volumes).toEqual(extraVolumes);
+    expect(volumeMounts).toEqual([{ name: "logs", mountPath: "/var/log/onceward" }]);
+    expect(env.filter(({ name }) => name.includes("OBSERV"))).toEqual([{ name: "ONCEWARD_HTTP_OBSERVATIONS", value }]);
+  });
+});
