@@ -22,6 +22,14 @@ const container = z.looseObject({
   lifecycle: z.looseObject({ postStart: handler, preStop: handler }).nullish(),
 });
 
+const requirement = z.looseObject({ key: z.string(), operator: z.string(), values: z.array(z.string()).nullish() });
+const nodeTerm = z.looseObject({
+  matchExpressions: z.array(requirement).nullish(),
+  matchFields: z.array(requirement).nullish(),
+});
+const requiredNodes = z.looseObject({ nodeSelectorTerms: z.array(nodeTerm).nullish() }).nullish();
+const nodeAffinity = z.looseObject({ requiredDuringSchedulingIgnoredDuringExecution: requiredNodes }).nullish();
+
 const pod = z.looseObject({
   metadata: z
     .looseObject({
@@ -41,6 +49,7 @@ const pod = z.looseObject({
     hostNetwork: z.boolean().nullish(),
     os: z.looseObject({ name: z.string() }).nullish(),
     nodeSelector: stringMap,
+    affinity: z.looseObject({ nodeAffinity }).nullish(),
   }),
 });
 
@@ -53,9 +62,22 @@ export function readPod(object: unknown): Pod | undefined {
   return result.success ? result.data : undefined;
 }
 
-/** True for a pod that runs on Windows. `os` is only a hint for the API server; most people set the node selector. */
+/** The kubelet still sets the deprecated label, and older manifests select by it. */
+const OS_LABELS = ["kubernetes.io/os", "beta.kubernetes.io/os"];
+
+/** True for a pod that cannot run on Linux. The chart's `onceward.onLinux` applies the same rule in mode policy. */
 export function isForWindows({ spec }: Pod): boolean {
-  return spec.os?.name === "windows" || spec.nodeSelector?.["kubernetes.io/os"] === "windows";
+  if (spec.os?.name === "windows" || OS_LABELS.some((label) => spec.nodeSelector?.[label] === "windows")) return true;
+  const required = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  // Terms are alternatives, and an empty term matches no node.
+  const terms = (required?.nodeSelectorTerms ?? []).filter(
+    (term) => term.matchExpressions?.length || term.matchFields?.length,
+  );
+  return terms.length > 0 && terms.every((term) => term.matchExpressions?.some(excludesLinux));
+}
+
+function excludesLinux({ key, operator, values }: z.infer<typeof requirement>): boolean {
+  return OS_LABELS.includes(key) && operator === (values?.includes("linux") ? "NotIn" : "In");
 }
 
 /** True for an init container that keeps running beside the app. */

@@ -2,10 +2,11 @@ import { createServer, type Server } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CASES } from "../chart/support/cases.ts";
 import { Charts, type Manifest, only } from "../chart/support/helm.ts";
+import { ALLOWS_LINUX, EXCLUDES_LINUX } from "../injector/placements.ts";
 import { pod } from "../injector/pods.ts";
 import { killAll } from "../support/sidecar.ts";
 import { ApiServer } from "./support/api-server.ts";
-import { install, type Mode, NAMESPACES, type Release, servedAt } from "./support/release.ts";
+import { install, type Mode, NAMESPACES, type Release, SIDECAR, servedAt } from "./support/release.ts";
 
 const charts = new Charts();
 const server = new ApiServer();
@@ -92,11 +93,53 @@ describe.each(["webhook", "policy"] as const)("whose pods are meant, by %s", (mo
     expect(await fate("apps", labelled(undefined, spec))).toBe("left");
   });
 
+  it.each(Object.entries(EXCLUDES_LINUX))("adds no sidecar to a pod that %s", async (_what, spec) => {
+    expect(await fate("apps", labelled("enabled", spec))).toMatch(/^refused: .*onceward runs on Linux only/);
+    expect(await fate("shop", labelled(undefined, spec))).toBe("left");
+  });
+
+  it.each(Object.entries(ALLOWS_LINUX))("injects a pod that %s", async (_what, spec) => {
+    expect(await fate("apps", labelled("enabled", spec))).toBe("injected");
+  });
+
   it("one that a kubelet mirrors is left, since refusing it would change nothing", async () => {
     const one = labelled("enabled");
     one.metadata.annotations = { "kubernetes.io/config.mirror": "x" };
     expect(await fate("apps", one)).toBe("left");
   });
+});
+
+describe("onceward.dev/guarded-port in mode policy", () => {
+  beforeAll(async () => server.setUp((await installed("policy")).cluster));
+  const guarded = (label?: string, spec?: object) => {
+    const one = labelled(label, spec);
+    one.metadata.annotations = { "onceward.dev/guarded-port": "http" };
+    return one;
+  };
+
+  it("is rejected with a message that names mode webhook", async () => {
+    expect(await fate("apps", guarded("enabled"))).toMatch(/^refused: .*guarded-port.*mode webhook/);
+  });
+
+  it("causes a warning if only the namespace opts in", async () => {
+    const { refused, warnings } = await server.create("shop", guarded());
+    expect(refused).toBeUndefined();
+    expect(warnings).toEqual([expect.stringMatching(/guarded-port.*mode webhook/)]);
+  });
+
+  it("is accepted on a pod that brings its own sidecar", async () => {
+    const initContainers = [{ name: "onceward", image: "mine", restartPolicy: "Always" }];
+    expect(await fate("apps", guarded("enabled", { initContainers }))).toBe("injected");
+  });
+});
+
+it.each(["webhook", "policy"] as const)("mode %s injects the volume for the observation log", async (mode) => {
+  await server.setUp((await installed(mode, { sidecar: { ...SIDECAR, observations: { enabled: true } } })).cluster);
+  const { object, invalid } = await server.create("apps", labelled("enabled"));
+  expect(invalid).toBeUndefined();
+  const name = "onceward-observations";
+  expect(object.spec.volumes).toEqual([{ name, emptyDir: { sizeLimit: "1Gi" } }]);
+  expect(object.spec.initContainers[0].volumeMounts).toEqual([{ name, mountPath: "/var/log/onceward" }]);
 });
 
 describe("where the injector cannot be reached", () => {

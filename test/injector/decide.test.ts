@@ -4,6 +4,7 @@ import { decidePod, type PodDecision } from "../../src/injector/decide.ts";
 import { readTemplate } from "../../src/injector/template.ts";
 import { apply, type Json } from "./apply.ts";
 import { OTHERS } from "./other-pods.ts";
+import { ALLOWS_LINUX, EXCLUDES_LINUX } from "./placements.ts";
 import { INJECTED, pod } from "./pods.ts";
 
 const template = readTemplate(readFileSync(new URL("./sidecar.json", import.meta.url), "utf8"));
@@ -188,5 +189,15 @@ describe("a platform whose pods keep their records themselves", () => {
     const result = injected(pod({}, { "onceward.dev/store": "redis://r" }), embedded);
     expect(result.spec).not.toHaveProperty("volumes");
     expect(sidecarOf(result)).not.toHaveProperty("volumeMounts");
+  });
+});
+
+describe("node selection", () => {
+  it.each(Object.entries(EXCLUDES_LINUX))("rejects a pod that %s", (_what, spec) => {
+    expect(decidePod(pod(spec), template)).toEqual({ kind: "refuse", why: "onceward runs on Linux only" });
+  });
+
+  it.each(Object.entries(ALLOWS_LINUX))("injects a pod that %s", (_what, spec) => {
+    expect(decidePod(pod(spec), template).kind).toBe("inject");
   });
 });

@@ -18,8 +18,15 @@
   expression: "!has(object.metadata.annotations) || !('kubernetes.io/config.mirror' in object.metadata.annotations)"
 {{- end -}}
 
+{{/* The negation of isForWindows in src/injector/pod.ts. Terms are alternatives, and an empty term matches no node. */}}
 {{- define "onceward.onLinux" -}}
-(!has(object.spec.os) || object.spec.os.name != 'windows') && (!has(object.spec.nodeSelector) || !('kubernetes.io/os' in object.spec.nodeSelector) || object.spec.nodeSelector['kubernetes.io/os'] != 'windows')
+{{- $labels := "['kubernetes.io/os', 'beta.kubernetes.io/os']" -}}
+object.spec.?os.?name.orValue('') != 'windows' &&
+!{{ $labels }}.exists(label, object.spec.?nodeSelector[?label].orValue('') == 'windows') &&
+![object.spec.?affinity.?nodeAffinity.?requiredDuringSchedulingIgnoredDuringExecution.?nodeSelectorTerms.orValue([])
+  .filter(term, has(term.matchExpressions) || has(term.matchFields))
+].exists(terms, size(terms) > 0 && terms.all(term, term.?matchExpressions.orValue([]).exists(e,
+  e.key in {{ $labels }} && e.operator == ('linux' in e.?values.orValue([]) ? 'NotIn' : 'In'))))
 {{- end -}}
 
 {{- define "onceward.offTheNodesNetwork" -}}

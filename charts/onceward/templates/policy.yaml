@@ -151,6 +151,14 @@ spec:
     - expression: variables.hasIt
       message: "the pod asks for onceward and was not given it: is the MutatingAdmissionPolicy {{ $name }} there?"
       reason: Forbidden
+    # The policy cannot add the guard. A sidecar from the library or the webhook has no "policy" in its status.
+    - expression: >-
+        !object.metadata.?annotations[?'onceward.dev/guarded-port'].hasValue() ||
+        !object.metadata.?annotations[?'onceward.dev/status'].orValue('').contains('"policy":')
+      message: >-
+        mode policy does not support onceward.dev/guarded-port, so requests would bypass the guard: install the chart
+        with mode webhook, or remove the annotation
+      reason: Forbidden
 {{- range $binding := list "pods" "namespaces" }}
 {{- if or (eq $binding "pods") $.Values.policy.namespaceOptIn }}
 ---
