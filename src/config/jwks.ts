@@ -1,0 +1,89 @@
+/** The file `http.jwks`: public keys for verifying bearer tokens. */
+import { createPublicKey, type KeyObject, type webcrypto } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { decodeText, readErrorReason } from "../base/file-text.ts";
+
+const RSA = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"];
+/** By key type or curve. Symmetric algorithms are left out: a public key must never be used as a shared secret. */
+const ALGORITHMS: Readonly<Record<string, readonly string[]>> = {
+  rsa: RSA,
+  prime256v1: ["ES256"],
+  secp384r1: ["ES384"],
+  secp521r1: ["ES512"],
+  ed25519: ["EdDSA", "Ed25519"],
+};
+export const JWT_ALGORITHMS: readonly string[] = Object.values(ALGORITHMS).flat();
+
+/** RFC 7518, section 3.3. */
+const RSA_BITS_MIN = 2048;
+const PEM_BLOCK = /-----BEGIN [A-Z ]+-----[^-]+-----END [A-Z ]+-----/g;
+const FORMATS = "a JWK set, a single JWK, PEM, or a JSON map of key ids to PEM certificates";
+
+export interface VerificationKey {
+  readonly id: unknown;
+  readonly key: KeyObject;
+  readonly algorithms: readonly string[];
+  readonly isShortRsa: boolean;
+}
+
+interface KeyFile {
+  /** Undefined if the file is unreadable or corrupt. A valid set without keys revokes all keys. */
+  readonly keys: readonly VerificationKey[] | undefined;
+  /** Why the file provides no key. */
+  readonly error: string | undefined;
+  readonly warnings: readonly string[];
+}
+
+type KeyEntry = readonly [id: unknown, material: unknown];
+
+/** Never throws. Messages do not quote the file, which may hold a private key by mistake. */
+export function readKeyFile(path: string): KeyFile {
+  const entries = readEntries(path);
+  if (typeof entries === "string") return { keys: undefined, error: entries, warnings: [] };
+  const imported = entries.map(importKey);
+  const keys = imported.filter((key) => key !== undefined);
+  const warnings = imported.flatMap((key, index) => {
+    const label = `key ${index + 1} in ${path}`;
+    if (key === undefined) return [`${label} is skipped: it is not a valid RSA, P-256, P-384, P-521 or Ed25519 key`];
+    return key.isShortRsa ? [`${label} has fewer than ${RSA_BITS_MIN} bits, which is insecure: rotate it`] : [];
+  });
+  const error = keys.length === 0 ? `${path} has no usable public key: it must be ${FORMATS}` : undefined;
+  return { keys, error, warnings };
+}
+
+function readEntries(path: string): readonly KeyEntry[] | string {
+  if (/^https?:\/\//i.test(path)) return "must be a file, not a URL: download the keys and set the file's path";
+  let bytes: Buffer;
+  try {
+    bytes = readFileSync(path);
+  } catch (error) {
+    return `cannot read ${path}: ${readErrorReason(error)}`;
+  }
+  return parseEntries(decodeText(bytes) ?? bytes.toString()) ?? `${path} is not a key file: it must be ${FORMATS}`;
+}
+
+function parseEntries(text: string): readonly KeyEntry[] | undefined {
+  if (!/^\s*[{[]/.test(text)) return text.match(PEM_BLOCK)?.map((pem) => [undefined, pem.replace(/^\s+/gm, "")]);
+  try {
+    const json = JSON.parse(text);
+    const jwks: unknown = Array.isArray(json) ? json : "kty" in json ? [json] : json.keys;
+    if (Array.isArray(jwks)) return jwks.map((jwk) => [jwk?.kid, jwk]);
+    const certificates = Object.entries(json).filter(([, value]) => String(value).includes("-----BEGIN "));
+    return certificates.length > 0 ? certificates : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function importKey([id, material]: KeyEntry): VerificationKey | undefined {
+  try {
+    // createPublicKey validates the JWK.
+    const jwk = material as webcrypto.JsonWebKey;
+    const key = createPublicKey(typeof material === "string" ? material : { key: jwk, format: "jwk" });
+    const { namedCurve, modulusLength = RSA_BITS_MIN } = key.asymmetricKeyDetails ?? {};
+    const algorithms = ALGORITHMS[namedCurve ?? key.asymmetricKeyType ?? ""];
+    return algorithms && { id, key, algorithms, isShortRsa: modulusLength < RSA_BITS_MIN };
+  } catch {
+    return undefined;
+  }
+}
