@@ -3,7 +3,7 @@ import { formatJsonPointer, parseJsonPointer } from "../base/json-pointer.ts";
 import { OPERATION_BYTES_MAX, WAIT_MS_MAX } from "../base/limits.ts";
 import { type DurationMs, durationMs } from "../base/units.ts";
 import { type HttpScope, parseScope } from "./http-scope.ts";
-import { inputSchema } from "./input-schema.ts";
+import { inputSchema, trimInput } from "./input-schema.ts";
 import { readFields, readList, readMapping, type Setting, setting } from "./setting.ts";
 import { duration, flag, oneOf, path, size } from "./values.ts";
 
@@ -20,6 +20,8 @@ const HTTP_MODES = ["guard", "observe", "off"] as const;
 
 export interface HttpRoute {
   readonly methods: readonly string[];
+  /** True if the file does not list the methods. The preset `stripe` then also matches DELETE. */
+  readonly hasDefaultMethods: boolean;
   /** Path as it is written: a name in braces stands for one segment, `*` at the end for all that follows. */
   readonly path: string;
   /** Empty = the method. */
@@ -31,6 +33,8 @@ export interface HttpRoute {
   readonly preset: (typeof HTTP_PRESETS)[number];
   /** What becomes of a key whose request ended with a status of 500 or above, or without an answer. */
   readonly ambiguous: (typeof HTTP_AMBIGUOUS)[number];
+  /** Further statuses after which the upstream has certainly done nothing, so that a retry may execute. */
+  readonly retry_on: readonly number[];
   readonly wait: DurationMs;
   readonly mode: (typeof HTTP_MODES)[number];
   /** An amount of money that `onceward report` adds up. */
@@ -48,6 +52,10 @@ export interface HttpSettings {
   readonly body_memory: number;
   /** File with the public keys that bearer tokens are verified by; empty = none. */
   readonly jwks: string;
+  /** Accepted `iss` claims; empty = any. */
+  readonly issuer: readonly string[];
+  /** Accepted `aud` claims; empty = any. */
+  readonly audience: readonly string[];
   /** The first that matches a request applies. The last one takes every POST and PATCH. */
   readonly routes: readonly HttpRoute[];
 }
@@ -63,11 +71,15 @@ const DEFAULTS: HttpSettings = {
   isBodyMaxSet: false,
   body_memory: 32 * MIB,
   jwks: "",
+  issuer: [],
+  audience: [],
   routes: [
     {
       ...{ methods: ["POST", "PATCH"], path: ALL_PATHS, operation: "", preset: "ietf", mode: "guard" },
       ...{ key: { kind: "header", names: ["idempotency-key"] }, scope: undefined, required: false },
       ...{ ambiguous: "hold", wait: durationMs(10_000), amount: undefined, currency: undefined },
+      hasDefaultMethods: true,
+      retry_on: [],
     },
   ],
 };
@@ -81,24 +93,27 @@ const PRESET_DEFAULTS: Readonly<Record<string, Readonly<Record<string, string>>>
 /** Built when it is needed: most sidecars guard no service. */
 function httpFields() {
   return {
-    body_max: setting(size({ min: 1, max: 1024 * MIB }), "10MiB", "Longest body of a guarded request."),
-    body_memory: setting(size({ min: 1, max: 4096 * MIB }), "32MiB", "Most that all those bodies take at once."),
-    jwks: setting(path, "", "JSON file with the public keys for `jwt:` scopes (RFC 7517)."),
+    body_max: setting(size({ min: 1, max: 1024 * MIB }), "10MiB", "Maximum body size of a guarded request."),
+    body_memory: setting(size({ min: 1, max: 4096 * MIB }), "32MiB", "Total memory for those bodies."),
+    jwks: setting(path, "", "File with the public keys for `jwt:` scopes."),
+    issuer: setting(inputSchema(parseClaimValues, { list: true }), "", "Accepted `iss` claims."),
+    audience: setting(inputSchema(parseClaimValues, { list: true }), "", "Accepted `aud` claims."),
   };
 }
 
 function routeFields() {
   return {
     operation: setting(inputSchema(parseOperation), "", "Name of the records; the method by default."),
-    key: setting(inputSchema(parseField), "header:idempotency-key", "Where the key is: header:NAME or json:/POINTER."),
-    scope: setting(optional(inputSchema(parseScope)), "", "Whose keys they are, if not as `http_scope` says."),
-    required: setting(flag, "false", "Refuse requests without a key."),
-    preset: setting(oneOf(HTTP_PRESETS), "ietf", "Whose rules the answers follow."),
-    ambiguous: setting(oneOf(HTTP_AMBIGUOUS), "hold", "What becomes of a key after a 5xx, or no answer."),
-    wait: setting(duration({ min: 0, max: WAIT_MS_MAX }), "10s", "How long a duplicate waits for the first answer."),
+    key: setting(inputSchema(parseField), "header:idempotency-key", "Location of the idempotency key."),
+    scope: setting(inputSchema(parseRouteScope, { list: true }), "", "Overrides `http_scope` for this route."),
+    required: setting(flag, "false", "Reject requests without a key."),
+    preset: setting(oneOf(HTTP_PRESETS), "ietf", "Error format and defaults."),
+    ambiguous: setting(oneOf(HTTP_AMBIGUOUS), "hold", "What happens to a key after a 5xx or no response."),
+    retry_on: setting(inputSchema(parseStatuses, { list: true }), "", "Further statuses that allow a retry."),
+    wait: setting(duration({ min: 0, max: WAIT_MS_MAX }), "10s", "How long a duplicate waits for the response."),
     mode: setting(oneOf(HTTP_MODES), "guard", "`observe` only counts what would have been prevented."),
     amount: setting(optional(inputSchema(parseField)), "", "An amount that `onceward report` adds up."),
-    currency: setting(optional(inputSchema(parseCurrency)), "", "Its currency: EUR, or where it is: json:/currency."),
+    currency: setting(optional(inputSchema(parseCurrency)), "", "Its currency, such as EUR or json:/currency."),
   };
 }
 
@@ -132,6 +147,7 @@ function readRoute(content: unknown, index: number, problems: string[]): HttpRou
   const match = readMapping(given.match ?? {}, `${label}.match`, problems);
   return {
     ...readFields(matchFields(), match, { label: `${label}.match`, problems }),
+    hasDefaultMethods: !Object.hasOwn(match, "methods"),
     ...readFields(routeFields(), { ...defaults, ...given }, { label, nested: ["match"], problems }),
   };
 }
@@ -144,6 +160,23 @@ export function optional<T>(schema: Setting<T>["schema"]): Setting<T | undefined
     if (result.success) return result.data;
     throw new Error(result.error.issues.map((issue) => issue.message).join("; "));
   });
+}
+
+function parseRouteScope(text: string): HttpScope | undefined {
+  return text === "" ? undefined : parseScope(text);
+}
+
+/** A value may contain commas, so only a YAML list gives several. */
+function parseClaimValues(text: string, given: unknown): readonly string[] {
+  if (typeof given !== "object") return text === "" ? [] : [text];
+  if (Array.isArray(given)) return given.map((value) => trimInput(String(value)));
+  throw new Error("must be a string or a list of strings");
+}
+
+function parseStatuses(text: string): readonly number[] {
+  const statuses = text === "" ? [] : text.split(/[\s,]+/);
+  if (statuses.every((status) => /^[45]\d\d$/.test(status))) return statuses.map(Number);
+  throw new Error("must be statuses from 400 to 599, such as [402, 503]");
 }
 
 function parseOperation(text: string): string {

@@ -11,38 +11,39 @@ export const HTTP_SETTINGS = {
   http_listen: setting(
     optionalListenAddress("0.0.0.0:8080"),
     "",
-    "Listener in front of your service, such as 0.0.0.0:8080: POST and PATCH requests with an `Idempotency-Key` " +
-      "reach the service once, and everything else passes.",
+    "Address of the HTTP proxy for your service, such as 0.0.0.0:8080. It deduplicates POST and PATCH requests " +
+      "with an `Idempotency-Key`, and forwards all other requests.",
   ),
   http_upstream: setting(
     upstreamAddress,
     "",
-    "Your service, as that listener reaches it: host:port, such as 127.0.0.1:3000, or unix:/path.",
+    "Address of your service behind the proxy: host:port, such as 127.0.0.1:3000, or unix:/path.",
   ),
   http_scope: setting(
-    inputSchema(parseScope),
+    inputSchema(parseScope, { list: true }),
     "header:authorization",
-    "What says whose a key is, so that nobody reads the answer of another: header:NAME, cookie:NAME, jwt:CLAIM, or " +
-      "`shared` for all callers together. It has to stay the same from one try to the next.",
+    "Identifies the client that owns a key, so clients cannot read each other's responses: header:NAME, " +
+      "cookie:NAME, jwt:CLAIM, several of these separated by commas, or `shared` for all clients together. " +
+      "The value must not change between retries.",
   ),
   http_namespace: setting(
     inputSchema(parseNamespace),
     "default",
-    "Namespace of that service's keys. Each service needs one of its own where several share a store.",
+    "Namespace of the service's idempotency keys and webhook events. Services that share a store each need their own.",
   ),
   http_observations: setting(
     path,
     "",
-    "File in which requests to routes with `mode: observe` are noted, for `onceward report`. Each sidecar has its own.",
+    "Log file for routes with `mode: observe`, read by `onceward report`. Each sidecar needs its own.",
   ),
   http_observations_max: setting(
     size({ min: 64 * KIB, max: 64 * KIB ** 3 }),
     "256MiB",
-    "Size from which on that file is kept as the older one, with `.1` behind its name, in place of the one before.",
+    "Size at which the observation log is rotated. One previous file is kept, with the suffix `.1`.",
   ),
 } as const;
 
 function parseNamespace(text: string): string {
   if (NAMESPACE_PATTERN.test(text)) return text;
-  throw new Error("must be a name of up to 63 lower-case letters, digits, points and hyphens, such as payments");
+  throw new Error("must be a name of up to 63 lower-case letters, digits, dots and hyphens, such as payments");
 }

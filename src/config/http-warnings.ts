@@ -1,13 +1,19 @@
 /** Proxy settings that are valid but probably wrong. `serve` logs these warnings, and `onceward config` prints them. */
+import { readKeyFile } from "./jwks.ts";
 import type { Settings } from "./settings.ts";
 import type { Hint } from "./suggest-setting.ts";
 
+export interface ConfigWarning extends Hint {
+  /** `config --check` fails. `serve` starts anyway, because the cause can be fixed without a restart. */
+  readonly failsCheck?: boolean;
+}
+
 /** @param isNamespaceSet whether `http_namespace` is set explicitly, even if to `default` */
-export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): readonly Hint[] {
-  const warnings: Hint[] = [];
+export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): readonly ConfigWarning[] {
+  const warnings = [...keyFileWarnings(settings.http.jwks), ...tokenWarnings(settings)];
   const warn = (name: string, text: string) => warnings.push({ name, text: `${name} ${text}` });
   if (settings.http_observations !== "" && !settings.http.routes.some(({ mode }) => mode === "observe")) {
-    warn("ONCEWARD_HTTP_OBSERVATIONS", "is of no use yet: no route in http.routes has mode: observe");
+    warn("ONCEWARD_HTTP_OBSERVATIONS", "has no effect: no route in http.routes has mode: observe");
   }
   if (settings.http_listen !== "" && settings.store.kind === "redis" && !isNamespaceSet) {
     warn(
@@ -15,6 +21,31 @@ export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): read
       "is not set, so services that share this Redis also share idempotency keys and webhook events. Give each " +
         "service its own namespace, or set it to default to keep this service's existing records",
     );
+  }
+  return warnings;
+}
+
+function keyFileWarnings(path: string): readonly ConfigWarning[] {
+  if (path === "") return [];
+  const name = "http.jwks";
+  const { error, warnings } = readKeyFile(path);
+  if (error !== undefined) return [{ name, text: `${name}: ${error}`, failsCheck: true }];
+  return warnings.map((text) => ({ name, text: `${name}: ${text}` }));
+}
+
+function tokenWarnings({ http, http_scope: fallback }: Settings): readonly ConfigWarning[] {
+  const claimsByRoute = http.routes
+    .map(({ scope = fallback }) => scope.flatMap((part) => (part.kind === "jwt" ? [part.name] : [])))
+    .filter((claims) => claims.length > 0);
+  if (claimsByRoute.length === 0) return [];
+  const unset = (["issuer", "audience"] as const).filter((field) => http[field].length === 0);
+  const warnings = unset.map((field) => ({
+    name: `http.${field}`,
+    text: `http.${field} is not set, so a token with any ${field} can read stored responses. Set yours`,
+  }));
+  if (http.issuer.length > 1 && claimsByRoute.some((claims) => !claims.includes("iss"))) {
+    const text = "http.issuer lists several issuers, whose user ids may collide. Add jwt:iss to the scope";
+    warnings.push({ name: "http.issuer", text });
   }
   return warnings;
 }

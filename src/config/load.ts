@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { invariant } from "../base/assert.ts";
 import { decodeText, readErrorReason } from "../base/file-text.ts";
 import { type HttpRoute, readHttp } from "./http-routes.ts";
-import { proxyWarnings } from "./http-warnings.ts";
+import { type ConfigWarning, proxyWarnings } from "./http-warnings.ts";
 import { trimInput } from "./input-schema.ts";
 import { checkValue, readMapping, type Setting } from "./setting.ts";
 import { isNamespace, POLICIES, type Policies, SETTINGS, type SettingName, type Settings } from "./settings.ts";
@@ -38,7 +38,7 @@ export interface Loaded {
   /** Variables with our prefix that are no settings, and mostly misspelt. */
   readonly unknown: readonly string[];
   /** Hints for the operator, such as which setting an unknown variable may stand for. */
-  readonly hints: readonly Hint[];
+  readonly hints: readonly ConfigWarning[];
 }
 
 export type ParseYaml = (text: string) => unknown;
@@ -93,7 +93,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   // Each value was checked just above by the schema of its setting.
   const settings = { ...values, namespaces, http, webhooks } as unknown as Settings;
   const unknown = unknownVariables(environment);
-  const hints = unknown.map((name) => hintFor(name, environment[name]));
+  const hints: ConfigWarning[] = unknown.map((name) => hintFor(name, environment[name]));
   if (path !== "" && Object.keys(file).length === 0) {
     hints.push({ name: CONFIG_FILE_VARIABLE, text: `${path} holds no settings` });
   }
@@ -146,7 +146,7 @@ function checkGuard(values: Partial<Settings>, file: object, problems: string[])
     problems.push(`${upstreamName}: is ${listenName} itself: write where your service listens`);
   }
   const scopes = [scope, ...(http?.routes ?? []).map((route) => route.scope)];
-  if (http?.jwks === "" && scopes.some((one) => one?.kind === "jwt")) {
+  if (http?.jwks === "" && scopes.flat().some((one) => one?.kind === "jwt")) {
     problems.push("http.jwks: is empty, and a scope is jwt: write the path of a file with the public keys");
   }
   if (listen !== "") return;

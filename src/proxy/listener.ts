@@ -5,9 +5,11 @@ import { type Environment, variableName } from "../config/load.ts";
 import { listenWith } from "../server/listen.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import { openGuard } from "./guard/guard.ts";
-import { findRoute, isGuarded } from "./guard/route.ts";
+import { findRoute, findRouteForErrors, isGuarded, preflightKeyHeader } from "./guard/route.ts";
+import { allowKeyHeader } from "./http/cors.ts";
 import { forward } from "./http/forward.ts";
 import { hasUnknownEnd, refuseMalformed } from "./http/malformed.ts";
+import { formatProblemsByRoute } from "./http/problem.ts";
 import { mayUpgrade, passUpgrade } from "./http/upgrade.ts";
 import { Upstream } from "./http/upstream.ts";
 import { openObserver } from "./observe/observer.ts";
@@ -59,7 +61,9 @@ export async function startGuardServer(deps: ServiceDeps, environment: Environme
     else if (route?.mode === "observe") observer.observe(request, response, route);
     else {
       deps.http.count("passed");
-      void forward(request, response, upstream);
+      const key = preflightKeyHeader(routes, request);
+      if (key === undefined) void forward(request, response, upstream);
+      else void forward(request, response, upstream, { editHeaders: (all) => allowKeyHeader(request, all, key) });
     }
   };
   const mayChange = (request: IncomingMessage) =>
@@ -68,6 +72,7 @@ export async function startGuardServer(deps: ServiceDeps, environment: Environme
   server.maxHeadersCount = 0;
   server.on("upgrade", (request, socket, first) => passUpgrade(request, socket, upstream, first));
   refuseMalformed(server, deps.http);
+  formatProblemsByRoute(server, (request) => (findWebhook(request) ? undefined : findRouteForErrors(routes, request)));
   server.on("checkContinue", serve);
   server.on("checkExpectation", serve);
   const address = await listenWith(server, { listen: settings.http_listen, setting: variableName("http_listen") });

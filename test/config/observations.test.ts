@@ -20,6 +20,6 @@ it("mode observe is refused without a file for what it notes", () => {
 it("a file for observations is said to be of no use where nothing is observed", () => {
   const { hints } = load("http: { routes: [] }", { ONCEWARD_HTTP_OBSERVATIONS: "o.log" });
   expect(hints.map(({ text }) => text)).toEqual([
-    "ONCEWARD_HTTP_OBSERVATIONS is of no use yet: no route in http.routes has mode: observe",
+    "ONCEWARD_HTTP_OBSERVATIONS has no effect: no route in http.routes has mode: observe",
   ]);
 });

@@ -2,9 +2,11 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { onTestFinished } from "vitest";
 import { readHttp } from "../../src/config/http-routes.ts";
 import type { Environment } from "../../src/config/load.ts";
 import { type GuardServer, startGuardServer } from "../../src/proxy/listener.ts";
+import { openLogger } from "../../src/telemetry/logger.ts";
 import { openReference } from "./reference-store.ts";
 import { serviceOver } from "./service.ts";
 
@@ -62,7 +64,9 @@ export async function openGuarded(upstream: string, { http = {}, env = {} }: Giv
   const harness = await openReference();
   const problems: string[] = [];
   const variables = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream, ...env };
-  const deps = serviceOver(harness.store, { env: variables });
+  const warnings: string[] = [];
+  const logger = openLogger({ level: "warn", out: { write: (line) => void warnings.push(line) } });
+  const deps = serviceOver(harness.store, { env: variables, logger });
   const settings = { ...deps.settings, http: readHttp(http, problems) };
   if (problems.length > 0) throw new Error(problems.join("\n"));
   const server: GuardServer = await startGuardServer({ ...deps, settings });
@@ -70,6 +74,7 @@ export async function openGuarded(upstream: string, { http = {}, env = {} }: Giv
   return {
     ...harness,
     deps,
+    warnings,
     url,
     address: server.address,
     /** A POST with a key of alice's. */
@@ -82,4 +87,16 @@ export async function openGuarded(upstream: string, { http = {}, env = {} }: Giv
       await server.stop(drainMs);
     },
   };
+}
+
+/** A service behind a guard. Both are closed when the test ends. By default the service numbers its responses. */
+export async function guardedService(given: Given, handler?: Parameters<typeof openService>[0]) {
+  let count = 0;
+  const service = await openService(handler ?? ((_, response) => response.end(`{"id":"${++count}"}`)));
+  const guard = await openGuarded(service.address, given);
+  onTestFinished(async () => {
+    await service.close();
+    await guard.close();
+  });
+  return { service, guard };
 }

@@ -30,6 +30,7 @@ async function config(options: ConfigOptions) {
     return EXIT_CODE.config;
   }
   for (const { text } of loaded.hints) printError(printable(text));
+  if (options.check && loaded.hints.some(({ failsCheck }) => failsCheck)) return EXIT_CODE.config;
   if (options.check) printError("the configuration is good");
   else if (options.json) printJson(jsonOf(loaded));
   else print(tableOf(loaded));

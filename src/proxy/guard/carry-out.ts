@@ -8,12 +8,12 @@ import type { HttpAnswers } from "../../telemetry/http-answers.ts";
 import { passAnswer } from "../http/forward.ts";
 import { ATTEMPT_HEADER, endToEnd, TOKEN_HEADER, without } from "../http/headers.ts";
 import { endWith, passInformational } from "../http/pass-on.ts";
-import { PROBLEM_TYPE, type Problem, problemText } from "../http/problem.ts";
+import { withoutRetry } from "../http/presets.ts";
 import { NO_ANSWER, type ServiceSilence, tryRequest, wasSent } from "../http/send.ts";
 import type { Upstream } from "../http/upstream.ts";
-import { refuse } from "./refusals.ts";
+import { brokenOff, refuse } from "./refusals.ts";
 import { AnswerRelay, type RelayedAnswer } from "./relay.ts";
-import { toHttpResult } from "./stored-answer.ts";
+import { brokenOffResult, repeatsRequest, toHttpResult } from "./stored-answer.ts";
 
 /** How long a caller waits for the end of an answer because it cannot be recorded, ms. */
 const RECORDING_MS_MAX = 5000;
@@ -55,20 +55,27 @@ async function answerOnce(tools: ServiceTools, exchange: Exchange, work: Work): 
   const answer = await ask(tools, exchange, work);
   if ("error" in answer) return withoutAnswer(exchange, work, answer);
   const status = answer.statusCode ?? 502;
+  const headers = endToEnd(answer.rawHeaders);
   if (EVENTS.test(answer.headers["content-type"] ?? "") && status < 300) {
     answers.count("streamed");
     // It may never end, and what it says cannot be repeated.
-    void attempt.succeed(toHttpResult({ status, headers: endToEnd(answer.rawHeaders), body: undefined }));
+    void attempt.succeed(toHttpResult({ status, headers, body: undefined }));
     passAnswer(answer, response);
     if (response.closed) answer.destroy();
     else response.once("close", () => answer.destroy());
     return;
   }
-  const relay = new AnswerRelay(answer, response, tools.deps.settings.result_inline);
+  const relay = new AnswerRelay(answer, response, {
+    // A retry of a held key gets 409, which would hide this error from the SDK's caller.
+    headers: endingOf(route, status) === "hold" ? withoutRetry(headers, route.preset) : headers,
+    keepMax: tools.deps.settings.result_inline,
+    // A client follows a redirect as soon as it has the headers, and the next hop needs this record.
+    isBuffered: repeatsRequest(status),
+  });
   const relayed = await relay.read();
   if (!relayed.complete) {
-    if (!relay.breakOff()) refuse(exchange, brokenOff(route), route);
-    return unknownEnd(work, `the answer ${status} broke off`);
+    if (!relay.breakOff()) refuse(exchange, brokenOff(route.ambiguous));
+    return unknownEnd(exchange, work, `the ${status} response was incomplete`);
   }
   const recorded = await within(record(work, relayed), RECORDING_MS_MAX);
   answers.count(recorded === true ? "carried_out" : "not_recorded");
@@ -99,14 +106,20 @@ function ask(
   });
 }
 
+/** What a complete response with this status means for its key. */
+function endingOf(route: HttpRoute, status: number): HttpRoute["ambiguous"] {
+  if (NOTHING_DONE.has(status) || route.retry_on.includes(status)) return "retry";
+  return status < 500 ? "store" : route.ambiguous;
+}
+
 /** Records an answer that has come to its end; false = it could not be done. */
 async function record({ route, attempt }: Work, { status, headers, body, length }: RelayedAnswer): Promise<boolean> {
-  const why = `the service answered ${status}`;
-  if (NOTHING_DONE.has(status)) return attempt.letRetry(why);
-  if (status < 500 || route.ambiguous === "store") {
+  const why = `the upstream returned ${status}`;
+  const ending = endingOf(route, status);
+  if (ending === "store") {
     return attempt.succeed(toHttpResult({ status, headers, body }), { bodySize: body === undefined ? length : 0 });
   }
-  if (route.ambiguous === "retry") return attempt.letRetry(why);
+  if (ending === "retry") return attempt.letRetry(why);
   await attempt.hold(why);
   return true;
 }
@@ -114,27 +127,17 @@ async function record({ route, attempt }: Work, { status, headers, body, length 
 async function withoutAnswer(exchange: Exchange, work: Work, { sent, error }: ServiceSilence): Promise<void> {
   const { route, attempt } = work;
   if (sent) {
-    refuse(exchange, brokenOff(route), route);
-    return unknownEnd(work, `the service gave no answer: ${error.code ?? "unknown"}`);
+    refuse(exchange, brokenOff(route.ambiguous));
+    return unknownEnd(exchange, work, `the upstream did not respond: ${error.code ?? "unknown"}`);
   }
   await attempt.release();
-  const detail = `The service cannot be reached (${error.code}), and the request was not carried out: send it again.`;
-  refuse(exchange, { name: "service_unreachable", detail, retryAfterMs: 1000 }, route);
-}
-
-function brokenOff({ ambiguous }: HttpRoute): Problem {
-  const said =
-    "The connection to the service ended before its answer, and nobody knows whether the request was carried out.";
-  const next = ambiguous === "retry" ? "Send it again." : "It is not repeated: ask the service's operator.";
-  return { name: "service_broke_off", detail: `${said} ${next}` };
+  const detail = `The upstream service is unreachable (${error.code}), so the request was not executed. Retry it.`;
+  refuse(exchange, { name: "service_unreachable", detail, retryAfterMs: 1000 });
 }
 
 /** Nobody knows what has happened, and there is no answer to keep but our own. */
-async function unknownEnd({ route, attempt }: Work, why: string): Promise<void> {
+async function unknownEnd({ request }: Exchange, { route, attempt }: Work, why: string): Promise<void> {
   if (route.ambiguous === "hold") await attempt.hold(why);
   else if (route.ambiguous === "retry") await attempt.letRetry(why);
-  else {
-    const { status, text } = problemText(brokenOff(route));
-    await attempt.succeed(toHttpResult({ status, headers: ["Content-Type", PROBLEM_TYPE], body: Buffer.from(text) }));
-  }
+  else await attempt.succeed(brokenOffResult(request, route));
 }

@@ -1,108 +1,109 @@
-/** Checks the signature of JSON Web Tokens (RFC 7519) by the public keys of a file (RFC 7517). */
-import { constants, createPublicKey, type KeyObject, verify, type webcrypto } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+/** Verifies bearer tokens. A replay never reaches the upstream, so for a replay this is the only check. */
+import { constants, type KeyObject, verify } from "node:crypto";
+import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify, UnsecuredJWT } from "jose";
+import { fileVersion } from "../../base/file-version.ts";
+import type { HttpSettings } from "../../config/http-routes.ts";
+import { JWT_ALGORITHMS, readKeyFile, type VerificationKey } from "../../config/jwks.ts";
+import type { Logger } from "../../telemetry/logger.ts";
+import { type ThrottledWarn, throttledWarnings } from "../http/throttled-warnings.ts";
 
-/** Clocks differ by so much at most, s. */
-const SKEW_S = 60;
+const CLOCK_TOLERANCE_S = 60;
+/** How much of a token's `alg` or `kid` is quoted in a message, characters. */
+const QUOTED_LENGTH_MAX = 100;
 
-interface Algorithm {
-  readonly digest: string | undefined;
-  readonly type: "rsa" | "ec" | "ed25519";
-  readonly isPss?: boolean;
-}
-
-const ALGORITHMS: Readonly<Record<string, Algorithm>> = {
-  RS256: { digest: "sha256", type: "rsa" },
-  RS384: { digest: "sha384", type: "rsa" },
-  RS512: { digest: "sha512", type: "rsa" },
-  PS256: { digest: "sha256", type: "rsa", isPss: true },
-  PS384: { digest: "sha384", type: "rsa", isPss: true },
-  PS512: { digest: "sha512", type: "rsa", isPss: true },
-  ES256: { digest: "sha256", type: "ec" },
-  ES384: { digest: "sha384", type: "ec" },
-  ES512: { digest: "sha512", type: "ec" },
-  EdDSA: { digest: undefined, type: "ed25519" },
-};
-
-interface NamedKey {
-  readonly id: string | undefined;
-  readonly key: KeyObject;
-}
-
-type Claims = Readonly<Record<string, unknown>>;
-
-/** Holds the keys of a file, and reads it again when it has changed. */
+/** Holds the keys of `http.jwks`, and reloads them when the file changes. */
 export class TokenVerifier {
   readonly #path: string;
-  #keys: readonly NamedKey[] = [];
-  #readAt = Number.NaN;
+  readonly #options: JWTVerifyOptions;
+  readonly #logger: Logger;
+  readonly #warn: ThrottledWarn;
+  #keys: readonly VerificationKey[] = [];
+  #version: string | undefined;
 
-  /** @param path empty = there is no file, and no token is valid. */
-  constructor(path: string) {
-    this.#path = path;
+  constructor({ jwks, issuer, audience }: HttpSettings, logger: Logger) {
+    this.#path = jwks;
+    this.#options = {
+      clockTolerance: CLOCK_TOLERANCE_S,
+      ...(issuer.length > 0 && { issuer: [...issuer] }),
+      ...(audience.length > 0 && { audience: [...audience] }),
+    };
+    this.#logger = logger;
+    this.#warn = throttledWarnings(logger);
   }
 
-  /** The claims of a valid token, or what is wrong with it, as the end of a sentence about it. */
-  verify(token: string, nowS: number): Claims | string {
-    const [head = "", payload = "", signature = "", ...more] = token.split(".");
-    const header = decoded(head);
-    const claims = decoded(payload);
-    const { alg } = header ?? {};
-    const algorithm = typeof alg === "string" && Object.hasOwn(ALGORITHMS, alg) ? ALGORITHMS[alg] : undefined;
-    if (claims === undefined || algorithm === undefined || more.length > 0) return "is no signed JSON Web Token";
-    const keys = this.#current().filter(({ id, key }) => {
-      return (
-        key.asymmetricKeyType === algorithm.type && (header?.kid === undefined || id === undefined || id === header.kid)
-      );
-    });
-    const signed = { data: Buffer.from(`${head}.${payload}`), signature: Buffer.from(signature, "base64url") };
-    if (!keys.some(({ key }) => isSigned(signed, algorithm, key))) return "is signed by none of the keys in http.jwks";
-    if (typeof claims.exp === "number" && claims.exp + SKEW_S < nowS) return "has expired: get a new one";
-    if (typeof claims.nbf === "number" && claims.nbf - SKEW_S > nowS) return "is not valid yet";
-    return claims;
-  }
-
-  /** The last good keys stay in use while the file cannot be read. */
-  #current(): readonly NamedKey[] {
-    const changedAt = statSync(this.#path, { throwIfNoEntry: false })?.mtimeMs;
-    if (changedAt === undefined || changedAt === this.#readAt) return this.#keys;
-    this.#readAt = changedAt;
+  /** Returns the claims of a valid token, or the reason for rejecting it as the end of "The bearer token …". */
+  async verify(token: string): Promise<JWTPayload | string> {
     try {
-      this.#keys = readKeys(this.#path);
-    } catch {
-      // The next change is read again.
+      const { alg = "none", kid } = decodeProtectedHeader(token);
+      if (!JWT_ALGORITHMS.includes(alg)) {
+        return `uses the unsupported algorithm ${quoted(alg)}. Use one of ${JWT_ALGORITHMS.join(", ")}`;
+      }
+      // Unlike jose's key sets, try every key that could match, including those without an id.
+      const named = this.#currentKeys().filter(({ id }) => kid === undefined || id === undefined || id === kid);
+      for (const key of named.filter(({ algorithms }) => algorithms.includes(alg))) {
+        const claims = await verifyWith(token, key, this.#options);
+        if (claims !== undefined) return claims;
+      }
+      if (kid !== undefined && !named.some(({ id }) => id === kid)) {
+        const message = "a token has an unknown key id; if the provider has rotated its keys, update http.jwks";
+        this.#warn("kid", { kid: quoted(kid), path: this.#path }, message);
+      }
+      return "is not signed by any key in http.jwks";
+    } catch (error) {
+      return rejectionReason(error);
     }
-    return this.#keys;
+  }
+
+  /** The last valid keys stay in use while the file is unreadable. */
+  #currentKeys(): readonly VerificationKey[] {
+    const version = fileVersion(this.#path);
+    if (version === this.#version) return this.#keys;
+    this.#version = version;
+    const { keys = this.#keys, error, warnings } = readKeyFile(this.#path);
+    for (const text of error === undefined ? warnings : [error]) {
+      this.#logger.warn({ keysInUse: keys.length }, `http.jwks: ${text}`);
+    }
+    this.#keys = keys;
+    return keys;
   }
 }
 
-/** @throws {Error} where the file holds no keys. */
-function readKeys(path: string): readonly NamedKey[] {
-  const { keys } = JSON.parse(readFileSync(path, "utf8")) as {
-    keys: readonly (webcrypto.JsonWebKey & { kid?: string })[];
-  };
-  return keys
-    .filter(({ kty }) => kty !== "oct")
-    .map((key) => ({ id: key.kid, key: createPublicKey({ key, format: "jwk" }) }));
-}
-
-function isSigned(
-  { data, signature }: { readonly data: Buffer; readonly signature: Buffer },
-  { digest, type, isPss = false }: Algorithm,
-  key: KeyObject,
-): boolean {
-  const padding = isPss
-    ? { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: constants.RSA_PSS_SALTLEN_DIGEST }
-    : {};
-  const encoding = type === "ec" ? ({ dsaEncoding: "ieee-p1363" } as const) : {};
-  return verify(digest, data, { key, ...padding, ...encoding }, signature);
-}
-
-function decoded(part: string): Claims | undefined {
+/** Returns undefined if the key did not sign the token. Throws if the token is invalid for another reason. */
+async function verifyWith(
+  token: string,
+  { key, isShortRsa }: VerificationKey,
+  options: JWTVerifyOptions,
+): Promise<JWTPayload | undefined> {
   try {
-    const value: unknown = JSON.parse(Buffer.from(part, "base64url").toString());
-    return typeof value === "object" && value !== null ? (value as Claims) : undefined;
-  } catch {
-    return undefined;
+    return isShortRsa ? verifyWithShortRsa(token, key, options) : (await jwtVerify(token, key, options)).payload;
+  } catch (error) {
+    if (error instanceof errors.JWSSignatureVerificationFailed) return undefined;
+    throw error;
   }
+}
+
+/**
+ * jose rejects RSA keys below 2048 bits, but released key files may contain them. For these, Node verifies the
+ * signature, and jose then validates the header and the claims.
+ */
+function verifyWithShortRsa(token: string, key: KeyObject, options: JWTVerifyOptions): JWTPayload | undefined {
+  const { alg = "", ...header } = decodeProtectedHeader(token);
+  const end = token.lastIndexOf(".");
+  const [signed, signature] = [Buffer.from(token.slice(0, end)), Buffer.from(token.slice(end + 1), "base64url")];
+  const padding = alg.startsWith("PS") ? constants.RSA_PKCS1_PSS_PADDING : constants.RSA_PKCS1_PADDING;
+  if (!verify(`sha${alg.slice(2)}`, signed, { key, padding }, signature)) return undefined;
+  const unsignedHeader = Buffer.from(JSON.stringify({ ...header, alg: "none" })).toString("base64url");
+  return UnsecuredJWT.decode(`${unsignedHeader}.${token.split(".")[1]}.`, options).payload;
+}
+
+function rejectionReason(error: unknown): string {
+  if (error instanceof errors.JWTExpired) return "has expired. Get a new one";
+  if (!(error instanceof errors.JWTClaimValidationFailed)) return "is not a valid signed JSON Web Token";
+  if (error.claim === "iss") return "has no iss claim that matches http.issuer";
+  if (error.claim === "aud") return "has no aud claim that matches http.audience";
+  return error.reason === "invalid" ? `has a claim ${error.claim} that is not a number` : "is not valid yet";
+}
+
+function quoted(value: unknown): string {
+  return String(value).slice(0, QUOTED_LENGTH_MAX);
 }

@@ -11,7 +11,7 @@ const PRINTABLE = /^[ -~]+$/;
 export function keyInHeader(values: readonly string[], { names }: HttpField): string | Problem | undefined {
   const [value, ...others] = values;
   if (value === undefined) return undefined;
-  if (others.length > 0) return invalid(`The request has ${values.length} headers ${names[0]}: send one.`);
+  if (others.length > 0) return invalid(`The request has ${values.length} ${names[0]} headers. Send one.`);
   return checked(unquoted(value.trim()));
 }
 
@@ -36,7 +36,7 @@ function unquoted(text: string): string {
 
 function checked(key: string): string | Problem {
   if (key.length <= KEY_LENGTH_MAX && PRINTABLE.test(key)) return key;
-  return invalid(`The key must be 1 to ${KEY_LENGTH_MAX} printable characters of ASCII, such as a UUID.`);
+  return invalid(`The idempotency key must be 1 to ${KEY_LENGTH_MAX} printable ASCII characters, such as a UUID.`);
 }
 
 function invalid(detail: string): Problem {

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { endToEnd, inPairs, type RawHeaders } from "../http/headers.ts";
+import { inPairs, type RawHeaders } from "../http/headers.ts";
 import { endWith, writeAnswerHead } from "../http/pass-on.ts";
 
 /** The service's answer once it has ended, or broken off. */
@@ -13,6 +13,15 @@ export interface RelayedAnswer {
   readonly complete: boolean;
 }
 
+interface RelayOptions {
+  /** The headers to send and to keep. */
+  readonly headers: RawHeaders;
+  /** Longest body that is kept, bytes. */
+  readonly keepMax: number;
+  /** Sends nothing before `finish`, unless the body exceeds `keepMax`. */
+  readonly isBuffered: boolean;
+}
+
 /**
  * Passes an answer on to the caller while it comes, all but its end, and keeps it. Where the caller has gone, the
  * answer is read to its end all the same.
@@ -22,6 +31,7 @@ export class AnswerRelay {
   readonly #response: ServerResponse;
   readonly #headers: RawHeaders;
   readonly #keepMax: number;
+  readonly #isBuffered: boolean;
   /** Length that the service announced; undefined = the answer ends when it ends. */
   readonly #announced: number | undefined;
   #kept: Buffer[] | undefined = [];
@@ -30,10 +40,11 @@ export class AnswerRelay {
   #isSendingSoon = false;
   #hasEnded = false;
 
-  constructor(answer: IncomingMessage, response: ServerResponse, keepMax: number) {
+  constructor(answer: IncomingMessage, response: ServerResponse, { headers, keepMax, isBuffered }: RelayOptions) {
     this.#answer = answer;
     this.#response = response;
-    this.#headers = endToEnd(answer.rawHeaders);
+    this.#headers = headers;
+    this.#isBuffered = isBuffered;
     this.#keepMax = keepMax;
     const length = answer.headers["content-length"];
     this.#announced = length === undefined ? undefined : Number(length);
@@ -77,6 +88,7 @@ export class AnswerRelay {
     if (this.#length > this.#keepMax) this.#kept = undefined;
     this.#kept?.push(piece);
     this.#unsent.push(piece);
+    if (this.#isBuffered && this.#kept !== undefined) return;
     // An answer without a length ends with a byte of its own, so that all of it may be sent.
     if (this.#announced === undefined) this.#sendSoon();
     else if (this.#length < this.#announced) this.#send();

@@ -1,14 +1,38 @@
 import type { IncomingMessage } from "node:http";
 import type { HttpRoute } from "../../config/http-routes.ts";
 
+type RequestLine = Pick<IncomingMessage, "method" | "url">;
+
 /** The first route that matches a request; undefined = it passes. */
-export function findRoute(
-  routes: readonly HttpRoute[],
-  { method = "", url = "" }: IncomingMessage,
-): HttpRoute | undefined {
-  if (!routes.some(({ methods }) => methods.includes(method))) return undefined;
+export function findRoute(routes: readonly HttpRoute[], { method = "", url = "" }: RequestLine): HttpRoute | undefined {
+  if (method !== "DELETE" && !routes.some(({ methods }) => methods.includes(method))) return undefined;
   const path = pathOf(url);
-  return routes.find((route) => route.methods.includes(method) && patternOf(route).test(path));
+  const found = routes.find((route) => route.methods.includes(method) && patternOf(route).test(path));
+  return found ?? (method === "DELETE" ? stripeDeleteRoute(routes, path) : undefined);
+}
+
+/**
+ * Stripe's SDKs send a key with DELETE under /v2, but none under /v1, so it is never required. Routes that list DELETE
+ * take precedence: their records must keep their addresses.
+ */
+function stripeDeleteRoute(routes: readonly HttpRoute[], path: string): HttpRoute | undefined {
+  const found = routes
+    .filter((route) => route.hasDefaultMethods && patternOf(route).test(path))
+    .find(({ preset, mode }) => preset === "stripe" || mode !== "guard");
+  return found?.preset === "stripe" ? { ...found, required: false } : undefined;
+}
+
+/** The route whose preset formats a request's errors. An SDK also expects its format for GET and other methods. */
+export function findRouteForErrors(routes: readonly HttpRoute[], request: RequestLine): HttpRoute | undefined {
+  const path = pathOf(request.url ?? "");
+  return findRoute(routes, request) ?? routes.find((route) => patternOf(route).test(path));
+}
+
+/** If the request is a CORS preflight for a guarded route, the name of that route's key header. */
+export function preflightKeyHeader(routes: readonly HttpRoute[], request: IncomingMessage): string | undefined {
+  if (request.method !== "OPTIONS") return undefined;
+  const route = findRoute(routes, { method: request.headers["access-control-request-method"], url: request.url });
+  return route?.mode === "guard" && route.key.kind === "header" ? route.key.names[0] : undefined;
 }
 
 /** Whether a request of this route is one that the guard has to look at. */

@@ -1,6 +1,10 @@
-/** Whose key a request has. Without this, one caller of a service would read the stored answer of another. */
+/** Finds the client that owns a request's key. Without this, one client could read another's stored response. */
 import type { IncomingMessage } from "node:http";
-import type { HttpScope } from "../../config/http-scope.ts";
+import { valueAtPointer } from "../../base/json-pointer.ts";
+import type { HttpRoute } from "../../config/http-routes.ts";
+import { type ScopePart, showScope } from "../../config/http-scope.ts";
+import type { ServiceDeps } from "../../service/context.ts";
+import { parseJsonBody, parseJsonKeepingDigits } from "../http/content.ts";
 import { valuesOf } from "../http/headers.ts";
 import type { Problem } from "../http/problem.ts";
 import type { TokenVerifier } from "./jwt.ts";
@@ -9,73 +13,123 @@ import type { TokenVerifier } from "./jwt.ts";
 const SIGNED_EACH_TIME = /^(AWS4-[\w-]+|Digest|Hawk|HMAC[\w-]*|Mac|Negotiate|NTLM|OAuth|Signature)\s/i;
 /** Matches a JSON Web Token, alone or as a bearer token. */
 const TOKEN = /^(?:\w+\s+)?([\w-]{8,}\.[\w-]{8,}\.[\w-]*)$/;
-/** A token that lasts for so long is taken for one that stays, s: 30 days. */
+/** A token with at least this lifetime counts as a stable credential, s: 30 days. */
 const LASTING_S = 30 * 86_400;
 
-const MEND = "name something that stays, such as header:x-user-id, cookie:session or jwt:sub, in ONCEWARD_HTTP_SCOPE";
+/** With these headers, one Stripe API key acts for several accounts. */
+const STRIPE_PARTS: readonly ScopePart[] = [
+  { kind: "header", name: "stripe-account" },
+  { kind: "header", name: "stripe-context" },
+];
 
-interface Circumstances {
-  readonly verifier: TokenVerifier;
-  /** Seconds since 1970. */
-  readonly nowS: number;
+const FIX = "ONCEWARD_HTTP_SCOPE to a stable identity such as header:x-user-id, cookie:session or jwt:sub";
+
+/** The values may be credentials. Only their hash is stored, so the way they are formatted must never change. */
+export interface RequestScope {
+  readonly first: string;
+  /** The names and values of the further parts that the request has; empty if it has none. */
+  readonly further: string;
+  /** Set if a value is short-lived. */
+  readonly unstable: Problem | undefined;
 }
 
-/** What stands for the caller, in full: it may be a secret, and has to be hashed. */
-export function readScope(
-  request: IncomingMessage,
-  scope: HttpScope,
-  { verifier, nowS }: Circumstances,
-): string | Problem {
-  if (scope.kind === "shared") return "shared";
-  if (scope.kind === "jwt") return claimOf(request, scope.name, { verifier, nowS });
-  const value = scopeValue(request, scope);
-  if (value === undefined || value === "") {
-    const where = `${scope.kind} ${scope.name}`;
-    const detail = `The request has no ${where}, which says whose key it is: send it, or ${MEND}.`;
-    return { name: "scope_missing", detail };
-  }
-  if (!expiresSoon(value, nowS)) return value;
-  const what = `The ${scope.kind} ${scope.name} is another one after a while, and a retry would then run again`;
-  return { name: "scope_expires", detail: `${what}: ${MEND}.` };
+export type ScopeReader = (request: IncomingMessage, route: HttpRoute) => Promise<RequestScope | Problem>;
+
+interface VerifiedToken {
+  readonly token: string;
+  readonly claims: object;
 }
 
-/** The value of the header or the cookie, whether it stays or not. */
-export function scopeValue(request: IncomingMessage, scope: HttpScope): string | undefined {
-  if (scope.kind === "header") return headerOf(request, scope.name);
-  return scope.kind === "cookie" ? cookieOf(request, scope.name) : undefined;
+export function scopeReader({
+  settings,
+  clock,
+  logger,
+}: Pick<ServiceDeps, "settings" | "clock" | "logger">): ScopeReader {
+  let verifier: Promise<TokenVerifier> | undefined;
+  const verify = async (request: IncomingMessage): Promise<VerifiedToken | Problem | undefined> => {
+    const [, token] = /^(?:Bearer|DPoP)\s+(\S+)$/i.exec(headerOf(request, "authorization")) ?? [];
+    if (token === undefined) return undefined;
+    // Most sidecars never need jose.
+    verifier ??= import("./jwt.ts").then(({ TokenVerifier }) => new TokenVerifier(settings.http, logger));
+    const claims = await (await verifier).verify(token);
+    if (typeof claims === "string") return { name: "scope_invalid", detail: `The bearer token ${claims}.` };
+    return { token, claims };
+  };
+
+  return async (request, route) => {
+    const configured = route.scope ?? settings.http_scope;
+    const parts = route.preset === "stripe" ? [...configured, ...STRIPE_PARTS] : configured;
+    const verified = parts.some(({ kind }) => kind === "jwt") ? await verify(request) : undefined;
+    if (verified !== undefined && "detail" in verified) return verified;
+    const [required] = configured;
+    const values = parts.map((part) => ({ part, value: valueOfPart(request, part, verified) }));
+    const first = required.kind === "jwt" ? plainClaim(verified, required.name) : (values[0]?.value ?? "");
+    if (first === "") return scopeMissing(required);
+    // A long numeric claim is rounded in `first`. Its exact value then differs, and counts as a further part.
+    const further = values
+      .filter(({ part, value }) => value !== "" && !(value === first && showScope([part]) === showScope([required])))
+      .map(({ part, value }) => JSON.stringify([showScope([part]), value]));
+    const shortLived = values.find(({ part, value }) => part.kind !== "jwt" && expiresSoon(value, clock.now() / 1000));
+    const unstable = shortLived && scopeExpires(shortLived.part);
+    return { first, further: [...new Set(further)].sort().join(""), unstable };
+  };
 }
 
-function headerOf({ rawHeaders }: IncomingMessage, name: string): string | undefined {
-  const values = valuesOf(rawHeaders, name);
-  return values.length === 0 ? undefined : values.join(", ").trim();
+/** Empty if the request does not have this part. */
+function valueOfPart(request: IncomingMessage, part: ScopePart, verified: VerifiedToken | undefined): string {
+  if (part.kind === "shared") return "shared";
+  if (part.kind === "header") return headerOf(request, part.name);
+  return part.kind === "cookie" ? cookieOf(request, part.name) : exactClaim(verified, part.name);
 }
 
-function cookieOf({ headers }: IncomingMessage, name: string): string | undefined {
+function headerOf({ rawHeaders }: IncomingMessage, name: string): string {
+  return valuesOf(rawHeaders, name).join(", ").trim();
+}
+
+function cookieOf({ headers }: IncomingMessage, name: string): string {
   const cookies = (headers.cookie ?? "").split(";").map((cookie) => cookie.trim());
-  return cookies.find((cookie) => cookie.startsWith(`${name}=`))?.slice(name.length + 1);
+  return cookies.find((cookie) => cookie.startsWith(`${name}=`))?.slice(name.length + 1) ?? "";
+}
+
+function plainClaim(verified: VerifiedToken | undefined, name: string): string {
+  const value = valueAtPointer(verified?.claims, [name]);
+  return typeof value === "string" || typeof value === "number" ? String(value) : "";
+}
+
+/** A claim of any type, with all digits of its numbers: two 64-bit ids can round to the same double. */
+function exactClaim(verified: VerifiedToken | undefined, name: string): string {
+  const value = valueAtPointer(verified?.claims, [name]) ?? "";
+  if (verified === undefined || typeof value === "string" || Number.isSafeInteger(value)) return String(value);
+  const exact = valueAtPointer(parseJsonKeepingDigits(payloadOf(verified.token)), [name]);
+  return typeof exact === "string" ? exact : JSON.stringify(exact);
+}
+
+function payloadOf(token: string): string {
+  return Buffer.from(token.split(".")[1] ?? "", "base64url").toString();
 }
 
 function expiresSoon(value: string, nowS: number): boolean {
   if (SIGNED_EACH_TIME.test(value)) return true;
-  const [, payload = ""] = TOKEN.exec(value)?.[1]?.split(".") ?? [];
-  if (payload === "") return false;
-  try {
-    const { exp } = JSON.parse(Buffer.from(payload, "base64url").toString());
-    return typeof exp === "number" && exp < nowS + LASTING_S;
-  } catch {
-    return false;
-  }
+  const [, token] = TOKEN.exec(value) ?? [];
+  if (token === undefined) return false;
+  const claims = parseJsonBody(payloadOf(token));
+  const [exp, iat] = [valueAtPointer(claims, ["exp"]), valueAtPointer(claims, ["iat"])];
+  if (typeof exp !== "number") return false;
+  // An expired token must not read stored responses, however long it was valid.
+  return exp < nowS || exp - Math.min(typeof iat === "number" ? iat : nowS, nowS) < LASTING_S;
 }
 
-function claimOf(request: IncomingMessage, claim: string, { verifier, nowS }: Circumstances): string | Problem {
-  const [, token] = /^(?:Bearer|DPoP)\s+(\S+)$/i.exec(headerOf(request, "authorization") ?? "") ?? [];
-  if (token === undefined) {
-    return { name: "scope_missing", detail: "The request has no bearer token, which says whose key it is: send one." };
-  }
-  const claims = verifier.verify(token, nowS);
-  if (typeof claims === "string") return { name: "scope_invalid", detail: `The bearer token ${claims}.` };
-  const value = claims[claim];
-  if ((typeof value === "string" && value !== "") || typeof value === "number") return String(value);
-  const detail = `The bearer token has no claim ${claim}, which says whose key it is: ONCEWARD_HTTP_SCOPE names it.`;
+function describePart(part: ScopePart): string {
+  if (part.kind === "shared") return part.kind;
+  return part.kind === "jwt" ? `bearer token with the claim ${part.name}` : `${part.name} ${part.kind}`;
+}
+
+function scopeMissing(part: ScopePart): Problem {
+  const detail = `The request has no ${describePart(part)} to identify the client. Send it, or set ${FIX}.`;
   return { name: "scope_missing", detail };
+}
+
+function scopeExpires(part: ScopePart): Problem {
+  const cause = `The credential in the ${describePart(part)} is short-lived or has expired`;
+  return { name: "scope_expires", detail: `${cause}, so a retry could execute twice. Set ${FIX}.` };
 }

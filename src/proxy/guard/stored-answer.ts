@@ -9,12 +9,20 @@ import { brotliDecompress, gunzip, inflate, zstdDecompress } from "node:zlib";
 import type { Record as RecordMessage } from "../../api/gen/onceward/v1/Record.ts";
 import type { Result__Output } from "../../api/gen/onceward/v1/Result.ts";
 import { METADATA_BYTES_MAX } from "../../base/limits.ts";
+import type { HttpRoute } from "../../config/http-routes.ts";
 import { metadataBytes } from "../../domain/result.ts";
-import type { RawHeaders } from "../http/headers.ts";
+import { corsHeadersForError, EXPOSED_HEADERS } from "../http/cors.ts";
+import { type RawHeaders, without } from "../http/headers.ts";
+import { withoutRetry } from "../http/presets.ts";
+import { PROBLEM_TYPE, presetText } from "../http/problem.ts";
+import { brokenOff } from "./refusals.ts";
 
 const STATUS = "status";
 /** Marks an answer that was sent while it was made, and is not kept. */
 const STREAMED = "streamed";
+/** Marks the guard's own 502, stored in place of a response. */
+const OWN_ERROR = "guard-error";
+const REPLAYED: ReadonlySet<string> = new Set(["idempotent-replayed"]);
 const HEADER = "header:";
 /** For headers that are not UTF-8, which HTTP allows and metadata does not. */
 const HEADER_BASE64 = "header-base64:";
@@ -33,6 +41,8 @@ const UNPACK: Readonly<Record<string, (body: Buffer, options: { maxOutputLength:
   zstd: promisify(zstdDecompress),
 };
 
+type HttpResult = Pick<Result__Output, "body" | "contentType" | "metadata">;
+
 interface EndedAnswer {
   readonly status: number;
   /** Without those of one connection. */
@@ -45,11 +55,7 @@ interface EndedAnswer {
  * What is stored of an answer, the names of its headers in lower case. Where its headers are more than a record holds,
  * the longest are left out.
  */
-export function toHttpResult({
-  status,
-  headers,
-  body,
-}: EndedAnswer): Pick<Result__Output, "body" | "contentType" | "metadata"> {
+export function toHttpResult({ status, headers, body }: EndedAnswer): HttpResult {
   const values = new Map<string, string[]>();
   let contentType = "";
   for (let n = 0; n + 1 < headers.length; n += 2) {
@@ -89,13 +95,41 @@ function fitting(
   return kept;
 }
 
+/** What `ambiguous: store` records if the upstream did not send a complete response. */
+export function brokenOffResult(request: IncomingMessage, { preset }: HttpRoute): HttpResult {
+  const { status, contentType, text } = presetText(request, brokenOff("store"), preset);
+  const result = toHttpResult({ status, headers: ["Content-Type", contentType], body: Buffer.from(text) });
+  return { ...result, metadata: { ...result.metadata, [OWN_ERROR]: "true" } };
+}
+
+/** Released builds stored that 502 unmarked, and as problem+json under every preset. */
+function isReleasedOwnError(result: RecordMessage["result"]): boolean {
+  const { metadata = {}, contentType, body = "" } = result ?? {};
+  if (metadata[STATUS] !== "502" || contentType !== PROBLEM_TYPE || OWN_ERROR in metadata) return false;
+  return Buffer.from(body as Uint8Array).includes("/guard.md#service-broke-off");
+}
+
+/** Clients follow these redirects with the same method, body and key. */
+export function repeatsRequest(status: number): boolean {
+  return status === 307 || status === 308;
+}
+
+/** The `Location` of a stored 307 or 308. */
+export function storedRedirect(result: RecordMessage["result"]): string | undefined {
+  const { metadata = {} } = result ?? {};
+  if (!repeatsRequest(Number(metadata[STATUS]))) return undefined;
+  return Object.entries(metadata).find(([name]) => name.toLowerCase() === `${HEADER}location`)?.[1];
+}
+
 /** Sends a stored answer again; false = it was not kept, and nothing has been sent. */
 export async function replayAnswer(
   request: IncomingMessage,
   response: ServerResponse,
   record: RecordMessage,
+  route: HttpRoute,
 ): Promise<boolean> {
-  const { metadata = {}, body = "" } = record.result ?? {};
+  const result = isReleasedOwnError(record.result) ? brokenOffResult(request, route) : record.result;
+  const { metadata = {}, body = "" } = result ?? {};
   const status = Number(metadata[STATUS]);
   if (!(status >= 200 && status <= 999) || metadata[STREAMED] !== undefined || record.resultOmitted) return false;
   const headers: string[] = [];
@@ -107,7 +141,9 @@ export async function replayAnswer(
   const readable = await readableBody(request, headers, Buffer.from(body as Uint8Array));
   if (response.closed) return true;
   const length = status === 204 || status === 304 ? [] : ["Content-Length", String(readable.body.length)];
-  response.writeHead(status, [...exposed(readable.headers), ...length, "Idempotent-Replayed", "true"]);
+  const cors = OWN_ERROR in metadata ? corsHeadersForError(request, route.key) : [];
+  const sent = [...exposed(without(readable.headers, REPLAYED)), ...cors, ...length, "Idempotent-Replayed", "true"];
+  response.writeHead(status, status < 400 ? sent : [...withoutRetry(sent, route.preset)]);
   response.end(readable.body);
   return true;
 }
@@ -146,5 +182,5 @@ function accepts({ headers }: IncomingMessage, coding: string): boolean {
 /** Lets pages of other origins read that an answer is a repeated one, where the service lets them read it at all. */
 function exposed(headers: readonly string[]): readonly string[] {
   const isShared = headers.some((name, n) => n % 2 === 0 && name.toLowerCase() === "access-control-allow-origin");
-  return isShared ? [...headers, "Access-Control-Expose-Headers", "Idempotent-Replayed, Retry-After"] : headers;
+  return isShared ? [...headers, "Access-Control-Expose-Headers", EXPOSED_HEADERS] : headers;
 }

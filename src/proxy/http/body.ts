@@ -12,17 +12,17 @@ const STILL_MS_MAX = 30_000;
 
 /** The memory that bodies take while their requests are worked on. */
 export class BodyMemory {
-  readonly #max: number;
+  readonly max: number;
   #used = 0;
 
   /** @param max bytes */
   constructor(max: number) {
-    this.#max = max;
+    this.max = max;
   }
 
   /** Takes so many bytes; false = there are not as many, and none are taken. */
   take(bytes: number): boolean {
-    if (this.#used + bytes > this.#max) return false;
+    if (this.#used + bytes > this.max) return false;
     this.#used += bytes;
     return true;
   }
@@ -54,9 +54,12 @@ export async function readGuardedBody(
   response: ServerResponse,
   { max, memory, onPiece }: BodyLimits,
 ): Promise<Buffer | Problem | undefined> {
+  if (request.destroyed) return undefined;
   if (!/^(chunked)?$/i.test(request.headers["transfer-encoding"]?.trim() ?? "")) return packed();
   const announced = Number(request.headers["content-length"] ?? 0);
-  if (announced > max) return tooLong(max);
+  const limit = Math.min(max, memory.max);
+  const setting = max <= memory.max ? "http.body_max" : "http.body_memory";
+  if (announced > limit) return tooLong(limit, setting);
   if (!memory.take(announced)) return busy();
   // The one thing that a caller may expect: to be told that it may go on.
   if (request.headers.expect !== undefined && request.httpVersionMinor > 0) response.writeContinue();
@@ -66,7 +69,7 @@ export async function readGuardedBody(
   const refused = await new Promise<Problem | "gone" | undefined>((resolve) => {
     request.on("data", (piece: Buffer) => {
       length += piece.length;
-      if (length > max) return resolve(tooLong(max));
+      if (length > limit) return resolve(tooLong(limit, setting));
       if (length > taken) {
         if (!memory.take(length - taken)) return resolve(busy());
         taken = length;
@@ -89,8 +92,8 @@ export async function readGuardedBody(
   return refused === "gone" ? undefined : refused;
 }
 
-function tooLong(max: number): Problem {
-  const detail = `The body may have ${showSize(max)}: send less, or raise http.body_max in the settings file.`;
+function tooLong(max: number, setting: string): Problem {
+  const detail = `The body exceeds ${showSize(max)}. Send less, or raise ${setting} in the settings file.`;
   return { name: "body_too_long", detail };
 }
 
@@ -98,15 +101,15 @@ function tooLong(max: number): Problem {
 function packed(): Problem {
   return {
     name: "bad_request",
-    detail: "Transfer-Encoding may only be chunked: name what packs it in Content-Encoding.",
+    detail: "Transfer-Encoding must be chunked. Use Content-Encoding for compression.",
   };
 }
 
 function tooSlow(): Problem {
-  return { name: "request_timeout", detail: "The body stopped before its end: send the request again." };
+  return { name: "request_timeout", detail: "Timed out waiting for the request body. Retry the request." };
 }
 
 function busy(): Problem {
-  const detail = "The bodies of other requests take all the memory there is for them: send the request again.";
+  const detail = "Other requests are using all the memory for bodies (http.body_memory). Retry the request.";
   return { name: "busy", detail, retryAfterMs: RETRY_AFTER_MS };
 }

@@ -1,8 +1,8 @@
 /** The way of a request through the listener to the service, and of the answer back, while both are still coming. */
 import type { ClientRequest, IncomingMessage, ServerResponse } from "node:http";
-import { endToEnd, without } from "./headers.ts";
+import { endToEnd, type RawHeaders, without } from "./headers.ts";
 import { passInformational, passOn, writeAnswerHead } from "./pass-on.ts";
-import { sendProblem } from "./problem.ts";
+import { type Problem, sendProblem } from "./problem.ts";
 import { NO_ANSWER, wasSent } from "./send.ts";
 import type { Upstream } from "./upstream.ts";
 
@@ -17,6 +17,8 @@ export interface ForwardOptions {
   readonly body?: Buffer;
   /** Called with each piece of the request's body on its way. */
   readonly onBody?: (piece: Buffer) => void;
+  /** Changes the response headers before the client gets them. */
+  readonly editHeaders?: (headers: RawHeaders) => RawHeaders;
 }
 
 /** How a forwarded request ended: with the service's status, or without any. */
@@ -41,7 +43,7 @@ export function forward(
   return new Promise((resolve) => {
     const outgoing = startRequest(request, upstream, options);
     if (outgoing === undefined) {
-      sendProblem(response, { name: "bad_request", detail: "The request has a path or a header that cannot be sent." });
+      sendProblem(response, { name: "bad_request", detail: "The path or a header has an invalid character." });
       resolve({ status: undefined, complete: false, isSent: false });
       return;
     }
@@ -53,7 +55,7 @@ export function forward(
     outgoing.on("response", (incoming: IncomingMessage) => {
       answer = incoming;
       incoming.once("close", () => end(true));
-      passAnswer(incoming, response);
+      passAnswer(incoming, response, options.editHeaders?.(endToEnd(incoming.rawHeaders)));
     });
     const fail = (error: NodeJS.ErrnoException) => {
       if (answer === undefined) sendProblem(response, unreachable(error));
@@ -70,9 +72,10 @@ export function forward(
   });
 }
 
-function unreachable({ code }: NodeJS.ErrnoException) {
-  const detail = `The service behind this address gave no answer (${code ?? "unknown"}): look whether it runs.`;
-  return { name: code === "ECONNRESET" ? "service_broke_off" : "service_unreachable", detail } as const;
+function unreachable({ code }: NodeJS.ErrnoException): Problem {
+  const detail = `The upstream service did not respond (${code ?? "unknown"}). Check that it is running.`;
+  if (code === "ECONNRESET") return { name: "service_broke_off", detail, retry: "unknown" };
+  return { name: "service_unreachable", detail };
 }
 
 /** Starts to send; undefined = what was asked for cannot be written as a request. */
@@ -110,18 +113,19 @@ function startRequest(
 }
 
 /** Streams an answer to the caller. One that cannot be passed on is read to its end. */
-export function passAnswer(answer: IncomingMessage, response: ServerResponse): void {
+export function passAnswer(answer: IncomingMessage, response: ServerResponse, headers?: RawHeaders): void {
   if (response.closed || response.headersSent) {
     answer.resume();
     return;
   }
   try {
-    writeAnswerHead(response, answer);
+    writeAnswerHead(response, answer, headers);
   } catch {
     answer.resume();
     sendProblem(response, {
       name: "service_broke_off",
-      detail: "The service's answer has a header that cannot be sent.",
+      detail: "The upstream response has an invalid header.",
+      retry: "unknown",
     });
     return;
   }

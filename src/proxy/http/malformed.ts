@@ -8,25 +8,25 @@ import { PROBLEM_TYPE, type ProblemName, problemText } from "./problem.ts";
 /** How long what follows is thrown away, ms: who is cut off while it sends does not read why. */
 const REST_MS_MAX = 500;
 
-const LINES = "A line of the request ends without a carriage return: end each with CR LF.";
-const LENGTHS = "The request says twice how long its body is: send one Content-Length, or Transfer-Encoding: chunked.";
+const LINES = "A line of the request ends without a carriage return. End each line with CR LF.";
+const LENGTHS = "The request declares its body length twice. Send one Content-Length, or Transfer-Encoding: chunked.";
 
 /** By the parser's codes: what is wrong, and what mends it. */
 const MENDS: Readonly<Record<string, string>> = {
   HPE_UNEXPECTED_CONTENT_LENGTH: LENGTHS,
-  HPE_INVALID_CONTENT_LENGTH: "Content-Length is no number, or stands beside Transfer-Encoding: send one of them.",
-  HPE_INVALID_TRANSFER_ENCODING: "Transfer-Encoding is not chunked, or stands beside Content-Length: send one of them.",
+  HPE_INVALID_CONTENT_LENGTH: "Content-Length is invalid or conflicts with Transfer-Encoding. Send one of them.",
+  HPE_INVALID_TRANSFER_ENCODING: "Transfer-Encoding is not chunked or conflicts with Content-Length. Send one of them.",
   HPE_CR_EXPECTED: LINES,
-  HPE_LF_EXPECTED: "A carriage return stands within a line of the request: end each with CR LF.",
-  HPE_INVALID_VERSION: "The first line of the request must end with HTTP/1.1 or HTTP/1.0, and CR LF.",
+  HPE_LF_EXPECTED: "A line of the request contains a bare carriage return. End each line with CR LF.",
+  HPE_INVALID_VERSION: "The request line must end with HTTP/1.1 or HTTP/1.0, and CR LF.",
   HPE_INVALID_HEADER_TOKEN:
-    "A header goes on in the next line, has a space before its colon, or a character that headers cannot have: write " +
-    "each as name: value in one line.",
-  HPE_PAUSED_H2_UPGRADE: "This address speaks HTTP/1.1: have the client, or the proxy in front, use that.",
-  HPE_INVALID_METHOD: "This is no request of HTTP/1.1: write http:// for https://, or look which method is sent.",
-  HPE_HEADER_OVERFLOW: "The request's headers are too long: send fewer or shorter cookies.",
+    "A header is folded, has a space before its colon, or contains an invalid character. Send each header as " +
+    "name: value in one line.",
+  HPE_PAUSED_H2_UPGRADE: "HTTP/2 is not supported. Configure the client or load balancer to use HTTP/1.1.",
+  HPE_INVALID_METHOD: "The request is not valid HTTP/1.1. Use http:// instead of https://, and check the method.",
+  HPE_HEADER_OVERFLOW: "The request headers are too large. Send fewer or shorter cookies.",
 };
-const OTHER = "This is no request of HTTP/1.1.";
+const OTHER = "The request is not valid HTTP/1.1.";
 const STATUS_LINES: Partial<Readonly<Record<ProblemName, string>>> = {
   head_too_long: "431 Request Header Fields Too Large",
   request_timeout: "408 Request Timeout",
@@ -66,7 +66,7 @@ export function hasUnknownEnd({ headers }: IncomingMessage): boolean {
 
 function malformedAnswer(code: string): string {
   const name = code === "HPE_HEADER_OVERFLOW" ? "head_too_long" : code === TIMEOUT ? "request_timeout" : "bad_request";
-  const detail = code === TIMEOUT ? "The request's headers did not come in time: send them at once." : MENDS[code];
+  const detail = code === TIMEOUT ? "Timed out waiting for the request headers. Retry the request." : MENDS[code];
   const { text } = problemText({ name, detail: detail ?? OTHER });
   const head = [`HTTP/1.1 ${STATUS_LINES[name] ?? "400 Bad Request"}`, `Content-Type: ${PROBLEM_TYPE}`];
   return [...head, `Content-Length: ${Buffer.byteLength(text)}`, "Connection: close", "", text].join("\r\n");

@@ -1,8 +1,13 @@
-/** Answers of the listener's own, as `application/problem+json` (RFC 9457). */
+/** The proxy's own errors: `application/problem+json` (RFC 9457), unless a route's preset has another format. */
 import { randomUUID } from "node:crypto";
-import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
+import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
+import type { Socket } from "node:net";
 import { runAfter } from "../../base/wait.ts";
+import type { HttpRoute } from "../../config/http-routes.ts";
 import type { HttpAnswer } from "../../telemetry/http-answers.ts";
+import { corsHeadersForError } from "./cors.ts";
+import type { RawHeaders } from "./headers.ts";
+import { acpError, stripeError, withoutRetry } from "./presets.ts";
 
 const DOCS = "https://github.com/onceward/onceward/blob/main/docs";
 /** Longest rest of a request's body that is read only to keep the connection, bytes. */
@@ -62,51 +67,71 @@ export interface Problem {
   readonly detail: string;
   /** When to send the request again, ms from now; undefined = this is not said. */
   readonly retryAfterMs?: number | undefined;
-}
-
-/** A problem's body, and the headers that belong to it. */
-export function problemText({ name, detail }: Problem): { readonly status: number; readonly text: string } {
-  const { status, retry } = PROBLEMS[name];
-  const page = name.startsWith("webhook_") ? "webhooks" : "guard";
-  const type = `${DOCS}/${page}.md#${name.replaceAll("_", "-")}`;
-  const instance = `urn:uuid:${randomUUID()}`;
-  const value = { type, title: STATUS_CODES[status], status, detail, instance, retryable: retry };
-  return { status, text: `${JSON.stringify(value)}\n` };
-}
-
-/** Answers with a problem, unless an answer has begun. */
-export function sendProblem(response: ServerResponse, problem: Problem): void {
-  const { status, text } = problemText(problem);
-  sendText(response, { status, text, contentType: PROBLEM_TYPE, retryAfterMs: problem.retryAfterMs });
+  /** Overrides the status in {@link PROBLEMS}. */
+  readonly status?: number | undefined;
+  /** Overrides `retry` there. "unknown": the request was not guarded, so the client's own retry rules apply. */
+  readonly retry?: boolean | "unknown";
 }
 
 export const PROBLEM_TYPE = "application/problem+json";
 
-interface OwnAnswer {
+interface ErrorBody {
   readonly status: number;
-  readonly value: unknown;
-  readonly retryAfterMs: number | undefined;
-}
-
-/** Answers with JSON, unless an answer has begun. */
-export function sendAnswer(response: ServerResponse, { status, value, retryAfterMs }: OwnAnswer): void {
-  sendText(response, { status, text: `${JSON.stringify(value)}\n`, contentType: "application/json", retryAfterMs });
-}
-
-interface TextAnswer {
-  readonly status: number;
-  readonly text: string;
   readonly contentType: string;
-  readonly retryAfterMs: number | undefined;
+  readonly text: string;
 }
 
-function sendText(response: ServerResponse, { status, text, contentType, retryAfterMs }: TextAnswer): void {
+/** Formats a problem as `application/problem+json`. */
+export function problemText(problem: Problem): ErrorBody {
+  const { name, detail, status = PROBLEMS[name].status, retry = PROBLEMS[name].retry } = problem;
+  const page = name.startsWith("webhook_") ? "webhooks" : "guard";
+  const type = `${DOCS}/${page}.md#${name.replaceAll("_", "-")}`;
+  const instance = `urn:uuid:${randomUUID()}`;
+  const value = { type, title: STATUS_CODES[status], status, detail, instance, retryable: retry === true };
+  return { status, contentType: PROBLEM_TYPE, text: `${JSON.stringify(value)}\n` };
+}
+
+/** Formats a problem for a preset. */
+export function presetText({ headers }: IncomingMessage, problem: Problem, preset: HttpRoute["preset"]): ErrorBody {
+  if (preset === "ietf") return problemText(problem);
+  const error = { ...problem, status: problem.status ?? PROBLEMS[problem.name].status };
+  const { status, value } = preset === "acp" ? acpError(error, headers["api-version"]?.toString()) : stripeError(error);
+  return { status, contentType: "application/json", text: `${JSON.stringify(value)}\n` };
+}
+
+type RouteFinder = (request: IncomingMessage) => HttpRoute | undefined;
+const routeFinders = new WeakMap<Socket, RouteFinder>();
+
+/**
+ * Makes every problem on a server follow the route of its request, whichever code sends it. This is kept per
+ * connection, so a successful request pays nothing for it.
+ */
+export function formatProblemsByRoute(server: Server, findRoute: RouteFinder): void {
+  server.on("connection", (socket) => routeFinders.set(socket, findRoute));
+}
+
+/** The whole response for a problem. */
+export function problemResponse(
+  request: IncomingMessage,
+  problem: Problem,
+): ErrorBody & { readonly headers: RawHeaders } {
+  const { name, retryAfterMs, retry = PROBLEMS[name].retry } = problem;
+  const { preset = "ietf", key } = routeFinders.get(request.socket)?.(request) ?? {};
+  const body = presetText(request, problem, preset);
+  const headers = ["content-type", body.contentType, "content-length", String(Buffer.byteLength(body.text))];
+  headers.push(...corsHeadersForError(request, key));
+  if (retryAfterMs !== undefined) headers.push("retry-after", String(Math.ceil(retryAfterMs / 1000)));
+  if (name === "scope_invalid") headers.push("www-authenticate", 'Bearer error="invalid_token"');
+  return { ...body, headers: retry === false ? withoutRetry(headers, preset) : headers };
+}
+
+/** Responds with a problem, unless a response has begun. */
+export function sendProblem(response: ServerResponse, problem: Problem): void {
   const { req: request } = response;
   if (response.headersSent || response.closed) return;
-  if (retryAfterMs !== undefined) response.setHeader("retry-after", Math.ceil(retryAfterMs / 1000));
+  const { status, headers, text } = problemResponse(request, problem);
   const isCutShort = !request.complete && mayGoOn(request);
-  if (isCutShort) response.setHeader("connection", "close");
-  response.writeHead(status, { "content-type": contentType, "content-length": Buffer.byteLength(text) });
+  response.writeHead(status, [...headers, ...(isCutShort ? ["connection", "close"] : [])]);
   if (request.method !== "HEAD") response.write(text);
   const end = () => void response.end();
   request.resume();

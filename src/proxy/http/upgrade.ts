@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import { endToEnd, type RawHeaders } from "./headers.ts";
-import { problemText } from "./problem.ts";
+import { problemResponse } from "./problem.ts";
 import type { Upstream } from "./upstream.ts";
 
 /**
@@ -36,14 +36,18 @@ export function passUpgrade(request: IncomingMessage, socket: Duplex, upstream: 
     answer.pipe(socket);
   });
   outgoing.on("error", () => {
-    const detail = "The service behind this address gave no answer: look whether it runs.";
-    const { text } = problemText({ name: "service_unreachable", detail });
-    socket.end(`HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n\r\n${text}`);
+    const detail = "The upstream service did not respond. Check that it is running.";
+    const error = problemResponse(request, { name: "service_unreachable", detail });
+    const head = { statusCode: error.status, statusMessage: "Service Unavailable", rawHeaders: [...error.headers] };
+    socket.end(headOf(head, ["Connection", "close"]) + error.text, "latin1");
   });
   outgoing.end();
 }
 
-function headOf({ statusCode, statusMessage, rawHeaders }: IncomingMessage, more: RawHeaders): string {
+function headOf(
+  { statusCode, statusMessage, rawHeaders }: Pick<IncomingMessage, "statusCode" | "statusMessage" | "rawHeaders">,
+  more: RawHeaders,
+): string {
   const headers = [...endToEnd(rawHeaders), ...more];
   const lines = headers.flatMap((name, n) => (n % 2 === 0 ? [`${name}: ${headers[n + 1]}\r\n`] : []));
   return `HTTP/1.1 ${statusCode} ${statusMessage}\r\n${lines.join("")}\r\n`;

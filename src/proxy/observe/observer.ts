@@ -6,9 +6,8 @@ import type { HttpRoute } from "../../config/http-routes.ts";
 import type { Observation } from "../../domain/observation/observation.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { RequestDigest, targetOf } from "../guard/fingerprint.ts";
-import { TokenVerifier } from "../guard/jwt.ts";
 import { keyInBody, keyInHeader } from "../guard/key.ts";
-import { readScope, scopeValue } from "../guard/scope.ts";
+import { scopeReader } from "../guard/scope.ts";
 import { type ForwardEnd, forward } from "../http/forward.ts";
 import { valuesOf } from "../http/headers.ts";
 import type { Upstream } from "../http/upstream.ts";
@@ -38,6 +37,7 @@ interface Begun {
 interface Ended {
   readonly begun: Begun;
   readonly end: ForwardEnd;
+  readonly scope: Pick<Observation, "scope" | "scopeExpires">;
 }
 
 export function openObserver({ settings, clock, logger }: ServiceDeps, upstream: Upstream): Observer {
@@ -45,24 +45,23 @@ export function openObserver({ settings, clock, logger }: ServiceDeps, upstream:
   const openLog = () => new ObservationLog({ path, bytesMax, logger });
   let log = settings.http.routes.some(({ mode }) => mode === "observe") ? openLog() : undefined;
   const digester = new Digester(secrets[0]?.secret);
-  const verifier = new TokenVerifier(settings.http.jwks);
+  const readScope = scopeReader({ settings, clock, logger });
 
-  const scopeOf = (request: IncomingMessage, route: HttpRoute): Pick<Observation, "scope" | "scopeExpires"> => {
-    const scope = route.scope ?? settings.http_scope;
-    const found = readScope(request, scope, { verifier, nowS: Math.floor(clock.now() / 1000) });
-    if (typeof found === "string") return { scope: digester.digest("scope", found) };
-    if (found.name !== "scope_expires") return {};
-    return { scope: digester.digest("scope", scopeValue(request, scope) ?? ""), scopeExpires: true };
+  const scopeOf = async (request: IncomingMessage, route: HttpRoute): Promise<Ended["scope"]> => {
+    const found = await readScope(request, route).catch((error: unknown) => log?.fail(error));
+    if (found === undefined || "detail" in found) return {};
+    const scope = digester.digest("scope", found.first + found.further);
+    return found.unstable === undefined ? { scope } : { scope, scopeExpires: true };
   };
 
-  const toObservation = (request: IncomingMessage, route: HttpRoute, { begun, end }: Ended): Observation => {
+  const toObservation = (request: IncomingMessage, route: HttpRoute, { begun, end, scope }: Ended): Observation => {
     const [pathname = ""] = targetOf(request.url).split("?", 1);
     const key = keyOf(request, route, begun.body);
     return {
       ...{ at: begun.at, took: durationMs(Math.round(monotonicMs() - begun.startedAt)) },
       ...{ route: routeName(request.method ?? "", pathname, route), ended: endOf(end) },
       request: digester.digest("request", begun.digest.fingerprint()?.payload ?? ""),
-      ...scopeOf(request, route),
+      ...scope,
       ...(key !== undefined && { key: digester.digest("key", key) }),
       ...moneyIn(request, begun.body, route),
     };
@@ -82,13 +81,14 @@ export function openObserver({ settings, clock, logger }: ServiceDeps, upstream:
         if (length > BODY_BYTES_MAX) pieces.length = 0;
         else if (needsBody) pieces.push(piece);
       };
-      void forward(request, response, upstream, { onBody }).then((end) => {
+      const forwarded = forward(request, response, upstream, { onBody });
+      void Promise.all([forwarded, scopeOf(request, route)]).then(([end, scope]) => {
         const body = needsBody && length <= BODY_BYTES_MAX ? Buffer.concat(pieces) : undefined;
         // What broke off on its way here cannot be compared.
         if (!request.complete) return;
         log ??= openLog();
         try {
-          log.add(toObservation(request, route, { begun: { ...begun, body }, end }));
+          log.add(toObservation(request, route, { begun: { ...begun, body }, end, scope }));
         } catch (error) {
           // Other requests must not suffer from what is odd about this one.
           log.fail(error);

@@ -1,6 +1,13 @@
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { type ClientRequest, createServer, type IncomingMessage, request, type Server } from "node:http";
+import {
+  type ClientRequest,
+  createServer,
+  type IncomingMessage,
+  request,
+  type Server,
+  ServerResponse,
+} from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
@@ -111,13 +118,15 @@ describe("a request that is not guarded", () => {
       response.end();
     });
     const call = open("POST", "/", ["Transfer-Encoding", "chunked", "Trailer", "X-Sum"]);
-    const hints = once(call, "information");
+    const hints: number[] = [];
+    call.on("information", ({ statusCode }) => hints.push(statusCode));
     call.write("a");
     call.addTrailers([["X-Sum", "7"]]);
     call.end();
     const got = await answered(call);
     await text(got);
-    expect([(await hints)[0].statusCode, got.trailers]).toEqual([103, { "x-sum": "7 back" }]);
+    const forwarded = "writeInformation" in ServerResponse.prototype ? [103] : [];
+    expect([hints, got.trailers]).toEqual([forwarded, { "x-sum": "7 back" }]);
   });
 
   it("asks the service whether to send its body, where it asks", async () => {
@@ -206,13 +215,13 @@ describe("what is no request", () => {
     [
       "length and chunked",
       `${HEAD}Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n`,
-      "send one of them",
+      "Send one of them",
     ],
-    ["a bare line feed", `${HEAD}X: a\nContent-Length: 1\r\n\r\na`, "end each with CR LF"],
+    ["a bare line feed", `${HEAD}X: a\nContent-Length: 1\r\n\r\na`, "End each line with CR LF"],
     ["a folded header", `${HEAD}X: a\r\n b\r\nContent-Length: 1\r\n\r\na`, "in one line"],
     ["a space before the colon", `${HEAD}X : a\r\nContent-Length: 1\r\n\r\na`, "in one line"],
-    ["an unknown coding", `${HEAD}Transfer-Encoding: xchunked\r\n\r\n0\r\n\r\n`, "send one of them"],
-    ["TLS", "\x16\x03\x01\x00\x05", "write http:// for https://"],
+    ["an unknown coding", `${HEAD}Transfer-Encoding: xchunked\r\n\r\n0\r\n\r\n`, "Send one of them"],
+    ["TLS", "\x16\x03\x01\x00\x05", "Use http:// instead of https://"],
   ])("is refused with the mend, and never reaches the service: %s", async (_name, sent, mend) => {
     const seen = vi.fn();
     service.on("request", seen);

@@ -12,7 +12,7 @@ const BOUND = { timeout: 30_000 };
 const SPY = `data:text/javascript,${encodeURIComponent(
   `import { registerHooks } from "node:module";
    registerHooks({ resolve(name, context, next) {
-     if (/\\/server\\/(guard|webhooks|observe)\\//.test(name)) console.error("LOADED");
+     if (/\\/proxy\\/|^jose/.test(name)) console.error("LOADED");
      return next(name, context);
    } });`,
 )}`;

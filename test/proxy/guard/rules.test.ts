@@ -121,7 +121,18 @@ describe("a route", () => {
     ]);
     await guard.close();
     await open({ body_max: "100B", body_memory: "15B" });
-    const busy = await read(guard.post("/a", "k", { body: "x".repeat(16) }));
+    const never = await read(guard.post("/a", "k", { body: "x".repeat(16) }));
+    expect([never.status, never.value.detail]).toEqual([413, expect.stringContaining("http.body_memory")]);
+    const headers = {
+      authorization: "Bearer bob",
+      "idempotency-key": "k",
+      expect: "100-continue",
+      "content-length": 9,
+    };
+    const unfinished = request(guard.url, { method: "POST", headers }).on("error", () => {});
+    await once(unfinished, "continue");
+    const busy = await read(guard.post("/a", "k", { body: "x".repeat(9) }));
+    unfinished.destroy();
     expect([busy.status, busy.headers.get("retry-after"), busy.reason]).toEqual([503, "1", "busy"]);
     expect(service.seen).toHaveLength(0);
   });

@@ -1,0 +1,76 @@
+/** Finds the record of a guarded request, and begins an attempt there. */
+import { hash } from "node:crypto";
+import type { IncomingMessage } from "node:http";
+import type { HttpRoute } from "../../config/http-routes.ts";
+import { policiesOf } from "../../config/settings.ts";
+import { type AttemptRequest, type BeginResult, beginAttempt, getRecord } from "../../service/attempt.ts";
+import type { Caller } from "../../service/caller.ts";
+import type { ServiceDeps } from "../../service/context.ts";
+import { targetOf } from "./fingerprint.ts";
+import { operationOf } from "./route.ts";
+import type { RequestScope } from "./scope.ts";
+import { storedRedirect } from "./stored-answer.ts";
+
+/** Longest lease, ms. After an unknown outcome, duplicates see "in progress" until the lease lapses. */
+const LEASE_MS_MAX = 10_000;
+/** Bytes of the scope's hash in a record's key, as in the middlewares of the clients. */
+const SCOPE_BYTES = 16;
+/** Never occurs in UTF-8, so a scope with one part cannot have the hash of a scope with several. */
+const PART_SEPARATOR = Buffer.of(0xff);
+/** How many 307 or 308 redirects one key can follow, as in the middlewares. */
+const HOPS_MAX = 5;
+
+interface KeyedRequest {
+  readonly request: IncomingMessage;
+  readonly route: HttpRoute;
+  readonly scope: RequestScope;
+  readonly key: string;
+  readonly fingerprint: AttemptRequest["fingerprint"];
+}
+
+/**
+ * A client follows a 307 or 308 with the same key, so each hop has its own record. The redirect itself stays stored,
+ * because some services redirect after the effect.
+ */
+export async function beginRequest(deps: ServiceDeps, keyed: KeyedRequest, caller: Caller): Promise<BeginResult> {
+  const { request, route, scope, key, fingerprint } = keyed;
+  const { http_namespace: namespace } = deps.settings;
+  const operation = operationOf(route, request.method);
+  const addressAt = (prefix: string) => ({ namespace, operation, stream: "", key: `${prefix}:${key}` });
+  const target = targetOf(request.url);
+  // ACP scopes a key to one path.
+  const first = route.preset === "acp" ? `${scope.first}\n${target.split("?", 1)[0]}` : scope.first;
+  const scopeHash = hashScope({ first, further: scope.further });
+  const addressOf = (hop: number) => addressAt(hop === 0 ? scopeHash : `${scopeHash}.${hop}`);
+  const options = {
+    fingerprint,
+    lapsePolicy: route.ambiguous === "retry" ? "TAKE_OVER" : "HOLD",
+    waitMs: route.wait,
+    leaseMs: Math.min(policiesOf(deps.settings, namespace).lease, LEASE_MS_MAX),
+  } as const;
+
+  // Released builds hashed only the first part.
+  const oldAddress = scope.further === "" ? undefined : addressAt(hashScope({ first, further: "" }));
+  let begun = await beginAttempt(deps, { ...options, address: addressOf(0), oldAddress }, caller);
+  for (let hop = 0; hop < HOPS_MAX && "response" in begun && begun.response.outcome === "MISMATCH"; hop++) {
+    const found = await getRecord(deps, addressOf(hop), caller);
+    if ("error" in found) return found;
+    const location = storedRedirect(found.response.record?.result);
+    if (location === undefined) break;
+    if (leadsTo({ location, target }))
+      begun = await beginAttempt(deps, { ...options, address: addressOf(hop + 1) }, caller);
+  }
+  return begun;
+}
+
+function hashScope({ first, further }: Pick<RequestScope, "first" | "further">): string {
+  const input = further === "" ? first : Buffer.concat([Buffer.from(first), PART_SEPARATOR, Buffer.from(further)]);
+  return hash("sha256", input).slice(0, 2 * SCOPE_BYTES);
+}
+
+/** Compares path and query. The host is ignored: behind a load balancer the public name is unknown. */
+function leadsTo({ location, target }: { readonly location: string; readonly target: string }): boolean {
+  const requested = URL.parse(`http://localhost${target}`);
+  const redirected = URL.parse(location, requested?.href);
+  return redirected !== null && redirected.pathname === requested?.pathname && redirected.search === requested.search;
+}
