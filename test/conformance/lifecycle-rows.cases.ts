@@ -149,7 +149,7 @@ function rowCases(on: () => Harness, { name, answers, leaves }: DecisionRow, way
   const [stored = ""] = leaves.split(":");
   const states = stored === "no record" ? ["ABSENT"] : wordsIn(stored);
   for (const [column, words] of answers) {
-    const asked = column === "answer" ? "" : `${column} `;
+    const asked = column === "Outcome" ? "" : `${column} `;
     it.each(ways)(`${name}: ${asked}${words.join(", ")}, the record being $is`, async ({ is, call, begun }) => {
       const subject = await reach(on(), is, begun);
       await on().advance(1); // a renewal within one instant would change nothing

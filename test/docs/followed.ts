@@ -33,9 +33,9 @@ export function linesOf(text: string, name: string): readonly string[] {
   return block.split("\n").filter((line) => line !== "");
 }
 
-/** The program in TypeScript that a page tells people to try. */
-export function exampleOf(text: string): string {
-  return /<!-- tried -->\n```ts\n([\s\S]*?)```/.exec(text)?.[1] ?? "";
+/** The program that a page tells people to try. */
+export function exampleOf(text: string, language = "ts"): string {
+  return new RegExp(`<!-- tried -->\\n\`\`\`${language}\\n([\\s\\S]*?)\`\`\``).exec(text)?.[1] ?? "";
 }
 
 /** The SQL that a page tells people to write. */

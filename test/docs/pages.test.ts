@@ -133,6 +133,12 @@ describe("an example in Python", () => {
     await short.exited;
   });
 
+  it("charges once with the client, as docs/calling.md shows", { timeout: 120_000 }, async () => {
+    const env = { ...given(), PYTHONPATH: join(ROOT, "clients/python/src") };
+    const charge = () => run(python(), ["-B", "-c", exampleOf(page("docs/calling.md"), "python")], env);
+    expect([await charge(), await charge()]).toEqual(["charging\nreceipt for order-15\n", "receipt for order-15\n"]);
+  });
+
   it("applies events in their order", async () => {
     const lines = (await example("consume.py")).trim().split("\n");
     expect(lines.filter((line) => line.startsWith("apply"))).toEqual([

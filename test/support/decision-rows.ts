@@ -13,11 +13,11 @@ export interface DecisionRow {
 }
 
 /** Headings of the column that says what a call leaves behind. */
-const LEAVES = ["stored", "the stream"];
+const LEAVES = ["Stored", "Stream"];
 /** Stands for a call or a mode that a row has nothing to say about. */
 const NONE = "–";
 
-/** Every row of a page's decision tables, which are those whose first heading is `row`. */
+/** Every row of a page's decision tables, which are those whose first heading is `Case`. */
 export function decisionRows(path: string): readonly DecisionRow[] {
   const [page] = sources(path);
   const rows: DecisionRow[] = [];
@@ -25,7 +25,7 @@ export function decisionRows(path: string): readonly DecisionRow[] {
   for (const line of page?.lines ?? []) {
     const cells = line.split("|").slice(1, -1);
     const [first = "", ...others] = cells.map((cell) => cell.trim());
-    if (first === "" || first === "row") headings = others;
+    if (first === "" || first === "Case") headings = others;
     else if (headings.length > 0 && first.startsWith("`")) rows.push(rowOf(first, headings, others));
   }
   return rows;
