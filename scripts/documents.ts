@@ -7,6 +7,7 @@ import { ERRORS } from "../src/base/errors.ts";
 import { describeSettings } from "../src/config/describe.ts";
 import { ANNOTATIONS, PREFIX } from "../src/injector/annotations.ts";
 import { LIBRARY_SCHEMA, librarySchema, valuesTable } from "./charts.ts";
+import { cliPage } from "./cli-page.ts";
 
 /** A page that is written by the program itself, so that it cannot say anything else than the program does. */
 export interface Document {
@@ -29,6 +30,7 @@ const COPIES: Readonly<Record<string, string>> = {
 };
 
 const WRITTEN: readonly Document[] = [
+  { path: "docs/cli.md", render: cliPage },
   { path: "docs/configuration.md", render: describeSettings },
   { path: "docs/errors.md", render: describeErrors },
   { path: "docs/metrics.md", render: metricsPage },
@@ -85,11 +87,12 @@ function describeErrors(): string {
     "",
     "Generated from `src/base/errors.ts` by `npm run generate`; do not edit.",
     "",
-    "Everything the protocol expects (a duplicate, a mismatch, a stale token) is an outcome in an `OK` response. An",
-    "error is bad input or a fault. Each carries `google.rpc.Status` details (`grpc-status-details-bin`) with an",
-    "`ErrorInfo` of domain `onceward`, whose `reason` is one of these. The list is closed: a program may switch on it.",
-    "Without details come only the errors of the gRPC library itself: a deadline that passed, a message over 4 MiB, an",
-    "unknown RPC, a broken connection.",
+    "Expected conditions (a duplicate, a mismatch, a stale token) are returned as outcomes in an `OK` response. An",
+    "error means invalid input or a failure. " +
+      "It carries `google.rpc.Status` details (`grpc-status-details-bin`) with an",
+    "`ErrorInfo` of domain `onceward`, whose `reason` is listed below. The list is complete, so code can switch on it.",
+    "Only errors from the gRPC library itself have no details: an exceeded deadline, a message over 4 MiB, an",
+    "unknown RPC or a broken connection.",
     "",
     "| reason | gRPC status | what happened | what to do |",
     "|---|---|---|---|",

@@ -1,4 +1,4 @@
-# What each value means stands in values.schema.json and, from there, in README.md.
+# The values are documented in README.md, which is generated from values.schema.json.
 image:
   repository: ""
   tag: ""

@@ -3,7 +3,7 @@ name: onceward
 type: application
 version: 0.1.0
 appVersion: "0.1.0"
-description: Puts the onceward sidecar into labelled pods, and serves onceward to those who want a service.
+description: Injects the onceward sidecar into labelled pods, and optionally runs onceward as a shared service.
 kubeVersion: ">=1.28.0-0"
 dependencies:
   - name: onceward-lib

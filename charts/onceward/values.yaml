@@ -1,9 +1,9 @@
-# What each value means stands in values.schema.json and, from there, in README.md.
+# The values are documented in README.md, which is generated from values.schema.json.
 mode: webhook
 
 excludedNamespaces: []
 
-# Every value of onceward-lib, here as they are for every pod that is injected.
+# Accepts every onceward-lib value. Applies to all injected pods.
 sidecar: {}
 
 injector:

@@ -31,9 +31,11 @@ export async function playOnce(stage: Stage, count: { readonly events: number; r
   const { seed, workers, terminal } = stage;
   const { events, copies } = count;
   const sent = `${events} real GitHub webhooks, each sent ${copies} times`;
-  terminal.print(`${sent} to ${workers} client processes, seed ${seed}.
-The effect is a line in a file. Its keeper compares fencing tokens where it gets them; it never deduplicates.
-The same deliveries and the same faults for each way to handle them:`);
+  terminal.print(
+    `${sent} to ${workers} client processes, seed ${seed}.\n` +
+      "Each effect is a line in a ledger file. The ledger checks fencing tokens, if given; it never deduplicates.\n" +
+      "Every approach gets the same deliveries and the same faults:",
+  );
   const plan = makePlan({ seed, ...count }, loadPayloads());
   const runs: RunReport[] = [];
   for (const approach of ["unguarded", "look-first", "mark-first", "onceward"] as const) {
@@ -62,7 +64,7 @@ The effect is a line in the log of a ticket system that mirrors the issues: read
     const { overtaken, fields, wrong } = mirror;
     const isRight = wrong.length === 0;
     const state = isRight
-      ? "the mirror is right"
+      ? "the mirror is correct"
       : `${wrong.length} of the mirror's ${fields} fields wrong: ${wrong[0]}`;
     terminal.print(`  ${overtaken} effects came after a later one; ${state}`);
     runs.push({ ...report, mirror });
@@ -123,8 +125,10 @@ async function crashSidecar({ sidecar, terminal }: Stage): Promise<void> {
   const began = performance.now();
   await sidecar.crash();
   const ms = Math.round(performance.now() - began);
-  terminal.print(`  the sidecar killed half-way, process ${pid}
-    process ${sidecar.pid} serves the same records on the same port after ${ms} ms`);
+  terminal.print(
+    `  sidecar killed halfway, process ${pid}\n    process ${sidecar.pid} serves the same records on the same port ` +
+      `after ${ms} ms`,
+  );
 }
 
 interface Operator {

@@ -45,11 +45,9 @@ export async function runDemo(options: DemoOptions): Promise<boolean> {
     const { reason } = stop.signal;
     if (reason === "late") {
       const minutes = Math.round(longest / 60_000);
-      console.error(
-        `onceward: the demo was not over after ${minutes} minutes: try fewer --events, or a faster machine`,
-      );
+      console.error(`onceward: the demo timed out after ${minutes} minutes: try fewer --events, or a faster machine`);
     } else {
-      console.error("onceward: called off; everything that was started is gone");
+      console.error("onceward: cancelled; everything that the demo started was cleaned up");
       process.kill(process.pid, reason); // so that it ends as a process ends that this signal ends
     }
     return false;
@@ -111,7 +109,7 @@ async function reportJson(
 function howToCount(acts: readonly ActReport[]): string {
   const files = acts.flatMap(({ runs }) => runs.map(({ file }) => file));
   return [
-    "Count for yourself which events are there more than once; each line begins with its event:",
+    "To check for duplicates yourself (each line begins with its event):",
     ...files.map((file) => `  cut -d' ' -f1 ${file} | sort | uniq -d | wc -l`),
   ].join("\n");
 }

@@ -9,14 +9,14 @@ import type { Plan } from "./webhooks.ts";
 /** The ways to handle a webhook that are compared; each gets the same deliveries and the same faults. */
 export const APPROACHES = {
   unguarded: { title: "no guard", does: "run it" },
-  "look-first": { title: "look, run, mark", does: "skip it if its id is marked; run it; mark the id" },
+  "look-first": { title: "check, run, mark", does: "skip it if its id is marked; run it; mark the id" },
   "mark-first": { title: "mark, run", does: "skip it if its id is marked; mark the id, atomically; run it" },
-  onceward: { title: "onceward", does: "Begin; run it, or do as told; Complete" },
-  "as-they-come": { title: "as they come", does: "apply it" },
-  "skip-older": { title: "skip the older", does: "skip it if a later one is noted; note its number; apply it" },
+  onceward: { title: "onceward", does: "Begin; run it only if STARTED; Complete" },
+  "as-they-come": { title: "arrival order", does: "apply it" },
+  "skip-older": { title: "skip older", does: "skip it if a later event is recorded; record its number; apply it" },
   "in-order": {
     title: "onceward",
-    does: "Begin with its number; apply it, hand it back or drop it, as told; Complete",
+    does: "Begin with its number; apply, requeue or drop it, depending on the outcome; Complete",
   },
 } as const;
 
@@ -96,7 +96,7 @@ export function actTable({ name, plan, runs }: ActReport, crashes: number): stri
   const [place, did] = inOrder ? ["MIRROR", "applied"] : ["FILE", "that ran"];
   const sent = plan.events.length;
   const changes: Row[] = [
-    ["changed payload: refused", ({ log }) => log.refusedChanged],
+    ["changed payload: rejected", ({ log }) => log.refusedChanged],
     ["changed payload: done", (run) => bad(checkAnswers(run).changedAccepted)],
   ];
   const sections: readonly (readonly [title: string, rows: readonly Row[]])[] = [
@@ -112,24 +112,24 @@ export function actTable({ name, plan, runs }: ActReport, crashes: number): stri
       ],
     ],
     [
-      "WHAT THE SENDER HEARD",
+      "RESPONSES TO THE SENDER",
       [
-        ["deliveries handed to a client", ({ log }) => log.handed],
+        ["deliveries sent to a client", ({ log }) => log.handed],
         ["done, with the result of the effect", (run) => checkAnswers(run).right],
-        ["done, with the result of a second one", (run) => bad(checkAnswers(run).wrong)],
+        ["done, with a duplicate's result", (run) => bad(checkAnswers(run).wrong)],
         ["done, without a result", (run) => bad(checkAnswers(run).withoutResult)],
         ...(inOrder ? [] : changes),
-        ["nothing at all", ({ log }) => bad(log.unanswered)],
+        ["no response", ({ log }) => bad(log.unanswered)],
       ],
     ],
     [
-      "FAULTS THAT STRUCK",
+      "FAULTS INJECTED",
       [
         ...faultRows(plan),
         ...(inOrder ? [] : [["sidecar killed", (run) => orNone(usesOnceward(run) ? crashes : 0)] satisfies Row]),
       ],
     ],
-    ["ANSWERS OF THE SIDECAR", countRows(runs, "sidecar")],
+    ["SIDECAR OUTCOMES", countRows(runs, "sidecar")],
     [inOrder ? "AT THE MIRROR" : "AT THE LEDGER", countRows(runs, "ledger")],
     ["ELSEWHERE", [...countRows(runs, "sender"), ["seconds", ({ ms }) => (ms / 1000).toFixed(1)]]],
   ];
@@ -145,12 +145,12 @@ export function actTable({ name, plan, runs }: ActReport, crashes: number): stri
 
 const PAYLOAD_ROWS: readonly Row[] = [
   ["effects with a changed payload", ({ effects }) => bad(effects.changedPayload)],
-  ["lines of no event", ({ effects }) => bad(effects.strange)],
+  ["lines without an event", ({ effects }) => bad(effects.strange)],
 ];
 const MIRROR_ROWS: readonly Row[] = [
-  ["effects that came after a later one", ({ mirror }) => bad(mirror?.overtaken ?? 0)],
-  ["fields that are right", ({ mirror }) => (mirror ? good(mirror.fields - mirror.wrong.length, mirror.fields) : "")],
-  ["fields that are wrong", ({ mirror }) => bad(mirror?.wrong.length ?? 0)],
+  ["effects out of order", ({ mirror }) => bad(mirror?.overtaken ?? 0)],
+  ["correct fields", ({ mirror }) => (mirror ? good(mirror.fields - mirror.wrong.length, mirror.fields) : "")],
+  ["incorrect fields", ({ mirror }) => bad(mirror?.wrong.length ?? 0)],
 ];
 
 function faultRows({ events }: Plan): Row[] {
@@ -195,13 +195,13 @@ export function verdictOf(act: ActReport): string {
     const compared = others.map(({ approach, effects: { moreThanOnce, never } }) => {
       return `"${APPROACHES[approach].title}" ran ${moreThanOnce} of them more than once and lost ${never}`;
     });
-    const verdict = `With onceward each of the ${sent} events had its effect exactly once, by the file.`;
+    const verdict = `With onceward each of the ${sent} events had its effect exactly once, as the file shows.`;
     return `${paint("good", verdict)}\nWithout it, ${compared.join("; ")}.`;
   }
   if (problems !== "") return paint("bad", `NOT in order with onceward: ${problems}.`);
   const how = [
-    `${handed} times a delivery was handed to a client`,
-    `${counts.gap ?? 0} times handed back as not its turn`,
+    `${handed} deliveries to clients`,
+    `${counts.gap ?? 0} requeued as out of order`,
     `${counts.replayed ?? 0} replayed`,
     `${counts["taken-over"] ?? 0} taken over from a killed client; tokens only rise`,
   ].join(", ");

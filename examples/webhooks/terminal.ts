@@ -74,7 +74,7 @@ export function live(out: NodeJS.WriteStream): Terminal {
 
 function statusLines({ settled, total, handed, counts, struck }: RunLog, ms: number, width: number): string[] {
   const seconds = `${(ms / 1000).toFixed(1)} s`;
-  if (handed === 0) return [paint("quiet", `  the client processes start, ${seconds}`)];
+  if (handed === 0) return [paint("quiet", `  starting the client processes, ${seconds}`)];
   const part = Math.round((settled / total) * BAR_WIDTH);
   const bar = "█".repeat(part) + "░".repeat(BAR_WIDTH - part);
   const answers = COUNT_NAMES.filter((name) => counts[name]).map((name) => `${COUNTS[name].word} ${counts[name]}`);

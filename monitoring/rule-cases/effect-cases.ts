@@ -7,14 +7,14 @@ export const EFFECTS: readonly RuleCase[] = [
     story: "three in a hundred attempts are taken over",
     series: { [starts]: "0+100x60", [event("takeover")]: "0+3x60", [records("unknown")]: "0x60" },
     at: "45m",
-    fires: [{ labels: pay, summary: "More than 1 % of the attempts of pay end without anybody saying how" }],
+    fires: [{ labels: pay, summary: "More than 1% of attempts in pay end with an unknown outcome" }],
   },
   {
     rule: "OncewardUnknownBurn",
     story: "nobody takes over, and unknown records pile up",
     series: { [starts]: "0+100x60", [event("takeover")]: "0x60", [records("unknown")]: "0+3x60" },
     at: "45m",
-    fires: [{ labels: pay, summary: "More than 1 % of the attempts of pay end without anybody saying how" }],
+    fires: [{ labels: pay, summary: "More than 1% of attempts in pay end with an unknown outcome" }],
   },
   {
     rule: "OncewardUnknownBurn",
@@ -79,7 +79,7 @@ export const EFFECTS: readonly RuleCase[] = [
     story: "twenty duplicates come for each start",
     series: { [starts]: "0+60x30", [begins("replay")]: "0+600x30", [begins("in_progress")]: "0+600x30" },
     at: "15m",
-    fires: [{ labels: pay, summary: "Callers of pay ask 20 times for each effect that starts" }],
+    fires: [{ labels: pay, summary: "Clients in pay send 20 duplicates per started effect" }],
   },
   {
     rule: "OncewardRetryStorm",
@@ -100,7 +100,7 @@ export const EFFECTS: readonly RuleCase[] = [
     story: "one id comes four hundred times",
     series: { [`onceward_top_duplicates{${PAY}}`]: "0 400x10" },
     at: "5m",
-    fires: [{ labels: pay, summary: "One id of pay came 400 times within ten minutes" }],
+    fires: [{ labels: pay, summary: "One key in pay was retried 400 times within ten minutes" }],
   },
   {
     rule: "OncewardRecordRetried",
@@ -114,7 +114,7 @@ export const EFFECTS: readonly RuleCase[] = [
     story: "ten events a minute come ahead of their turn",
     series: { [begins("gap")]: "0+10x60" },
     at: "40m",
-    fires: [{ labels: pay, summary: "Events of pay keep arriving ahead of their turn" }],
+    fires: [{ labels: pay, summary: "Events in pay keep arriving out of order" }],
   },
   {
     rule: "OncewardSequenceGaps",
@@ -131,7 +131,7 @@ export const EFFECTS: readonly RuleCase[] = [
     fires: [
       {
         labels: { onceward_webhook_path: "/hooks/pay" },
-        summary: "More than a tenth of the webhooks that come to /hooks/pay are refused",
+        summary: "More than 10% of webhooks to /hooks/pay are rejected",
       },
     ],
   },

@@ -12,7 +12,7 @@ export const HTTP_CASES: readonly RuleCase[] = [
     story: "the store is away",
     series: { [answered("unavailable")]: "0+60x30", [answered("carried_out")]: "0+600x30" },
     at: "15m",
-    fires: [{ labels, summary: "More than 1 % of the requests in front of the service at a are refused with 503" }],
+    fires: [{ labels, summary: "The HTTP proxy at a rejects more than 1% of requests with 503" }],
   },
   {
     rule: "OncewardHttpUnavailable",
@@ -26,9 +26,7 @@ export const HTTP_CASES: readonly RuleCase[] = [
     story: "somebody comes back for a request that ended with 500",
     series: { [answered("outcome_unknown")]: "0x5 1x15" },
     at: "10m",
-    fires: [
-      { labels, summary: "Callers at a get 409, since nobody knows whether their first request was carried out" },
-    ],
+    fires: [{ labels, summary: "Clients of a get 409 because the outcome of their first request is unknown" }],
   },
   {
     rule: "OncewardHttpOutcomeUnknown",
@@ -42,7 +40,7 @@ export const HTTP_CASES: readonly RuleCase[] = [
     story: "the store went away while the service worked",
     series: { [answered("not_recorded")]: "0x5 3x15" },
     at: "10m",
-    fires: [{ labels, summary: "Answers at a were sent before they could be recorded" }],
+    fires: [{ labels, summary: "Responses at a were sent before they could be recorded" }],
   },
   {
     rule: "OncewardHttpNotRecorded",
@@ -56,7 +54,7 @@ export const HTTP_CASES: readonly RuleCase[] = [
     story: "one in six requests comes too early",
     series: { [answered("in_progress")]: "0+100x60", [answered("carried_out")]: "0+600x60" },
     at: "45m",
-    fires: [{ labels, summary: "Callers at a repeat requests that are still being worked on" }],
+    fires: [{ labels, summary: "Clients of a retry requests that are still in progress" }],
   },
   {
     rule: "OncewardHttpInProgress",

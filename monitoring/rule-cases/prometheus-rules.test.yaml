@@ -21,8 +21,8 @@ tests:
               severity: critical
               onceward_namespace: pay
             exp_annotations:
-              summary: More than 1 % of the attempts of pay end without anybody saying how
-              description: Workers crash, are killed, or outlast their leases. Look for restarts and for leases that are too short; `onceward list --state unknown` names the records, `onceward resolve` settles one.
+              summary: More than 1% of attempts in pay end with an unknown outcome
+              description: Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records with `onceward list --state unknown`, then run `onceward resolve`.
   - name: "OncewardUnknownBurn: nobody takes over, and unknown records pile up"
     interval: 1m
     input_series:
@@ -40,8 +40,8 @@ tests:
               severity: critical
               onceward_namespace: pay
             exp_annotations:
-              summary: More than 1 % of the attempts of pay end without anybody saying how
-              description: Workers crash, are killed, or outlast their leases. Look for restarts and for leases that are too short; `onceward list --state unknown` names the records, `onceward resolve` settles one.
+              summary: More than 1% of attempts in pay end with an unknown outcome
+              description: Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records with `onceward list --state unknown`, then run `onceward resolve`.
   - name: "OncewardUnknownBurn: one in a thousand is taken over, and unknown records are resolved"
     interval: 1m
     input_series:
@@ -74,7 +74,7 @@ tests:
               onceward_state: unknown
             exp_annotations:
               summary: 3 effects of pay may or may not have happened
-              description: Nobody has come back for them in a quarter of an hour. Look at the target, then `onceward resolve`.
+              description: No client has retried them for 15 minutes. Check the target system, then run `onceward resolve`.
   - name: "OncewardUnknownRecords: unknown records are taken over before a quarter of an hour"
     interval: 1m
     input_series:
@@ -100,7 +100,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: An effect of pay has been unfinished for more than an hour
-              description: "`onceward list` shows the oldest first. A retryable one waits for a caller who does not come."
+              description: "`onceward list` shows the oldest first. A retryable record stays unfinished until a client retries."
   - name: "OncewardOldestUnfinished: a long effect runs, and renews its lease"
     interval: 1m
     input_series:
@@ -128,7 +128,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: Attempts of pay completed after another had taken over
-              description: Each of these effects may have run twice, unless a row in its own transaction guards it. Lengthen the lease or renew it; choose HOLD where twice is worse than late. Their traces link to the run that began the record.
+              description: These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt.
   - name: "OncewardZombieCompletions: the last zombie came long ago"
     interval: 1m
     input_series:
@@ -157,8 +157,8 @@ tests:
               severity: warning
               onceward_namespace: pay
             exp_annotations:
-              summary: Callers of pay ask 20 times for each effect that starts
-              description: Someone retries without back-off. `onceward stats` names the effects and the records asked for most.
+              summary: Clients in pay send 20 duplicates per started effect
+              description: A client retries without backoff. `onceward stats` shows the most retried operations and records.
   - name: "OncewardRetryStorm: every effect is asked for twice"
     interval: 1m
     input_series:
@@ -194,7 +194,7 @@ tests:
               severity: warning
               onceward_namespace: pay
             exp_annotations:
-              summary: One id of pay came 400 times within ten minutes
+              summary: One key in pay was retried 400 times within ten minutes
               description: A caller is in a loop, or uses one key for many effects. `onceward stats` shows the key.
   - name: "OncewardRecordRetried: a patient caller retries"
     interval: 1m
@@ -218,8 +218,8 @@ tests:
               severity: info
               onceward_namespace: pay
             exp_annotations:
-              summary: Events of pay keep arriving ahead of their turn
-              description: "A predecessor is missing or failed: `onceward sequence get` says which is next, `skip` passes over it."
+              summary: Events in pay keep arriving out of order
+              description: An earlier event is missing or failed. Find it with `onceward sequence get`; `sequence skip` skips it.
   - name: "OncewardSequenceGaps: a few came early once"
     interval: 1m
     input_series:
@@ -244,8 +244,8 @@ tests:
               severity: warning
               onceward_webhook_path: /hooks/pay
             exp_annotations:
-              summary: More than a tenth of the webhooks that come to /hooks/pay are refused
-              description: Mostly the sender's secret was changed, or a clock goes wrong; else strangers knock. The log says of each what mends it, and webhooks.md how to change a secret. Senders give up after hours or days.
+              summary: More than 10% of webhooks to /hooks/pay are rejected
+              description: Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days.
   - name: "OncewardWebhooksRefused: a stranger knocks now and then where little comes"
     interval: 1m
     input_series:
@@ -275,7 +275,7 @@ tests:
               onceward_shard: b
             exp_annotations:
               summary: Shard b is not served by every sidecar
-              description: Its records answer UNAVAILABLE. `/readyz` and `onceward info` say why.
+              description: Calls for its records return UNAVAILABLE. `/readyz` and `onceward info` give the reason.
   - name: "OncewardShardDown: a shard is away for a moment"
     interval: 1m
     input_series:
@@ -299,7 +299,7 @@ tests:
               onceward_node: h1:6379
             exp_annotations:
               summary: Lease node h1:6379 does not vote
-              description: Leases go on while a majority votes. `onceward info` says why it does not.
+              description: Leases keep working while a majority votes. `onceward info` gives the reason.
   - name: "OncewardLeaseNodeDown: a lease node restarts"
     interval: 1m
     input_series:
@@ -322,7 +322,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: The store has lost acknowledged records
-              description: Effects of the window that `onceward info` names may run again. The alert ends when no result of then would be kept any more (`retention`).
+              description: Effects from the time window shown by `onceward info` may run again. The alert clears when the lost results would have expired (`retention`).
   - name: "OncewardGapWindow: nothing was lost"
     interval: 1m
     input_series:
@@ -345,8 +345,8 @@ tests:
               severity: critical
               onceward_shard: a
             exp_annotations:
-              summary: Redis of shard a drops keys for want of memory
-              description: "Set maxmemory-policy to noeviction and give it memory: each dropped record is an effect that may run twice."
+              summary: Redis is evicting keys on shard a
+              description: Set maxmemory-policy to noeviction and add memory. The effect of each evicted record may run twice.
   - name: "OncewardEvictedRecords: it did before this sidecar came"
     interval: 1m
     input_series:
@@ -369,7 +369,7 @@ tests:
               severity: warning
               onceward_namespace: pay
             exp_annotations:
-              summary: Completions of pay found no record, and were taken as the truth
+              summary: Completions in pay restored missing records
               description: "The store lost records while their attempts ran: look for a flush, a failover or an eviction."
   - name: "OncewardRestoredCompletions: completions come late only"
     interval: 1m
@@ -396,7 +396,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: Effects of pay run without a record, since the store is unreachable
-              description: "`fail_open` is set. Mend the store, or set it to false if twice is worse than not at all."
+              description: "`fail_open` is set. Fix the store, or disable `fail_open` if a duplicate is worse than a failed call."
   - name: "OncewardUnguardedStarts: none runs so"
     interval: 1m
     input_series:
@@ -423,8 +423,8 @@ tests:
               severity: info
               instance: a
             exp_annotations:
-              summary: 2 findings stand about the store of a
-              description: "`onceward info` lists them with what to do."
+              summary: The store of a has 2 active warnings
+              description: "`onceward info` lists the warnings and their fixes."
   - name: "OncewardConfigurationWarning: there is nothing to find"
     interval: 1m
     input_series:
@@ -451,8 +451,8 @@ tests:
               severity: warning
               onceward_transition: begin
             exp_annotations:
-              summary: One in a hundred begin takes the store more than half a second
-              description: "Compare with the time of the RPCs: if both rise the store or the network to it is slow."
+              summary: The p99 store latency of begin exceeds 500 ms
+              description: Compare with the RPC latency. If both rise, the store or the network to it is slow.
   - name: "OncewardStoreSlow: all are quick"
     interval: 1m
     input_series:
@@ -479,8 +479,8 @@ tests:
               severity: info
               instance: a
             exp_annotations:
-              summary: What has expired on a lies on disk ten minutes longer than it need
-              description: More expires than is swept in half of the time; nobody is answered wrongly. Shorten no retention below need.
+              summary: The sweep of expired records on a is more than ten minutes behind
+              description: The sweep runs at most half the time and cannot keep up. Responses stay correct. Keep the retention you need.
   - name: "OncewardSweepBehind: it catches up"
     interval: 1m
     input_series:
@@ -504,8 +504,8 @@ tests:
           - exp_labels:
               severity: critical
             exp_annotations:
-              summary: More than 1 % of the calls end in an error that is not the caller's
-              description: errors.md says what each `error_type` of onceward_errors_total means. Callers who see it run nothing.
+              summary: More than 1% of calls fail with a server error
+              description: errors.md explains each `error_type` of onceward_errors_total. Clients start no effect after an error.
   - name: "OncewardErrors: callers send nonsense"
     interval: 1m
     input_series:
@@ -534,8 +534,8 @@ tests:
               severity: warning
               instance: a
             exp_annotations:
-              summary: Nearly all places to wait on a are taken
-              description: Over the limit a call is answered IN_PROGRESS or BUSY at once. Raise ONCEWARD_WAITERS or wait less.
+              summary: a is close to its limit of waiting calls
+              description: Above the limit, calls return IN_PROGRESS or BUSY immediately. Raise ONCEWARD_WAITERS or wait less.
   - name: "OncewardWaitersSaturated: a wave of waiters comes and goes"
     interval: 1m
     input_series:
@@ -562,8 +562,8 @@ tests:
               severity: warning
               instance: a
             exp_annotations:
-              summary: a works on nearly as many calls as it takes
-              description: Over the limit calls are refused as OVERLOADED. More sidecars, batches, or a faster store.
+              summary: a is close to its limit of calls in flight
+              description: Above the limit, calls are rejected as OVERLOADED. Add sidecars, use batches or speed up the store.
   - name: "OncewardInFlightSaturated: there is room"
     interval: 1m
     input_series:
@@ -590,8 +590,8 @@ tests:
               severity: critical
               instance: a
             exp_annotations:
-              summary: More than 1 % of the requests in front of the service at a are refused with 503
-              description: "None of them was carried out. `unavailable`: the store does not answer, see `/readyz`, or http.body_memory is too small; `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM."
+              summary: The HTTP proxy at a rejects more than 1% of requests with 503
+              description: "These requests were not executed. `unavailable`: the store is not responding (see `/readyz`), or http.body_memory is too small. `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM."
   - name: "OncewardHttpUnavailable: one request met a restart of the service"
     interval: 1m
     input_series:
@@ -616,8 +616,8 @@ tests:
               severity: warning
               instance: a
             exp_annotations:
-              summary: Callers at a get 409, since nobody knows whether their first request was carried out
-              description: "The service answered 5xx or was killed. `onceward list --state unknown` names the keys: look into the service's data, then `onceward resolve`."
+              summary: Clients of a get 409 because the outcome of their first request is unknown
+              description: The upstream returned 5xx or was killed. List the keys with `onceward list --state unknown`, check the upstream's data, then run `onceward resolve`.
   - name: "OncewardHttpOutcomeUnknown: all is well"
     interval: 1m
     input_series:
@@ -642,8 +642,8 @@ tests:
               severity: warning
               instance: a
             exp_annotations:
-              summary: Answers at a were sent before they could be recorded
-              description: Their keys are held, and a retry gets 409. Look why the store did not answer.
+              summary: Responses at a were sent before they could be recorded
+              description: Their keys are held, and a retry gets 409. Check why the store did not respond.
   - name: "OncewardHttpNotRecorded: every answer is recorded"
     interval: 1m
     input_series:
@@ -670,8 +670,8 @@ tests:
               severity: info
               instance: a
             exp_annotations:
-              summary: Callers at a repeat requests that are still being worked on
-              description: The service takes longer than they wait. Raise their time-out, or `wait` of the route.
+              summary: Clients of a retry requests that are still in progress
+              description: The upstream is slower than the clients' timeout. Raise that timeout or the route's `wait`.
   - name: "OncewardHttpInProgress: a few are repeated early"
     interval: 1m
     input_series:

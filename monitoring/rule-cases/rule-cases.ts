@@ -51,7 +51,7 @@ const STORE: readonly RuleCase[] = [
     story: "a full Redis drops keys",
     series: { [`onceward_evicted_records_total{${PROCESS},onceward_shard="a"}`]: "0x5 100+100x10" },
     at: "10m",
-    fires: [{ labels: { onceward_shard: "a" }, summary: "Redis of shard a drops keys for want of memory" }],
+    fires: [{ labels: { onceward_shard: "a" }, summary: "Redis is evicting keys on shard a" }],
   },
   {
     rule: "OncewardEvictedRecords",
@@ -65,7 +65,7 @@ const STORE: readonly RuleCase[] = [
     story: "a completion finds no record",
     series: { [event("restored_completion")]: "0x5 1x10" },
     at: "10m",
-    fires: [{ labels: pay, summary: "Completions of pay found no record, and were taken as the truth" }],
+    fires: [{ labels: pay, summary: "Completions in pay restored missing records" }],
   },
   {
     rule: "OncewardRestoredCompletions",
@@ -97,7 +97,7 @@ const STORE: readonly RuleCase[] = [
       [`onceward_warnings{${PROCESS},onceward_warning="NO_PERSISTENCE"}`]: "1x30",
     },
     at: "15m",
-    fires: [{ labels: { instance: "a" }, summary: "2 findings stand about the store of a" }],
+    fires: [{ labels: { instance: "a" }, summary: "The store of a has 2 active warnings" }],
   },
   {
     rule: "OncewardConfigurationWarning",
@@ -114,7 +114,7 @@ const STORE: readonly RuleCase[] = [
     fires: [
       {
         labels: { onceward_transition: "begin" },
-        summary: "One in a hundred begin takes the store more than half a second",
+        summary: "The p99 store latency of begin exceeds 500 ms",
       },
     ],
   },
@@ -131,7 +131,7 @@ const STORE: readonly RuleCase[] = [
     series: { [`onceward_sweep_lag_seconds{${PROCESS},onceward_shard="main"}`]: "0+60x60" },
     at: "40m",
     fires: [
-      { labels: { instance: "a" }, summary: "What has expired on a lies on disk ten minutes longer than it need" },
+      { labels: { instance: "a" }, summary: "The sweep of expired records on a is more than ten minutes behind" },
     ],
   },
   {
@@ -149,7 +149,7 @@ const REST: readonly RuleCase[] = [
     story: "the store is away for one call in ten",
     series: { [error("STORE_UNAVAILABLE")]: "0+100x30", [begins("started")]: "0+900x30" },
     at: "15m",
-    fires: [{ labels: {}, summary: "More than 1 % of the calls end in an error that is not the caller's" }],
+    fires: [{ labels: {}, summary: "More than 1% of calls fail with a server error" }],
   },
   {
     rule: "OncewardErrors",
@@ -167,7 +167,7 @@ const REST: readonly RuleCase[] = [
     story: "nine of ten places are taken",
     series: { [`onceward_waiting_calls{${PROCESS}}`]: "90x20", [`onceward_waiting_calls_limit{${PROCESS}}`]: "100x20" },
     at: "10m",
-    fires: [{ labels: { instance: "a" }, summary: "Nearly all places to wait on a are taken" }],
+    fires: [{ labels: { instance: "a" }, summary: "a is close to its limit of waiting calls" }],
   },
   {
     rule: "OncewardWaitersSaturated",
@@ -187,7 +187,7 @@ const REST: readonly RuleCase[] = [
       [`onceward_in_flight_calls_limit{${PROCESS}}`]: "4096x20",
     },
     at: "10m",
-    fires: [{ labels: { instance: "a" }, summary: "a works on nearly as many calls as it takes" }],
+    fires: [{ labels: { instance: "a" }, summary: "a is close to its limit of calls in flight" }],
   },
   {
     rule: "OncewardInFlightSaturated",

@@ -20,10 +20,10 @@ export const HTTP: readonly Rule[] = [
     threshold: 0.01,
     lasts: "5m",
     severity: "critical",
-    summary: "More than 1 % of the requests in front of the service at {{ $labels.instance }} are refused with 503",
+    summary: "The HTTP proxy at {{ $labels.instance }} rejects more than 1% of requests with 503",
     remedy:
-      "None of them was carried out. `unavailable`: the store does not answer, see `/readyz`, or http.body_memory is " +
-      "too small; `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM.",
+      "These requests were not executed. `unavailable`: the store is not responding (see `/readyz`), or " +
+      "http.body_memory is too small. `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM.",
   },
   {
     name: "OncewardHttpOutcomeUnknown",
@@ -32,11 +32,10 @@ export const HTTP: readonly Rule[] = [
     threshold: 0,
     lasts: "0m",
     severity: "warning",
-    summary:
-      "Callers at {{ $labels.instance }} get 409, since nobody knows whether their first request was carried out",
+    summary: "Clients of {{ $labels.instance }} get 409 because the outcome of their first request is unknown",
     remedy:
-      "The service answered 5xx or was killed. `onceward list --state unknown` names the keys: look into the " +
-      "service's data, then `onceward resolve`.",
+      "The upstream returned 5xx or was killed. List the keys with `onceward list --state unknown`, check the " +
+      "upstream's data, then run `onceward resolve`.",
   },
   {
     name: "OncewardHttpNotRecorded",
@@ -45,8 +44,8 @@ export const HTTP: readonly Rule[] = [
     threshold: 0,
     lasts: "0m",
     severity: "warning",
-    summary: "Answers at {{ $labels.instance }} were sent before they could be recorded",
-    remedy: "Their keys are held, and a retry gets 409. Look why the store did not answer.",
+    summary: "Responses at {{ $labels.instance }} were sent before they could be recorded",
+    remedy: "Their keys are held, and a retry gets 409. Check why the store did not respond.",
   },
   {
     name: "OncewardHttpInProgress",
@@ -57,8 +56,8 @@ export const HTTP: readonly Rule[] = [
     threshold: 0.05,
     lasts: "15m",
     severity: "info",
-    summary: "Callers at {{ $labels.instance }} repeat requests that are still being worked on",
-    remedy: "The service takes longer than they wait. Raise their time-out, or `wait` of the route.",
+    summary: "Clients of {{ $labels.instance }} retry requests that are still in progress",
+    remedy: "The upstream is slower than the clients' timeout. Raise that timeout or the route's `wait`.",
   },
   {
     name: "OncewardHttpNoRequests",

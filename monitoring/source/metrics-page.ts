@@ -11,20 +11,20 @@ import { RULES } from "./rules.ts";
 /** The variables of OpenTelemetry that are supported. */
 const VARIABLES = {
   OTEL_EXPORTER_OTLP_ENDPOINT:
-    "turns both on; `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` and `…_METRICS_ENDPOINT` turn on one of them",
+    "enables traces and metrics; `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` and `…_METRICS_ENDPOINT` enable one signal",
   OTEL_TRACES_EXPORTER:
-    "`otlp` turns traces on without an endpoint, `console` writes them into the log, `none` turns them off; " +
-    "likewise `OTEL_METRICS_EXPORTER`, where `prometheus` stands for `/metrics`, which is served anyway",
-  OTEL_EXPORTER_OTLP_PROTOCOL: "`http/protobuf` (default), `grpc`, `http/json`; for one signal by its form as above",
+    "`otlp` enables traces without an endpoint, `console` logs them, `none` disables them. `OTEL_METRICS_EXPORTER` " +
+    "works the same way; its value `prometheus` means `/metrics`, which is always served",
+  OTEL_EXPORTER_OTLP_PROTOCOL: "`http/protobuf` (default), `grpc` or `http/json`; can also be set per signal",
   "OTEL_EXPORTER_OTLP_*":
-    "headers, time-out, compression, certificates and `INSECURE` as specified, for both signals or one",
+    "standard headers, timeout, compression, certificates and `INSECURE`, for both signals or one",
   OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE:
-    "`cumulative` (default), or `delta` and `lowmemory` for backends that add up what comes",
-  OTEL_TRACES_SAMPLER: "as specified; `parentbased_traceidratio` with `OTEL_TRACES_SAMPLER_ARG=0.01` is a good start",
-  OTEL_PROPAGATORS: "`tracecontext` (default): the trace of a caller goes on here; `none`: it does not",
-  OTEL_SERVICE_NAME: "as specified, `onceward` otherwise; so are `OTEL_RESOURCE_ATTRIBUTES`",
-  "OTEL_BSP_*": "as specified; so are `OTEL_METRIC_EXPORT_*` and the limits `OTEL_SPAN_*` and `OTEL_ATTRIBUTE_*`",
-  OTEL_LOG_LEVEL: "from which level on the SDK's own words go into the log; `warn` by default",
+    "`cumulative` (default), or `delta` and `lowmemory` for backends that expect deltas",
+  OTEL_TRACES_SAMPLER: "standard; `parentbased_traceidratio` with `OTEL_TRACES_SAMPLER_ARG=0.01` is a good start",
+  OTEL_PROPAGATORS: "`tracecontext` (default) continues the client's trace; `none` does not",
+  OTEL_SERVICE_NAME: "defaults to `onceward`; `OTEL_RESOURCE_ATTRIBUTES` is supported too",
+  "OTEL_BSP_*": "standard, as are `OTEL_METRIC_EXPORT_*` and the limits `OTEL_SPAN_*` and `OTEL_ATTRIBUTE_*`",
+  OTEL_LOG_LEVEL: "minimum level of the SDK's own log messages; `warn` by default",
   OTEL_SDK_DISABLED: "`true` turns everything off",
 } as const;
 
@@ -35,25 +35,25 @@ Generated from \`src/telemetry/metrics.ts\` and \`monitoring/source\` by \`npm r
 
 The ops listener, \`ONCEWARD_OPS_LISTEN\`, serves over HTTP:
 
-| path | answers |
+| path | reports |
 |---|---|
 | \`/livez\` | whether the process is alive; never depends on the store |
-| \`/readyz\` | whether the store answers, or why it does not |
+| \`/readyz\` | whether the store is available and, if not, why |
 | \`/metrics\` | the metrics below, for Prometheus |
 
-Traces and metrics are also pushed by OTLP if one of OpenTelemetry's standard variables asks for it. Otherwise nothing
-of its SDK is loaded.
+To export traces and metrics by OTLP as well, set the standard OpenTelemetry variables. Without them, the
+OpenTelemetry SDK is not loaded.
 
-| variable | what it does here |
+| variable | effect |
 |---|---|
 ${rows(VARIABLES)}
 
-A variable or a value that is not supported is logged at the start, with what is used instead.
+An unsupported variable or value is logged at startup, along with the fallback.
 
-A collector that hangs, refuses or is slow costs no call: spans wait in a queue of fixed size, and what does not fit is
-dropped. A Grafana dashboard and Prometheus alerts are in [monitoring](../monitoring/README.md).
+A slow or unavailable collector never delays or fails a call: spans wait in a bounded queue and are dropped when it is
+full. A Grafana dashboard and Prometheus alerts are in [monitoring](../monitoring/README.md).
 
-## What to ask
+## Common queries
 
 | question | PromQL |
 |---|---|
@@ -64,9 +64,9 @@ ${QUESTIONS.map(questionRow).join("\n")}
 ${Object.values(METRICS).map(metricSection).join("\n")}
 ## Attributes
 
-In Prometheus a dot is an underscore: \`onceward.namespace\` is
-\`${prometheusLabel("onceward.namespace")}\`. The namespace is the only one that
-callers choose. No metric, span or log line at \`info\` holds a key or a payload.
+In Prometheus, dots become underscores: \`onceward.namespace\` is
+\`${prometheusLabel("onceward.namespace")}\`. The namespace is the only attribute that
+clients control. No metric, span or log line at \`info\` contains a key or a payload.
 
 | attribute | meaning |
 |---|---|
@@ -86,18 +86,18 @@ ${rows(WEBHOOK_RESULTS)}
 
 \`onceward.http.answer\` is one of:
 
-| answer | the request |
+| value | meaning |
 |---|---|
 ${rows(HTTP_ANSWERS)}
 
 ## Traces
 
-One span for each RPC, named as the RPC; on a Session one for each call on it. Below it one for each transition in the
-store. The record keeps the W3C context of its first attempt: that of the sidecar's own span where that is sampled, else
-the caller's. The spans of later Begins, of completions that come too late, and of Gets link to it. A call that has to
-wait has the events \`${EVENTS.waitStarted}\` and \`${EVENTS.waitEnded}\`. A batch is one span, with a link for each
-duplicate in it, a hundred at most. The span of an RPC fails by a fault of the server alone: what its caller can mend
-leaves \`rpc.status_code\` and \`error.type\` on it, and no failure.
+* Each RPC has a span named after it; a Session has one span per call. Each store operation is a child span.
+* A record stores the W3C trace context of its first attempt: the sidecar's span if it was sampled, otherwise the
+  client's. The spans of later Begins, late completions and Gets link to that context.
+* A call that waits has the events \`${EVENTS.waitStarted}\` and \`${EVENTS.waitEnded}\`.
+* A batch is one span, with a link for each duplicate, up to 100.
+* Only server errors mark a span as failed. Client errors just set \`rpc.status_code\` and \`error.type\`.
 
 | attribute | meaning |
 |---|---|
@@ -113,8 +113,8 @@ ${RULES.map(alertRow).join("\n")}
 
 function metricSection(metric: Metric): string {
   const { name, kind, unit, meaning, attributes, bounds } = metric;
-  const by = attributes.length === 0 ? "" : ` By ${attributes.map((one) => `\`${one}\``).join(", ")}.`;
-  const buckets = bounds === undefined ? "" : ` Bounds: ${bounds.join(", ")}.`;
+  const by = attributes.length === 0 ? "" : ` Attributes: ${attributes.map((one) => `\`${one}\``).join(", ")}.`;
+  const buckets = bounds === undefined ? "" : ` Buckets: ${bounds.join(", ")}.`;
   const scraped = prometheusName(metric);
   return `### \`${name}\`\n${kind}, \`${unit}\`; in Prometheus \`${scraped}\`. ${meaning}${by}${buckets}\n`;
 }

@@ -41,25 +41,25 @@ const OUTCOME = "onceward_outcome";
 const GOLDEN: readonly Panel[] = [
   {
     title: "Calls",
-    meaning: "Calls answered with an outcome; items of batches and sessions count singly.",
+    meaning: "Calls that returned an outcome. Each item of a batch or Session counts as one call.",
     unit: "reqps",
     queries: [perSecond("onceward_call", "calls", HERE)],
   },
   {
     title: "Errors",
-    meaning: "Calls that ended in an error status, by reason. INVALID_ARGUMENT is the caller's; the others are ours.",
+    meaning: "Failed calls by reason. INVALID_ARGUMENT is a client error; the others are server errors.",
     unit: "reqps",
     queries: [perSecond("error_type", "errors", HERE)],
   },
   {
-    title: "Time of an RPC, p99",
-    meaning: "From arrival to answer, waiting included.",
+    title: "RPC latency, p99",
+    meaning: "From request arrival to response, including waits.",
     unit: "s",
     queries: [query(quantile(0.99, "rpcDuration", HERE, "rpc.method"), "{{rpc_method}}")],
   },
   {
-    title: "Time of a transition in the store, p50 and p99",
-    meaning: "What is left of the time of an RPC is the sidecar's own, or waiting.",
+    title: "Store latency, p50 and p99",
+    meaning: "The rest of the RPC latency is sidecar processing or waiting.",
     unit: "s",
     queries: [
       query(quantile(0.5, "storeDuration", HERE, "onceward.transition"), "{{onceward_transition}} p50"),
@@ -68,7 +68,7 @@ const GOLDEN: readonly Panel[] = [
   },
   {
     title: "In flight",
-    meaning: "Calls being worked on. At the limit further ones are refused as OVERLOADED.",
+    meaning: "Calls in flight. At the limit, further calls are rejected as OVERLOADED.",
     unit: "short",
     queries: [
       query(`sum(${select("inFlight", HERE)})`, "in flight"),
@@ -77,7 +77,7 @@ const GOLDEN: readonly Panel[] = [
   },
   {
     title: "Event loop and CPU",
-    meaning: "Near 1 the process is the limit: one process has one event loop.",
+    meaning: "Near 1, the process is saturated: each process has one event loop.",
     unit: "percentunit",
     queries: [
       query(`max by (instance) (${select("eventLoop", HERE)})`, "{{instance}} event loop"),
@@ -88,8 +88,8 @@ const GOLDEN: readonly Panel[] = [
 
 const IDEMPOTENCY: readonly Panel[] = [
   {
-    title: "Effects that were done already",
-    meaning: "Replays of all that asked for an effect: what would have run twice.",
+    title: "Replay ratio",
+    meaning: "Replays as a share of starts and replays: effects that would have run twice.",
     unit: "percentunit",
     kind: "stat",
     width: 4,
@@ -97,33 +97,33 @@ const IDEMPOTENCY: readonly Panel[] = [
   },
   {
     title: "Begins by outcome",
-    meaning: "started runs; replay was done before; in_progress runs elsewhere; unresolved needs a human.",
+    meaning: "started: runs now; replay: already done; in_progress: running elsewhere; unresolved: needs an operator.",
     unit: "reqps",
     width: 10,
     queries: [perSecond(OUTCOME, "calls", HERE, calls("Begin"))],
   },
   {
-    title: "Duplicates for each start",
-    meaning: "Much above 1 somebody retries without back-off.",
+    title: "Duplicates per start",
+    meaning: "A value far above 1 means that a client retries without backoff.",
     unit: "short",
     width: 10,
     queries: [query(duplicatesPerStart(HERE), `{{${NAMESPACE}}}`)],
   },
   {
     title: "Duplicates by namespace",
-    meaning: "Begins that found their effect begun or done.",
+    meaning: "Begin calls whose effect had already started or finished.",
     unit: "reqps",
     queries: [perSecond(NAMESPACE, "calls", HERE, DUPLICATES)],
   },
   {
-    title: "The record that is asked for most",
-    meaning: "Duplicates of one id within five to ten minutes. `onceward stats` names it.",
+    title: "Most retried record",
+    meaning: "Duplicates of one key within five to ten minutes. `onceward stats` shows the key.",
     unit: "short",
     queries: [query(`max by (${NAMESPACE}) (${select("topDuplicates", HERE)})`, `{{${NAMESPACE}}}`)],
   },
   {
-    title: "Refused by back-off",
-    meaning: "Begins that came before the back-off of a failed attempt was over.",
+    title: "Rejected during backoff",
+    meaning: "Begin calls that arrived before a failed attempt's backoff expired.",
     unit: "reqps",
     queries: [perSecond(NAMESPACE, "calls", HERE, calls("Begin", "backing_off"))],
   },
@@ -132,19 +132,19 @@ const IDEMPOTENCY: readonly Panel[] = [
 const CRASHES: readonly Panel[] = [
   {
     title: "Attempts by number",
-    meaning: "From 2 on they are retries.",
+    meaning: "Numbers above 1 are retries.",
     unit: "reqps",
     queries: [perSecond("onceward_attempt", "starts", HERE)],
   },
   {
-    title: "Taken over",
-    meaning: "Attempts that started in place of one whose lease had lapsed.",
+    title: "Takeovers",
+    meaning: "Attempts that took over after a lease lapsed.",
     unit: "reqps",
     queries: [perSecond(NAMESPACE, "notableEvents", HERE, notable("takeover"))],
   },
   {
-    title: "Zombies that were fenced",
-    meaning: "Calls of attempts that had been taken over. Of a Complete, the effect may have run twice.",
+    title: "Fenced calls",
+    meaning: "Calls from attempts that were taken over. A fenced Complete means the effect may have run twice.",
     unit: "reqps",
     queries: [
       perSecond("onceward_call", "calls", HERE, {
@@ -155,7 +155,7 @@ const CRASHES: readonly Panel[] = [
   },
   {
     title: "Unfinished records",
-    meaning: "By state, of the whole store. unknown: the effect may or may not have happened.",
+    meaning: "By state, across the whole store. unknown: the effect may or may not have happened.",
     unit: "short",
     queries: [query(unfinished(HERE, ".*"), `{{${NAMESPACE}}} {{onceward_state}}`)],
   },
@@ -171,7 +171,7 @@ const CRASHES: readonly Panel[] = [
   {
     title: "Notable completions",
     meaning:
-      "late: after the lease; restored: the store had lost the record; differing: said something else the second time.",
+      "late: after the lease; restored: the store had lost the record; differing: conflicts with the stored result.",
     unit: "reqps",
     queries: [
       perSecond("onceward_event", "notableEvents", HERE, { "onceward.event": ".*_completion|unguarded_start" }),
@@ -182,35 +182,35 @@ const CRASHES: readonly Panel[] = [
 const WAITING: readonly Panel[] = [
   {
     title: "Waiting",
-    meaning: "Calls that wait for an attempt or a lease. At the limit further ones are answered at once.",
+    meaning: "Calls waiting for an attempt or a lease. At the limit, further calls return immediately.",
     unit: "short",
     queries: [
       query(`sum(${select("waiting", HERE)})`, "waiting"),
       query(`sum(${select("waitingLimit", HERE)})`, "limit"),
-      query(`sum(${rate("waitsRefused", HERE)})`, "refused per second"),
+      query(`sum(${rate("waitsRefused", HERE)})`, "rejected per second"),
     ],
   },
   {
     title: "Time spent waiting, p95",
-    meaning: "Of calls that had to wait.",
+    meaning: "Only calls that had to wait.",
     unit: "s",
     queries: [query(quantile(0.95, "waitDuration", HERE, "onceward.wait.for"), "for a {{onceward_wait_for}}")],
   },
   {
     title: "Leases",
-    meaning: "busy: somebody else held it.",
+    meaning: "busy: another client held the lease.",
     unit: "reqps",
     queries: [perSecond(OUTCOME, "calls", HERE, calls("LeaseAcquire"))],
   },
   {
-    title: "Time a lease was held, p95",
-    meaning: "lost: it ran out or was taken away.",
+    title: "Lease hold time, p95",
+    meaning: "lost: the lease expired or was revoked.",
     unit: "s",
     queries: [query(quantile(0.95, "leaseHold", HERE, "onceward.outcome"), "{{onceward_outcome}}")],
   },
   {
-    title: "Out of turn",
-    meaning: "Begins and Advances that came before or after their place in the stream.",
+    title: "Out of order",
+    meaning: "Begin and Advance calls that arrived too early or too late for their stream.",
     unit: "reqps",
     queries: [
       perSecond(`onceward_call, ${OUTCOME}`, "calls", HERE, {
@@ -221,7 +221,7 @@ const WAITING: readonly Panel[] = [
   },
   {
     title: "Webhooks",
-    meaning: "What became of the deliveries: taken, duplicate and stale are well; metrics.md explains the others.",
+    meaning: "Deliveries by result. taken, duplicate and stale are normal; metrics.md explains the others.",
     unit: "reqps",
     queries: [perSecond("onceward_webhook_result", "webhooks", HERE)],
   },
@@ -230,8 +230,8 @@ const WAITING: readonly Panel[] = [
 const IS_PROXY = `on (instance) ${select("httpListening", HERE)} == 1`;
 const HTTP: readonly Panel[] = [
   {
-    title: "Requests in front of a service",
-    meaning: "By how they were answered; metrics.md has the words.",
+    title: "HTTP proxy requests",
+    meaning: "By result; metrics.md explains the values.",
     unit: "reqps",
     queries: [
       perSecond("onceward_http_answer", "httpRequests", HERE),
@@ -253,7 +253,7 @@ const STORE: readonly Panel[] = [
   },
   {
     title: "Warnings and losses",
-    meaning: "Findings about store and configuration, and losses of acknowledged data. `onceward info` has the words.",
+    meaning: "Store and configuration warnings, and losses of acknowledged data. `onceward info` has details.",
     unit: "short",
     queries: [
       query(`max by (onceward_warning) (${select("warnings", HERE)})`, "{{onceward_warning}}"),
@@ -263,7 +263,7 @@ const STORE: readonly Panel[] = [
   },
   {
     title: "Expired",
-    meaning: "Records that retention took out, and how far the embedded store's sweep is behind.",
+    meaning: "Expired records removed, and the embedded store's sweep lag.",
     unit: "short",
     queries: [
       perSecond("onceward_shard, onceward_sweep", "recordsRemoved", HERE),
@@ -278,8 +278,8 @@ const STORE: readonly Panel[] = [
     queries: [query(select("memory", HERE), "{{instance}}")],
   },
   {
-    title: "What runs",
-    meaning: "Versions and kinds of store.",
+    title: "Versions",
+    meaning: "Running versions and store types.",
     unit: "s",
     kind: "table",
     width: 12,

@@ -36,10 +36,10 @@ const EFFECTS: readonly Rule[] = [
     threshold: 0.01,
     lasts: "5m",
     severity: "critical",
-    summary: "More than 1 % of the attempts of {{ $labels.onceward_namespace }} end without anybody saying how",
+    summary: "More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome",
     remedy:
-      "Workers crash, are killed, or outlast their leases. Look for restarts and for leases that are too short; " +
-      "`onceward list --state unknown` names the records, `onceward resolve` settles one.",
+      "Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records " +
+      "with `onceward list --state unknown`, then run `onceward resolve`.",
   },
   {
     name: "OncewardUnknownRecords",
@@ -49,7 +49,7 @@ const EFFECTS: readonly Rule[] = [
     lasts: "15m",
     severity: "warning",
     summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened",
-    remedy: "Nobody has come back for them in a quarter of an hour. Look at the target, then `onceward resolve`.",
+    remedy: "No client has retried them for 15 minutes. Check the target system, then run `onceward resolve`.",
   },
   {
     name: "OncewardOldestUnfinished",
@@ -61,7 +61,7 @@ const EFFECTS: readonly Rule[] = [
     lasts: "5m",
     severity: "warning",
     summary: "An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour",
-    remedy: "`onceward list` shows the oldest first. A retryable one waits for a caller who does not come.",
+    remedy: "`onceward list` shows the oldest first. A retryable record stays unfinished until a client retries.",
   },
   {
     name: "OncewardZombieCompletions",
@@ -72,8 +72,8 @@ const EFFECTS: readonly Rule[] = [
     severity: "warning",
     summary: "Attempts of {{ $labels.onceward_namespace }} completed after another had taken over",
     remedy:
-      "Each of these effects may have run twice, unless a row in its own transaction guards it. Lengthen the lease " +
-      "or renew it; choose HOLD where twice is worse than late. Their traces link to the run that began the record.",
+      "These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or " +
+      "renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt.",
   },
   {
     name: "OncewardRetryStorm",
@@ -82,8 +82,8 @@ const EFFECTS: readonly Rule[] = [
     threshold: 10,
     lasts: "5m",
     severity: "warning",
-    summary: "Callers of {{ $labels.onceward_namespace }} ask {{ $value }} times for each effect that starts",
-    remedy: "Someone retries without back-off. `onceward stats` names the effects and the records asked for most.",
+    summary: "Clients in {{ $labels.onceward_namespace }} send {{ $value }} duplicates per started effect",
+    remedy: "A client retries without backoff. `onceward stats` shows the most retried operations and records.",
   },
   {
     name: "OncewardRecordRetried",
@@ -92,7 +92,7 @@ const EFFECTS: readonly Rule[] = [
     threshold: 100,
     lasts: "0m",
     severity: "warning",
-    summary: "One id of {{ $labels.onceward_namespace }} came {{ $value }} times within ten minutes",
+    summary: "One key in {{ $labels.onceward_namespace }} was retried {{ $value }} times within ten minutes",
     remedy: "A caller is in a loop, or uses one key for many effects. `onceward stats` shows the key.",
   },
   {
@@ -102,8 +102,8 @@ const EFFECTS: readonly Rule[] = [
     threshold: 0.1,
     lasts: "15m",
     severity: "info",
-    summary: "Events of {{ $labels.onceward_namespace }} keep arriving ahead of their turn",
-    remedy: "A predecessor is missing or failed: `onceward sequence get` says which is next, `skip` passes over it.",
+    summary: "Events in {{ $labels.onceward_namespace }} keep arriving out of order",
+    remedy: "An earlier event is missing or failed. Find it with `onceward sequence get`; `sequence skip` skips it.",
   },
   {
     name: "OncewardWebhooksRefused",
@@ -112,10 +112,10 @@ const EFFECTS: readonly Rule[] = [
     threshold: 0.1,
     lasts: "5m",
     severity: "warning",
-    summary: "More than a tenth of the webhooks that come to {{ $labels.onceward_webhook_path }} are refused",
+    summary: "More than 10% of webhooks to {{ $labels.onceward_webhook_path }} are rejected",
     remedy:
-      "Mostly the sender's secret was changed, or a clock goes wrong; else strangers knock. The log says of each " +
-      "what mends it, and webhooks.md how to change a secret. Senders give up after hours or days.",
+      "Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each " +
+      "rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days.",
   },
 ];
 
@@ -128,7 +128,7 @@ const STORE: readonly Rule[] = [
     lasts: "1m",
     severity: "critical",
     summary: "Shard {{ $labels.onceward_shard }} is not served by every sidecar",
-    remedy: "Its records answer UNAVAILABLE. `/readyz` and `onceward info` say why.",
+    remedy: "Calls for its records return UNAVAILABLE. `/readyz` and `onceward info` give the reason.",
   },
   {
     name: "OncewardLeaseNodeDown",
@@ -138,7 +138,7 @@ const STORE: readonly Rule[] = [
     lasts: "5m",
     severity: "warning",
     summary: "Lease node {{ $labels.onceward_node }} does not vote",
-    remedy: "Leases go on while a majority votes. `onceward info` says why it does not.",
+    remedy: "Leases keep working while a majority votes. `onceward info` gives the reason.",
   },
   {
     name: "OncewardGapWindow",
@@ -149,8 +149,8 @@ const STORE: readonly Rule[] = [
     severity: "critical",
     summary: "The store has lost acknowledged records",
     remedy:
-      "Effects of the window that `onceward info` names may run again. The alert ends when no result of then would " +
-      "be kept any more (`retention`).",
+      "Effects from the time window shown by `onceward info` may run again. The alert clears when the lost results " +
+      "would have expired (`retention`).",
   },
   {
     name: "OncewardEvictedRecords",
@@ -159,9 +159,8 @@ const STORE: readonly Rule[] = [
     threshold: 0,
     lasts: "0m",
     severity: "critical",
-    summary: "Redis of shard {{ $labels.onceward_shard }} drops keys for want of memory",
-    remedy:
-      "Set maxmemory-policy to noeviction and give it memory: each dropped record is an effect that may run twice.",
+    summary: "Redis is evicting keys on shard {{ $labels.onceward_shard }}",
+    remedy: "Set maxmemory-policy to noeviction and add memory. The effect of each evicted record may run twice.",
   },
   {
     name: "OncewardRestoredCompletions",
@@ -170,7 +169,7 @@ const STORE: readonly Rule[] = [
     threshold: 0,
     lasts: "0m",
     severity: "warning",
-    summary: "Completions of {{ $labels.onceward_namespace }} found no record, and were taken as the truth",
+    summary: "Completions in {{ $labels.onceward_namespace }} restored missing records",
     remedy: "The store lost records while their attempts ran: look for a flush, a failover or an eviction.",
   },
   {
@@ -181,7 +180,7 @@ const STORE: readonly Rule[] = [
     lasts: "0m",
     severity: "critical",
     summary: "Effects of {{ $labels.onceward_namespace }} run without a record, since the store is unreachable",
-    remedy: "`fail_open` is set. Mend the store, or set it to false if twice is worse than not at all.",
+    remedy: "`fail_open` is set. Fix the store, or disable `fail_open` if a duplicate is worse than a failed call.",
   },
   {
     name: "OncewardConfigurationWarning",
@@ -195,8 +194,8 @@ const STORE: readonly Rule[] = [
     threshold: 0,
     lasts: "10m",
     severity: "info",
-    summary: "{{ $value }} findings stand about the store of {{ $labels.instance }}",
-    remedy: "`onceward info` lists them with what to do.",
+    summary: "The store of {{ $labels.instance }} has {{ $value }} active warnings",
+    remedy: "`onceward info` lists the warnings and their fixes.",
   },
   {
     name: "OncewardStoreSlow",
@@ -207,8 +206,8 @@ const STORE: readonly Rule[] = [
     threshold: 0.5,
     lasts: "10m",
     severity: "warning",
-    summary: "One in a hundred {{ $labels.onceward_transition }} takes the store more than half a second",
-    remedy: "Compare with the time of the RPCs: if both rise the store or the network to it is slow.",
+    summary: "The p99 store latency of {{ $labels.onceward_transition }} exceeds 500 ms",
+    remedy: "Compare with the RPC latency. If both rise, the store or the network to it is slow.",
   },
   {
     name: "OncewardSweepBehind",
@@ -217,9 +216,9 @@ const STORE: readonly Rule[] = [
     threshold: 600,
     lasts: "15m",
     severity: "info",
-    summary: "What has expired on {{ $labels.instance }} lies on disk ten minutes longer than it need",
+    summary: "The sweep of expired records on {{ $labels.instance }} is more than ten minutes behind",
     remedy:
-      "More expires than is swept in half of the time; nobody is answered wrongly. Shorten no retention below need.",
+      "The sweep runs at most half the time and cannot keep up. Responses stay correct. Keep the retention you need.",
   },
 ];
 
@@ -233,8 +232,8 @@ const PROCESS: readonly Rule[] = [
     threshold: 0.01,
     lasts: "5m",
     severity: "critical",
-    summary: "More than 1 % of the calls end in an error that is not the caller's",
-    remedy: "errors.md says what each `error_type` of onceward_errors_total means. Callers who see it run nothing.",
+    summary: "More than 1% of calls fail with a server error",
+    remedy: "errors.md explains each `error_type` of onceward_errors_total. Clients start no effect after an error.",
   },
   {
     name: "OncewardWaitersSaturated",
@@ -243,8 +242,8 @@ const PROCESS: readonly Rule[] = [
     threshold: 0.8,
     lasts: "5m",
     severity: "warning",
-    summary: "Nearly all places to wait on {{ $labels.instance }} are taken",
-    remedy: "Over the limit a call is answered IN_PROGRESS or BUSY at once. Raise ONCEWARD_WAITERS or wait less.",
+    summary: "{{ $labels.instance }} is close to its limit of waiting calls",
+    remedy: "Above the limit, calls return IN_PROGRESS or BUSY immediately. Raise ONCEWARD_WAITERS or wait less.",
   },
   {
     name: "OncewardInFlightSaturated",
@@ -253,8 +252,8 @@ const PROCESS: readonly Rule[] = [
     threshold: 0.8,
     lasts: "5m",
     severity: "warning",
-    summary: "{{ $labels.instance }} works on nearly as many calls as it takes",
-    remedy: "Over the limit calls are refused as OVERLOADED. More sidecars, batches, or a faster store.",
+    summary: "{{ $labels.instance }} is close to its limit of calls in flight",
+    remedy: "Above the limit, calls are rejected as OVERLOADED. Add sidecars, use batches or speed up the store.",
   },
 ];
 

@@ -106,7 +106,7 @@ function watchOptions(what: WatchedFile, { settings, counters, logger }: WatchDe
     everyMs: settings.reload,
     onFault: (error: unknown) => {
       counters.countReload(what, false);
-      logger.error({ err: error }, `the ${what} is not taken; the last good one stays in use`);
+      logger.error({ err: error }, `the ${what} was rejected; the last valid one stays in use`);
     },
   };
 }

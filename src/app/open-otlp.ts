@@ -15,7 +15,7 @@ export async function openOtlpFromEnvironment(
   logger: Logger,
 ): Promise<OtlpExport | undefined> {
   const settings = readOtlpSettings(environment);
-  for (const what of settings.ignored) logger.warn({ what }, "a setting of OpenTelemetry is ignored");
+  for (const what of settings.ignored) logger.warn({ what }, "an OpenTelemetry setting is ignored");
   const { traces, metrics } = settings;
   if (traces === undefined && metrics === undefined) return undefined;
   // The SDK's exporters read these variables themselves, each in its own way. They should find the values as they were

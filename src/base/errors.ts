@@ -7,53 +7,52 @@ import { truncateUtf8 } from "./text.ts";
 export const ERRORS = {
   INVALID_ARGUMENT: {
     status: "INVALID_ARGUMENT",
-    meaning: "One or more fields are missing, malformed, out of bounds or contradict each other; nothing was done.",
-    remedy: "Mend every field that `BadRequest` names, and call again.",
+    meaning: "One or more fields are missing, malformed, out of range or contradictory. Nothing was changed.",
+    remedy: "Fix every field listed in `BadRequest`, then retry.",
   },
   STORE_UNAVAILABLE: {
     status: "UNAVAILABLE",
     meaning:
-      "The store, or the shard of it that holds this address, gave no answer, or refused; whether the call took " +
-      "effect is unknown.",
+      "The store, or the shard that holds this address, did not respond or rejected the call. " +
+      "Whether the call took effect is unknown.",
     remedy:
-      "Call again with the same arguments, `attempt_id` included, after `RetryInfo`. Where the store's server has " +
-      "refused, the message says what mends it, and `refusal` in `ErrorInfo` is its word, such as `OOM`.",
+      "After the `RetryInfo` delay, retry with the same arguments, including `attempt_id`. If the store rejected " +
+      "the call, the message gives the fix and `refusal` in `ErrorInfo` gives the store's error code, such as " +
+      "`OOM`.",
   },
   SHARD_TABLE_CHANGED: {
     status: "UNAVAILABLE",
-    meaning: "The shard is stamped for other shards than this sidecar is configured with. Nothing was done.",
+    meaning: "The shard belongs to a different set of shards than this sidecar's configuration. Nothing was changed.",
     remedy: "Give every sidecar the same ONCEWARD_STORE shard names, and the same version of onceward.",
   },
   STORE_DAMAGED: {
     status: "INTERNAL",
-    meaning: "The stored record cannot be read: damaged, or written by another version. Nothing was done.",
-    remedy: "See the sidecar's log for shard and slot; restore the record, or Forget it.",
+    meaning: "The stored record cannot be read: it is corrupt or was written by another version. Nothing was changed.",
+    remedy: "Find the shard and slot in the sidecar's log. Restore the record, or delete it with Forget.",
   },
   OVERLOADED: {
     status: "RESOURCE_EXHAUSTED",
     meaning:
-      "Too many calls are in flight in this process, or large answers that callers do not read fill its memory. " +
-      "Nothing was done.",
-    remedy: "Call again after `RetryInfo`; keep fewer calls in flight, and read every answer.",
+      "The sidecar has too many calls in flight, or unread responses fill its response memory. Nothing was changed.",
+    remedy: "Retry after the `RetryInfo` delay. Reduce concurrency and read every response.",
   },
   RESPONSE_TOO_LARGE: {
     status: "RESOURCE_EXHAUSTED",
-    meaning:
-      "The answer of this item would take the batch's response over the message limit; the item was carried out.",
-    remedy: "Call this item singly, with the same arguments and the `attempt_id` of `ErrorInfo`.",
+    meaning: "The item was executed, but its response would make the batch exceed the message size limit.",
+    remedy: "Retry the item outside a batch, with the same arguments and the `attempt_id` from `ErrorInfo`.",
   },
   SHUTTING_DOWN: {
     status: "UNAVAILABLE",
     meaning:
-      "The sidecar is stopping and ends this stream: a Session's calls without an answer were not taken, and a " +
-      "KeepAlive's lease is renewed no more.",
+      "The sidecar is shutting down and closed this stream. Session calls without a response were not accepted, " +
+      "and a KeepAlive's lease is no longer renewed.",
     remedy:
-      "Open another stream. Send a Session's calls again with the same arguments, `attempt_id` included; go on " +
-      "keeping a lease before the validity told last is over.",
+      "Open a new stream. Resend Session calls with the same arguments, including `attempt_id`. Resume a KeepAlive " +
+      "before the last reported validity expires.",
   },
   INTERNAL: {
     status: "INTERNAL",
-    meaning: "A defect of onceward. The log has the cause under the request id.",
+    meaning: "A bug in onceward. The cause is logged with the request id.",
     remedy: "Report it with the request id.",
   },
 } as const satisfies Record<string, { status: string; meaning: string; remedy: string }>;

@@ -25,16 +25,16 @@ function encodingOf([first, second]: Uint8Array): string {
 const READ_ERRORS: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
   ENOTDIR: "there is no such file",
-  EACCES: "this user may not read it",
-  EPERM: "this user may not read it",
-  EISDIR: "it is a folder",
-  ELOOP: "it is a link that leads to itself",
+  EACCES: "permission denied",
+  EPERM: "permission denied",
+  EISDIR: "it is a directory",
+  ELOOP: "it is a symbolic link loop",
   ENAMETOOLONG: "its name is too long",
-  EIO: "the disk does not give it",
+  EIO: "disk I/O error",
 };
 
 /** Explains in words why a file could not be read. */
 export function readErrorReason(error: unknown): string {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
-  return READ_ERRORS[code] ?? `the system says ${code === "" ? String(error) : code}`;
+  return READ_ERRORS[code] ?? `system error ${code === "" ? String(error) : code}`;
 }

@@ -69,12 +69,12 @@ function endOfString(text: string, start: number): number | JsonMistake {
   let at = endOf(TEXT_PART, text, start + 1);
   while (text[at] === "\\") {
     const end = endOf(ESCAPE, text, at);
-    if (end === at) return { at, reason: "a \\ in a text is written \\\\" };
+    if (end === at) return { at, reason: "escape \\ in a string as \\\\" };
     at = endOf(TEXT_PART, text, end);
   }
   if (text[at] === '"') return at + 1;
-  if (at === text.length) return { at: start, reason: 'the text that begins here has no " at its end' };
-  return { at, reason: "a line break or a tab in a text is written \\n or \\t" };
+  if (at === text.length) return { at: start, reason: 'the string that starts here has no closing "' };
+  return { at, reason: "escape a line break or tab in a string as \\n or \\t" };
 }
 
 function endOf(pattern: RegExp, text: string, at: number): number {
@@ -83,16 +83,16 @@ function endOf(pattern: RegExp, text: string, at: number): number {
 }
 
 function explainCharacter(character: string, expected: Expected, closing: "}" | "]" | undefined): string {
-  if (character === "") return "it ends too early";
-  if (/['‘’“”„]/.test(character)) return 'only " is a quote';
-  if (character === "`") return "a ` belongs to Markdown, not to JSON";
+  if (character === "") return "unexpected end of input";
+  if (/['‘’“”„]/.test(character)) return 'strings need double quotes (")';
+  if (character === "`") return "unexpected `: remove the Markdown formatting";
   if (character === "/" || character === "#") return "JSON has no comments";
   if (/[^\S \t\n\r]|\p{DI}/u.test(character))
-    return `\\u{${character.charCodeAt(0).toString(16)}} stands where a space may`;
+    return `\\u{${character.charCodeAt(0).toString(16)}} is not valid whitespace`;
   if (expected === "colon") return "a colon is missing";
   if (expected === "after")
-    return closing === undefined ? "something follows its end" : `a comma or ${closing} is missing`;
-  if (character === closing) return `a comma stands before ${closing}`;
-  if (expected === "name") return 'the name of a member stands in "';
-  return 'no value begins like this; a text stands in "';
+    return closing === undefined ? "unexpected data after the value" : `a comma or ${closing} is missing`;
+  if (character === closing) return `trailing comma before ${closing}`;
+  if (expected === "name") return 'field names need double quotes (")';
+  return 'invalid value; strings need double quotes (")';
 }

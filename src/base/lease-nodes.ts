@@ -13,10 +13,10 @@ export function quorumProblem(servers: readonly string[]): string | undefined {
   if (length > LEASE_NODES_MAX) return `must be at most ${LEASE_NODES_MAX} nodes, not ${length}`;
   if (length % 2 === 0) {
     return (
-      `must be an odd number of nodes, not ${length}: the last one would stand no further loss, ` +
-      "and halves could be held by two callers so that nobody has a majority"
+      `must be an odd number of nodes, not ${length}: the extra node adds no fault tolerance, and a tied vote leaves ` +
+      "no client with a majority"
     );
   }
   if (new Set(servers).size === length) return undefined;
-  return "two nodes are on the same Redis, and would be lost together: a node is a server, not a database";
+  return "two nodes are on the same Redis and would fail together: use separate servers, not databases";
 }

@@ -30,23 +30,23 @@ export interface BeginOptions extends AddressOptions {
 export const WHY_NOT = {
   IN_PROGRESS: "another attempt is running it",
   MISMATCH: "the key was used for a different request",
-  UNRESOLVED: "nobody knows whether it happened, see onceward resolve",
-  BACKING_OFF: "the last attempt failed a short while ago",
+  UNRESOLVED: "the outcome is unknown, see onceward resolve",
+  BACKING_OFF: "the last attempt failed and its backoff has not expired",
   STALE: "the stream has moved past it",
-  GAP: "an earlier one of the stream has to come first",
-  CONFLICT: "its place in the stream is another's",
+  GAP: "an earlier event in the stream must finish first",
+  CONFLICT: "its sequence number conflicts with another event",
 } as const;
 
 export const BEGIN_OUTCOME_TEXTS = {
   STARTED: success("run the effect now, then complete it with this token"),
-  REPLAY: success("it is finished: do not run it, answer with this"),
+  REPLAY: success("already finished: do not run it, return this result"),
   IN_PROGRESS: failure(`${WHY_NOT.IN_PROGRESS}: do not run it`, "waiting"),
   MISMATCH: failure(`${WHY_NOT.MISMATCH}: do not run it`),
   UNRESOLVED: failure(`${WHY_NOT.UNRESOLVED}: do not run it`, "doubtful"),
-  BACKING_OFF: failure(`${WHY_NOT.BACKING_OFF}: begin again later`, "waiting"),
+  BACKING_OFF: failure(`${WHY_NOT.BACKING_OFF}: retry later`, "waiting"),
   STALE: failure(`${WHY_NOT.STALE}: drop it`, "doubtful"),
-  GAP: failure(`${WHY_NOT.GAP}: hand it back`, "waiting"),
-  CONFLICT: failure(`${WHY_NOT.CONFLICT}: read the state anew`),
+  GAP: failure(`${WHY_NOT.GAP}: requeue it`, "waiting"),
+  CONFLICT: failure(`${WHY_NOT.CONFLICT}: reload the state`),
 } satisfies OutcomeTexts<Messages["BeginResponse"]["outcome"]>;
 
 const MODES = {
@@ -62,10 +62,10 @@ const ATTEMPTS_MAX = 2 ** 32 - 1;
 /** Shortest lease by default: the sidecar's own bound. */
 export function withBegin(command: Command, { leaseMsMin = LEASE_MS_MIN } = {}): Command {
   return command
-    .option("--owner <name>", "who asks, for people", whoAmI())
+    .option("--owner <name>", "caller name shown to operators", whoAmI())
     .option(
       "--lease <duration>",
-      "how long to go without renew",
+      "how long the lease lasts without renewal",
       parseWith(duration({ min: leaseMsMin, max: LEASE_MS_MAX })),
     )
     .option("--wait <duration>", "wait while another attempt runs", parseWith(duration({ min: 0, max: WAIT_MS_MAX })))
@@ -74,24 +74,28 @@ export function withBegin(command: Command, { leaseMsMin = LEASE_MS_MIN } = {}):
       "how long the result is kept",
       parseWith(duration({ min: RETENTION_MS_MIN, max: RETENTION_MS_MAX })),
     )
-    .option("--sequence <place>", "its place in the stream: a number, a version or a timestamp", parseSequence)
+    .option("--sequence <place>", "position in the stream: a number, a version or a timestamp", parseSequence)
     .addOption(
-      new Option("--mode <mode>", "how the place is read")
+      new Option("--mode <mode>", "how --sequence is interpreted")
         .choices(Object.keys(MODES))
         .default("strict-next")
         .argParser(parseWith(oneOf(Object.keys(MODES)))),
     )
     .option("--epoch <number>", "generation of the stream's producer", parseUint64)
-    .option("--tiebreak <number>", "decides between equal timestamps", parseUint64)
-    .option("--max-attempts <n>", "then it is dead-lettered", parseWith(integer({ min: 0, max: ATTEMPTS_MAX })))
+    .option("--tiebreak <number>", "orders events with equal timestamps", parseUint64)
+    .option(
+      "--max-attempts <n>",
+      "dead-letter the record after this many attempts",
+      parseWith(integer({ min: 0, max: ATTEMPTS_MAX })),
+    )
     .addOption(
-      new Option("--payload <text>", "what the effect is asked to do, so that another request is noticed").conflicts([
+      new Option("--payload <text>", "request payload, used to detect reuse of the key").conflicts([
         "payloadFile",
         "jsonFile",
       ]),
     )
-    .addOption(new Option("--payload-file <path>", "the same from a file, - for stdin").conflicts("jsonFile"))
-    .option("--json-file <path>", "the same as JSON, where order and white space do not matter");
+    .addOption(new Option("--payload-file <path>", "read the payload from a file, - for stdin").conflicts("jsonFile"))
+    .option("--json-file <path>", "read a JSON payload from a file; field order and whitespace are ignored");
 }
 
 /** Reads the payload, if there is one. The attempt's id and what becomes of it on a lapse are the command's to say. */

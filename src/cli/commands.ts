@@ -8,9 +8,9 @@ interface CommandEntry {
   load(): Promise<() => Command>;
 }
 
-const SIDECAR = "The sidecar:";
-const CALLERS = "What a caller does:";
-const OPERATORS = "What an operator does:";
+const SIDECAR = "Sidecar commands:";
+const CALLERS = "Client commands:";
+const OPERATORS = "Operator commands:";
 
 /** Every command, in the order of the help. */
 export const COMMANDS: readonly CommandEntry[] = [
@@ -23,7 +23,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: "inject",
     group: SIDECAR,
-    summary: "put the sidecar into pods: the webhook that a Kubernetes API server calls",
+    summary: "run the Kubernetes admission webhook that injects the sidecar",
     load: async () => (await import("./commands/inject.ts")).injectCommand,
   },
   {
@@ -35,67 +35,67 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: "check",
     group: SIDECAR,
-    summary: "ask a sidecar whether it is ready",
+    summary: "check whether a sidecar is ready",
     load: async () => (await import("./commands/check.ts")).checkCommand,
   },
   {
     name: "config",
     group: SIDECAR,
-    summary: "show the settings in force and where each came from, or check them",
+    summary: "show or validate the effective settings and their sources",
     load: async () => (await import("./commands/config.ts")).configCommand,
   },
   {
     name: "demo",
     group: SIDECAR,
-    summary: "show what it is for, on real webhook payloads",
+    summary: "run a demo with real webhook payloads",
     load: async () => (await import("./commands/demo.ts")).demoCommand,
   },
   {
     name: "run",
     group: CALLERS,
-    summary: "run a command once, and give later calls its output and exit status",
+    summary: "run a command once and replay its output and exit status",
     load: async () => (await import("./commands/run.ts")).runCommand,
   },
   {
     name: "begin",
     group: CALLERS,
-    summary: "ask whether an effect may run now",
+    summary: "start an attempt, unless the request is a duplicate",
     load: async () => (await import("./commands/begin.ts")).beginCommand,
   },
   {
     name: "complete",
     group: CALLERS,
-    summary: "end an attempt with its result",
+    summary: "finish an attempt and store its result",
     load: async () => (await import("./commands/complete.ts")).completeCommand,
   },
   {
     name: "get",
     group: CALLERS,
-    summary: "read a record, if asked for after waiting until it is finished",
+    summary: "read a record, optionally waiting until it is finished",
     load: async () => (await import("./commands/get.ts")).getCommand,
   },
   {
     name: "renew",
     group: CALLERS,
-    summary: "move the lease of an attempt forward",
+    summary: "extend an attempt's lease",
     load: async () => (await import("./commands/renew.ts")).renewCommand,
   },
   {
     name: "checkpoint",
     group: CALLERS,
-    summary: "save a recovery point of an attempt, and renew",
+    summary: "save an attempt's recovery point and renew its lease",
     load: async () => (await import("./commands/checkpoint.ts")).checkpointCommand,
   },
   {
     name: "release",
     group: CALLERS,
-    summary: "give an attempt up whose effect did not run",
+    summary: "release an attempt whose effect did not run",
     load: async () => (await import("./commands/release.ts")).releaseCommand,
   },
   {
     name: "lease",
     group: CALLERS,
-    summary: "run a command while holding a lease; see and end leases",
+    summary: "run a command under a lease; inspect and revoke leases",
     load: async () => (await import("./commands/lease/command.ts")).leaseCommand,
   },
   {
@@ -113,13 +113,13 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: "resolve",
     group: OPERATORS,
-    summary: "settle a record that no attempt is going to settle",
+    summary: "manually set the outcome of an unfinished record",
     load: async () => (await import("./commands/resolve.ts")).resolveCommand,
   },
   {
     name: "sequence",
     group: OPERATORS,
-    summary: "show where a stream stands, step over a place, set it elsewhere",
+    summary: "show, skip or reset a stream's position",
     load: async () => (await import("./commands/sequence/command.ts")).sequenceCommand,
   },
   {
@@ -131,19 +131,19 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: "info",
     group: OPERATORS,
-    summary: "show version, store, limits and known trouble of the sidecar",
+    summary: "show the sidecar's version, store, limits and warnings",
     load: async () => (await import("./commands/info.ts")).infoCommand,
   },
   {
     name: "stats",
     group: OPERATORS,
-    summary: "show what the sidecar has answered, and what is unfinished",
+    summary: "show counts of call outcomes and unfinished records",
     load: async () => (await import("./commands/stats.ts")).statsCommand,
   },
   {
     name: "report",
     group: OPERATORS,
-    summary: "tell from the logs of observe mode what the guard would have prevented",
+    summary: "report the duplicates found in observe mode logs",
     load: async () => (await import("./commands/report.ts")).reportCommand,
   },
 ];

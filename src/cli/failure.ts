@@ -45,7 +45,7 @@ function exitCodeOf({ code, retryAfterMs }: OncewardError): ExitCode {
 
 function linesOf(error: OncewardError, asked: Asked): string[] {
   const { address, deadlineMs, repeatWith } = asked;
-  const again = `call again with the same arguments${repeatWith === undefined ? "" : ` and ${repeatWith}`}`;
+  const again = `retry with the same arguments${repeatWith === undefined ? "" : ` and ${repeatWith}`}`;
   const soon = error.retryAfterMs === undefined ? "" : ` in ${formatDuration(error.retryAfterMs)}`;
   switch (error.code) {
     case "INVALID_ARGUMENT":
@@ -54,21 +54,21 @@ function linesOf(error: OncewardError, asked: Asked): string[] {
       // The reason is the sidecar's word: without it, what failed was the way to one.
       if (error.reason === undefined) return [noSidecar(error, asked)];
       const where = error.shard === undefined ? "" : `, shard ${error.shard}`;
-      return [`the sidecar at ${address} cannot answer (${error.message}${where}): ${again}${soon}`];
+      return [`the sidecar at ${address} cannot serve the request (${error.message}${where}): ${again}${soon}`];
     }
     case "DEADLINE_EXCEEDED":
     case "CANCELLED": {
       const time = formatDuration(deadlineMs);
-      const late = `no answer from ${address} within ${time}, whether the call took effect is unknown`;
+      const late = `no response from ${address} within ${time}, whether the call took effect is unknown`;
       return [`${late}: ${again}, perhaps with a longer --timeout`];
     }
     case "UNIMPLEMENTED":
-      return [`what listens at ${address} does not offer this call: is it a sidecar, and of this version?`];
+      return [`the server at ${address} does not implement this call: check that it is a sidecar of this version`];
     case "RESOURCE_EXHAUSTED":
-      if (soon !== "") return [`the sidecar at ${address} has too much to do: ${again}${soon}`];
-      return [`the sidecar at ${address} refuses: ${error.message}`];
+      if (soon !== "") return [`the sidecar at ${address} is overloaded: ${again}${soon}`];
+      return [`the sidecar at ${address} rejected the request: ${error.message}`];
     default: {
-      const verb = exitCodeOf(error) === EXIT_CODE.usage ? "refuses" : "failed";
+      const verb = exitCodeOf(error) === EXIT_CODE.usage ? "rejected the request" : "failed";
       return [`the sidecar at ${address} ${verb}: ${error.message}`];
     }
   }
@@ -95,12 +95,12 @@ function typedFor(field: string): string {
 
 /** Every bad field on a line of its own, as it was typed. */
 function refusals({ message, violations }: OncewardError): string[] {
-  if (violations.length === 0) return [`the sidecar refuses the request: ${message}`];
-  return violations.map(({ field, problem }) => `the sidecar refuses ${typedFor(field)}: it ${problem}`);
+  if (violations.length === 0) return [`the sidecar rejected the request: ${message}`];
+  return violations.map(({ field, problem }) => `the sidecar rejected ${typedFor(field)}: it ${problem}`);
 }
 
 function noSidecar(error: OncewardError, { address }: Asked): string {
   const why = /\bE[A-Z]{4,}\b/.exec(error.message)?.[0];
-  const where = `no sidecar answers at ${address}${why === undefined ? "" : ` (${why})`}`;
-  return `${where}: start one with "onceward serve", or name another with --address or ONCEWARD_ADDRESS`;
+  const where = `cannot reach a sidecar at ${address}${why === undefined ? "" : ` (${why})`}`;
+  return `${where}: start one with "onceward serve", or set --address or ONCEWARD_ADDRESS`;
 }

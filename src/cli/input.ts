@@ -51,11 +51,11 @@ export interface ResultOptions {
 export function withResult(command: Command, without: string): Command {
   const option = (flags: string, meaning: string) => new Option(flags, meaning).conflicts(without);
   return command
-    .addOption(option("--result <text>", "what later callers are given").conflicts("resultFile"))
-    .addOption(option("--result-file <path>", "the same from a file, - for stdin"))
+    .addOption(option("--result <text>", "result body replayed to later callers").conflicts("resultFile"))
+    .addOption(option("--result-file <path>", "read the result from a file, - for stdin"))
     .addOption(option("--content-type <type>", "media type of the result"))
-    .addOption(option("--metadata <name=value>", "goes with the result; may be given again").argParser(pair))
-    .addOption(option("--reference <url>", "where you keep a result too large to store"));
+    .addOption(option("--metadata <name=value>", "metadata stored with the result; repeatable").argParser(pair))
+    .addOption(option("--reference <url>", "location of a result that is too large to store"));
 }
 
 export async function resultOf(options: ResultOptions): Promise<RpcRequest<"AdminService/Resolve">["result"]> {

@@ -29,8 +29,8 @@ export class KeyAndCommand extends Command {
  * run `100` under the key `pay`.
  */
 export function commandOf(key: string, [dashes, ...command]: readonly string[]): readonly string[] {
-  if (key === DASHES) throw usageError("there is no key: name one before --");
-  if (dashes !== DASHES) throw usageError("name one key, then --, then the command: onceward run <key> -- <command>");
-  if (command.length === 0 || command[0] === "") throw usageError("there is nothing to run: name a command behind --");
+  if (key === DASHES) throw usageError("missing key: pass it before --");
+  if (dashes !== DASHES) throw usageError("pass one key, then --, then the command: onceward run <key> -- <command>");
+  if (command.length === 0 || command[0] === "") throw usageError("missing command: pass it after --");
   return command;
 }

@@ -74,13 +74,13 @@ export function withOneOf(command: Command, choices: Readonly<Record<string, str
 export function withConnection(command: Command): Command {
   return command
     .addOption(
-      new Option("--address <host:port>", "the sidecar, or unix:/path")
+      new Option("--address <host:port>", "sidecar address, or unix:/path")
         .env("ONCEWARD_ADDRESS")
         .default(DEFAULT_ADDRESS)
         .argParser(parseWith(listenAddress)),
     )
     .addOption(
-      new Option("--timeout <duration>", "longest to wait for the answer")
+      new Option("--timeout <duration>", "request timeout")
         .default(DEFAULT_TIMEOUT, "5s")
         .argParser(parseWith(duration({ min: 1, max: TIMEOUT_MS_MAX }))),
     )
@@ -88,7 +88,7 @@ export function withConnection(command: Command): Command {
 }
 
 export function withNamespace(command: Command): Command {
-  return command.option("-n, --namespace <name>", "unit of policy", "default");
+  return command.option("-n, --namespace <name>", "namespace, which selects the policies", "default");
 }
 
 /** What a lease is of. */
@@ -99,7 +99,7 @@ export interface ResourceOptions {
 
 export function withResource(command: Command): Command {
   return withNamespace(
-    command.requiredOption("-r, --resource <name>", "what the lease is of: a job, an account, a file"),
+    command.requiredOption("-r, --resource <name>", "resource to lease, such as a job, account or file"),
   );
 }
 
@@ -134,8 +134,8 @@ export function tombstoneOption(): Option {
 /** Why and by whom an operator decides, for the audit log. */
 export function withAudit(command: Command): Command {
   return command
-    .requiredOption("--reason <text>", "why, for the audit log")
-    .option("--actor <name>", "who decides, for the audit log", whoAmI());
+    .requiredOption("--reason <text>", "reason for the audit log")
+    .option("--actor <name>", "operator name for the audit log", whoAmI());
 }
 
 export function withExample(command: Command, ...lines: readonly string[]): Command {

@@ -25,7 +25,7 @@ export function failure(meaning: string, tone: Tone = "bad"): OutcomeText {
 /** Finds the text of an outcome. An unknown one, which a newer server may send, counts as a failure. */
 export function explainOutcome<Outcome extends string>(texts: OutcomeTexts<Outcome>, outcome: Outcome): OutcomeText {
   const known: Readonly<Record<string, OutcomeText>> = texts;
-  return known[outcome] ?? failure("an outcome that this version does not know: do nothing on the strength of it");
+  return known[outcome] ?? failure("this version does not recognize the outcome: do not act on it");
 }
 
 export function headline(outcome: string, { tone, meaning }: OutcomeText): string {

@@ -80,16 +80,16 @@ function resultFields(result: Messages["Result"], omitted: boolean): OutputField
     missing.length > 0 && bodySize === "0" ? undefined : ["result", `${type}${bodySize} bytes${digest}`],
     textField("kept at", reference),
     pairs.length === 0 ? undefined : ["metadata", pairs.join("\n")],
-    missing.length === 0 ? undefined : ["left out", `${missing.join(", ")}: too long to keep`],
-    omitted ? ["body", "omitted: too large, or its retention is over"] : bodyField("body", body),
+    missing.length === 0 ? undefined : ["left out", `${missing.join(", ")}: too large to store`],
+    omitted ? ["body", "omitted: too large or expired"] : bodyField("body", body),
   ];
 }
 
 /** `text` is undefined where the bytes are no text. */
 function bodyField(label: string, text: string | undefined): OutputField {
   if (text === "") return undefined;
-  if (text === undefined) return [label, "is no text: --json has it as base64"];
+  if (text === undefined) return [label, "binary data: use --json to get it as base64"];
   const cut = cutToWidth(text, BODY_SHOWN_MAX);
   const shown = cut.split(/\r?\n/).map(printable).join("\n");
-  return [label, cut === text ? shown : `${shown}\n(cut: --json has all of it)`];
+  return [label, cut === text ? shown : `${shown}\n(truncated: use --json for the full value)`];
 }

@@ -8,16 +8,16 @@ import { endWhenNobodyReads } from "./process/stdout.ts";
 
 const ABOUT = `
 Exit status:
-  0   done
-  1   the answer is no: not started, fenced, not found …; each command's --help says which
-  2   wrong use, or arguments that the sidecar refuses
-  69  no sidecar or no store answered in time
-  70  a defect
-  78  bad configuration
+  0   success
+  1   negative outcome, such as not started, fenced or not found; see each command's --help
+  2   usage error, or arguments that the sidecar rejects
+  69  the sidecar or store did not respond in time
+  70  internal error
+  78  invalid configuration
 
 Environment:
-  ONCEWARD_ADDRESS  the sidecar to talk to, unless --address says so (127.0.0.1:7600)
-  NO_COLOR          no colours; there are none in a pipe either
+  ONCEWARD_ADDRESS  sidecar address, overridden by --address (default: 127.0.0.1:7600)
+  NO_COLOR          disables colours, which are also off in a pipe
   ONCEWARD_*        settings of the sidecar itself: see "onceward config"
 
 Example:
@@ -37,16 +37,16 @@ export async function runCommandLine(given: readonly string[]): Promise<void> {
 }
 
 /** Only the command that is asked for is loaded: what `begin` needs does not slow down `--version`. */
-async function program(given: readonly string[]): Promise<Command> {
+export async function program(given: readonly string[]): Promise<Command> {
   const root = new Command("onceward")
-    .description("Ask before an effect, record after it, run it once: the sidecar and its client.")
+    .description("Idempotency sidecar and client: deduplicates retried requests, webhooks and messages.")
     .usage("<command> [options]")
     .version(readVersion())
     // What stands behind a command is its own: a payload may read `-V`.
     .enablePositionalOptions()
     .exitOverride()
     .configureOutput({ outputError: (text, write) => write(text.replace(/^error: /, "onceward: ")) })
-    .showHelpAfterError("Add --help to see what there is.")
+    .showHelpAfterError("Add --help for usage.")
     .commandsGroup("Help:")
     .helpCommand(true)
     .addHelpText("after", ABOUT);
@@ -66,8 +66,6 @@ function report(error: unknown): ExitCode {
     for (const line of error.lines) printError(line);
     return error.exitCode;
   }
-  printError(
-    `a defect of onceward, please report it: ${printable(error instanceof Error ? error.message : String(error))}`,
-  );
+  printError(`internal error, please report it: ${printable(error instanceof Error ? error.message : String(error))}`);
   return EXIT_CODE.defect;
 }

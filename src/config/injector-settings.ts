@@ -12,18 +12,26 @@ export const INJECTOR_SETTINGS = {
   ops_listen: setting(
     tcpAddressLike("[::]:7601"),
     "[::]:7601",
-    "Listener of /livez, /readyz and /metrics, without TLS.",
+    "HTTP listener for /livez, /readyz and /metrics, without TLS.",
   ),
-  template: setting(path, "/etc/onceward/template/sidecar.json", "What is put into pods, as the chart renders it."),
-  certificate: setting(path, "/etc/onceward/tls/tls.crt", "Certificate in PEM, the leaf first; read anew on change."),
-  private_key: setting(path, "/etc/onceward/tls/tls.key", "Its private key in PEM."),
+  template: setting(
+    path,
+    "/etc/onceward/template/sidecar.json",
+    "The sidecar template to inject, as rendered by the chart.",
+  ),
+  certificate: setting(path, "/etc/onceward/tls/tls.crt", "PEM certificate chain, leaf first. Reloaded on change."),
+  private_key: setting(path, "/etc/onceward/tls/tls.key", "The certificate's PEM private key."),
   reload: setting(
     duration({ min: 10, max: 3_600_000 }),
     "10s",
-    "How often the three files are read; one that is bad is told in the log, and the last good one stays in use.",
+    "How often the three files are reloaded. An invalid file is logged, and the last valid one stays in use.",
   ),
-  drain: setting(duration({ min: 0, max: 60_000 }), "5s", "How long reviews may go on after SIGTERM."),
-  log_level: setting(logLevel, "info", "Least severe event that is logged."),
+  drain: setting(
+    duration({ min: 0, max: 60_000 }),
+    "5s",
+    "How long in-flight admission reviews may continue after SIGTERM.",
+  ),
+  log_level: setting(logLevel, "info", "Minimum log level."),
 } as const;
 
 export type InjectorSettings = {
@@ -55,7 +63,7 @@ export function loadInjectorSettings(environment: Environment): LoadedInjectorSe
   const unknown = Object.keys(environment).filter((name) => name.startsWith(INJECTOR_PREFIX) && !known.has(name));
   const hints = unknown.map((name) => {
     const meant = suggestSetting(name.slice(INJECTOR_PREFIX.length), Object.keys(INJECTOR_SETTINGS));
-    return { name, text: `${name} is no setting${didYouMean(meant && injectorVariable(meant))}` };
+    return { name, text: `${name} is not a setting${didYouMean(meant && injectorVariable(meant))}` };
   });
   // Each value was checked just above by the schema of its setting.
   return { settings: Object.fromEntries(entries) as unknown as InjectorSettings, hints };

@@ -265,6 +265,6 @@ function parseSecrets(text: string): readonly NamedSecret[] {
     }
     return { id, secret };
   });
-  if (new Set(secrets.map(({ id }) => id)).size !== secrets.length) throw new Error("names one id twice");
+  if (new Set(secrets.map(({ id }) => id)).size !== secrets.length) throw new Error("contains a duplicate id");
   return secrets;
 }

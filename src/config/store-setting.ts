@@ -28,7 +28,7 @@ const EMBEDDED = "embedded:";
 export function parseStore(trimmed: string, given?: unknown): StoreSetting {
   const text = trimmed.replace(/^(embedded|rediss?|redis\+unix):/i, (scheme) => scheme.toLowerCase());
   const suggestion = suggestStore(text);
-  if (suggestion !== undefined) throw new Error(`must say what kind of store it is: write ${suggestion}`);
+  if (suggestion !== undefined) throw new Error(`must include the store type: write ${suggestion}`);
   if (text.startsWith(EMBEDDED)) {
     const directory = text.slice(EMBEDDED.length);
     if (directory === "") throw new Error("embedded: needs a directory, such as embedded:./.onceward");
@@ -75,24 +75,24 @@ function parseShards(text: string): ShardSetting[] {
 /** Returns the text if it is the URL of one Redis. The error explains the mistake and what to write. */
 export function redisUrl(text: string): string {
   // A URL ends at a #. If a password contained one, its first half would be used as a host, and shown.
-  if (text.includes("#")) throw new Error("a # in a Redis URL is written %23");
+  if (text.includes("#")) throw new Error("a # in a Redis URL must be encoded as %23");
   const [scheme] = /^redis-(cluster|sentinel):/.exec(text) ?? [];
-  if (scheme !== undefined) throw new Error(`${scheme}// is not offered by this version`);
+  if (scheme !== undefined) throw new Error(`${scheme}// is not supported by this version`);
   if (/^rediss?:\/\/(?:[^/]*@)?[^/@]*,[^/@]*(?:\/|$)/.test(text)) {
-    throw new Error("a Redis URL names one host; shards are a=redis://h1,b=redis://h2");
+    throw new Error("a Redis URL must have one host; write shards as a=redis://h1,b=redis://h2");
   }
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !REDIS_SCHEMES.has(url.protocol)) {
-    throw new Error("a Redis is given as redis://[user:password@]host:port[/db], rediss://… or redis+unix:///path");
+    throw new Error("a Redis URL must be redis://[user:password@]host:port[/db], rediss://… or redis+unix:///path");
   }
   const unix = url.protocol === "redis+unix:";
   const db = unix ? (url.searchParams.get("db") ?? "") : url.pathname.replace(/^\//, "");
   if (!/^\d{0,5}$/.test(db))
-    throw new Error("the database of a Redis is a number: redis://host/0, or ?db=0 for a socket");
+    throw new Error("the Redis database must be a number: redis://host/0, or ?db=0 for a socket");
   const options = [...url.searchParams.keys()].filter((name) => !(unix && name === "db"));
   if (options.length > 0) throw new Error("a Redis URL takes no options after a ?");
   if (!unix && url.hostname === "") throw new Error("the Redis URL has no host");
-  if (!isDecodable(url.href)) throw new Error("a % in a Redis URL is written %25");
+  if (!isDecodable(url.href)) throw new Error("a % in a Redis URL must be encoded as %25");
   return text;
 }
 

@@ -37,7 +37,7 @@ export function duration(bounds: Bounds): z.ZodType<DurationMs> {
     if (months !== undefined) throw new Error(`${text}: write ${months}m`);
     const [, clock] = /^(\d{1,3}:[0-5]\d)$/.exec(text) ?? [];
     if (clock !== undefined) {
-      throw new Error(`${text} has two meanings: write ${clock.replace(":", "m")}s or ${clock.replace(":", "h")}m`);
+      throw new Error(`${text} is ambiguous: write ${clock.replace(":", "m")}s or ${clock.replace(":", "h")}m`);
     }
     // For a setting that may last for days the unit cannot be guessed, and too short a retention would let an effect
     // run twice.
@@ -80,7 +80,7 @@ function parseAmount({ min, max }: Bounds, { text, units, guesses, example }: Am
   const isAllowed = (amount: number) => amount >= min && amount <= max;
   const readings = text === "0" ? [0] : possibleAmounts(text, units);
   const [value] = readings;
-  if (readings.length > 1) throw new Error(`${text} has two meanings: write ${readings.map(show).join(" or ")}`);
+  if (readings.length > 1) throw new Error(`${text} is ambiguous: write ${readings.map(show).join(" or ")}`);
   if (value === undefined || !Number.isInteger(value)) {
     const [bare = Number.NaN] = possibleNumbers(text);
     const meant = guesses.filter((unit) => isAllowed(bare * (units.factors[unit] ?? 1)));
@@ -100,7 +100,7 @@ export function integer({ min, max }: Bounds): z.ZodType<number> {
     const whole = readings.filter((reading) => Number.isInteger(reading));
     const [value] = whole;
     if (value === undefined) throw new Error(`must be a whole number from ${min} to ${max}`);
-    if (readings.length > 1) throw new Error(`${text} has two meanings: write ${whole.join(" or ")}`);
+    if (readings.length > 1) throw new Error(`${text} is ambiguous: write ${whole.join(" or ")}`);
     if (value < min || value > max) throw new Error(`must be ${min} to ${max}, not ${value}`);
     return value;
   });
@@ -167,7 +167,7 @@ export const hostNames: z.ZodType<readonly string[]> = inputSchema(
     if (wrong === undefined) return found;
     const meant = URL.parse(wrong.includes("://") ? wrong : `http://${wrong}`)?.hostname ?? "";
     const mend = HOST_NAME.test(meant) && !wrong.includes("@") ? `: write ${meant}` : "";
-    throw new Error(`must be names of hosts without port, separated by commas${mend}`);
+    throw new Error(`must be comma-separated host names without a port${mend}`);
   },
   { list: true },
 );

@@ -4,15 +4,15 @@
 import { type ErrorCode, isScalar, parseDocument, visit } from "yaml";
 
 const MISTAKES: Partial<Readonly<Record<ErrorCode, string>>> = {
-  TAB_AS_INDENT: "is indented with a tab: write spaces",
-  DUPLICATE_KEY: "has a name that was there before: keep one of the two",
+  TAB_AS_INDENT: "is indented with a tab: use spaces",
+  DUPLICATE_KEY: "has a duplicate key: remove one of the two",
   MULTIPLE_DOCS: "begins a second document: remove the line ---",
-  BAD_DQ_ESCAPE: "has a \\ that means nothing in double quotes: write \"…\" as '…'",
-  BAD_SCALAR_START: "has a value that begins with a sign of YAML: put it in quotes",
-  BLOCK_AS_IMPLICIT_KEY: "has a second colon with a space behind it: put the value in quotes",
-  MULTILINE_IMPLICIT_KEY: "lacks a colon with a space behind it, as in lease: 30s",
+  BAD_DQ_ESCAPE: "has an invalid \\ escape in double quotes: write \"…\" as '…'",
+  BAD_SCALAR_START: "has a value that starts with a reserved YAML character: put it in quotes",
+  BLOCK_AS_IMPLICIT_KEY: "has a second colon followed by a space: put the value in quotes",
+  MULTILINE_IMPLICIT_KEY: "lacks a colon followed by a space, as in lease: 30s",
 };
-const OTHER_MISTAKE = "is indented otherwise than its neighbours, or lacks a quote, a bracket or a colon";
+const OTHER_MISTAKE = "has inconsistent indentation, or lacks a quote, a bracket or a colon";
 
 /**
  * Matches the space before a name, and between its colon and the value. Web pages, chats and shells may leave other
@@ -38,10 +38,10 @@ export function parseYaml(given: string): unknown {
       if (typeof node.value === "number" && node.source !== undefined) node.value = node.source;
     },
     Alias(_, node) {
-      if (node.resolve(document) === undefined) throw new Error(`a value that begins with * must stand in quotes`);
+      if (node.resolve(document) === undefined) throw new Error("a value that begins with * must be quoted");
     },
     Pair(_, { key }) {
-      if (!isScalar(key)) throw new Error("a name of a setting is one word");
+      if (!isScalar(key)) throw new Error("a setting name must be a single word");
     },
   });
   return document.toJS();

@@ -24,7 +24,7 @@ export function canonicalJson(given: string): string {
     canonical = canonicalize(value);
   } catch {
     throw new CanonicalJsonError(
-      "has a value that RFC 8785 gives no form, such as a lone surrogate or a number too large",
+      "has a value that RFC 8785 cannot represent, such as a lone surrogate or a number that is too large",
     );
   }
   if (canonical === undefined) throw new CanonicalJsonError("is not valid JSON");

@@ -52,7 +52,7 @@ const port = inputSchema((text): string | number => {
   const number = /^\d+$/.test(text) ? Number(text) : 0;
   if (number > 0 && number <= PORT_MAX) return number;
   if (PORT_NAME.test(text)) return text;
-  throw new Error("must be the name of a port of the app, such as http, or its number");
+  throw new Error("must be the name or number of an application port, such as http");
 });
 
 interface Annotation<T> {
@@ -69,31 +69,31 @@ export const ANNOTATIONS = {
   store: annotation(
     inputSchema((text) => {
       const meant = text === "embedded" ? undefined : suggestStore(text);
-      if (meant !== undefined) throw new Error(`must say what kind of store it is: write ${meant}`);
+      if (meant !== undefined) throw new Error(`must include the store type: write ${meant}`);
       if (text === "") throw new Error("must be a store, such as redis://host:6379, or embedded");
       return text;
     }),
-    "Where records live, as in `ONCEWARD_STORE`; `embedded` = in the pod itself. Without credentials: see the next.",
+    "The store, as in `ONCEWARD_STORE`; `embedded` = inside the pod. For a URL with credentials, use `store-secret`.",
   ),
   "store-secret": annotation(
     matching(/^[a-z0-9][-a-z0-9.]*(\/[-._a-zA-Z0-9]+)?$/, "must be a secret's name, or name/key").transform((text) => {
       const [name = "", key = "store"] = text.split("/");
       return { name, key };
     }),
-    "A secret of the pod's namespace that holds the store's URL: `name/key`; the key is `store` unless said.",
+    "Secret in the pod's namespace that holds the store URL, as `name/key`. The key defaults to `store`.",
   ),
   transport: annotation(
     oneOf(["tcp", "uds"], { unix: "uds", socket: "uds" }),
     "`tcp` on the loopback, or `uds`: a Unix socket in a volume that the containers share.",
   ),
-  "native-sidecar": annotation(flag, "`false` = an ordinary container, where a node's kubelet is older than 1.29."),
+  "native-sidecar": annotation(flag, "`false` injects a regular container, for kubelets older than 1.29."),
   position: annotation(
     oneOf(["first", "last"]),
-    "Where among the init containers. Unless said: after those that keep running, before those that end.",
+    "`first` or `last` among the init containers. Default: after native sidecars, before regular init containers.",
   ),
   "data-volume": annotation(
     nameOf("volume of the pod"),
-    "A volume of the pod for an embedded store, such as a StatefulSet's claim, in place of an emptyDir.",
+    "Pod volume for an embedded store, such as a StatefulSet's claim, instead of an emptyDir.",
   ),
   "guarded-port": annotation(
     port,
@@ -104,7 +104,7 @@ export const ANNOTATIONS = {
       parseScope(text);
       return text;
     }),
-    "Whose keys the guard takes them for, as in `ONCEWARD_HTTP_SCOPE`.",
+    "Identifies the client that owns a key, as in `ONCEWARD_HTTP_SCOPE`.",
   ),
   "http-namespace": annotation(
     HTTP_SETTINGS.http_namespace.schema,
@@ -114,11 +114,11 @@ export const ANNOTATIONS = {
     nameOf("volume of the pod"),
     "A volume of the pod, such as a ConfigMap, with a settings file `onceward.yaml`.",
   ),
-  "log-level": annotation(logLevel, "Least severe event that the sidecar logs."),
-  "cpu-request": annotation(cpu, "CPU that the scheduler sets aside for the sidecar."),
-  "cpu-limit": annotation(cpu, "CPU that the sidecar may use at most."),
-  "memory-request": annotation(memory, "Memory that the scheduler sets aside for the sidecar."),
-  "memory-limit": annotation(memory, "Memory that the sidecar may use at most."),
+  "log-level": annotation(logLevel, "The sidecar's minimum log level."),
+  "cpu-request": annotation(cpu, "The sidecar's CPU request."),
+  "cpu-limit": annotation(cpu, "The sidecar's CPU limit."),
+  "memory-request": annotation(memory, "The sidecar's memory request."),
+  "memory-limit": annotation(memory, "The sidecar's memory limit."),
 } as const satisfies Record<string, Annotation<unknown>>;
 
 type Values = { readonly [Name in keyof typeof ANNOTATIONS]: z.infer<(typeof ANNOTATIONS)[Name]["schema"]> };
@@ -142,8 +142,7 @@ export function readAnnotations(annotations: Readonly<Record<string, string>>): 
     const name = full.slice(PREFIX.length);
     const known = Object.hasOwn(ANNOTATIONS, name) ? ANNOTATIONS[name as keyof typeof ANNOTATIONS] : undefined;
     if (full === INJECT_LABEL) warnings.push(`${full} is a label, not an annotation: as an annotation it does nothing`);
-    else if (known === undefined)
-      warnings.push(`${full} is no annotation of onceward and does nothing${suggestion(name)}`);
+    else if (known === undefined) warnings.push(`${full} is not a known annotation and is ignored${suggestion(name)}`);
     else {
       const result = known.schema.safeParse(text);
       if (result.success) options[name] = result.data;
@@ -151,7 +150,7 @@ export function readAnnotations(annotations: Readonly<Record<string, string>>): 
     }
   }
   if (options.store !== undefined && options["store-secret"] !== undefined) {
-    errors.push(`${PREFIX}store and ${PREFIX}store-secret exclude each other`);
+    errors.push(`${PREFIX}store and ${PREFIX}store-secret are mutually exclusive`);
   }
   // Each value was checked just above by the schema of its annotation.
   return { options: options as PodOptions, warnings, errors };

@@ -22,7 +22,7 @@ export function checkKeyPair({ certificate, key }: KeyPair): CheckedKeyPair {
   const own = readPem("private_key", () => createPrivateKey(key));
   if (!leaf.checkPrivateKey(own)) {
     const both = `${injectorVariable("private_key")} and ${injectorVariable("certificate")}`;
-    throw new Error(`the private key is not the certificate's: ${both} have to name files of one pair`);
+    throw new Error(`the private key does not match the certificate: ${both} must point to a matching pair`);
   }
   return { certificate, key, notAfter: epochMs(leaf.validToDate.getTime()) };
 }
@@ -32,6 +32,6 @@ function readPem<T>(setting: "certificate" | "private_key", read: () => T): T {
     return read();
   } catch (cause) {
     const what = setting === "certificate" ? "a certificate" : "a private key without a passphrase";
-    throw new Error(`${injectorVariable(setting)} has to name a file with ${what} in PEM`, { cause });
+    throw new Error(`${injectorVariable(setting)} must point to a PEM file with ${what}`, { cause });
   }
 }

@@ -25,7 +25,7 @@ export type PodDecision =
 /** Decides about a pod as the API server sent it. A pod that has its sidecar already is left as it is. */
 export function decidePod(object: unknown, template: Template): PodDecision {
   const pod = readPod(object);
-  if (pod === undefined) return { kind: "leave", why: "no pod that could run", warnings: [] };
+  if (pod === undefined) return { kind: "leave", why: "not a valid pod", warnings: [] };
   if (pod.metadata?.labels?.[INJECT_LABEL] === "disabled") return { kind: "leave", why: "opted out", warnings: [] };
   const presence = findPresence(pod);
   if (presence === "stripped") return restoreRestartPolicy(pod);
@@ -55,7 +55,7 @@ function restoreRestartPolicy({ spec }: Pod): PodDecision {
   return {
     kind: "mend",
     patch: [addOperation(["spec", "initContainers", index, "restartPolicy"], "Always")],
-    warnings: ["another webhook took restartPolicy from the container onceward; it was put back"],
+    warnings: ["another webhook removed restartPolicy from the onceward container; it was restored"],
   };
 }
 
@@ -75,8 +75,8 @@ function findObstacles(pod: Pod, options: PodOptions, { variant }: SidecarSpec):
   if (isForWindows(pod)) found.push("onceward runs on Linux only");
   if (spec.hostNetwork === true && variant.appVolumeMounts.length === 0) {
     found.push(
-      "a pod with hostNetwork shares the node's loopback, where two sidecars would meet: " +
-        `annotate it ${PREFIX}transport: uds`,
+      "a pod with hostNetwork shares the node's loopback, where sidecar ports would conflict: " +
+        `add the annotation ${PREFIX}transport: uds`,
     );
   }
   for (const annotation of ["data-volume", "config-volume"] as const) {

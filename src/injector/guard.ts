@@ -72,12 +72,15 @@ export function findWaysPastGuard(pod: Pod, options: PodOptions): string[] {
   if (wanted === undefined || findNamedPort(pod, options) !== undefined) return [];
   if (typeof wanted === "number") {
     return [
-      `Services lead past the guard, since no container gives port ${wanted} a name: give it one under ports, ` +
-        "such as http, and write that name as targetPort of the Service",
+      `Services bypass the guard because port ${wanted} has no name: name it under the container's ports, such as ` +
+        "http, and use that name as the Service's targetPort",
     ];
   }
   const names = namedPortsOf(pod).map(({ name }) => name);
-  const mend = names.length === 0 ? "name the app's port so" : `name the app's port so, or write ${names.join(" or ")}`;
+  const mend =
+    names.length === 0
+      ? "give the app's port that name"
+      : `give the app's port that name, or use ${names.join(" or ")}`;
   return [
     `nothing is guarded, since ${PREFIX}guarded-port is ${wanted} and no container has a port of that name: ${mend}`,
   ];

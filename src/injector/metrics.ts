@@ -47,9 +47,9 @@ export function injectorMetrics(counters: InjectorCounters, notAfter: EpochMs): 
     [true, false].map((isGood) => `{${labelsOf(what, isGood)}} ${counters.reloads(what, isGood)}`),
   );
   return [
-    metric("onceward_injector_reviews_total", "counter", "Admission reviews answered, by what was done.", reviews),
-    metric("onceward_injector_reloads_total", "counter", "Replaced files, taken or refused as bad.", reloads),
-    metric(EXPIRY, "gauge", "When the certificate in use ends, seconds since 1970.", [` ${notAfter / 1000}`]),
+    metric("onceward_injector_reviews_total", "counter", "Admission reviews, by result.", reviews),
+    metric("onceward_injector_reloads_total", "counter", "File reloads, accepted or rejected.", reloads),
+    metric(EXPIRY, "gauge", "Expiry time of the current certificate, in Unix seconds.", [` ${notAfter / 1000}`]),
   ].join("");
 }
 

@@ -63,12 +63,12 @@ function parseReview(text: string): Request | undefined {
 function decideRequest(request: Request, template: Template): PodDecision {
   const { group, version, kind } = request.kind;
   const isNewPod = group === "" && version === "v1" && kind === "Pod" && request.operation === "CREATE";
-  return isNewPod ? decidePod(request.object, template) : { kind: "leave", why: "no new pod", warnings: [] };
+  return isNewPod ? decidePod(request.object, template) : { kind: "leave", why: "not a pod creation", warnings: [] };
 }
 
 function createResponse({ uid }: Request, decision: PodDecision): Response {
   if (decision.kind === "refuse") {
-    const message = truncateUtf8(`onceward cannot be put into this pod: ${decision.why}`, REFUSAL_BYTES_MAX);
+    const message = truncateUtf8(`cannot inject onceward into this pod: ${decision.why}`, REFUSAL_BYTES_MAX);
     return { uid, allowed: false, status: { code: FORBIDDEN, reason: "Forbidden", message } };
   }
   const warnings = shortenWarnings(decision.warnings);

@@ -50,7 +50,7 @@ export type Template = z.infer<typeof template> & {
   readonly hash: string;
 };
 
-const REMEDY = `${injectorVariable("template")} has to name what the chart of this version renders`;
+const REMEDY = `${injectorVariable("template")} must point to the template rendered by this version's chart`;
 
 /**
  * Reads a template.
@@ -61,12 +61,12 @@ export function readTemplate(text: string): Template {
   try {
     content = JSON.parse(text);
   } catch (cause) {
-    throw new Error(`the template is no JSON: ${jsonMistake(text)}: ${REMEDY}`, { cause });
+    throw new Error(`the template is not valid JSON: ${jsonMistake(text)}: ${REMEDY}`, { cause });
   }
   const result = template.safeParse(content);
   if (!result.success) {
     const wrong = new Set(result.error.issues.map(({ path, code }) => path.join(".") || code));
-    throw new Error(`the template is not one of this version, by ${[...wrong].join(", ")}: ${REMEDY}`);
+    throw new Error(`the template does not match this version at ${[...wrong].join(", ")}: ${REMEDY}`);
   }
   return { ...result.data, hash: createHash("sha256").update(text).digest("hex").slice(0, 16) };
 }

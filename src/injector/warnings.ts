@@ -14,7 +14,9 @@ export function findDoubts(
 ): string[] {
   const found: string[] = [];
   if (sidecar.isEmbedded && !acknowledgedPerPod) {
-    found.push("onceward keeps its records in this pod: they end with it, and other replicas do not see them");
+    found.push(
+      "onceward stores its records in this pod: they are lost with the pod, and other replicas do not see them",
+    );
   }
   return [
     ...found,

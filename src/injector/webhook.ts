@@ -68,11 +68,12 @@ async function serve(deps: WebhookDeps, request: IncomingMessage, response: Serv
   if (request.method !== "POST") return send(response.setHeader("allow", "POST"), 405, "only POST\n");
   try {
     const text = await readBody(request);
-    if (text === undefined) return send(response.setHeader("connection", "close"), 413, "too long for a review\n");
+    if (text === undefined)
+      return send(response.setHeader("connection", "close"), 413, "the admission review is too large\n");
     withTrace(deps, request, (trace) => review(deps, { text, trace }, response));
   } catch (error) {
     deps.logger.error({ err: error }, "a review failed");
-    if (!response.headersSent) send(response, 500, "a defect of onceward: its log says which\n");
+    if (!response.headersSent) send(response, 500, "internal error: see the injector's log\n");
   }
 }
 
@@ -117,15 +118,15 @@ function review(
   const reviewed = answerReview(text, template());
   if (reviewed === undefined) {
     counters.count("invalid");
-    logger.warn({ ...trace }, "what came was no AdmissionReview v1");
-    send(response, 400, "no AdmissionReview of admission.k8s.io/v1\n");
+    logger.warn({ ...trace }, "the request is not an AdmissionReview v1");
+    send(response, 400, "expected an AdmissionReview of admission.k8s.io/v1\n");
     return "invalid";
   }
   counters.count(reviewed.decision.kind);
   const line = toLogFields(reviewed, trace);
-  if (reviewed.decision.kind === "refuse") logger.warn(line, "a pod is refused");
-  else if (reviewed.decision.kind === "leave") logger.debug(line, "a pod is left as it is");
-  else logger.info(line, reviewed.decision.kind === "mend" ? "a pod is mended" : "a pod gets its sidecar");
+  if (reviewed.decision.kind === "refuse") logger.warn(line, "pod rejected");
+  else if (reviewed.decision.kind === "leave") logger.debug(line, "pod left unchanged");
+  else logger.info(line, reviewed.decision.kind === "mend" ? "pod repaired" : "sidecar injected");
   send(response, 200, JSON.stringify(reviewed.answer), "application/json");
   return reviewed.decision.kind;
 }

@@ -63,18 +63,18 @@ const PORT_TROUBLE: Readonly<Record<string, (wanted: Wanted) => string>> = {
   EADDRINUSE: ({ listen, setting }) =>
     `another program listens on ${listen}: stop it, or set ${setting} to another port`,
   EADDRNOTAVAIL: ({ listen, setting }) =>
-    `this machine does not have the address of ${listen}: set ${setting} to one that it has, such as 127.0.0.1`,
-  EACCES: ({ listen, setting }) =>
-    `this user may not listen on ${listen}: set ${setting} to a port that is not below 1024`,
+    `${listen} is not a local address: set ${setting} to a local address, such as 127.0.0.1`,
+  EACCES: ({ listen, setting }) => `no permission to listen on ${listen}: set ${setting} to port 1024 or higher`,
   ENOTFOUND: ({ listen, setting }) =>
-    `no address is known for the name in ${listen}: set ${setting} to an address of this machine, such as 127.0.0.1`,
+    `cannot resolve the host in ${listen}: set ${setting} to a local address, such as 127.0.0.1`,
 };
 const SOCKET_TROUBLE: Readonly<Record<string, (wanted: Wanted) => string>> = {
   EADDRINUSE: ({ listen, setting }) =>
-    `another program listens on ${listen}, or a file is there: remove it, or set ${setting} to another path`,
+    `another program listens on ${listen}, or the file exists: remove it, or set ${setting} to another path`,
   EACCES: ({ listen, setting }) =>
-    `this user may not make ${listen}: let it write to that folder, or set ${setting} to another path`,
-  ENOENT: ({ listen, setting }) => `there is no folder for ${listen}: make it, or set ${setting} to another path`,
+    `no permission to create ${listen}: make its directory writable, or set ${setting} to another path`,
+  ENOENT: ({ listen, setting }) =>
+    `the directory of ${listen} does not exist: create it, or set ${setting} to another path`,
   EINVAL: ({ listen, setting }) => `the path of ${listen} is too long for a socket: set ${setting} to a shorter one`,
 };
 

@@ -179,6 +179,6 @@ export class StreamRoom implements AnswerRoom {
 }
 
 function overloaded(): OncewardError {
-  const why = "answers that their callers do not take fill the memory there is for them";
+  const why = "unread responses have filled the response memory";
   return new OncewardError("OVERLOADED", why, { retryAfterMs: RETRY_AFTER_MS });
 }

@@ -89,7 +89,7 @@ async function admitted<Request extends object, Response>(
 /** Rejects when the caller has gone before its turn came: an attempt that began then would be nobody's. */
 async function inTime(turn: Promise<void>, caller: Caller): Promise<void> {
   await turn;
-  if (caller.signal().aborted) throw new OncewardError("OVERLOADED", "the call was given up while it waited");
+  if (caller.signal().aborted) throw new OncewardError("OVERLOADED", "the call was cancelled while waiting");
 }
 
 /** @throws {OncewardError} INVALID_ARGUMENT naming every text field that is no valid UTF-8. */

@@ -10,7 +10,7 @@ const DIGEST: Bounds = { min: 1, max: DIGEST_BYTES_MAX };
 /** What a caller says of its payload; undefined = nothing. */
 export function readFingerprint(fields: FieldChecks, value: Fingerprint__Output | null): FingerprintInput | undefined {
   if (value === null || value.source === undefined) {
-    if (value !== null && value.algorithm !== "") fields.reject("fingerprint.algorithm", "needs a digest beside it");
+    if (value !== null && value.algorithm !== "") fields.reject("fingerprint.algorithm", "requires a digest");
     return undefined;
   }
   if (value.source === "digest") {

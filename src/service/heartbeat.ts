@@ -114,7 +114,7 @@ export class LeaseHeartbeat {
       admission.enter("high");
       const outcome = await leases.renew(address, { ...handle, ttlMs: this.#ttlMs }).finally(() => admission.leave());
       if (this.#closed.signal.aborted) return 0;
-      if (outcome.kind === "lost") this.#lose("the lease has run out, was given back, or was taken away");
+      if (outcome.kind === "lost") this.#lose("the lease expired, was released or was revoked");
       else this.#renewed(outcome.validityMs);
       return this.#ttlMs * RENEW_SHARE - (monotonicMs() - sentAt);
     } catch (error) {
@@ -145,7 +145,7 @@ export class LeaseHeartbeat {
   #checkLoss(): void {
     const left = this.#lossAt - monotonicMs();
     if (left > 1) this.#startLossTimer(left);
-    else this.#lose(this.#silent ? `the holder was not heard of for ${this.#call.everyMs} ms` : this.#trouble);
+    else this.#lose(this.#silent ? `no message from the holder for ${this.#call.everyMs} ms` : this.#trouble);
   }
 
   #startSilenceTimer(): void {

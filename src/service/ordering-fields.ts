@@ -25,7 +25,8 @@ export function readOrdering(
   const strict = mode === "strict_next";
   const exact = mode === "exact";
   const initial = value.initial === undefined ? INITIAL : BigInt(value.initial);
-  if (exact && initial === 0n) fields.reject("ordering.initial", "must be at least 1 in EXACT: it is moved to, from 0");
+  if (exact && initial === 0n)
+    fields.reject("ordering.initial", "must be at least 1 in EXACT mode, where a stream starts at 0");
   if (initial === UINT64_MAX) fields.reject("ordering.initial", "must be below 2^64-1");
   return {
     mode,

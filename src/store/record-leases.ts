@@ -270,11 +270,11 @@ function toHeldLease({ record, now }: RecordAsOf<RunningRecord>): HeldLease {
 function remainingValidity(left: DurationMs, calledAt: number): DurationMs {
   const validity = validityOf(left, monotonicMs() - calledAt);
   if (validity > 0) return durationMs(validity);
-  throw new OncewardError("STORE_UNAVAILABLE", "the answer took so long that nothing of the lease is left to rely on");
+  throw new OncewardError("STORE_UNAVAILABLE", "the lease expired before the store responded");
 }
 
 function unknownToken(): OncewardError {
   const known =
-    "nothing so high is known of this resource: the store has lost data, or the token is another resource's";
+    "the token is higher than any known for this resource: the store has lost data, or the token is another resource's";
   return new OncewardError("STORE_UNAVAILABLE", known);
 }

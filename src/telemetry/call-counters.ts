@@ -19,12 +19,12 @@ export interface CallCount {
 
 /** Events that an operator should know about, besides the outcome of the call in which they happen. */
 export const NOTABLE = {
-  takeover: "An attempt started in place of one whose lease had lapsed: somebody crashed, or was too slow.",
-  resumed_start: "A Begin was repeated by the attempt that runs: an answer was lost on its way.",
+  takeover: "An attempt took over after a lease lapsed: the previous worker crashed or was too slow.",
+  resumed_start: "The running attempt retried its Begin because a response was lost.",
   unguarded_start: "The store was unreachable and `fail_open` let the effect run without a record.",
-  late_completion: "An attempt was completed after its lease had lapsed, and nobody had taken over.",
-  restored_completion: "A completion arrived for a record that the store had lost, and was taken as the truth.",
-  differing_completion: "A completion said something else than the one that is stored; the first one stands.",
+  late_completion: "An attempt completed after its lease had lapsed, before any takeover.",
+  restored_completion: "A completion restored a record that the store had lost.",
+  differing_completion: "A completion differed from the stored result. The stored result is kept.",
 } as const;
 export type Notable = keyof typeof NOTABLE;
 const NOTABLE_NAMES = Object.keys(NOTABLE) as readonly Notable[];

@@ -1,18 +1,18 @@
 /** How requests to the listener in front of a service were answered, for the metrics. */
 export const HTTP_ANSWERS = {
-  passed: "not guarded: on its way through",
-  carried_out: "reached the service for the first time",
-  replayed: "got the stored answer",
-  streamed: "got a stream of events, which is not stored",
-  not_recorded: "its answer was sent before it could be recorded",
-  in_progress: "409: the first one is still being worked on",
-  outcome_unknown: "409: nobody knows whether the first one was carried out",
-  answer_not_kept: "409: the answer was not kept",
+  passed: "forwarded without being guarded",
+  carried_out: "reached the upstream for the first time",
+  replayed: "received the stored response",
+  streamed: "received an event stream, which is not stored",
+  not_recorded: "the response was sent before it could be recorded",
+  in_progress: "409: the first request is still in progress",
+  outcome_unknown: "409: the outcome of the first request is unknown",
+  answer_not_kept: "409: the response was not stored",
   key_reused: "422",
-  refused: "any other status of 4xx of the listener's own",
-  service_unreachable: "503: the service is not there",
-  service_broke_off: "502: the service gave no answer",
-  unavailable: "503: nothing can be recorded, or there is no memory for its body",
+  refused: "any other 4xx from the proxy itself",
+  service_unreachable: "503: the upstream is unreachable",
+  service_broke_off: "502: the upstream did not respond",
+  unavailable: "503: the store is unavailable, or there is no memory for the body",
 } as const;
 
 export type HttpAnswer = keyof typeof HTTP_ANSWERS;

@@ -2,26 +2,26 @@ import type { Point } from "./metric-snapshot.ts";
 
 /** Why a delivery is not passed on: somebody has to mend something. */
 export const WEBHOOK_REFUSALS = {
-  unsigned: "The header with the signature is missing.",
-  malformed: "That header, or the signed time, is not as the sender writes it.",
-  wrong_signature: "No signature fits any of the secrets.",
-  too_old: "It was signed too long ago: a replay, or a clock that goes wrong.",
-  too_new: "It was signed in the future, by this machine's clock.",
-  id_missing: "The header with the event's id is missing.",
-  id_reused: "The id belongs to another event, which the service has taken.",
-  unordered: "It names its stream, but no place in it.",
-  too_long: "Its body is longer than `http.body_max`.",
+  unsigned: "The signature header is missing.",
+  malformed: "The signature header or signed timestamp is malformed.",
+  wrong_signature: "No signature matches any of the secrets.",
+  too_old: "The signature is too old: a replay, or clock skew.",
+  too_new: "The signed timestamp is ahead of this machine's clock.",
+  id_missing: "The event id is missing.",
+  id_reused: "The id belongs to a different event that the upstream already accepted.",
+  unordered: "The event has a stream but no sequence number.",
+  too_long: "The body exceeds the size limit (`http.body_max`).",
 } as const;
 
 /** What becomes of a delivery. */
 export const WEBHOOK_RESULTS = {
-  taken: "The service has taken it (2xx).",
-  failed: "The service did not take it, or gave no answer: the sender comes again.",
-  duplicate: "The service had taken the event before, and was not called.",
-  stale: "The service had taken a newer event of the stream, and was not called.",
-  postponed: "Its turn had not come, or an earlier delivery of the event was not over: the sender comes again.",
-  unrecorded: "It is no event and has no id, as a ping: passed on.",
-  unavailable: "The store gave no answer, or there was no memory: the sender comes again.",
+  taken: "The upstream accepted the delivery (2xx).",
+  failed: "The upstream rejected the delivery or did not respond. The sender must retry.",
+  duplicate: "The upstream had already accepted the event and was not called.",
+  stale: "The upstream had already accepted a newer event of the stream and was not called.",
+  postponed: "The event arrived out of order, or an earlier delivery was still in progress. The sender must retry.",
+  unrecorded: "Forwarded without a record: it is not an event and has no id, such as a ping.",
+  unavailable: "The store did not respond, or there was no memory for the body. The sender must retry.",
   ...WEBHOOK_REFUSALS,
 } as const;
 

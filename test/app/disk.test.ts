@@ -72,8 +72,8 @@ describe.runIf(mayMount)(
       const sidecar = spawnSidecar(env, serveAfter('mount -t tmpfs -o ro none "$1"'));
       expect(await sidecar.exited).toEqual({ code: 78, signal: null });
       expect(sidecar.stderr()).toBe(
-        `onceward cannot start: cannot make the directory ${folder.path}/store: the file system is read-only: ` +
-          "mount a volume there, or name another folder in ONCEWARD_STORE\n",
+        `onceward cannot start: cannot create the directory ${folder.path}/store: the file system is read-only: ` +
+          "mount a volume there, or set ONCEWARD_STORE to another directory\n",
       );
     });
 
@@ -106,7 +106,7 @@ describe.runIf(mayMount)(
       await vi.waitUntil(begun, { ...BOUND, interval: 0 });
       expect(await readiness(sidecar)).toEqual([
         503,
-        expect.stringMatching(/No space left on device|its disk is full/),
+        expect.stringMatching(/No space left on device|the disk is full/),
       ]);
       rmSync(ballast);
       await vi.waitUntil(async () => (await readiness(sidecar))[0] === 200, BOUND);
@@ -131,7 +131,7 @@ describe.runIf(mayMount)(
       expect(files).toMatch(/^\w{64} {2}CURRENT\n/);
       expect(left).toBe(files);
       expect(sidecar.stderr()).toContain(
-        `cannot open the database in ${disk}/store: its disk is full: make room there`,
+        `cannot open the database in ${disk}/store: the disk is full: free some space`,
       );
     });
   },

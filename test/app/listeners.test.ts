@@ -50,19 +50,21 @@ describe("an address that cannot be had", () => {
       const listen = `unix:${folder.path}/none/socket`;
       const { exited, stderr } = spawnSidecar({ ONCEWARD_STORE: `embedded:${folder.path}/store`, [setting]: listen });
       expect((await exited).code).toBe(1);
-      expect(stderr()).toContain(`there is no folder for ${listen}: make it, or set ${setting} to another path\n`);
+      expect(stderr()).toContain(
+        `the directory of ${listen} does not exist: create it, or set ${setting} to another path\n`,
+      );
     },
   );
 
   it.each([
-    ["EADDRNOTAVAIL", "192.0.2.1:7600", "this machine does not have the address of 192.0.2.1:7600: set X to one"],
-    ["EACCES", "127.0.0.1:80", "this user may not listen on 127.0.0.1:80: set X to a port that is not below 1024"],
-    ["EADDRINUSE", "unix:/s", "another program listens on unix:/s, or a file is there: remove it, or set X"],
-    ["EACCES", "unix:/s", "this user may not make unix:/s: let it write to that folder, or set X"],
-    ["EACCES", "unix:/no/s", "there is no folder for unix:/no/s: make it, or set X"],
+    ["EADDRNOTAVAIL", "192.0.2.1:7600", "192.0.2.1:7600 is not a local address: set X to a local address"],
+    ["EACCES", "127.0.0.1:80", "no permission to listen on 127.0.0.1:80: set X to port 1024 or higher"],
+    ["EADDRINUSE", "unix:/s", "another program listens on unix:/s, or the file exists: remove it, or set X"],
+    ["EACCES", "unix:/s", "no permission to create unix:/s: make its directory writable, or set X"],
+    ["EACCES", "unix:/no/s", "the directory of unix:/no/s does not exist: create it, or set X"],
     ["EINVAL", "unix:/s", "the path of unix:/s is too long for a socket: set X to a shorter one"],
-    ["ENOTFOUND", "shop:80", "no address is known for the name in shop:80: set X to an address of this machine"],
-    ["ENOENT", "unix:/no/s", "there is no folder for unix:/no/s: make it, or set X"],
+    ["ENOTFOUND", "shop:80", "cannot resolve the host in shop:80: set X to a local address"],
+    ["ENOENT", "unix:/no/s", "the directory of unix:/no/s does not exist: create it, or set X"],
     ["EOTHER", "127.0.0.1:80", "cannot listen on 127.0.0.1:80 (EOTHER): set X to another address"],
   ])("is told with what mends it: %s on %s", async (code, listen, words) => {
     const asNodeSays = Object.assign(new Error(`listen ${code}`), { code });

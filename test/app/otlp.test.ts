@@ -123,14 +123,14 @@ describe("OpenTelemetry's SDK", () => {
       await vi.waitUntil(own, BOUND);
       expect(receiver.headers()).toMatchObject({ tenant: "a b" });
       expect(own()?.resource).toMatchObject({ "service.name": "onceward" });
-      expect(sidecar.stdout()).toContain("OTEL_EXPORTER_OTLP_HEADERS: entry 1 is no header=value");
-      expect(sidecar.stdout()).not.toContain("telemetry cannot be exported");
+      expect(sidecar.stdout()).toContain("OTEL_EXPORTER_OTLP_HEADERS: entry 1 is not a percent-encoded header=value");
+      expect(sidecar.stdout()).not.toContain("telemetry export failed");
     },
   );
 
   it("is left alone where the address of the collector is none, which is told once", async () => {
     const { sidecar } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4318" });
-    const told = "OTEL_EXPORTER_OTLP_ENDPOINT=collector:4318 is no URL: write http://collector:4318";
+    const told = "OTEL_EXPORTER_OTLP_ENDPOINT=collector:4318 is not a URL: write http://collector:4318";
     await vi.waitUntil(() => sidecar.stdout().includes(told), BOUND); // it follows the ready line
     expect(sidecar.stdout().split(told)).toHaveLength(2);
     expect(sidecar.stdout()).not.toContain("telemetry");

@@ -40,7 +40,7 @@ const SERVE: readonly Start[] = [
     why: "a value is wrong",
     env: { ONCEWARD_LEASE: "30", ONCEWARD_STORE: "localhost:6379" },
     told:
-      "ONCEWARD_STORE: must say what kind of store it is: write redis://localhost:6379\n" +
+      "ONCEWARD_STORE: must include the store type: write redis://localhost:6379\n" +
       "ONCEWARD_LEASE: 30 has no unit: write 30s",
   },
   {
@@ -51,7 +51,7 @@ const SERVE: readonly Start[] = [
   {
     why: "its file is no YAML",
     env: { ONCEWARD_CONFIG: at("bad.yaml") },
-    told: "ONCEWARD_CONFIG: DIR/bad.yaml: line 2 is indented with a tab: write spaces",
+    told: "ONCEWARD_CONFIG: DIR/bad.yaml: line 2 is indented with a tab: use spaces",
   },
   {
     why: "its file has a misspelt name",
@@ -62,15 +62,15 @@ const SERVE: readonly Start[] = [
     why: "a file is in the way of its store",
     env: { ONCEWARD_STORE: `embedded:${at("word")}/store` },
     told:
-      `${CANNOT}cannot make the directory DIR/word/store: a file is in its way (ENOTDIR): remove it, ` +
-      "or name another folder in ONCEWARD_STORE",
+      `${CANNOT}cannot create the directory DIR/word/store: part of the path is a file (ENOTDIR): remove it, ` +
+      "or set ONCEWARD_STORE to another directory",
   },
   {
     why: "its store is a file",
     env: { ONCEWARD_STORE: `embedded:${at("word")}` },
     told:
-      `${CANNOT}cannot open the database in DIR/word: a file is in its way (ENOTDIR): remove it, ` +
-      "or name another folder in ONCEWARD_STORE",
+      `${CANNOT}cannot open the database in DIR/word: part of the path is a file (ENOTDIR): remove it, ` +
+      "or set ONCEWARD_STORE to another directory",
   },
   {
     why: "a file for its Redis is not there",
@@ -80,7 +80,7 @@ const SERVE: readonly Start[] = [
   {
     why: "there is no folder for its socket",
     env: { ONCEWARD_STORE: `embedded:${at("a")}`, ONCEWARD_LISTEN: `unix:${at("none/s")}` },
-    told: `${CANNOT}there is no folder for unix:DIR/none/s: make it, or set ONCEWARD_LISTEN to another path`,
+    told: `${CANNOT}the directory of unix:DIR/none/s does not exist: create it, or set ONCEWARD_LISTEN to another path`,
   },
   {
     why: "its other socket has too long a path",
@@ -108,31 +108,31 @@ const INJECT: readonly Start[] = [
     why: "its template is no JSON",
     env: { ONCEWARD_INJECT_TEMPLATE: at("word") },
     told:
-      `${CANNOT}the template is no JSON: line 1, column 1: no value begins like this; a text stands in ": ` +
-      "ONCEWARD_INJECT_TEMPLATE has to name what the chart of this version renders",
+      `${CANNOT}the template is not valid JSON: line 1, column 1: invalid value; strings need double quotes ("): ` +
+      "ONCEWARD_INJECT_TEMPLATE must point to the template rendered by this version's chart",
   },
   {
     why: "its template is another's",
     env: { ONCEWARD_INJECT_TEMPLATE: at("empty.json") },
     told:
-      `${CANNOT}the template is not one of this version, by version, native, transport, isEmbedded, ` +
+      `${CANNOT}the template does not match this version at version, native, transport, isEmbedded, ` +
       "acknowledgedPerPod, podLabels, embedded, variants: " +
-      "ONCEWARD_INJECT_TEMPLATE has to name what the chart of this version renders",
+      "ONCEWARD_INJECT_TEMPLATE must point to the template rendered by this version's chart",
   },
   {
     why: "its certificate is none",
     env: { ONCEWARD_INJECT_CERTIFICATE: at("word") },
-    told: `${CANNOT}ONCEWARD_INJECT_CERTIFICATE has to name a file with a certificate in PEM`,
+    told: `${CANNOT}ONCEWARD_INJECT_CERTIFICATE must point to a PEM file with a certificate`,
   },
   {
     why: "its key is none",
     env: { ONCEWARD_INJECT_PRIVATE_KEY: at("word") },
-    told: `${CANNOT}ONCEWARD_INJECT_PRIVATE_KEY has to name a file with a private key without a passphrase in PEM`,
+    told: `${CANNOT}ONCEWARD_INJECT_PRIVATE_KEY must point to a PEM file with a private key without a passphrase`,
   },
   {
     why: "its key is a folder",
     env: { ONCEWARD_INJECT_PRIVATE_KEY: at("folder") },
-    told: `${CANNOT}ONCEWARD_INJECT_PRIVATE_KEY: cannot read DIR/folder: it is a folder`,
+    told: `${CANNOT}ONCEWARD_INJECT_PRIVATE_KEY: cannot read DIR/folder: it is a directory`,
   },
 ];
 

@@ -173,7 +173,7 @@ describe("a port that is guarded", () => {
 
   it("is said once: not by settings too", () => {
     const onceward = { ...REDIS, guardedPort: 8080, settings: { http_listen: "[::]:80" } };
-    expect(charts.template({ chart: "service", values: { onceward } }).stderr).toContain("leave these out");
+    expect(charts.template({ chart: "service", values: { onceward } }).stderr).toContain("remove those settings");
   });
 });
 

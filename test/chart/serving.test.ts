@@ -117,7 +117,7 @@ describe("an injector", () => {
         ...{ traceId: "0af7651916cd43dd8448eb211c80319c", parentId: "b7ad6b7169203331" },
         attributes: { "onceward.inject.decision": "inject" },
       });
-      const { trace_id, span_id } = await said(injector, "a pod gets its sidecar");
+      const { trace_id, span_id } = await said(injector, "sidecar injected");
       expect({ trace_id, span_id }).toEqual({ trace_id: span.traceId, span_id: span.spanId });
     } finally {
       await receiver.stop();
@@ -128,7 +128,7 @@ describe("an injector", () => {
     const injector = await start();
     const traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
     await call(injector.ready.listen, { ca: rendered.ca, body: review(pod()), headers: { traceparent } });
-    expect(await said(injector, "a pod gets its sidecar")).toMatchObject({
+    expect(await said(injector, "sidecar injected")).toMatchObject({
       ...{ uid: "u-1", namespace: "shop", pod: "app-" },
       ...{ trace_id: "0af7651916cd43dd8448eb211c80319c", span_id: "b7ad6b7169203331" },
     });
@@ -137,7 +137,7 @@ describe("an injector", () => {
       body: review(pod({ hostNetwork: true })),
       headers: { traceparent: `00-${"0".repeat(32)}-b7ad6b7169203331-01` },
     });
-    expect(await said(injector, "a pod is refused")).not.toHaveProperty("trace_id");
+    expect(await said(injector, "pod rejected")).not.toHaveProperty("trace_id");
   });
 
   it("counts what it does, and tells when its certificate ends", async () => {
@@ -186,7 +186,7 @@ describe("an injector whose files are replaced", () => {
       return patched.spec.initContainers[0].image.split(":")[0];
     };
     files.write("sidecar.json", "{}");
-    await said(injector, "the template is not taken; the last good one stays in use");
+    await said(injector, "the template was rejected; the last valid one stays in use");
     expect(await image()).toBe("registry.example/onceward");
     files.write("sidecar.json", anew.template);
     await said(injector, "a new template is in use");
@@ -244,9 +244,9 @@ describe("an injector's life", () => {
   });
 
   it.each([
-    ["a template that is none", "sidecar.json", "{}", "the template is not one of this version"],
-    ["a template that is no JSON", "sidecar.json", "{", "the template is no JSON"],
-    ["a key of another certificate", "tls.key", anew.key, "the private key is not the certificate's"],
+    ["a template that is none", "sidecar.json", "{}", "the template does not match this version"],
+    ["a template that is no JSON", "sidecar.json", "{", "the template is not valid JSON"],
+    ["a key of another certificate", "tls.key", anew.key, "the private key does not match the certificate"],
     ["a certificate that is none", "tls.crt", "PEM", "cannot start"],
   ] as const)("does not begin with %s", async (_what, file, text, why) => {
     files.write(file, text);
@@ -264,7 +264,7 @@ describe("an injector's life", () => {
 
   it("tells of a variable that is no setting", async () => {
     const injector = await startInjector({ ...files.environment(), ONCEWARD_INJECT_LISTE: "x" });
-    const line = await said(injector, "ONCEWARD_INJECT_LISTE is no setting: did you mean ONCEWARD_INJECT_LISTEN?");
+    const line = await said(injector, "ONCEWARD_INJECT_LISTE is not a setting: did you mean ONCEWARD_INJECT_LISTEN?");
     expect(line).toMatchObject({ name: "ONCEWARD_INJECT_LISTE" });
   });
 });

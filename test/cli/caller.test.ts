@@ -42,7 +42,7 @@ describe("what a caller does on the command line", () => {
 
     const replay = await beside.onceward("begin", "order-1", "-o", "charge");
     expect(replay.code).toBe(0);
-    expect(replay.stdout).toMatch(/^REPLAY: it is finished/);
+    expect(replay.stdout).toMatch(/^REPLAY: already finished/);
     const replayed = labels(replay.stdout);
     expect(replayed).toMatchObject({ state: "SUCCEEDED", body: '{"paid":true}', metadata: "status=200" });
     expect(replayed.result).toMatch(/^application\/json, 13 bytes, sha256 [0-9a-f]{64}$/);
@@ -94,7 +94,7 @@ describe("what a caller does on the command line", () => {
     await begun("order-3", "--payload", "10 EUR");
     const busy = await beside.onceward("begin", "order-3", "--payload", "10 EUR");
     expect(busy).toMatchObject({ code: 1, stdout: expect.stringMatching(/^IN_PROGRESS: /) });
-    expect(labels(busy.stdout)["begin again"]).toMatch(/^in /);
+    expect(labels(busy.stdout).retry).toMatch(/^in /);
     const other = await beside.json("begin", "order-3", "--payload", "20 EUR");
     expect(other).toMatchObject({ code: 1, value: { outcome: "MISMATCH" } });
   });
@@ -116,7 +116,7 @@ describe("what a caller does on the command line", () => {
     const { value } = await beside.json("get", "order-4");
     expect(value.record.result).toMatchObject({ bodyBase64: bytes.toString("base64"), bodySize: "3" });
     expect(value.record.result).not.toHaveProperty("body");
-    expect(labels((await beside.onceward("get", "order-4")).stdout).body).toMatch(/^is no text/);
+    expect(labels((await beside.onceward("get", "order-4")).stdout).body).toMatch(/^binary data/);
   });
 
   it("takes JSON however an editor saved it, and says where a file is none", async () => {

@@ -33,8 +33,8 @@ describe("what a command says when a call fails", () => {
     expect(failure(invalidArgument(violations))).toEqual({
       exitCode: 2,
       lines: [
-        "the sidecar refuses <key>: it must not be empty",
-        "the sidecar refuses --lease: it must be 100 to 3600000 milliseconds",
+        "the sidecar rejected <key>: it must not be empty",
+        "the sidecar rejected --lease: it must be 100 to 3600000 milliseconds",
       ],
     });
   });
@@ -53,7 +53,7 @@ describe("what a command says when a call fails", () => {
     ["every_ms", "every_ms"],
   ])("names %s as it is typed: %s", (field, typed) => {
     expect(failure(invalidArgument([{ field, problem: "is wrong" }])).lines).toEqual([
-      `the sidecar refuses ${typed}: it is wrong`,
+      `the sidecar rejected ${typed}: it is wrong`,
     ]);
   });
 
@@ -65,8 +65,8 @@ describe("what a command says when a call fails", () => {
     const { exitCode, lines } = failure(thrown);
     expect(exitCode).toBe(69);
     expect(lines).toEqual([
-      "the sidecar at 127.0.0.1:7600 cannot answer (the store does not answer, shard b): " +
-        "call again with the same arguments and --attempt-id a in 2.5s",
+      "the sidecar at 127.0.0.1:7600 cannot serve the request (the store does not answer, shard b): " +
+        "retry with the same arguments and --attempt-id a in 2.5s",
     ]);
   });
 
@@ -74,7 +74,7 @@ describe("what a command says when a call fails", () => {
     const { exitCode, lines } = failure(new OncewardError("OVERLOADED", "too many calls", { retryAfterMs: 100 }));
     expect({ exitCode, lines }).toMatchObject({
       exitCode: 69,
-      lines: [expect.stringMatching(/too much to do.* in 100ms$/)],
+      lines: [expect.stringMatching(/is overloaded.* in 100ms$/)],
     });
   });
 

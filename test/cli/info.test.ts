@@ -17,7 +17,7 @@ it("onceward info tells what is not served, and why", async () => {
   await beside.stop();
   remove();
   expect(code).toBe(0);
-  expect(stdout).toMatch(/^trouble +shard main is not served: it cannot be reached, or does not answer$/m);
+  expect(stdout).toMatch(/^trouble +shard main is not served: it is unreachable or not responding$/m);
   expect(stdout).toMatch(/^trouble +leases are not served: \S/m);
   expect(stdout).not.toContain("none known");
 });

@@ -94,7 +94,7 @@ describe("onceward lease run", () => {
     await client.acquire({ resource, owner: "pod-7" });
     const { code, stdout, stderr } = await run(resource, "--", "echo", "ran");
     expect({ code, stdout }).toEqual({ code: 1, stdout: "" });
-    expect(stderr).toMatch(/^onceward: BUSY: pod-7 holds the lease of .+, ask again in .+\n$/);
+    expect(stderr).toMatch(/^onceward: BUSY: pod-7 holds the lease on .+, retry in .+\n$/);
     const json = await run(resource, "--json", "--", "echo", "ran");
     expect(JSON.parse(json.stdout)).toMatchObject({ outcome: "BUSY", owner: "pod-7" });
   });
@@ -128,7 +128,7 @@ describe("onceward lease run", () => {
     await vi.waitUntil(() => beats().length > 0, BOUND);
     await client.forceRelease({ resource, reason: "stuck" });
     expect(await guard.exited).toEqual({ code: 1, signal: null });
-    expect(guard.stderr()).toMatch(/^onceward: LOST: the lease of .+: the sidecar says that .+\n$/);
+    expect(guard.stderr()).toMatch(/^onceward: LOST: the lease on .+: the sidecar reports that .+\n$/);
     const last = beats().length;
     await sleep(100);
     expect(beats()).toHaveLength(last);
@@ -182,7 +182,7 @@ describe("onceward lease run", () => {
     const guard = start("127.0.0.1:1", "r", "--", "echo", "ran");
     expect(await guard.exited).toEqual({ code: 69, signal: null });
     expect(guard.stdout()).toBe("");
-    expect(guard.stderr()).toMatch(/no sidecar answers at 127\.0\.0\.1:1/);
+    expect(guard.stderr()).toMatch(/cannot reach a sidecar at 127\.0\.0\.1:1/);
   });
 });
 
@@ -230,9 +230,7 @@ async function takeOver(by: Client, resource: string): Promise<bigint> {
 describe("onceward lease for operators", () => {
   it("lists what is held, in a table or a line of JSON each", async () => {
     const [resource, namespace] = [uniqueId(), `ns-${Date.now()}`];
-    expect((await beside.onceward("lease", "list", "-n", namespace)).stderr).toMatch(
-      /nobody holds a lease in namespace/,
-    );
+    expect((await beside.onceward("lease", "list", "-n", namespace)).stderr).toMatch(/no leases are held in namespace/);
     const { fencingToken } = await client.acquire({ namespace, resource, owner: "pod-7\u001b[31m" });
     const { code, stdout } = await beside.onceward("lease", "list", "-n", namespace);
     expect(code).toBe(0);

@@ -89,7 +89,11 @@ describe("what an operator does on the command line", { timeout: COMMANDS_MS_MAX
 
   it("says on stderr that a list is empty", async () => {
     const people = await beside.onceward("list", "-n", "empty");
-    expect(people).toMatchObject({ code: 0, stdout: "", stderr: expect.stringMatching(/no such unfinished record/) });
+    expect(people).toMatchObject({
+      code: 0,
+      stdout: "",
+      stderr: expect.stringMatching(/no matching unfinished records/),
+    });
     expect(await beside.onceward("list", "--older-than", "1h", "--json")).toMatchObject({ code: 0, stdout: "" });
   });
 
@@ -130,7 +134,7 @@ describe("what an operator does on the command line", { timeout: COMMANDS_MS_MAX
     for (let count = 0; count < 3; count++)
       await beside.onceward("begin", "hot", "-n", "retried", "--operation", "mail");
     const { stdout } = await beside.onceward("stats");
-    expect(stdout).toMatch(/^NAMESPACE +OPERATION +DUPLICATES OF LATE\n(.*\n)*?retried +mail +2 *$/m);
+    expect(stdout).toMatch(/^NAMESPACE +OPERATION +RECENT DUPLICATES\n(.*\n)*?retried +mail +2 *$/m);
     expect(stdout).toMatch(/^retried +mail +hot +2 *$/m);
   });
 });

@@ -34,8 +34,8 @@ describe("onceward protos", () => {
       code: 1,
       stdout: "",
       stderr: [
-        `onceward: ${types} has another text`,
-        "onceward: nothing was written: name another folder, or replace them with --force\n",
+        `onceward: ${types} has different content`,
+        "onceward: nothing was written: choose another directory, or overwrite with --force\n",
       ].join("\n"),
     });
     expect(readFileSync(types, "utf8")).toBe("mine");

@@ -49,7 +49,7 @@ describe("onceward check", () => {
   it("says who does not answer", async () => {
     const { code, stdout, stderr } = await onceward(["check", "--address", NOBODY]);
     expect([code, stdout]).toEqual([69, ""]);
-    expect(stderr).toContain(`nobody answers at ${NOBODY}`);
+    expect(stderr).toContain(`no response from ${NOBODY}`);
   });
 });
 
@@ -75,7 +75,7 @@ describe("onceward wait", () => {
     expect(nobody.stderr).toContain("ECONNREFUSED");
     const unready = await onceward(["wait", "--address", stranded.ready.listen, "--for", "2s"]);
     expect(unready.code).toBe(69);
-    expect(unready.stderr).toContain("says that it is not ready");
+    expect(unready.stderr).toContain("reports not ready");
   });
 
   it("is content with a sidecar that answers, ready or not, where that is asked", async () => {

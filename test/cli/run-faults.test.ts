@@ -73,7 +73,7 @@ describe("onceward run, its sidecar being restarted,", TIME, () => {
     command.end();
     await vi.waitUntil(() => running.stdout() === "up\ndone\n", BOUND);
     if (signal !== undefined) {
-      await vi.waitUntil(() => running.stderr().includes("this goes on trying for up to 1h\n"), BOUND);
+      await vi.waitUntil(() => running.stderr().includes("retrying for up to 1h\n"), BOUND);
       running.signal(signal);
     }
     expect(await running.exited).toEqual({ code: 69, signal: null });
@@ -97,7 +97,7 @@ describe("onceward run, its sidecar being restarted,", TIME, () => {
     expect(performance.now() - stoppedAt).toBeLessThan(5000);
     expect(running.stdout()).toBe("up\ntold\n");
     expect(running.stderr()).toMatch(
-      /^onceward: LOST: the sidecar gave no answer in time.*, so the command was ended/m,
+      /^onceward: LOST: the sidecar gave no answer in time.*, so the command was terminated/m,
     );
   });
 });
@@ -106,7 +106,7 @@ it("ends such a command also when its lease has come to the longest there is", T
   const beside = await startBeside({ ONCEWARD_LEASE_TOTAL: "7s" });
   const running = start(beside.address, uniqueId(), "--take-over", "--lease", "5s", "--", "sleep", "60");
   expect(await running.exited).toEqual({ code: 1, signal: null });
-  expect(running.stderr()).toMatch(/^onceward: LOST: it cannot be held for any longer, so the command was ended/);
+  expect(running.stderr()).toMatch(/^onceward: LOST: it cannot be held for any longer, so the command was terminated/);
   await beside.stop();
 });
 
@@ -148,7 +148,7 @@ describe("onceward run, answers being lost,", TIME, () => {
     expect(await late.exited).toEqual({ code: 69, signal: null });
     expect({ out: late.stdout(), err: late.stderr() }).toEqual({
       out: "",
-      err: expect.stringMatching(/^onceward: no answer from .+\n$/),
+      err: expect.stringMatching(/^onceward: no response from .+\n$/),
     });
     expect(await stateOf(key)).toBe("RETRYABLE");
   });
@@ -158,7 +158,9 @@ describe("onceward run, answers being lost,", TIME, () => {
     const running = start(relay.address, uniqueId(), "--timeout", "300ms", "--", "echo", "ran");
     expect(await running.exited).toEqual({ code: 69, signal: null });
     expect(running.stdout()).toBe("");
-    expect(running.stderr()).toMatch(/^onceward: nothing was run, but an attempt may be left .+resolve --retry"$/m);
+    expect(running.stderr()).toMatch(
+      /^onceward: nothing was run, but an attempt may have been recorded: .+resolve --retry"$/m,
+    );
   });
 
   it("runs nothing, and leaves nothing behind, when Ctrl-C comes while it waits", async () => {
@@ -188,7 +190,7 @@ describe("onceward run, answers being lost,", TIME, () => {
     const running = start(`unix:${folder.path}/nobody.sock`, "k", "--timeout", "300ms", "--", "echo", "ran");
     expect(await running.exited).toEqual({ code: 69, signal: null });
     expect(running.stdout()).toBe("");
-    expect(running.stderr()).toMatch(/^onceward: no sidecar answers at unix:\S+ \(ENOENT\): .+\n$/);
+    expect(running.stderr()).toMatch(/^onceward: cannot reach a sidecar at unix:\S+ \(ENOENT\): .+\n$/);
   });
 });
 

@@ -58,7 +58,7 @@ describe("onceward run, when a signal comes,", TIME, () => {
     await vi.waitUntil(() => running.stdout() === "up\n", BOUND);
     running.signal(signal);
     expect(await running.exited).toEqual(exit);
-    expect(running.stderr()).toMatch(new RegExp(`^onceward: ${signal} ended the command`));
+    expect(running.stderr()).toMatch(new RegExp(`^onceward: ${signal} terminated the command`));
     expect(await stateOf(key)).toBe("IN_PROGRESS");
   });
 
@@ -157,7 +157,7 @@ describe("onceward run in a pipe", TIME, () => {
     await sleep(6000);
     expect(await stateOf(key)).toBe("IN_PROGRESS");
     process.kill(guard, "SIGTERM");
-    await vi.waitUntil(() => /SIGTERM ended the command/.test(running.stderr()), BOUND);
+    await vi.waitUntil(() => /SIGTERM terminated the command/.test(running.stderr()), BOUND);
     rmSync(pid);
     await running.exited;
   });
@@ -205,7 +205,7 @@ describe("onceward run on a terminal", TIME, () => {
     const script = `test -t 0 && test -t 2 && read line && echo "got $line" && rm ${busy} && exec sleep 60`;
     const running = onTerminal(typing, uniqueId(), script);
     expect(await running.exited).toEqual({ code: 130, signal: null });
-    expect(running.stdout()).toMatch(/got hello\r\n.*onceward: SIGINT ended the command/s);
+    expect(running.stdout()).toMatch(/got hello\r\n.*onceward: SIGINT terminated the command/s);
   });
 
   it("hears signals while the terminal is held", async () => {

@@ -100,7 +100,7 @@ describe("onceward run", TIME, () => {
     const args = ["--lease", "1s", "--", "sh", "-c", "echo half; kill -9 $$"];
     const { code, stdout, stderr } = await run(key, ...args);
     expect({ code, stdout }).toEqual({ code: 137, stdout: "half\n" });
-    expect(stderr).toMatch(/^onceward: SIGKILL ended the command\. Nobody knows whether it happened: .+resolve.+\n$/);
+    expect(stderr).toMatch(/^onceward: SIGKILL terminated the command\. Its outcome is unknown: .+resolve.+\n$/);
     await vi.waitFor(async () => expect(await recordOf(key)).toMatchObject({ state: "UNKNOWN" }), BOUND);
     const next = await run(key, ...args);
     expect(next).toMatchObject({ code: 1, stdout: "", stderr: expect.stringMatching(/^onceward: UNRESOLVED: /) });
@@ -198,7 +198,7 @@ describe("what onceward run begins with", TIME, () => {
     await client.forget({ address: { key }, reason: "a test", actor: "a test" });
     const { code, stderr } = await running;
     expect(code).toBe(1);
-    expect(stderr).toMatch(/^onceward: LOST: another attempt has taken over, or .+, so the command was ended\. .+$/m);
+    expect(stderr).toMatch(/^onceward: LOST: another attempt took over, or .+, so the command was terminated\. .+$/m);
     expect(readFileSync(file, "utf8")).toBe("up\ntold\n");
     expect(await recordOf(key)).toBeNull();
   });
@@ -225,11 +225,15 @@ describe("what a command under onceward run prints", TIME, () => {
     const first = await run(key, ...args);
     expect({ code: first.code, size: first.stdout.length }).toEqual({ code: 3, size });
     expect(first.stderr).toBe(
-      `onceward: the output, ${size} bytes, is too long to keep: later calls get the exit status alone\n`,
+      `onceward: the output, ${size} bytes, is too large to store: later calls get only the exit status\n`,
     );
     expect(await recordOf(key)).toMatchObject({ state: "FAILED", resultOmitted: true });
     const again = await run(key, ...args);
-    expect(again).toMatchObject({ code: 3, stdout: "", stderr: expect.stringMatching(/^onceward: .+ not kept.+\n$/) });
+    expect(again).toMatchObject({
+      code: 3,
+      stdout: "",
+      stderr: expect.stringMatching(/^onceward: .+ not stored.+\n$/),
+    });
   });
 
   it("takes no more memory for being very much", async () => {

@@ -26,7 +26,7 @@ describe("a stream on the command line", { timeout: COMMANDS_MS_MAX }, () => {
 
     const gap = await beside.onceward("begin", "evt-3", ...at, "--sequence", "3");
     expect(gap).toMatchObject({ code: 1, stdout: expect.stringMatching(/^GAP: /) });
-    expect(labels(gap.stdout)).toMatchObject({ "next place": "2 of epoch 0" });
+    expect(labels(gap.stdout)).toMatchObject({ "next sequence": "2 of epoch 0" });
 
     const skip = ["sequence", "skip", "order-17", "--to", "2", "--reason", "never sent"];
     expect(await beside.onceward(...skip, "--expected-last", "0")).toMatchObject({

@@ -23,7 +23,7 @@ const REFUSED: readonly (readonly [args: string, why: RegExp])[] = [
   ["begin k k2", /too many arguments/],
   ["begin k --leese 5s", /unknown option '--leese'\n\(Did you mean --lease\?\)/],
   ["begin k --lease 30", /'--lease <duration>' argument '30' is invalid\. 30 has no unit: write 30s\./],
-  ["begin k --lease 1.500s", /'1.500s' is invalid\. 1.500s has two meanings: write 1500ms or 25m\./],
+  ["begin k --lease 1.500s", /'1.500s' is invalid\. 1.500s is ambiguous: write 1500ms or 25m\./],
   ["begin k --lease 2h", /must be 100ms to 1h/],
   ["begin k --wait -1s", /'-1s' is invalid/],
   ["begin k --max-attempts -1", /'-1' is invalid.*must be a whole number/],
@@ -32,16 +32,16 @@ const REFUSED: readonly (readonly [args: string, why: RegExp])[] = [
   ["begin k --address localhost", /It must be host:port or unix:\/path: write localhost:7600\./],
   ["run", /missing required argument 'key'/],
   ["run k", /missing required argument 'command'/],
-  ["run k echo hi", /name one key, then --, then the command/],
-  ["run -- echo hi", /there is no key: name one before --/],
-  ["run a b -- echo hi", /name one key, then --, then the command/],
-  ["run k --", /there is nothing to run: name a command behind --/],
+  ["run k echo hi", /pass one key, then --, then the command/],
+  ["run -- echo hi", /missing key: pass it before --/],
+  ["run a b -- echo hi", /pass one key, then --, then the command/],
+  ["run k --", /missing command: pass it after --/],
   ["run k --lease 900ms -- true", /must be 1s to 1h/],
   ["run k --retry-on 0,75 -- true", /must be numbers from 1 to 255, separated by commas/],
   ["complete k --succeeded", /required option '-t, --token <number>' not specified/],
   ["complete k --succeeded --token -1", /'-1' is invalid.*decimal number/],
   ["complete k --succeeded --token 18446744073709551616", /is invalid.*decimal number/],
-  ["complete k --token 5", /say how the attempt ended: --succeeded, --failed or --retryable/],
+  ["complete k --token 5", /missing outcome: pass --succeeded, --failed or --retryable/],
   ["complete k --token 5 --succeeded --failed", /cannot be used with/],
   ["complete k --token 5 --retryable --result no", /cannot be used with/],
   ["complete k --token 5 --succeeded --metadata nothing", /must be name=value/],
@@ -50,7 +50,7 @@ const REFUSED: readonly (readonly [args: string, why: RegExp])[] = [
   ["begin k --sequence 1 --mode exactly", /must be strict-next, monotonic, last-write-wins or exact: write exact, not/],
   ["list --limit 0", /must be 1 to/],
   ["resolve k --retry", /required option '--reason <text>' not specified/],
-  ["resolve k --reason r", /say how to settle it/],
+  ["resolve k --reason r", /missing outcome: pass --succeeded, --failed or --retry\n/],
 ];
 
 describe("the command line", () => {
@@ -102,7 +102,7 @@ describe("the command line", () => {
   it("says where no sidecar answers, and exits with 69", async () => {
     const { code, stdout, stderr } = await onceward(["get", "k", "--address", "127.0.0.1:1"]);
     expect({ code, stdout }).toEqual({ code: 69, stdout: "" });
-    expect(stderr).toMatch(/^onceward: no sidecar answers at 127\.0\.0\.1:1 \(ECONNREFUSED\): start one .*\n$/);
+    expect(stderr).toMatch(/^onceward: cannot reach a sidecar at 127\.0\.0\.1:1 \(ECONNREFUSED\): start one .*\n$/);
   });
 
   it("takes an empty variable with the sidecar's address for one that is not set", async () => {
@@ -116,7 +116,7 @@ describe("the command line", () => {
     await silent.stop();
     expect(begin).toMatchObject({ code: 69, stdout: "" });
     expect(begin.stderr).toMatch(/within 300ms, whether the call took effect is unknown/);
-    expect(begin.stderr).toMatch(/call again with the same arguments and --attempt-id [\w-]{22},/);
+    expect(begin.stderr).toMatch(/retry with the same arguments and --attempt-id [\w-]{22},/);
     expect(begin.stderr.trimEnd().split("\n")).toHaveLength(1);
   });
 
@@ -139,9 +139,9 @@ describe("what only a sidecar can refuse", () => {
     const { code, stdout, stderr } = await beside.onceward(...args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr.trimEnd().split("\n").sort()).toEqual([
-      expect.stringMatching(/^onceward: the sidecar refuses --namespace: it must match /),
-      expect.stringMatching(/^onceward: the sidecar refuses --operation: it is 129 bytes long/),
-      "onceward: the sidecar refuses <key>: it must not be empty",
+      expect.stringMatching(/^onceward: the sidecar rejected --namespace: it must match /),
+      expect.stringMatching(/^onceward: the sidecar rejected --operation: it is 129 bytes long/),
+      "onceward: the sidecar rejected <key>: it must not be empty",
     ]);
   });
 
@@ -152,6 +152,6 @@ describe("what only a sidecar can refuse", () => {
       stdin: '{"a":1,"a":2}',
     });
     expect(code).toBe(2);
-    expect(stderr).toMatch(/^onceward: the sidecar refuses --json-file: /);
+    expect(stderr).toMatch(/^onceward: the sidecar rejected --json-file: /);
   });
 });

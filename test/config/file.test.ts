@@ -108,10 +108,10 @@ describe("a file of settings", () => {
 
 describe("a file that cannot be taken", () => {
   it.each([
-    ["lease: 10s\n\tdrain: 1s", "ONCEWARD_CONFIG: FILE: line 2 is indented with a tab: write spaces"],
-    ["lease: 10s\nlease: 20s", "ONCEWARD_CONFIG: FILE: line 2 has a name that was there before: keep one of the two"],
-    ["lease:30s\ndrain: 1s", "ONCEWARD_CONFIG: FILE: line 1 lacks a colon with a space behind it, as in lease: 30s"],
-    ["listen: *:7600", "ONCEWARD_CONFIG: FILE: a value that begins with * must stand in quotes"],
+    ["lease: 10s\n\tdrain: 1s", "ONCEWARD_CONFIG: FILE: line 2 is indented with a tab: use spaces"],
+    ["lease: 10s\nlease: 20s", "ONCEWARD_CONFIG: FILE: line 2 has a duplicate key: remove one of the two"],
+    ["lease:30s\ndrain: 1s", "ONCEWARD_CONFIG: FILE: line 1 lacks a colon followed by a space, as in lease: 30s"],
+    ["listen: *:7600", "ONCEWARD_CONFIG: FILE: a value that begins with * must be quoted"],
     ["a: 1\n---\nb: 1", "ONCEWARD_CONFIG: FILE: line 2 begins a second document: remove the line ---"],
     ["ONCEWARD_LEASE=30s", "ONCEWARD_CONFIG: FILE: must be a mapping of names to values, such as lease: 30s"],
     ["store:", "store (in the file): has no value"],
@@ -137,7 +137,7 @@ describe("a file that cannot be taken", () => {
   it("is told when the system does not give it", () => {
     const path = join(folder, "folder");
     mkdirSync(path);
-    expect(() => loadSettings({ ONCEWARD_CONFIG: path }, parseYaml)).toThrow(`cannot read ${path}: it is a folder`);
+    expect(() => loadSettings({ ONCEWARD_CONFIG: path }, parseYaml)).toThrow(`cannot read ${path}: it is a directory`);
     const none = join(folder, "none.yaml");
     expect(() => loadSettings({ ONCEWARD_CONFIG: none }, parseYaml)).toThrow(
       `cannot read ${none}: there is no such file`,

@@ -212,7 +212,7 @@ describe("a bad configuration", () => {
     ["LISTEN", "unix:", "host:port"],
     ["FINGERPRINT_SECRETS", "now=c2hvcnQ=", "16 bytes"],
     ["FINGERPRINT_SECRETS", KEY, "id=base64"],
-    ["FINGERPRINT_SECRETS", `now=${KEY},now=${OLD_KEY}`, "twice"],
+    ["FINGERPRINT_SECRETS", `now=${KEY},now=${OLD_KEY}`, "duplicate id"],
   ])("refuses %s=%s and says what is expected", (name, text, expected) => {
     const problems = problemsOf({ [`ONCEWARD_${name}`]: text });
     expect(problems).toHaveLength(1);

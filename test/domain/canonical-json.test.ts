@@ -216,7 +216,7 @@ describe("a text without a canonical form", () => {
     ["a number beyond all doubles", "1e400"],
     ["a number beyond all doubles, negative", "-1e400"],
   ])("is one with %s", (_what, text) => {
-    expect(() => canonicalJson(text)).toThrow("gives no form");
+    expect(() => canonicalJson(text)).toThrow("cannot represent");
   });
 
   it.each([

@@ -182,9 +182,9 @@ describe("onceward demo --act order", () => {
       const { code, stdout } = await act("--clients", "3");
       expect(code).toBe(0);
       expect(stdout).toMatch(/^ {4}issues\.unlocked, number 6 of issue #1: .*killed before the effect .*took over/m);
-      expect(stdout).toMatch(/^ {2}not its turn \(GAP\), handed back +– +– +\d+$/m);
+      expect(stdout).toMatch(/^ {2}out of order \(GAP\), requeued +– +– +\d+$/m);
       expect(stdout).toContain("With onceward the 30 shuffled events were applied in order, each exactly once.");
-      expect(stdout).toMatch(/^ {2}"as they come" applied \d+ after a later one .*#2 reads open, should be closed/m);
+      expect(stdout).toMatch(/^ {2}"arrival order" applied \d+ after a later one .*#2 reads open, should be closed/m);
       expect(stdout).not.toContain("had its effect exactly once");
     },
     ACT_TEST_MS,

@@ -104,9 +104,9 @@ describe("onceward demo", () => {
       expect(stdout).not.toContain("\u001b");
       expect(stdout).toMatch(/^ {2}events that ran once +0 +\d+ +10 +12$/m);
       expect(stdout).toMatch(/^ {2}client killed after the effect +1 +1 +1 +1$/m);
-      expect(stdout).toContain("With onceward each of the 12 events had its effect exactly once, by the file.");
+      expect(stdout).toContain("With onceward each of the 12 events had its effect exactly once, as the file shows.");
       expect(stdout).toContain("With onceward the 30 shuffled events were applied in order, each exactly once.");
-      expect(stdout).toMatch(/^ {4}.* killed after the effect .* took over, asked the ledger: there.* replayed/m);
+      expect(stdout).toMatch(/^ {4}.* killed after the effect .* took over, checked the ledger: found.* replayed/m);
     },
     DEMO_TEST_MS,
   );
@@ -151,11 +151,11 @@ describe("onceward demo", () => {
   );
 
   it(
-    "says so when no sidecar answers at the address",
+    "says so when cannot reach a sidecar at the address",
     async () => {
       const { code, stderr } = await demo("--address", "127.0.0.1:1", "--events", "12");
       expect(code).toBe(69);
-      expect(stderr).toMatch(/^onceward: no sidecar answers at 127\.0\.0\.1:1/);
+      expect(stderr).toMatch(/^onceward: cannot reach a sidecar at 127\.0\.0\.1:1/);
       expect(readdirSync(folder)).toEqual([]);
     },
     DEMO_TEST_MS,

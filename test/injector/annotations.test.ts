@@ -29,7 +29,7 @@ describe("an annotation as people type it", () => {
     ["transport", "unix", "must be tcp or uds: write uds, not unix"],
     ["native-sidecar", "no", "must be true or false: write false, not no"],
     ["log-level", "warning", "must be debug, info, warn, error or silent: write warn, not warning"],
-    ["store", "redis:6379", "must say what kind of store it is: write redis://redis:6379"],
+    ["store", "redis:6379", "must include the store type: write redis://redis:6379"],
     ["store", "", "must be a store, such as redis://host:6379, or embedded"],
     ["cpu-limit", "250M", "250M: write 250m"],
     ["cpu-limit", "0,5", "0,5: write 0.5"],
@@ -37,7 +37,7 @@ describe("an annotation as people type it", () => {
     ["memory-limit", "128mi", "128mi: write 128Mi"],
     ["memory-limit", "128m", "128m: write 128Mi"],
     ["memory-limit", "much", "must be a quantity, such as 250m or 128Mi"],
-    ["guarded-port", "70000", "must be the name of a port of the app, such as http, or its number"],
+    ["guarded-port", "70000", "must be the name or number of an application port, such as http"],
     ["http-scope", "x-user-id", "must be like header:authorization, cookie:session, jwt:sub or shared"],
   ])("is otherwise answered with what to write: %s=%j", (name, text, told) => {
     expect(read(name, text).errors).toEqual([`onceward.dev/${name}: ${told}`]);
@@ -45,7 +45,7 @@ describe("an annotation as people type it", () => {
 
   it("is told with the one that was meant, where its name is none", () => {
     const warned = (name: string) => read(name, "x").warnings;
-    const start = (name: string) => `onceward.dev/${name} is no annotation of onceward and does nothing`;
+    const start = (name: string) => `onceward.dev/${name} is not a known annotation and is ignored`;
     expect(warned("stoer")).toEqual([`${start("stoer")}: did you mean onceward.dev/store?`]);
     expect(warned("log_level")).toEqual([`${start("log_level")}: did you mean onceward.dev/log-level?`]);
     expect(warned("colour")).toEqual([start("colour")]);

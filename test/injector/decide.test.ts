@@ -169,7 +169,7 @@ describe("a platform that says itself which user a pod runs as", () => {
     const asTold = { ...template, variants: { uds, tcp: { ...tcp, sidecar: { ...tcp.sidecar, securityContext } } } };
     const volumes = [{ name: "claim", persistentVolumeClaim: { claimName: "c" } }];
     const given = pod({ volumes }, { "onceward.dev/store": "embedded", "onceward.dev/data-volume": "claim" });
-    expect(decidePod(given, asTold)).toMatchObject({ warnings: [expect.stringContaining("end with it")] });
+    expect(decidePod(given, asTold)).toMatchObject({ warnings: [expect.stringContaining("lost with the pod")] });
   });
 });
 
@@ -181,7 +181,7 @@ describe("a platform whose pods keep their records themselves", () => {
       const decision = decidePod(pod(), by);
       return decision.kind === "inject" ? decision.warnings : undefined;
     };
-    expect(warningsBy(embedded)).toEqual([expect.stringContaining("end with it")]);
+    expect(warningsBy(embedded)).toEqual([expect.stringContaining("lost with the pod")]);
     expect(warningsBy({ ...embedded, acknowledgedPerPod: true })).toEqual([]);
   });
 

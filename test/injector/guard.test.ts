@@ -95,10 +95,10 @@ describe("a pod whose port is guarded", () => {
 
 describe("a pod that callers reach past the guard", () => {
   it.each([
-    ["8080", [{ containerPort: 8080 }], /no container gives port 8080 a name: give it one .* targetPort/],
-    ["8080", [], /no container gives port 8080 a name/],
-    ["web", [HTTP, METRICS], /no container has a port of that name: .* write http or metrics$/],
-    ["web", [{ containerPort: 8080 }], /no container has a port of that name: name the app's port so$/],
+    ["8080", [{ containerPort: 8080 }], /port 8080 has no name: name it .* targetPort/],
+    ["8080", [], /port 8080 has no name/],
+    ["web", [HTTP, METRICS], /no container has a port of that name: .* use http or metrics$/],
+    ["web", [{ containerPort: 8080 }], /no container has a port of that name: give the app's port that name$/],
   ])("starts, and is told what to change: %s of %j", (port, ports, told) => {
     const given = withPorts(ports, port);
     const { warnings, spec } = guarded(given);

@@ -38,10 +38,10 @@ export const OTHERS: readonly OtherCase[] = [
     name: "one without containers",
     pod: pod({ containers: [] }),
     kind: "leave",
-    why: "no pod that could run",
+    why: "not a valid pod",
   },
-  { name: "one without a spec", pod: { apiVersion: "v1", kind: "Pod" }, kind: "leave", why: "no pod that could run" },
-  { name: "what is no object", pod: "pod", kind: "leave", why: "no pod that could run" },
+  { name: "one without a spec", pod: { apiVersion: "v1", kind: "Pod" }, kind: "leave", why: "not a valid pod" },
+  { name: "what is no object", pod: "pod", kind: "leave", why: "not a valid pod" },
   { name: "one on the node's network", pod: pod({ hostNetwork: true }), kind: "refuse", why: "onceward.dev/transport" },
   {
     name: "one on the node's network, which only its namespace asks for",
@@ -72,6 +72,6 @@ export const OTHERS: readonly OtherCase[] = [
     name: "one with two stores",
     pod: pod({}, { "onceward.dev/store": "redis://r", "onceward.dev/store-secret": "s" }),
     kind: "refuse",
-    why: "exclude each other",
+    why: "mutually exclusive",
   },
 ];

@@ -158,7 +158,7 @@ export const INJECTED: readonly PodCase[] = [
     inits: ["onceward*"],
     containers: ["app"],
     volumes: ["onceward-data"],
-    warnings: ["end with it"],
+    warnings: ["lost with the pod"],
   },
   {
     name: "one that keeps its records in a volume of its own",
@@ -169,7 +169,7 @@ export const INJECTED: readonly PodCase[] = [
     inits: ["onceward*"],
     containers: ["app"],
     volumes: ["claim"],
-    warnings: ["end with it", "user 65532 and may not be able to write to volume claim: set the pod's"],
+    warnings: ["lost with the pod", "user 65532 and may not be able to write to volume claim: set the pod's"],
   },
   {
     name: "one whose volume belongs to a group",
@@ -183,7 +183,7 @@ export const INJECTED: readonly PodCase[] = [
     inits: ["onceward*"],
     containers: ["app"],
     volumes: ["claim"],
-    warnings: ["end with it"],
+    warnings: ["lost with the pod"],
   },
   {
     name: "one with a word that is none",
@@ -245,7 +245,7 @@ export const INJECTED: readonly PodCase[] = [
     inits: ["onceward*"],
     containers: ["app"],
     volumes: ["settings"],
-    warnings: ["no container gives port 8080 a name"],
+    warnings: ["port 8080 has no name"],
   },
   {
     name: "an odd one: lists that are null or empty, members that nobody knows",

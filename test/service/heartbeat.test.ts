@@ -98,7 +98,7 @@ describe("a lease that is kept alive", () => {
   it("is renewed no more for a holder who was not heard of for too long, and told as lost in time", async () => {
     const { told } = await keep({ every: 100 });
     await pass(TTL);
-    const reason = "the holder was not heard of for 100 ms";
+    const reason = "no message from the holder for 100 ms";
     expect(told).toEqual([renewedAt(0), { at: LOSS, update: { kind: "lost", validity: VALIDITY - LOSS, reason } }]);
   });
 

@@ -253,7 +253,7 @@ class Run {
    */
   async #checkUnavailable(fault: unknown, what: string, invokedAt: number): Promise<void> {
     const { majority, nodes } = this.#world;
-    const enough = String(fault).includes("others have it on some nodes") ? nodes.length : majority;
+    const enough = String(fault).includes("other clients hold the lease on some nodes") ? nodes.length : majority;
     await sleep(PROBED_MS);
     if (this.#world.wellSince(invokedAt) < enough) return;
     this.#faults.push(`${what}: unavailable, while ${enough} nodes were well: ${String(fault)}`);

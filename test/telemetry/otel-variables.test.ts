@@ -63,22 +63,22 @@ describe("the standard variables", () => {
       { OTEL_METRICS_EXEMPLAR_FILTER: "trace_based" },
       "OTEL_METRICS_EXEMPLAR_FILTER=trace_based is not known: always_off is used",
     ],
-    [{ OTEL_LOGS_EXPORTER: "otlp" }, "OTEL_LOGS_EXPORTER is not followed: the log goes to stdout"],
+    [{ OTEL_LOGS_EXPORTER: "otlp" }, "OTEL_LOGS_EXPORTER is not supported: the log goes to stdout"],
     [
       { OTEL_METRIC_EXPORT_INTERVAL: "10s" },
-      "OTEL_METRIC_EXPORT_INTERVAL=10s is no whole number from 1 to 2147483647: 60000 is used",
+      "OTEL_METRIC_EXPORT_INTERVAL=10s is not a whole number from 1 to 2147483647: 60000 is used",
     ],
     [
       { OTEL_BSP_SCHEDULE_DELAY: "-1" },
-      "OTEL_BSP_SCHEDULE_DELAY=-1 is no whole number from 0 to 2147483647: 5000 is used",
+      "OTEL_BSP_SCHEDULE_DELAY=-1 is not a whole number from 0 to 2147483647: 5000 is used",
     ],
     [
       { OTEL_BSP_MAX_QUEUE_SIZE: "0" },
-      "OTEL_BSP_MAX_QUEUE_SIZE=0 is no whole number from 1 to 2147483647: 2048 is used",
+      "OTEL_BSP_MAX_QUEUE_SIZE=0 is not a whole number from 1 to 2147483647: 2048 is used",
     ],
     [
       { OTEL_TRACES_SAMPLER: "traceidratio", OTEL_TRACES_SAMPLER_ARG: "1%" },
-      "OTEL_TRACES_SAMPLER_ARG=1% is no share from 0 to 1: 1 is used",
+      "OTEL_TRACES_SAMPLER_ARG=1% is not a ratio from 0 to 1: 1 is used",
     ],
     [
       { OTEL_TRACES_SAMPLER_ARG: "0.01" },
@@ -88,12 +88,12 @@ describe("the standard variables", () => {
       { OTEL_EXPORTER_OTLP_CERTIFICATE: "/no/such.pem" },
       expect.stringMatching(/^OTEL_EXPORTER_OTLP_CERTIFICATE=\/no\/such.pem cannot be read: ENOENT/),
     ],
-    [{ OTEL_CONFIG_FILE: "otel.yaml" }, "OTEL_CONFIG_FILE is not followed: the other variables are"],
+    [{ OTEL_CONFIG_FILE: "otel.yaml" }, "OTEL_CONFIG_FILE is not supported: use the other OTEL_* variables"],
     [
       { OTEL_BLRP_SCHEDULE_DELAY: "1", OTEL_EXPORTER_OTLP_LOGS_ENDPOINT: URL },
-      "OTEL_BLRP_SCHEDULE_DELAY,OTEL_EXPORTER_OTLP_LOGS_ENDPOINT is not followed: the log goes to stdout",
+      "OTEL_BLRP_SCHEDULE_DELAY,OTEL_EXPORTER_OTLP_LOGS_ENDPOINT is not supported: the log goes to stdout",
     ],
-    [{ OTEL_EXPORTER_OTLP_ENPOINT: URL }, "OTEL_EXPORTER_OTLP_ENPOINT is not followed"],
+    [{ OTEL_EXPORTER_OTLP_ENPOINT: URL }, "OTEL_EXPORTER_OTLP_ENPOINT is not supported"],
   ])("that cannot be followed are told, by name: %j", (environment, told) => {
     const { traces, metrics, ignored } = read(environment);
     expect(ignored).toEqual([told]);
@@ -164,12 +164,12 @@ describe("an endpoint", () => {
   ])("that is none is told, and nothing goes anywhere: %s", (endpoint, mend) => {
     const { traces, metrics, ignored } = read({ OTEL_EXPORTER_OTLP_ENDPOINT: endpoint });
     expect([traces, metrics]).toEqual([undefined, undefined]);
-    expect(ignored).toEqual([`OTEL_EXPORTER_OTLP_ENDPOINT=${endpoint} is no URL: ${mend}`]);
+    expect(ignored).toEqual([`OTEL_EXPORTER_OTLP_ENDPOINT=${endpoint} is not a URL: ${mend}`]);
   });
 
   it("that is none keeps its password", () => {
     const { ignored } = read({ OTEL_EXPORTER_OTLP_ENDPOINT: "me:secret@collector:4318" });
-    expect(ignored.join()).toMatch(/=…@collector:4318 is no URL/);
+    expect(ignored.join()).toMatch(/=…@collector:4318 is not a URL/);
   });
 });
 
@@ -202,7 +202,7 @@ describe("what is said of one signal", () => {
       const { found, ignored } = read({ OTEL_EXPORTER_OTLP_HEADERS: `a=b,${header}` });
       expect(found("TRACES", "HEADERS")).toBe("a=b");
       expect(ignored).toEqual([
-        "OTEL_EXPORTER_OTLP_HEADERS: entry 2 is no header=value, percent-encoded: it is not sent",
+        "OTEL_EXPORTER_OTLP_HEADERS: entry 2 is not a percent-encoded header=value: it is not sent",
       ]);
     },
   );
@@ -253,6 +253,6 @@ describe("attributes of the resource", () => {
   it.each(["b", "b=c=d", "=c", "b=100%"])("are dropped as a whole where one is wrong, which is told: %s", (wrong) => {
     const { resource, ignored } = read({ OTEL_RESOURCE_ATTRIBUTES: `a=1,${wrong}`, OTEL_SERVICE_NAME: "till" });
     expect(resource).toEqual({ "service.name": "till" });
-    expect(ignored).toEqual([expect.stringMatching(`^OTEL_RESOURCE_ATTRIBUTES: ${wrong} is no key=value`)]);
+    expect(ignored).toEqual([expect.stringMatching(`^OTEL_RESOURCE_ATTRIBUTES: ${wrong} is not key=value`)]);
   });
 });

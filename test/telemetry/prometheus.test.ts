@@ -13,7 +13,7 @@ describe("Prometheus' text format", () => {
       { attributes: { "onceward.namespace": "mail", "onceward.attempt": "11+" }, value: 0 },
     ] as const;
     expect(prometheusText([{ metric: METRICS.starts, points }])).toBe(
-      "# HELP onceward_starts_total Attempts started, by their number: from the second on they are retries.\n" +
+      "# HELP onceward_starts_total Attempts started, by attempt number. Numbers above 1 are retries.\n" +
         "# TYPE onceward_starts_total counter\n" +
         'onceward_starts_total{onceward_namespace="payments",onceward_attempt="1"} 3\n' +
         'onceward_starts_total{onceward_namespace="mail",onceward_attempt="11+"} 0\n',

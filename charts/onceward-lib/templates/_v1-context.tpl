@@ -64,7 +64,7 @@ The values, as YAML. Every template below takes the root context of a chart that
 {{- define "onceward.v1.image" -}}
 {{- $o := include "onceward.v1.values" . | fromYaml -}}
 {{- if not $o.image.repository -}}
-{{- fail "onceward: image.repository says where your image of onceward is; there is no default" -}}
+{{- fail "onceward: image.repository is required: set it to your onceward image" -}}
 {{- end -}}
 {{- if $o.image.digest -}}
 {{ $o.image.repository }}@{{ $o.image.digest }}
@@ -84,10 +84,10 @@ replicas would each run what the other has run.
 {{- $scaled := ($values.autoscaling | default dict).enabled -}}
 {{- $many := or (gt $replicas 1) $scaled -}}
 {{- if and (include "onceward.v1.isEmbedded" .) $many (not $o.store.acknowledgePerPodScope) -}}
-{{- fail "onceward: the embedded store is one per pod, and with several replicas an effect runs once in each. Set store.url or store.secret.name to a Redis, or store.acknowledgePerPodScope to true if that is what you want." -}}
+{{- fail "onceward: each pod has its own embedded store, so with several replicas an effect can run once per replica. Set store.url or store.secret.name to a Redis, or store.acknowledgePerPodScope to true if that is what you want." -}}
 {{- end -}}
 {{- $settings := $o.settings | default dict -}}
 {{- if and $o.guardedPort (or (hasKey $settings "http_listen") (hasKey $settings "http_upstream")) -}}
-{{- fail "onceward: guardedPort says what settings.http_listen and settings.http_upstream say too: leave these out" -}}
+{{- fail "onceward: guardedPort conflicts with settings.http_listen and settings.http_upstream: remove those settings" -}}
 {{- end -}}
 {{- end -}}

@@ -8,22 +8,22 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The injector's certificate ends in less than two weeks.
-          description: Afterwards no pod that asks for onceward can be made. Renew the secret; it is read without a restart.
+          summary: The injector's certificate expires in less than two weeks.
+          description: After that, pods that request the sidecar cannot be created. Renew the secret; no restart is needed.
       - alert: OncewardInjectorFileRefused
         expr: increase(onceward_injector_reloads_total{result="refused"}[15m]) > 0
         labels:
           severity: warning
         annotations:
-          summary: The injector was given a bad certificate or template, and goes on with the last good one.
-          description: The log of the pod says what is wrong with it.
+          summary: The injector rejected a new certificate or template and still uses the last valid one.
+          description: The injector's log gives the reason.
       - alert: OncewardInjectorRefusesPods
         expr: sum(increase(onceward_injector_reviews_total{result="refuse"}[15m])) > 0
         labels:
           severity: info
         annotations:
-          summary: Pods ask for a sidecar that they cannot have.
-          description: The events of their ReplicaSet and the log of the injector say why.
+          summary: Pods are rejected because the sidecar cannot be injected.
+          description: Their ReplicaSet's events and the injector's log give the reason.
       - alert: OncewardInjectorAbsent
         expr: absent(onceward_injector_reviews_total)
         for: 10m
@@ -32,5 +32,5 @@ groups:
         annotations:
           summary: No injector is scraped.
           description: >-
-            Either none runs, and pods that ask for onceward are not made until one does, or nobody scrapes it: set
-            monitoring.podMonitor.enabled of the chart, or scrape the port onceward-ops of its pods.
+            If no injector is running, pods that request the sidecar cannot be created. If one is running, set
+            monitoring.podMonitor.enabled in the chart, or scrape the port onceward-ops of its pods.

@@ -8,8 +8,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: More than 1 % of the attempts of {{ $labels.onceward_namespace }} end without anybody saying how
-          description: Workers crash, are killed, or outlast their leases. Look for restarts and for leases that are too short; `onceward list --state unknown` names the records, `onceward resolve` settles one.
+          summary: More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome
+          description: Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records with `onceward list --state unknown`, then run `onceward resolve`.
       - alert: OncewardUnknownRecords
         expr: max by (onceward_namespace, onceward_state) (onceward_unfinished_records{onceward_state=~"unknown"}) > 0
         for: 15m
@@ -17,7 +17,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened"
-          description: Nobody has come back for them in a quarter of an hour. Look at the target, then `onceward resolve`.
+          description: No client has retried them for 15 minutes. Check the target system, then run `onceward resolve`.
       - alert: OncewardOldestUnfinished
         expr: max by (onceward_namespace) (onceward_unfinished_records_oldest_age_seconds{onceward_state=~"unknown|retryable|dead_lettered"}) > 3600
         for: 5m
@@ -25,7 +25,7 @@ groups:
           severity: warning
         annotations:
           summary: An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour
-          description: "`onceward list` shows the oldest first. A retryable one waits for a caller who does not come."
+          description: "`onceward list` shows the oldest first. A retryable record stays unfinished until a client retries."
       - alert: OncewardZombieCompletions
         expr: sum by (onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Complete",onceward_outcome=~"fenced|superseded"}[15m])) > 0
         for: 0m
@@ -33,22 +33,22 @@ groups:
           severity: warning
         annotations:
           summary: Attempts of {{ $labels.onceward_namespace }} completed after another had taken over
-          description: Each of these effects may have run twice, unless a row in its own transaction guards it. Lengthen the lease or renew it; choose HOLD where twice is worse than late. Their traces link to the run that began the record.
+          description: These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt.
       - alert: OncewardRetryStorm
         expr: sum by (onceward_namespace) (rate(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"replay|in_progress|mismatch|unresolved|backing_off"}[5m])) / clamp_min(sum by (onceward_namespace) (rate(onceward_starts_total[5m])), 1 / 3600) > 10
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: Callers of {{ $labels.onceward_namespace }} ask {{ $value }} times for each effect that starts
-          description: Someone retries without back-off. `onceward stats` names the effects and the records asked for most.
+          summary: Clients in {{ $labels.onceward_namespace }} send {{ $value }} duplicates per started effect
+          description: A client retries without backoff. `onceward stats` shows the most retried operations and records.
       - alert: OncewardRecordRetried
         expr: max by (onceward_namespace) (onceward_top_duplicates) > 100
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: One id of {{ $labels.onceward_namespace }} came {{ $value }} times within ten minutes
+          summary: One key in {{ $labels.onceward_namespace }} was retried {{ $value }} times within ten minutes
           description: A caller is in a loop, or uses one key for many effects. `onceward stats` shows the key.
       - alert: OncewardSequenceGaps
         expr: sum by (onceward_namespace) (rate(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"gap"}[15m])) > 0.1
@@ -56,16 +56,16 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: Events of {{ $labels.onceward_namespace }} keep arriving ahead of their turn
-          description: "A predecessor is missing or failed: `onceward sequence get` says which is next, `skip` passes over it."
+          summary: Events in {{ $labels.onceward_namespace }} keep arriving out of order
+          description: An earlier event is missing or failed. Find it with `onceward sequence get`; `sequence skip` skips it.
       - alert: OncewardWebhooksRefused
         expr: sum by (onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"unsigned|malformed|wrong_signature|too_old|too_new|id_missing|id_reused|unordered|too_long"}[15m])) / clamp_min(sum by (onceward_webhook_path) (increase(onceward_webhooks_total[15m])), 10) > 0.1
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: More than a tenth of the webhooks that come to {{ $labels.onceward_webhook_path }} are refused
-          description: Mostly the sender's secret was changed, or a clock goes wrong; else strangers knock. The log says of each what mends it, and webhooks.md how to change a secret. Senders give up after hours or days.
+          summary: More than 10% of webhooks to {{ $labels.onceward_webhook_path }} are rejected
+          description: Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days.
   - name: onceward store
     rules:
       - alert: OncewardShardDown
@@ -75,7 +75,7 @@ groups:
           severity: critical
         annotations:
           summary: Shard {{ $labels.onceward_shard }} is not served by every sidecar
-          description: Its records answer UNAVAILABLE. `/readyz` and `onceward info` say why.
+          description: Calls for its records return UNAVAILABLE. `/readyz` and `onceward info` give the reason.
       - alert: OncewardLeaseNodeDown
         expr: min by (onceward_node) (onceward_lease_node_up) < 1
         for: 5m
@@ -83,7 +83,7 @@ groups:
           severity: warning
         annotations:
           summary: Lease node {{ $labels.onceward_node }} does not vote
-          description: Leases go on while a majority votes. `onceward info` says why it does not.
+          description: Leases keep working while a majority votes. `onceward info` gives the reason.
       - alert: OncewardGapWindow
         expr: max(onceward_gap_windows) > 0
         for: 0m
@@ -91,22 +91,22 @@ groups:
           severity: critical
         annotations:
           summary: The store has lost acknowledged records
-          description: Effects of the window that `onceward info` names may run again. The alert ends when no result of then would be kept any more (`retention`).
+          description: Effects from the time window shown by `onceward info` may run again. The alert clears when the lost results would have expired (`retention`).
       - alert: OncewardEvictedRecords
         expr: sum by (onceward_shard) (increase(onceward_evicted_records_total[10m])) > 0
         for: 0m
         labels:
           severity: critical
         annotations:
-          summary: Redis of shard {{ $labels.onceward_shard }} drops keys for want of memory
-          description: "Set maxmemory-policy to noeviction and give it memory: each dropped record is an effect that may run twice."
+          summary: Redis is evicting keys on shard {{ $labels.onceward_shard }}
+          description: Set maxmemory-policy to noeviction and add memory. The effect of each evicted record may run twice.
       - alert: OncewardRestoredCompletions
         expr: sum by (onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"restored_completion"}[15m])) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: Completions of {{ $labels.onceward_namespace }} found no record, and were taken as the truth
+          summary: Completions in {{ $labels.onceward_namespace }} restored missing records
           description: "The store lost records while their attempts ran: look for a flush, a failover or an eviction."
       - alert: OncewardUnguardedStarts
         expr: sum by (onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"unguarded_start"}[15m])) > 0
@@ -115,31 +115,31 @@ groups:
           severity: critical
         annotations:
           summary: Effects of {{ $labels.onceward_namespace }} run without a record, since the store is unreachable
-          description: "`fail_open` is set. Mend the store, or set it to false if twice is worse than not at all."
+          description: "`fail_open` is set. Fix the store, or disable `fail_open` if a duplicate is worse than a failed call."
       - alert: OncewardConfigurationWarning
         expr: sum by (instance) (onceward_warnings or onceward_gap_windows * 0) > 0
         for: 10m
         labels:
           severity: info
         annotations:
-          summary: "{{ $value }} findings stand about the store of {{ $labels.instance }}"
-          description: "`onceward info` lists them with what to do."
+          summary: The store of {{ $labels.instance }} has {{ $value }} active warnings
+          description: "`onceward info` lists the warnings and their fixes."
       - alert: OncewardStoreSlow
         expr: histogram_quantile(0.99, sum by (le, onceward_transition) (rate(onceward_store_operation_duration_seconds_bucket{onceward_transition=~"begin.*|complete.*|renew|checkpoint|release"}[10m]))) > 0.5
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: One in a hundred {{ $labels.onceward_transition }} takes the store more than half a second
-          description: "Compare with the time of the RPCs: if both rise the store or the network to it is slow."
+          summary: The p99 store latency of {{ $labels.onceward_transition }} exceeds 500 ms
+          description: Compare with the RPC latency. If both rise, the store or the network to it is slow.
       - alert: OncewardSweepBehind
         expr: max by (instance) (onceward_sweep_lag_seconds) > 600
         for: 15m
         labels:
           severity: info
         annotations:
-          summary: What has expired on {{ $labels.instance }} lies on disk ten minutes longer than it need
-          description: More expires than is swept in half of the time; nobody is answered wrongly. Shorten no retention below need.
+          summary: The sweep of expired records on {{ $labels.instance }} is more than ten minutes behind
+          description: The sweep runs at most half the time and cannot keep up. Responses stay correct. Keep the retention you need.
   - name: onceward process
     rules:
       - alert: OncewardErrors
@@ -148,24 +148,24 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: More than 1 % of the calls end in an error that is not the caller's
-          description: errors.md says what each `error_type` of onceward_errors_total means. Callers who see it run nothing.
+          summary: More than 1% of calls fail with a server error
+          description: errors.md explains each `error_type` of onceward_errors_total. Clients start no effect after an error.
       - alert: OncewardWaitersSaturated
         expr: max by (instance) (onceward_waiting_calls / onceward_waiting_calls_limit) > 0.8
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: Nearly all places to wait on {{ $labels.instance }} are taken
-          description: Over the limit a call is answered IN_PROGRESS or BUSY at once. Raise ONCEWARD_WAITERS or wait less.
+          summary: "{{ $labels.instance }} is close to its limit of waiting calls"
+          description: Above the limit, calls return IN_PROGRESS or BUSY immediately. Raise ONCEWARD_WAITERS or wait less.
       - alert: OncewardInFlightSaturated
         expr: max by (instance) (onceward_in_flight_calls / onceward_in_flight_calls_limit) > 0.8
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} works on nearly as many calls as it takes"
-          description: Over the limit calls are refused as OVERLOADED. More sidecars, batches, or a faster store.
+          summary: "{{ $labels.instance }} is close to its limit of calls in flight"
+          description: Above the limit, calls are rejected as OVERLOADED. Add sidecars, use batches or speed up the store.
   - name: onceward http
     rules:
       - alert: OncewardHttpUnavailable
@@ -174,32 +174,32 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: More than 1 % of the requests in front of the service at {{ $labels.instance }} are refused with 503
-          description: "None of them was carried out. `unavailable`: the store does not answer, see `/readyz`, or http.body_memory is too small; `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM."
+          summary: The HTTP proxy at {{ $labels.instance }} rejects more than 1% of requests with 503
+          description: "These requests were not executed. `unavailable`: the store is not responding (see `/readyz`), or http.body_memory is too small. `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM."
       - alert: OncewardHttpOutcomeUnknown
         expr: sum by (instance) (increase(onceward_http_requests_total{onceward_http_answer=~"outcome_unknown"}[15m])) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: Callers at {{ $labels.instance }} get 409, since nobody knows whether their first request was carried out
-          description: "The service answered 5xx or was killed. `onceward list --state unknown` names the keys: look into the service's data, then `onceward resolve`."
+          summary: Clients of {{ $labels.instance }} get 409 because the outcome of their first request is unknown
+          description: The upstream returned 5xx or was killed. List the keys with `onceward list --state unknown`, check the upstream's data, then run `onceward resolve`.
       - alert: OncewardHttpNotRecorded
         expr: sum by (instance) (increase(onceward_http_requests_total{onceward_http_answer=~"not_recorded"}[15m])) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: Answers at {{ $labels.instance }} were sent before they could be recorded
-          description: Their keys are held, and a retry gets 409. Look why the store did not answer.
+          summary: Responses at {{ $labels.instance }} were sent before they could be recorded
+          description: Their keys are held, and a retry gets 409. Check why the store did not respond.
       - alert: OncewardHttpInProgress
         expr: sum by (instance) (rate(onceward_http_requests_total{onceward_http_answer=~"in_progress"}[15m])) / clamp_min(sum by (instance) (rate(onceward_http_requests_total{onceward_http_answer=~"carried_out"}[15m])), 1) > 0.05
         for: 15m
         labels:
           severity: info
         annotations:
-          summary: Callers at {{ $labels.instance }} repeat requests that are still being worked on
-          description: The service takes longer than they wait. Raise their time-out, or `wait` of the route.
+          summary: Clients of {{ $labels.instance }} retry requests that are still in progress
+          description: The upstream is slower than the clients' timeout. Raise that timeout or the route's `wait`.
       - alert: OncewardHttpNoRequests
         expr: max by (instance) (onceward_uptime_seconds and onceward_http_listening == 1 unless on (job, instance) (onceward_http_requests_total > 0 or onceward_webhooks_total > 0)) > 3600
         for: 0m

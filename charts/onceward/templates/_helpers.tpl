@@ -124,13 +124,13 @@ tolerations:
 {{- $sidecar := include "onceward.sidecar" . | fromYaml -}}
 {{- $isInjected := ne .Values.mode "none" -}}
 {{- if $sidecar.onceward.guardedPort -}}
-{{- fail "onceward: sidecar.guardedPort is for charts with the library: the port is another one in each app. With mode webhook a pod names its own by the annotation onceward.dev/guarded-port" -}}
+{{- fail "onceward: sidecar.guardedPort is only supported by the library chart, because the port differs per app. In mode webhook, set the pod annotation onceward.dev/guarded-port" -}}
 {{- end -}}
 {{- if not (or $isInjected .Values.shared.enabled) -}}
 {{- fail "onceward: mode none and shared.enabled false leave nothing to install" -}}
 {{- end -}}
 {{- if and $isInjected (include "onceward.v1.isEmbedded" $sidecar) (not $sidecar.onceward.store.acknowledgePerPodScope) -}}
-{{- fail "onceward: the embedded store is one per pod, and whatever is injected mostly has several replicas: an effect would run once in each. Set sidecar.store.url or sidecar.store.secret.name to a Redis, or sidecar.store.acknowledgePerPodScope to true if that is what you want." -}}
+{{- fail "onceward: each pod has its own embedded store, so with several replicas an effect can run once per replica. Set sidecar.store.url or sidecar.store.secret.name to a Redis, or sidecar.store.acknowledgePerPodScope to true if that is what you want." -}}
 {{- end -}}
 {{- if and (eq .Values.mode "policy") (not (semverCompare ">=1.36.0-0" .Capabilities.KubeVersion.Version)) -}}
 {{- fail "onceward: mode policy needs Kubernetes 1.36 or later, where MutatingAdmissionPolicy is on; use mode webhook" -}}
@@ -139,10 +139,10 @@ tolerations:
 {{- if and (eq .Values.mode "webhook") (eq $certificate.source "existingSecret") -}}
 {{- $existing := $certificate.existingSecret -}}
 {{- if not $existing.name -}}
-{{- fail "onceward: injector.certificate.existingSecret.name names the secret with tls.crt and tls.key" -}}
+{{- fail "onceward: injector.certificate.existingSecret.name is required: set it to the secret with tls.crt and tls.key" -}}
 {{- end -}}
 {{- if eq (empty $existing.caBundle) (not $existing.injectCa) -}}
-{{- fail "onceward: of injector.certificate.existingSecret.caBundle and .injectCa exactly one says how the API server knows the CA" -}}
+{{- fail "onceward: set exactly one of injector.certificate.existingSecret.caBundle and .injectCa, so that the API server trusts the CA" -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -141,7 +141,7 @@ spec:
     {{- if ne $sidecar.onceward.transport "uds" }}
     - expression: {{ printf "variables.hasIt || %s" (include "onceward.offTheNodesNetwork" .) | quote }}
       message: >-
-        a pod with hostNetwork shares the node's loopback, where two sidecars would meet: leave hostNetwork, or set
+        a pod with hostNetwork shares the node's loopback, where sidecar ports would conflict: remove hostNetwork, or set
         transport to uds
       reason: Forbidden
     {{- end }}
@@ -149,7 +149,7 @@ spec:
       message: onceward runs on Linux only
       reason: Forbidden
     - expression: variables.hasIt
-      message: "the pod asks for onceward and was not given it: is the MutatingAdmissionPolicy {{ $name }} there?"
+      message: "the onceward sidecar was requested but not injected: check that the MutatingAdmissionPolicy {{ $name }} exists"
       reason: Forbidden
     # The policy cannot add the guard. A sidecar from the library or the webhook has no "policy" in its status.
     - expression: >-

@@ -16,9 +16,9 @@ const UNGUARDED = "0";
 const RELEASE_MS = 2000;
 
 const LOST_FOR = {
-  FENCED: "another attempt has taken over, or an operator has forgotten the record",
-  FINISHED: "somebody else has ended the attempt",
-  NOT_FOUND: "the record is gone",
+  FENCED: "another attempt took over, or an operator deleted the record",
+  FINISHED: "another client finished the attempt",
+  NOT_FOUND: "the record no longer exists",
 } as const satisfies Partial<Record<Messages["RenewResponse"]["outcome"], string>>;
 
 /** For a heartbeat. */
@@ -28,7 +28,7 @@ export async function renewAttempt(held: HeldAttempt, timeoutMs: number, signal:
   const { outcome, leaseMs } = await call("IdempotencyService/Renew", { address, fencingToken }, { timeoutMs, signal });
   if (outcome === "RENEWED") return { kind: "renewed", validMs: Number(leaseMs) };
   const known: Readonly<Record<string, string>> = LOST_FOR;
-  return { kind: "lost", why: known[outcome] ?? `the sidecar says ${outcome}` };
+  return { kind: "lost", why: known[outcome] ?? `the sidecar returned ${outcome}` };
 }
 
 /**
@@ -47,8 +47,8 @@ export async function completeAttempt(
 
 /** When an attempt that ran nothing could not be given up. */
 export const LEFT_BEHIND =
-  "nothing was run, but an attempt may be left that says otherwise: " +
-  'if later calls are UNRESOLVED, settle it with "onceward resolve --retry"';
+  "nothing was run, but an attempt may have been recorded: " +
+  'if later calls return UNRESOLVED, run "onceward resolve --retry"';
 
 /** Nothing has run: gives the attempt up, so that the next one starts at once. False = there was no answer. */
 export async function releaseAttempt({ call, address, fencingToken }: HeldAttempt): Promise<boolean> {

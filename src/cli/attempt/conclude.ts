@@ -36,19 +36,19 @@ export async function conclude(
   options: ConclusionOptions,
 ): Promise<number> {
   await relay.finish();
-  const next = options.takeOver ? "the next call may run it again" : 'settle it with "onceward resolve"';
+  const next = options.takeOver ? "the next call may run it again" : 'record the outcome with "onceward resolve"';
   if (lostFor !== undefined) {
-    printError(`LOST: ${printable(lostFor)}, so the command was ended. Nobody knows whether it happened: ${next}`);
+    printError(`LOST: ${printable(lostFor)}, so the command was terminated. Its outcome is unknown: ${next}`);
     return EXIT_CODE.no;
   }
   if (signal !== undefined) {
-    printError(`${signal} ended the command. Nobody knows whether it happened: ${next}`);
+    printError(`${signal} terminated the command. Its outcome is unknown: ${next}`);
     return endAs(signal);
   }
   const answer = await complete(held, code, relay, options);
   if (answer !== undefined && !isKept(answer)) return EXIT_CODE.no;
   if (answer?.resultOmitted) {
-    printError(`the output, ${relay.size} bytes, is too long to keep: later calls get the exit status alone`);
+    printError(`the output, ${relay.size} bytes, is too large to store: later calls get only the exit status`);
   }
   return await statusAfter(relay, code);
 }
@@ -65,7 +65,7 @@ async function complete(held: HeldAttempt, status: number, relay: OutputRelay, o
   // Whoever asks us to end now waits for one more answer.
   const interruption = new Interruption();
   const ended = `the command has run and exited with ${status}, which is not recorded`;
-  const goesOn = `this goes on trying for up to ${formatDuration(options.completeTimeout)}`;
+  const goesOn = `retrying for up to ${formatDuration(options.completeTimeout)}`;
   const callOff = runAfter(SILENCE_MS, () => printError(`${ended}: ${goesOn}`));
   const patience = { forMs: options.completeTimeout, tryMs: options.timeout, signal: interruption.signal };
   try {
@@ -75,8 +75,8 @@ async function complete(held: HeldAttempt, status: number, relay: OutputRelay, o
     if (!(failure instanceof OncewardError)) throw failure;
     const { exitCode, lines } = failureOf(failure, { ...options, deadlineMs: options.timeout });
     const metadata = kind === "FAILED" ? ` --metadata exit-status=${status}` : "";
-    const makeUp = `onceward complete <key and address as here> --token ${held.fencingToken} --${kind.toLowerCase()}`;
-    throw new CommandFailed(exitCode, [...lines, `${ended}: when a sidecar answers, tell it: ${makeUp}${metadata}`]);
+    const makeUp = `onceward complete <same key and address> --token ${held.fencingToken} --${kind.toLowerCase()}`;
+    throw new CommandFailed(exitCode, [...lines, `${ended}: when a sidecar is reachable, run: ${makeUp}${metadata}`]);
   } finally {
     callOff();
     interruption.close();

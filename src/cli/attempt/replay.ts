@@ -10,7 +10,7 @@ import { fromRecord } from "./result.ts";
 export async function replay(record: Messages["Record"]): Promise<number> {
   const { status, output } = fromRecord(record);
   if (output === undefined)
-    printError("the command has run before; its output is not kept: too long, or its time is over");
+    printError("the command has run before; its output is not stored: it was too large or has expired");
   const relay = new OutputRelay(openStdout());
   if (output !== undefined) relay.write(output);
   return statusAfter(relay, status);

@@ -21,8 +21,8 @@ const IN_STREAM = { STALE: true, GAP: true, CONFLICT: true };
 
 export function beginCommand(): Command {
   const command = withBegin(withAddress(new Command("begin")))
-    .description("Asks whether an effect may run now; if so, the attempt is yours until its lease ends.")
-    .option("--attempt-id <id>", "id of this try; the same again asks for the same attempt (default: a fresh one)")
+    .description("Starts an attempt if the effect may run now. You own the attempt until its lease expires.")
+    .option("--attempt-id <id>", "attempt id; reuse it to resume the same attempt (default: a new id)")
     .option("--hold", "if the lease lapses, leave it to an operator instead of running it again");
   withConnection(command).addHelpText("after", exitHelp(BEGIN_OUTCOME_TEXTS));
   return withExample(
@@ -62,9 +62,9 @@ function fieldsOf(response: Messages["BeginResponse"], address: Messages["Record
   const now = systemClock.now();
   return [
     ...attemptFields(response, now),
-    retryAfterMs === "0" ? undefined : ["begin again", `in ${formatDuration(Number(retryAfterMs))}`],
+    retryAfterMs === "0" ? undefined : ["retry", `in ${formatDuration(Number(retryAfterMs))}`],
     response.outcome in IN_STREAM || expectedSequence !== "0"
-      ? ["next place", `${expectedSequence} of epoch ${streamEpoch}`]
+      ? ["next sequence", `${expectedSequence} of epoch ${streamEpoch}`]
       : undefined,
     ...(record === undefined ? addressFields(address) : recordFields(record, now)),
   ];
@@ -73,10 +73,11 @@ function fieldsOf(response: Messages["BeginResponse"], address: Messages["Record
 function attemptFields({ attempt }: Messages["BeginResponse"], now: number): OutputField[] {
   if (attempt === undefined) return [];
   const notes = [
-    attempt.resumed && "this is your attempt of before, its lease is not extended",
-    attempt.takeover && "it takes over from an attempt whose lease lapsed",
-    attempt.maybeExecuted && "an earlier attempt may have run the effect: ask its target first",
-    attempt.unguarded && "UNGUARDED: the store did not answer, nothing guards this run, there is nothing to complete",
+    attempt.resumed && "resumed your earlier attempt; its lease was not extended",
+    attempt.takeover && "took over from an attempt whose lease lapsed",
+    attempt.maybeExecuted && "an earlier attempt may have run the effect: check the target system first",
+    attempt.unguarded &&
+      "UNGUARDED: the store did not respond, so this run is not protected and there is nothing to complete",
   ];
   const told = notes.filter((note) => note !== false);
   return [

@@ -13,7 +13,9 @@ interface CheckOptions extends ConnectionOptions {
 
 export function checkCommand(): Command {
   const command = new Command("check")
-    .description("Asks a sidecar whether it is ready, by grpc.health.v1. Exit status 0 = it is, 1 = it says no.")
+    .description(
+      "Checks a sidecar's readiness with grpc.health.v1. Exit status: 0 if ready, 1 if it reports not ready.",
+    )
     .option("--service <name>", "a service's full name, such as onceward.v1.LeaseService", "");
   return withExample(withConnection(command), "onceward check --address unix:/run/onceward/onceward.sock").action(
     withExitCode(check),
@@ -25,7 +27,7 @@ async function check({ address, service, timeout, json }: CheckOptions): Promise
   const reasons = condition.kind === "unreachable" ? [] : await reasonsOf(address, timeout);
   if (json) printJson({ address, service, condition: condition.kind, ...(reasons.length > 0 && { reasons }) });
   else if (condition.kind !== "unreachable") print([condition.kind, ...reasons.map(printable)].join("\n"));
-  if (condition.kind === "unreachable") printError(`nobody answers at ${address}: ${printable(condition.why)}`);
+  if (condition.kind === "unreachable") printError(`no response from ${address}: ${printable(condition.why)}`);
   return exitCodeOf(condition);
 }
 

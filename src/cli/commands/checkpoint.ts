@@ -31,27 +31,23 @@ interface CheckpointOptions extends ConnectionOptions, AddressOptions {
 }
 
 const TEXTS = {
-  SAVED: success("the next attempt will be handed it, and the lease is renewed"),
-  STALE: failure("a later step is saved already, and stays", "doubtful"),
-  FENCED: failure("the attempt is another's: stop the effect if you can, then complete"),
+  SAVED: success("the next attempt will receive this checkpoint, and the lease is renewed"),
+  STALE: failure("a later step is already saved and was kept", "doubtful"),
+  FENCED: failure("you no longer own the attempt: stop the effect if you can, then complete"),
   FINISHED: failure("the attempt has ended", "doubtful"),
-  NOT_FOUND: failure("the record is gone: stop if you can, otherwise go on and complete"),
+  NOT_FOUND: failure("the record no longer exists: stop if you can, otherwise finish and complete"),
 } satisfies OutcomeTexts<Messages["CheckpointResponse"]["outcome"]>;
 
 export function checkpointCommand(): Command {
   const command = withToken(withAddress(new Command("checkpoint")))
-    .description("Saves a named recovery point of an attempt, which is handed to the next, and renews the lease.")
-    .requiredOption("--name <name>", "where the effect has got to")
-    .addOption(new Option("--data <text>", "what the next attempt needs to go on").conflicts("dataFile"))
-    .option("--data-file <path>", "the same from a file, - for stdin")
-    .option(
-      "--step <n>",
-      "number of the checkpoint, rising",
-      parseWith(integer({ min: 0, max: Number.MAX_SAFE_INTEGER })),
-    )
+    .description("Saves a named recovery point for the next attempt and renews the lease.")
+    .requiredOption("--name <name>", "name of the recovery point")
+    .addOption(new Option("--data <text>", "data that the next attempt needs to resume").conflicts("dataFile"))
+    .option("--data-file <path>", "read the data from a file, - for stdin")
+    .option("--step <n>", "checkpoint number, increasing", parseWith(integer({ min: 0, max: Number.MAX_SAFE_INTEGER })))
     .option(
       "--lease <duration>",
-      "length from now (default: as at begin)",
+      "lease duration from now (default: same as at begin)",
       parseWith(duration({ min: LEASE_MS_MIN, max: LEASE_MS_MAX })),
     );
   withConnection(command).addHelpText("after", exitHelp(TEXTS));

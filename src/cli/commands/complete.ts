@@ -36,41 +36,49 @@ interface CompleteOptions extends ConnectionOptions, AddressOptions, ResultOptio
 }
 
 const TEXTS = {
-  STORED: success("this is how the attempt ended"),
-  ALREADY_STORED: success("the attempt had ended before, nothing was changed"),
-  FENCED: failure("another attempt took over, or an operator forgot the record: nothing was written"),
-  SUPERSEDED: failure("the result is kept, but its place in the stream went to another", "doubtful"),
+  STORED: success("the attempt's outcome is recorded"),
+  ALREADY_STORED: success("the attempt had already ended: nothing was changed"),
+  FENCED: failure("another attempt took over, or an operator deleted the record: nothing was written"),
+  SUPERSEDED: failure("the result is stored, but the attempt lost its position in the stream", "doubtful"),
   NOT_FOUND: failure(
-    "no attempt with this token is known at this address, compare it with begin's: nothing was written",
+    "no attempt with this token exists at this address, compare both with begin's: nothing was written",
   ),
 } satisfies OutcomeTexts<Messages["CompleteResponse"]["outcome"]>;
 /** Nothing is lost, but what later callers see is not what was said here. */
-const DIFFERS = failure("the attempt had ended before, and differently: what is stored stays", "doubtful");
+const DIFFERS = failure(
+  "the attempt had already ended with a different result: the stored result is unchanged",
+  "doubtful",
+);
 
 /** What became of a completion, in words. */
 export function completionOutcomeText({ outcome, resultDiffers }: Messages["CompleteResponse"]): OutcomeText {
   return resultDiffers ? DIFFERS : explainOutcome(TEXTS, outcome);
 }
 
-const EXIT_HELP = `
-Exit status: 0 for STORED, and for ALREADY_STORED of the same; 1 for any other outcome.
-Call it again until it is answered: a repeat is harmless.`;
+const EXIT_HELP =
+  "\n" +
+  "Exit status: 0 for STORED, or ALREADY_STORED with the same result; 1 for any other outcome.\n" +
+  "Retry until you get a response: the call is idempotent.";
 
 export function completeCommand(): Command {
-  const command = withToken(withAddress(new Command("complete"))).description("Ends an attempt with its result.");
+  const command = withToken(withAddress(new Command("complete"))).description(
+    "Finishes an attempt and stores its result.",
+  );
   withOneOf(command, {
     succeeded: "the effect happened: the result is replayed to every later begin",
-    failed: "the effect failed for good: the result is replayed to every later begin",
+    failed: "the effect failed permanently: the result is replayed to every later begin",
     retryable: "the effect did not happen, and another attempt may start",
   });
   const retention = parseWith(duration({ min: RETENTION_MS_MIN, max: RETENTION_MS_MAX }));
   const retryAfter = parseWith(duration({ min: 0, max: RETRY_AFTER_MS_MAX }));
   withResult(command, "retryable")
-    .addOption(new Option("--retention <duration>", "how long it is kept").argParser(retention).conflicts("retryable"))
-    .addOption(tombstoneOption().conflicts("retryable"))
-    .addOption(new Option("--error <text>", "what went wrong, for people").conflicts("succeeded"))
     .addOption(
-      new Option("--retry-after <duration>", "when another attempt may start (default: a growing back-off)")
+      new Option("--retention <duration>", "how long the result is kept").argParser(retention).conflicts("retryable"),
+    )
+    .addOption(tombstoneOption().conflicts("retryable"))
+    .addOption(new Option("--error <text>", "error message shown to operators").conflicts("succeeded"))
+    .addOption(
+      new Option("--retry-after <duration>", "delay before another attempt may start (default: exponential backoff)")
         .argParser(retryAfter)
         .conflicts(["succeeded", "failed"]),
     );
@@ -110,15 +118,15 @@ function kindOf({
   if (succeeded) return "SUCCEEDED";
   if (failed) return "FAILED";
   if (retryable) return "RETRYABLE";
-  throw usageError("say how the attempt ended: --succeeded, --failed or --retryable");
+  throw usageError("missing outcome: pass --succeeded, --failed or --retryable");
 }
 
 function fieldsOf(response: Messages["CompleteResponse"], address: Messages["RecordAddress"]): OutputField[] {
   const { late, restored, resultOmitted, record, retryAfterMs } = response;
   const notes = [
-    late && "it was late: the lease had lapsed, and nobody had taken over",
-    restored && "the store had lost the record: this brought it back, without fingerprint and place in a stream",
-    resultOmitted && "the body was too long to keep, everything else of the result was kept",
+    late && "completed late: the lease had lapsed, but no other attempt had taken over",
+    restored && "the store had lost the record: it was restored without its fingerprint and sequence number",
+    resultOmitted && "the body was too large to store; the rest of the result was stored",
   ];
   const told = notes.filter((note) => note !== false);
   return [

@@ -8,16 +8,16 @@ const SEED_MAX = 2 ** 32 - 1;
 const EVENTS = { min: 12, max: 1000 } as const;
 
 const ABOUT = [
-  "Delivers real GitHub webhooks, each several times, to several client processes that are killed and paused, whose",
-  "calls lose their replies, and whose payloads are changed. The effect is a line appended to a file. Then reads the",
-  "file back and counts: once with onceward, and once for each of three ways to do without it. A second act delivers",
-  "the life of an issue and of a pull request shuffled, and looks whether a mirror of them ends right.",
+  "Delivers real GitHub webhooks several times each to multiple client processes, while killing and pausing clients,",
+  "dropping responses and changing payloads. Each effect appends a line to a file. The demo counts those lines for",
+  "onceward and for three alternatives. A second act delivers the events of an issue and a pull request",
+  "out of order and checks the final state of their mirror.",
 ].join(" ");
 
 const AFTER = `
 Exit status:
-  0   with onceward every event had its effect exactly once, and in order where that matters, by the files
-  1   it had not, or the demo was not over in time
+  0   the files show that, with onceward, every effect ran exactly once, and in order where required
+  1   that check failed, or the demo timed out
 
 Example:
   $ onceward demo
@@ -30,15 +30,17 @@ export function demoCommand(): Command {
     .description(ABOUT)
     .usage("[options]")
     .helpCommand(false)
-    .option("--address <host:port>", "a running sidecar, instead of one of its own (which is killed half-way, too)")
+    .option("--address <host:port>", "use a running sidecar (by default the demo starts one and kills it halfway)")
     .addOption(
       new Option("-n, --namespace <name>", "namespace of the demo's records").default("demo").argParser(namespace),
     )
-    .addOption(new Option("--act <name>", "only this act: faults and repetitions, or order").choices(["once", "order"]))
-    .addOption(whole("--events <n>", "events of the first act", EVENTS.min, EVENTS.max).default(200))
-    .addOption(whole("--copies <n>", "how often the sender sends each of these", 1, 10).default(3))
+    .addOption(
+      new Option("--act <name>", "run only one act: faults and duplicates, or ordering").choices(["once", "order"]),
+    )
+    .addOption(whole("--events <n>", "number of events in the first act", EVENTS.min, EVENTS.max).default(200))
+    .addOption(whole("--copies <n>", "how many times each event is sent", 1, 10).default(3))
     .addOption(whole("--clients <n>", "client processes", 3, 32).default(6))
-    .addOption(whole("--seed <n>", "of the plan: which payloads, which faults, in what order", 0, SEED_MAX).default(7))
+    .addOption(whole("--seed <n>", "random seed for payloads, faults and their order", 0, SEED_MAX).default(7))
     .option("--keep", "keep the files with the effects")
     .option("--json", "print only one JSON object, with all numbers")
     .addHelpText("after", AFTER)

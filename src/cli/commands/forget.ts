@@ -25,14 +25,14 @@ interface ForgetOptions extends ConnectionOptions, AddressOptions {
 }
 
 const TEXTS = {
-  FORGOTTEN: success("the next begin starts anew"),
-  FENCED: failure("the record is not as list showed it, but as it stands here: nothing was forgotten", "doubtful"),
+  FORGOTTEN: success("the next begin starts a new record"),
+  FENCED: failure("the record changed since list showed it: nothing was deleted", "doubtful"),
   NOT_FOUND: failure("there was no record"),
 } satisfies OutcomeTexts<Messages["ForgetResponse"]["outcome"]>;
 
 export function forgetCommand(): Command {
   const command = withAudit(withAddress(new Command("forget"))).description(
-    "Removes a record, whatever its state: its effect may run again. A live attempt loses its token, not its effect.",
+    "Removes a record in any state, so its effect may run again. A running attempt is fenced, but not stopped.",
   );
   command.addOption(lookedAtOption("only if the record is unfinished and still has the token that list showed"));
   withConnection(command).addHelpText("after", exitHelp(TEXTS));
@@ -56,7 +56,7 @@ async function forget(key: string, options: ForgetOptions) {
   const deleteRow = deletionOf({ ...options, key });
   printAnswer({ ...response, deleteRow }, options, () => {
     const forgotten = `${headline(response.outcome, text)}\n${formatFields(addressFields(address))}`;
-    return `${forgotten}\n\nIf a database keeps a row for the effect, that has to go as well:\n${deleteRow}`;
+    return `${forgotten}\n\nIf your database has a row for this effect, delete it too:\n${deleteRow}`;
   });
   return text.exit;
 }

@@ -24,10 +24,9 @@ interface GetOptions extends ConnectionOptions, AddressOptions {
   readonly wait?: DurationMs;
 }
 
-const ABSENT = failure("nothing has begun at this address, or it was forgotten, has expired or was lost");
+const ABSENT = failure("no record at this address: it was never created, or was deleted, expired or lost");
 
-const EXIT_HELP = `
-Exit status: 0 if there is a record, with --wait if it is finished; 1 otherwise.`;
+const EXIT_HELP = "\nExit status: 0 if the record exists (with --wait, if it is finished); 1 otherwise.";
 
 export function getCommand(): Command {
   const command = withAddress(new Command("get"))

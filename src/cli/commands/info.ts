@@ -10,7 +10,7 @@ import { formatFields, type OutputField, paint, printAnswer } from "../output.ts
 import { withClient } from "../sidecar.ts";
 
 export function infoCommand(): Command {
-  const command = new Command("info").description("Shows version, store, limits, defaults and known trouble.");
+  const command = new Command("info").description("Shows the sidecar's version, store, limits, defaults and warnings.");
   return withExample(withConnection(command), "onceward info --json").action(withExitCode(info));
 }
 
@@ -53,9 +53,7 @@ function troubleFields({ topology, leases, warnings, gapWindows }: Messages["Get
   const shards = (topology?.shards ?? []).filter(({ state }) => state !== "SERVING");
   const nodes = (leases?.nodes ?? []).filter(({ state }) => state !== "VOTING");
   const found = [
-    ...shards.map(
-      ({ name, state }) => `shard ${name} is not served: ${WHY_NOT_SERVED[state] ?? "it does not say why"}`,
-    ),
+    ...shards.map(({ name, state }) => `shard ${name} is not served: ${WHY_NOT_SERVED[state] ?? "no reason given"}`),
     ...(leases?.serving === false ? [`leases are not served: ${leases.reason}`] : []),
     ...nodes.map(({ address, reason }) => `lease node ${address} does not vote: ${reason}`),
   ];
@@ -64,8 +62,8 @@ function troubleFields({ topology, leases, warnings, gapWindows }: Messages["Get
 }
 
 const WHY_NOT_SERVED: Readonly<Record<string, string>> = {
-  UNAVAILABLE: "it cannot be reached, or does not answer",
-  REFUSED: "it is not to be used as it is, and a warning says why",
+  UNAVAILABLE: "it is unreachable or not responding",
+  REFUSED: "it is unsafe to use, see the warnings",
 };
 
 function leaseFields(leases: Messages["LeaseInfo"] | undefined): OutputField[] {

@@ -4,7 +4,7 @@ import { withExample } from "../options.ts";
 /** Configured by the environment only, as its pod is. */
 export function injectCommand(): Command {
   const command = new Command("inject")
-    .description("Puts the sidecar into pods: serves the webhook that a Kubernetes API server calls, until SIGTERM.")
+    .description("Runs the Kubernetes admission webhook that injects the sidecar into pods, until SIGTERM.")
     .addHelpText("after", "\nSettings come from ONCEWARD_INJECT_*: see docs/configuration.md and docs/kubernetes.md.");
   return withExample(command, "ONCEWARD_INJECT_TEMPLATE=sidecar.json onceward inject").action(async () => {
     const { inject } = await import("../../app/inject.ts");

@@ -39,15 +39,15 @@ const HEAD = ["KEY", "OPERATION", "STREAM", "STATE", "ATTEMPTS", "UPDATED", "LEA
 
 export function listCommand(): Command {
   const command = withNamespace(new Command("list"))
-    .description("Lists the unfinished records of a namespace, all pages of them. Read a finished one with get.")
-    .option("--state <state>", "only in-progress, unknown, retryable or dead-lettered; may be given again", parseState)
+    .description("Lists all unfinished records of a namespace. Use get to read a finished record.")
+    .option("--state <state>", "filter by in-progress, unknown, retryable or dead-lettered; repeatable", parseState)
     .option(
       "--older-than <duration>",
-      "only if unchanged for so long",
+      "only records unchanged for this long",
       parseWith(duration({ min: 0, max: TOMBSTONE_MS_MAX })),
     )
-    .option("--limit <n>", "stop after so many", parseWith(integer({ min: 1, max: Number.MAX_SAFE_INTEGER })));
-  withConnection(command).addHelpText("after", "\nWith --json, every record is an object on a line of its own.");
+    .option("--limit <n>", "maximum number of records", parseWith(integer({ min: 1, max: Number.MAX_SAFE_INTEGER })));
+  withConnection(command).addHelpText("after", "\nWith --json, prints one object per line for each record.");
   return withExample(command, "onceward list --namespace payments --state unknown --older-than 5m").action(
     withExitCode(list),
   );
@@ -58,7 +58,7 @@ async function list(options: ListOptions) {
   await withClient(options, async (call) => {
     for await (const records of pages(call, options)) printer.add(records);
   });
-  if (printer.end() === 0) printError(`no such unfinished record in namespace ${printable(options.namespace)}`);
+  if (printer.end() === 0) printError(`no matching unfinished records in namespace ${printable(options.namespace)}`);
   return EXIT_CODE.done;
 }
 

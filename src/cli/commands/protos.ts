@@ -27,15 +27,15 @@ interface ProtoFile {
 }
 
 const EXIT_HELP = `
-Writes onceward/v1/*.proto, google/rpc/status.proto and google/rpc/error_details.proto. Go has its stubs in the module
+Writes onceward/v1/*.proto, google/rpc/status.proto and google/rpc/error_details.proto. The Go stubs are in the module
 github.com/onceward/onceward/gen/go.
 
-Exit status: 0 if all are there; 1 if another text stands in their place, and nothing was written.`;
+Exit status: 0 if all files are in place; 1 if an existing file differs, in which case nothing is written.`;
 
 export function protosCommand(): Command {
   const command = new Command("protos")
-    .argument("<dir>", "the folder to write them into; made if it is not there")
-    .description("Writes the .proto files that clients are generated from. Talks to no sidecar.")
+    .argument("<dir>", "output directory; created if missing")
+    .description("Writes the .proto files that clients are generated from. Does not need a sidecar.")
     .option("--force", "replace files that differ")
     .addHelpText("after", EXIT_HELP);
   return withExample(
@@ -50,8 +50,8 @@ async function protos(folder: string, { force }: ProtosOptions): Promise<ExitCod
     const files = filesFor(folder);
     const foreign = files.filter(({ text, before }) => before !== undefined && before !== text);
     if (foreign.length > 0 && !force) {
-      for (const { path } of foreign) printError(`${printable(path)} has another text`);
-      printError("nothing was written: name another folder, or replace them with --force");
+      for (const { path } of foreign) printError(`${printable(path)} has different content`);
+      printError("nothing was written: choose another directory, or overwrite with --force");
       return EXIT_CODE.no;
     }
     print(files.map(write).join("\n"));

@@ -20,15 +20,15 @@ interface ReleaseOptions extends ConnectionOptions, AddressOptions {
 }
 
 const TEXTS = {
-  RELEASED: success("the next begin starts at once"),
-  FENCED: failure("the attempt is another's: there was nothing to give up"),
-  FINISHED: failure("the attempt had ended otherwise: there was nothing to give up", "doubtful"),
-  NOT_FOUND: failure("the record is gone: there was nothing to give up"),
+  RELEASED: success("the next begin starts immediately"),
+  FENCED: failure("you no longer own the attempt: nothing to release"),
+  FINISHED: failure("the attempt had already ended: nothing to release", "doubtful"),
+  NOT_FOUND: failure("the record no longer exists: nothing to release"),
 } satisfies OutcomeTexts<Messages["ReleaseResponse"]["outcome"]>;
 
 export function releaseCommand(): Command {
   const command = withToken(withAddress(new Command("release"))).description(
-    "Gives an attempt up whose effect did not run: the next begin starts at once, and the attempt is not counted.",
+    "Releases an attempt whose effect did not run. The attempt is not counted, and the next can start immediately.",
   );
   withConnection(command).addHelpText("after", exitHelp(TEXTS));
   return withExample(command, "onceward release order-17 -o charge --token 1795356426000000").action(

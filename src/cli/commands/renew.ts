@@ -26,18 +26,18 @@ interface RenewOptions extends ConnectionOptions, AddressOptions {
 }
 
 const TEXTS = {
-  RENEWED: success("the attempt is yours for longer"),
-  FENCED: failure("the attempt is another's: stop the effect if you can, then complete"),
+  RENEWED: success("the lease was extended"),
+  FENCED: failure("you no longer own the attempt: stop the effect if you can, then complete"),
   FINISHED: failure("the attempt has ended", "doubtful"),
-  NOT_FOUND: failure("the record is gone: stop if you can, otherwise go on and complete"),
+  NOT_FOUND: failure("the record no longer exists: stop if you can, otherwise finish and complete"),
 } satisfies OutcomeTexts<Messages["RenewResponse"]["outcome"]>;
 
 export function renewCommand(): Command {
   const command = withToken(withAddress(new Command("renew")))
-    .description("Moves the lease of an attempt forward; a lapsed one too, until somebody takes over.")
+    .description("Extends an attempt's lease. A lapsed lease can be renewed until another attempt takes over.")
     .option(
       "--lease <duration>",
-      "length from now (default: as at begin)",
+      "lease duration from now (default: same as at begin)",
       parseWith(duration({ min: LEASE_MS_MIN, max: LEASE_MS_MAX })),
     );
   withConnection(command).addHelpText("after", exitHelp(TEXTS));

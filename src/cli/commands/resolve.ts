@@ -31,21 +31,21 @@ interface ResolveOptions extends ConnectionOptions, AddressOptions, ResultOption
 }
 
 const TEXTS = {
-  RESOLVED: success("the record is settled"),
+  RESOLVED: success("the record is resolved"),
   IN_PROGRESS: failure("an attempt is running it: nothing was changed", "waiting"),
-  FINISHED: failure("it was finished already: nothing was changed", "doubtful"),
-  FENCED: failure("the record has another token by now: look again, nothing was changed", "doubtful"),
+  FINISHED: failure("the record was already finished: nothing was changed", "doubtful"),
+  FENCED: failure("the record has a different token now: check it again, nothing was changed", "doubtful"),
   NOT_FOUND: failure("there is no such record"),
 } satisfies OutcomeTexts<Messages["ResolveResponse"]["outcome"]>;
 
 export function resolveCommand(): Command {
   const command = withAddress(new Command("resolve")).description(
-    "Settles a record by what you found out about its effect. Never touches a live attempt or a finished record.",
+    "Sets a record's outcome after you have checked its effect. Never changes a live attempt or a finished record.",
   );
   withOneOf(command, {
     succeeded: "the effect happened: the result is replayed to every later begin",
-    failed: "it failed for good, or must not happen any more: the result is replayed",
-    retry: "it did not happen: the next begin starts it at once",
+    failed: "the effect failed permanently or must no longer run: the result is replayed",
+    retry: "the effect did not happen: the next begin starts it immediately",
   });
   withAudit(command).addOption(lookedAtOption("only if the record still has the token that list showed"));
   withResult(command, "retry").addOption(tombstoneOption().conflicts("retry"));
@@ -80,5 +80,5 @@ function resolutionOf({
   if (succeeded) return "SUCCEEDED";
   if (failed) return "FAILED";
   if (retry) return "RETRY";
-  throw usageError("say how to settle it: --succeeded, --failed or --retry");
+  throw usageError("missing outcome: pass --succeeded, --failed or --retry");
 }

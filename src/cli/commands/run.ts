@@ -27,34 +27,34 @@ const LEASE_MS_MIN = 1000;
 const COMPLETE_TIMEOUT_DEFAULT = durationMs(3_600_000);
 const COMPLETE_TIMEOUT_MS_MAX = 86_400_000;
 const STATUS_MAX = 255;
-const UNGUARDED = "UNGUARDED: the store does not answer, and nothing keeps this from being a second run";
+const UNGUARDED = "UNGUARDED: the store is not responding, so this run may be a duplicate";
 
 const HELP = `
-The first call runs the command and keeps its exit status and what it prints on stdout. Every later call prints the
-same bytes and exits with the same status, without running anything. Status 0 is kept as success and any other as a
-failure for good, but for those of --retry-on: after these the next call runs the command again. What a signal ended
-is not kept, since nobody knows whether it happened: an operator finds out and says so with "onceward resolve", or,
-with --take-over, the next call runs it again.
+The first call runs the command and stores its exit status and stdout. Later calls print the same bytes and exit with
+the same status without running it. Status 0 is stored as success and any other status as a permanent failure, except
+those in --retry-on, after which the next call runs the command again. If a signal terminates the command, the outcome
+is unknown and no result is stored: an operator checks it and runs "onceward resolve", or, with --take-over, the next
+call runs the command again.
 
-The command is told ONCEWARD_NAMESPACE, ONCEWARD_OPERATION, ONCEWARD_STREAM, ONCEWARD_KEY and ONCEWARD_FENCING_TOKEN,
+The command receives ONCEWARD_NAMESPACE, ONCEWARD_OPERATION, ONCEWARD_STREAM, ONCEWARD_KEY and ONCEWARD_FENCING_TOKEN,
 which it should pass to its target, and ONCEWARD_MAYBE_EXECUTED: true if an earlier attempt may have run, otherwise
-false. It is not ended when nobody reads its output any more. What it leaves behind in its process group is.
-With --payload-file - or --json-file - it reads the payload on its stdin.
+false. It keeps running if the reader of its output disconnects. Processes left in its process group are terminated.
+With --payload-file - or --json-file -, the command also receives the payload on stdin.
 
-Exit status: that of the command, now or when it ran; 128 and the signal that ended it; 126 or 127 if it cannot be run.
-1 if it is not run, for a reason that is told on stderr (with --json also on stdout), or if its attempt was lost; 69 if
-no sidecar or no store answers.`;
+Exit status: the command's status, fresh or replayed; 128 plus the signal that terminated it; 126 or 127 if it cannot
+be run; 1 if its attempt was lost or it was not started (the reason is on stderr, with --json also on stdout); 69 if
+the sidecar or store is unavailable.`;
 
 export function runCommand(): Command {
   const command = withBegin(withAddress(new KeyAndCommand("run")), { leaseMsMin: LEASE_MS_MIN })
     .usage("<key> [options] -- <command> [argument...]")
-    .argument("<command...>", "what to run, behind --")
+    .argument("<command...>", "the command to run, after --")
     .description("Runs a command once: later calls with the same key get its output and its exit status.")
-    .option("--take-over", "if this call dies, let the next one run the command again, not an operator decide")
-    .option("--retry-on <statuses>", "exit statuses, separated by commas, that mean that nothing happened", statuses)
+    .option("--take-over", "after a crash, let the next call rerun the command instead of waiting for an operator")
+    .option("--retry-on <statuses>", "comma-separated exit statuses that mean the command had no effect", statuses)
     .addOption(tombstoneOption())
     .addOption(
-      new Option("--complete-timeout <duration>", "longest to go on telling a silent sidecar how the command ended")
+      new Option("--complete-timeout <duration>", "how long to retry Complete while the sidecar is unreachable")
         .default(COMPLETE_TIMEOUT_DEFAULT, "1h")
         .argParser(parseWith(duration({ min: 1, max: COMPLETE_TIMEOUT_MS_MAX }))),
     );
@@ -136,8 +136,8 @@ function notBegun(failure: CommandFailed, mayBeLeft: boolean, by: NodeJS.Signals
 function notRun(response: Messages["BeginResponse"], { json }: RunOptions): number {
   const { outcome, retryAfterMs } = response;
   const reasons: Readonly<Record<string, string>> = WHY_NOT;
-  const why = reasons[outcome] ?? "an answer that this version does not know";
-  const again = retryAfterMs === "0" ? "" : `, ask again in ${formatDuration(Number(retryAfterMs))}`;
+  const why = reasons[outcome] ?? "this version does not recognize the outcome";
+  const again = retryAfterMs === "0" ? "" : `, retry in ${formatDuration(Number(retryAfterMs))}`;
   if (json) printJson(response);
   printError(`${printable(outcome)}: ${why}${again}`);
   return EXIT_CODE.no;

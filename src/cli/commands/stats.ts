@@ -10,7 +10,7 @@ import { withClient } from "../sidecar.ts";
 
 export function statsCommand(): Command {
   const command = new Command("stats").description(
-    "Shows what the sidecar that answers has decided since it started, and how many records are unfinished.",
+    "Shows one sidecar's call outcomes since it started, and the number of unfinished records.",
   );
   return withExample(withConnection(command), "onceward stats").action(withExitCode(stats));
 }
@@ -54,9 +54,7 @@ function retriedTables({ retriedOperations, retriedRecords }: Retried): string[]
     ...[printable(address?.stream ?? ""), printable(address?.key ?? ""), duplicatesAtLeast],
   ]);
   return [
-    ...(operations.length === 0 ? [] : [table(["NAMESPACE", "OPERATION", "DUPLICATES OF LATE"], operations)]),
-    ...(records.length === 0
-      ? []
-      : [table(["NAMESPACE", "OPERATION", "STREAM", "KEY", "DUPLICATES OF LATE"], records)]),
+    ...(operations.length === 0 ? [] : [table(["NAMESPACE", "OPERATION", "RECENT DUPLICATES"], operations)]),
+    ...(records.length === 0 ? [] : [table(["NAMESPACE", "OPERATION", "STREAM", "KEY", "RECENT DUPLICATES"], records)]),
   ];
 }

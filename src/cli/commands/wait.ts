@@ -22,13 +22,13 @@ const AGAIN_MS = 100;
 
 export function waitCommand(): Command {
   const command = new Command("wait")
-    .description("Waits until a sidecar is ready. Exit status 0 = it is, 69 = it was not in time.")
+    .description("Waits until a sidecar is ready. Exit status: 0 if ready, 69 on timeout.")
     .addOption(
-      new Option("--for <duration>", "longest to wait in all")
+      new Option("--for <duration>", "maximum total wait")
         .default(FOR_DEFAULT, "60s")
         .argParser(parseWith(duration({ min: 1, max: FOR_MS_MAX }))),
     )
-    .option("--live", "be content when it answers, ready or not: a store that is away does not keep a caller waiting");
+    .option("--live", "succeed as soon as the sidecar responds, even if its store is unavailable");
   return withExample(withConnection(command), "onceward wait --for 30s && ./my-service").action(withExitCode(wait));
 }
 
@@ -46,7 +46,7 @@ async function wait({ address, timeout, for: longest, live, json }: WaitOptions)
     // What is left has to be enough for an answer: a question cut short would hide what the one before it found.
   } while (left() >= AGAIN_MS);
   if (json) printJson({ address, condition: last.kind });
-  const why = last.kind === "unreachable" ? printable(last.why) : "it answers, and says that it is not ready";
+  const why = last.kind === "unreachable" ? printable(last.why) : "it responds but reports not ready";
   printError(`the sidecar at ${address} was not ready within ${formatDuration(longest)}: ${why}`);
   return EXIT_CODE.unavailable;
 }

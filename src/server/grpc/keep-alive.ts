@@ -42,7 +42,7 @@ export function serveKeepAlive(
       call.emit("error", toServiceError(status));
     };
     const stop = () => {
-      const why = "the sidecar is stopping: the lease is renewed no more, and runs out by itself";
+      const why = "the sidecar is stopping: the lease is no longer renewed and will expire";
       fail(new OncewardError("SHUTTING_DOWN", why));
     };
     call.on("data", (request: KeepAliveRequest__Output) => {
@@ -60,7 +60,7 @@ export function serveKeepAlive(
         fail(error);
       }
     });
-    call.on("error", (error) => deps.logger.debug({ err: error }, "a KeepAlive broke off"));
+    call.on("error", (error) => deps.logger.debug({ err: error }, "a KeepAlive was aborted"));
     call.on("cancelled", () => close());
     call.on("close", () => close());
     call.on("end", () => {

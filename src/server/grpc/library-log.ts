@@ -10,7 +10,7 @@ const BAD_HEADER = /^(Failed to add metadata entry [^:]*):[\s\S]*/;
 export function logLibraryMessages(logger: Logger): void {
   const take = (...parts: readonly unknown[]) => {
     const message = parts.join(" ").replace(BAD_HEADER, "$1");
-    logger.debug({ grpc: truncateUtf8(message, MESSAGE_BYTES_MAX) }, "gRPC has a remark");
+    logger.debug({ grpc: truncateUtf8(message, MESSAGE_BYTES_MAX) }, "gRPC library message");
   };
   setLogger({ error: take, info: take, debug: take });
 }

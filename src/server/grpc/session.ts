@@ -63,7 +63,7 @@ export function serveSession(deps: ServiceDeps): grpc.handleBidiStreamingCall<Se
       isBlocked = false;
       goOn();
     });
-    call.on("error", (error) => deps.logger.debug({ err: error }, "a session broke off"));
+    call.on("error", (error) => deps.logger.debug({ err: error }, "a session was aborted"));
     call.on("end", () => {
       hasEnded = true;
       goOn();
@@ -78,6 +78,9 @@ export function serveSession(deps: ServiceDeps): grpc.handleBidiStreamingCall<Se
 
 /** Ends a session that the caller has not ended: calls that are still on their way are not taken. */
 function breakOff(deps: ServiceDeps, call: Call): void {
-  const fault = new OncewardError("SHUTTING_DOWN", "the sidecar is stopping: calls without an answer were not taken");
+  const fault = new OncewardError(
+    "SHUTTING_DOWN",
+    "the sidecar is stopping: calls without a response were not accepted",
+  );
   call.emit("error", Object.assign(fault, toServiceError(toErrorStatus(deps, fault))));
 }

@@ -77,7 +77,7 @@ export class CensusJob {
       } while (cursor !== "");
       this.#taken.set(namespace, { counted: count.byState, at });
     } catch (error) {
-      this.#deps.logger.debug({ err: error, namespace }, "the census was broken off");
+      this.#deps.logger.debug({ err: error, namespace }, "counting unfinished records failed");
     }
   }
 }

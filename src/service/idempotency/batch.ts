@@ -86,7 +86,7 @@ function withinTheMessage<Response extends BeginResponse | CompleteResponse>(
 /** What was carried out can be asked for again: an attempt that started, by its nonce. */
 function tooLarge(response: unknown): OncewardError {
   const { attempt }: Pick<BeginResponse, "attempt"> = response as BeginResponse; // a Complete's has none
-  const message = "the answer is too large for the batch: call this item singly";
+  const message = "the response is too large for the batch: send this item separately";
   return new OncewardError("RESPONSE_TOO_LARGE", message, { attemptId: attempt?.attemptId });
 }
 

@@ -29,7 +29,7 @@ export async function acquireLease(
   // With an id of its own the caller may hold the lease already, through a repeat of this call: it is left to run out.
   if (outcome.kind === "acquired" && !mayResume && caller.signal().aborted) {
     await deps.leases.release(address, { leaseId, token: outcome.token }).catch((error: unknown) => {
-      deps.logger.debug({ err: error }, "the lease of a caller who has gone is left to run out");
+      deps.logger.debug({ err: error }, "could not release a disconnected client's lease; it will expire");
     });
     deps.leaseQueue.ended(address);
     outcome = { kind: "busy", owner: "", leftMs: durationMs(1) };

@@ -36,7 +36,7 @@ export async function forceReleaseLease(
       actor,
       reason,
     },
-    "an operator took a lease away",
+    "an operator revoked a lease",
   );
   return { outcome: OUTCOME[outcome.kind] };
 }

@@ -26,7 +26,7 @@ export async function advanceSequence(deps: ServiceDeps, request: AdvanceRequest
   const sequence = fields.sequence("sequence", request.sequence);
   const expected = BigInt(request.expected);
   if (mode === "exact" && expected >= sequence) fields.reject("expected", "must be below sequence");
-  if (mode !== "exact" && expected !== 0n) fields.reject("expected", "must be 0 but in EXACT");
+  if (mode !== "exact" && expected !== 0n) fields.reject("expected", "must be 0 unless the mode is EXACT");
   const attemptId = fields.text("attempt_id", request.attemptId, { min: 0, max: ATTEMPT_ID_BYTES_MAX });
   fields.check();
   const epoch = BigInt(request.epoch);

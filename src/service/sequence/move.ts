@@ -12,7 +12,7 @@ type MoveRequest = Omit<ResetRequest__Output, "epoch" | "_epoch"> & Pick<ResetRe
 /** What Reset and Skip differ in. */
 const MOVES = {
   reset: { rpc: "SequenceReset", audit: "sequence_reset", message: "an operator reset a stream" },
-  skip: { rpc: "SequenceSkip", audit: "sequence_skip", message: "an operator skipped places of a stream" },
+  skip: { rpc: "SequenceSkip", audit: "sequence_skip", message: "an operator skipped sequence numbers of a stream" },
 } as const;
 
 /**

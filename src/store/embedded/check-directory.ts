@@ -33,20 +33,20 @@ export function checkDirectory(directory: string, strict: boolean): DirectoryChe
   const found = inspectDirectory(directory);
   if (found.kind === "new") return { isNew: true, lost: [] };
   const acceptLoss = join(directory, ACCEPT_LOSS_FILE);
-  const explain = (what: string) => `${directory} is not whole: ${what}. Nothing in it was changed.`;
+  const explain = (what: string) => `${directory} is corrupt: ${what}. Nothing in it was changed.`;
   if (found.kind === "broken") {
-    const orStartEmpty = "or name another folder in ONCEWARD_STORE, to begin without any record";
+    const orStartEmpty = "or set ONCEWARD_STORE to another directory to start without records";
     throw new StoreOpenError(`${explain(found.what)} Copy it again with all its files, ${orStartEmpty}`);
   }
   const { logs } = found;
   const isAccepted = existsSync(acceptLoss);
-  const orAcceptLoss = `to go on without what is lost, make an empty file ${acceptLoss}`;
+  const orAcceptLoss = `to accept the loss and continue, create the empty file ${acceptLoss}`;
   if (found.kind === "log_missing" && !isAccepted) {
-    throw new StoreOpenError(`${explain(found.what)} Put the file back; ${orAcceptLoss}`);
+    throw new StoreOpenError(`${explain(found.what)} Restore the file; ${orAcceptLoss}`);
   }
   const damage = findLogDamage(directory, logs);
   if (damage !== undefined && strict && !isAccepted) {
-    throw new StoreOpenError(`strict: ${explain(damage.what)} Put a whole copy in its place; ${orAcceptLoss}`);
+    throw new StoreOpenError(`strict: ${explain(damage.what)} Restore an intact backup; ${orAcceptLoss}`);
   }
   const lost: FoundLoss[] = [];
   // Later logs have later tokens, so the logs that are left do not say when the missing one began.

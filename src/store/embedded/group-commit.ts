@@ -179,7 +179,7 @@ export class GroupCommit {
     const flush = this.#queue.shift();
     if (flush === undefined) return;
     this.#writing = flush;
-    const onTimeout = () => this.#fail(flush, new Error("the disk gives no answer"));
+    const onTimeout = () => this.#fail(flush, new Error("the disk is not responding"));
     const cancelTimeout = afterRunning(this.#deps.writeMsMax, onTimeout);
     if (flush.lastToken !== undefined) flush.writes.push({ key: TOKEN_KEY, value: tokenValue(flush.lastToken) });
     this.#deps.write(flush.writes).then(

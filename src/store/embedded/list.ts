@@ -80,5 +80,5 @@ function formatCursor(entry: Buffer): string {
 function parseCursor(cursor: string): Buffer {
   const position = Buffer.from(cursor, "base64url");
   if (position.length === keys.INDEX_POSITION_BYTES) return position;
-  throw invalidArgument([{ field: "page_token", problem: "is not one that a page before ended with" }]);
+  throw invalidArgument([{ field: "page_token", problem: "must be the token returned by the previous page" }]);
 }

@@ -57,7 +57,7 @@ function openDirectory(path: string): OwnDirectory {
   try {
     makeDirectory(path);
   } catch (cause) {
-    throw new StoreOpenError(`cannot make the directory ${path}: ${withRemedy(cause)}`, { cause });
+    throw new StoreOpenError(`cannot create the directory ${path}: ${withRemedy(cause)}`, { cause });
   }
   try {
     return new OwnDirectory(path);
@@ -118,13 +118,13 @@ async function checkLayout(directory: string, database: Database): Promise<boole
   if (found === String(DISK_LAYOUT_VERSION)) return false;
   if (found !== undefined) {
     const versions = `layout ${found}, and this one reads layout ${DISK_LAYOUT_VERSION}`;
-    const remedy = "use that version, or another directory: records are not carried over";
+    const remedy = "use that version, or another directory: records are not migrated";
     throw new StoreOpenError(`${directory} was written by another version of onceward (${versions}): ${remedy}`);
   }
   const isNew = (await database.keys(EVERY_KEY, 1)).length === 0;
   // The version is the first entry that is ever written, so damage at the beginning of the log may have removed it.
   if (!isNew && database.read(TOKEN_KEY) === undefined) {
-    throw new StoreOpenError(`${directory} holds a database that is not onceward's: give it another directory`);
+    throw new StoreOpenError(`${directory} holds a database that is not onceward's: use another directory`);
   }
   await database.write([{ key: LAYOUT_KEY, value: Buffer.from(String(DISK_LAYOUT_VERSION)) }]);
   return isNew;

@@ -87,7 +87,7 @@ export class RecordReader {
     const body = await this.#readBody(bodyKey(...bodyLocationOf(record, id)));
     if (body !== undefined && !matchesBody(result, body)) {
       throw this.#logDamage(
-        damagedRecord(describeSlot(SHARD, slot), new Error("another body than was stored here")),
+        damagedRecord(describeSlot(SHARD, slot), new Error("the body does not match the record")),
         slot,
       );
     }

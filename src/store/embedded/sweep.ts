@@ -172,7 +172,7 @@ export class Sweep {
       return this.#handle(entry, database);
     } catch (err) {
       disk.database(); // throws too if the whole disk has failed
-      logger.error({ err, shard: SHARD }, "the sweep could not look at a stored record, and leaves it");
+      logger.error({ err, shard: SHARD }, "the sweep skipped a record that it could not check");
       return true;
     }
   }
@@ -189,7 +189,7 @@ export class Sweep {
     if (found?.second === second) {
       this.#handleRecord(id, found);
     } else if (found?.bytes.length === 0) {
-      logger.error({ shard: SHARD }, "a stored record is not where it is said to be, and is left there");
+      logger.error({ shard: SHARD }, "the sweep skipped a record that is not at its expected location");
     } else {
       commit.cleanUp([{ key: recordKey(second, id), value: undefined }]);
     }
@@ -202,7 +202,7 @@ export class Sweep {
     const entry = tryUnpack(found, id);
     const writes: Write[] = [];
     if (entry === undefined) {
-      logger.error({ shard: SHARD }, "the sweep cannot read a stored record, and leaves it");
+      logger.error({ shard: SHARD }, "the sweep skipped an unreadable record");
       writeMove(id, found, sweepSecondOf(clock.now()) + UNREADABLE_RETRY_S, writes);
       running.forget(id); // the cached entry has the old second
       commit.cleanUp(writes);

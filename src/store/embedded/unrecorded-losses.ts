@@ -34,7 +34,7 @@ export function readUnrecordedLosses(directory: string): readonly FoundLoss[] {
       after: after === undefined ? after : fencingToken(BigInt(after)),
     }));
   } catch (cause) {
-    const remedy = "let this user read it, or remove it to go on without knowing what earlier starts found missing";
+    const remedy = "make it readable, or remove it to discard the data losses detected at earlier starts";
     throw new StoreOpenError(`${path} cannot be read: ${remedy}`, { cause });
   }
 }

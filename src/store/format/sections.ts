@@ -242,6 +242,6 @@ export function unpackResult(
   if (body !== undefined && body.length !== bodySize)
     throw new Error(`a body of ${body.length}, not ${bodySize} bytes`);
   const present = { metadata: metadata.length > 0, reference: reference !== "", content_type: contentType !== "" };
-  if (omitted.some((field) => present[field])) throw new Error("a field that is there, and said to be left out");
+  if (omitted.some((field) => present[field])) throw new Error("a field is present but marked as omitted");
   return { body, contentType, metadata, reference, bodySize, bodySha256, omitted };
 }

@@ -74,9 +74,8 @@ function unpack(bytes: Buffer, { address: requestedAddress, id, body }: RecordSo
   if (address === undefined) throw new Error("no address");
   const bodyIsSeparate = (flags & FLAG.bodyIsSeparate) !== 0;
   const state = STATES[bytes.readUInt8(1) - 1];
-  if (result.length > 0 !== ((flags & FLAG.result) !== 0))
-    throw new Error("no result where there was one, or one more");
-  if (bodyIsSeparate && result.length === 0) throw new Error("a body kept apart, and no result");
+  if (result.length > 0 !== ((flags & FLAG.result) !== 0)) throw new Error("a result is missing or unexpected");
+  if (bodyIsSeparate && result.length === 0) throw new Error("a separately stored body has no result");
   checkSections(state, bytes, result.length > 0);
   const deadline = instant(bytes, 16);
   const changedAt = instant(bytes, 40);
@@ -91,7 +90,7 @@ function unpack(bytes: Buffer, { address: requestedAddress, id, body }: RecordSo
     case "succeeded":
     case "failed": {
       if (bytes.readUInt32BE(CHECKSUM_OFFSET) !== checksumOf(id, state, bodyIsSeparate, result))
-        throw new Error("another result than was stored here");
+        throw new Error("the result does not match the record");
       const unpacked = section.unpackResult(result, { bodyIsSeparate, body, omitted: omittedIn(flags) });
       return found({ ...base, state, finishedAt: changedAt, resultUntil: deadline, result: unpacked });
     }

@@ -45,14 +45,14 @@ export async function acquire(quorum: Quorum, keys: LeaseKeys, command: AcquireC
     if (outcome.kind !== "split") return outcome;
     if (tried === TRIES_MAX || deadline.isNear) {
       if (outcome.busy !== undefined) return outcome.busy;
-      throw quorum.unavailable("others have it on some nodes, and the silent ones could tell whether it is held");
+      throw quorum.unavailable("other clients hold the lease on some nodes, and too few nodes responded");
     }
     await sleep(quorum.random() * JITTER_MS * 2 ** tried);
   }
 }
 
 function overloaded(): OncewardError {
-  const message = "this sidecar is too busy to take a lease in time, and has taken none";
+  const message = "this sidecar is too busy to acquire a lease in time; no lease was acquired";
   return new OncewardError("OVERLOADED", message, { retryAfterMs: RETRY_AFTER_MS });
 }
 
@@ -82,7 +82,7 @@ async function tryOnce(quorum: Quorum, attempt: AcquireTry, deadline: Deadline):
     case "unanswered":
       throw quorum.unavailable(proposed.why);
     default:
-      throw quorum.unavailable(`taking the lease took longer than its ${ttlMs} ms`);
+      throw quorum.unavailable(`acquiring the lease took longer than its ${ttlMs} ms`);
   }
 }
 
@@ -101,7 +101,7 @@ async function refusal(quorum: Quorum, { answers, all }: VoteCount<Vote>): Promi
   await all;
   quorum.assertMajority(answers);
   const holder = findHolder(answers.values(), quorum.majority);
-  if (holder === undefined) throw quorum.unavailable("too few could grant the lease"); // a node went away in between
+  if (holder === undefined) throw quorum.unavailable("too few nodes could grant it"); // a node went away in between
   if (holder.isSettled) return holder.busy;
   return { kind: "split", busy: answers.size === quorum.nodes.length ? holder.busy : undefined };
 }

@@ -51,10 +51,11 @@ export type VoterDecision =
 
 /** Advice to an operator if too much was lost to go on. */
 const BEGIN_ANEW =
-  "to begin anew, stop every sidecar for the longest lease, delete onceward:lease:marker on every lease node, start";
+  "to reinitialize, stop every sidecar for the maximum lease duration, " +
+  "delete onceward:lease:marker on every lease node, then restart";
 
 /** Advice to an operator if there is nothing to wait for. */
-const BEGIN_NOW = `where no lease can be left, SET ${NEW_KEY} 1 on each`;
+const BEGIN_NOW = `if no lease can still be held, SET ${NEW_KEY} 1 on each node`;
 
 type Standing = "unseen" | "replica" | "twin" | "unmarked" | "first" | Marked;
 /** `weak`: it votes, but no longer syncs every write, although its marker says so. */
@@ -129,7 +130,7 @@ function decideVoter({ probe, seenForMs }: NodeView, n: number, context: VoterCo
   const mark = (as: NodeMarkerKind, copy: "nothing" | "voting" | "seen", reason: string): VoterDecision => {
     return { kind: "mark", as, copy, reason };
   };
-  if (standing === "unseen") return keepOut("it gives no answer");
+  if (standing === "unseen") return keepOut("it is not responding");
   if (standing === "replica") return keepOut("it is not a master");
   if (standing === "twin") return keepOut("it is the same server as another lease node");
   if (standing === "voting") return { kind: "vote" };
@@ -139,25 +140,33 @@ function decideVoter({ probe, seenForMs }: NodeView, n: number, context: VoterCo
     return mark("voting", "seen", "every node is new");
   }
   if (beginsAnew)
-    return standing === "first" ? keepOut("the others are marked") : mark("first", "nothing", "it is new");
+    return standing === "first"
+      ? keepOut("the other nodes are being initialized")
+      : mark("first", "nothing", "it is new");
   if (standing === "lost") return mark("joining", "nothing", "it was restarted, and may have lost data");
   if (standing === "unmarked" || standing === "first") {
     if (standings.some((one) => MARKED.has(one))) {
-      return mark("joining", "nothing", "it is empty beside nodes that are not");
+      return mark("joining", "nothing", "it is empty while other nodes have data");
     }
     if (hasServed) return keepOut(`all nodes have lost their data; ${BEGIN_ANEW}`);
-    if (has("unmarked") + has("first") < standings.length) return keepOut("it is new, and not all nodes answer");
+    if (has("unmarked") + has("first") < standings.length) return keepOut("it is new, and not all nodes respond");
     const left = secondsOf(waitMs - Math.max(seenForMs, probe?.ranForMs ?? 0));
-    if (left === 0) return keepOut("the others have not waited yet");
+    if (left === 0) return keepOut("the other nodes are still in quarantine");
     return keepOut(`it may have been emptied, and begins in ${left} s; ${BEGIN_NOW}`);
   }
   if (seenForMs < waitMs) {
     return keepOut(`it may have lost data, and joins in ${secondsOf(waitMs - seenForMs)} s`);
   }
-  if (has("voting") >= majority) return mark("voting", "voting", "it has waited, and takes over the counters");
-  if (recovers) return mark("voting", "seen", "too few remember, all others have waited, and the clock goes on");
+  if (has("voting") >= majority)
+    return mark("voting", "voting", "its quarantine has ended, and it copies the counters");
+  if (recovers)
+    return mark(
+      "voting",
+      "seen",
+      "too few nodes kept their data and all quarantines have ended, so tokens resume from the clock",
+    );
   const hint = has("joining") + has("lost") + has("unmarked") >= majority ? `; ${BEGIN_ANEW}` : "";
-  return keepOut(`it may have lost data, and fewer than ${majority} nodes vote that it could learn from${hint}`);
+  return keepOut(`it may have lost data, and there are fewer than ${majority} voting nodes to recover from${hint}`);
 }
 
 function secondsOf(ms: number): number {

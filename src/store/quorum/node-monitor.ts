@@ -140,7 +140,8 @@ export class NodeMonitor {
   async #shareWeakened(node: LeaseNode, probe: NodeProbe | undefined): Promise<void> {
     const missing = probe === undefined ? [] : [...this.#weakened.difference(new Set(probe.weakened))];
     if (missing.length === 0) return;
-    const failed = (err: unknown) => this.#deps.logger.debug({ err, node: node.address }, "a lease node was not told");
+    const failed = (err: unknown) =>
+      this.#deps.logger.debug({ err, node: node.address }, "a lease node could not be notified");
     await node.note(missing).catch(failed); // the next probe tries again
   }
 

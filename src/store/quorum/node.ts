@@ -29,7 +29,7 @@ export interface LeaseNodeDeps extends Pick<DriverDeps, "secrets" | "onNeedlessL
 }
 
 const UNREACHED = "it has not been reached yet";
-const PROBING = "it is being looked at";
+const PROBING = "it is being checked";
 /** Reasons that pass by themselves, and are not logged. */
 export const PASSING: ReadonlySet<string> = new Set([UNREACHED, PROBING]);
 
@@ -140,7 +140,7 @@ export class LeaseNode {
       this.#fault = "";
     } catch (fault) {
       this.#fault = causeOf(fault);
-      if (refusalIn(fault)?.code === "NOSCRIPT") this.#distrust("it has forgotten the scripts");
+      if (refusalIn(fault)?.code === "NOSCRIPT") this.#distrust("its script cache was cleared");
       throw fault;
     }
     if (String(reply[0]) !== "marker_changed") return reply;
@@ -260,7 +260,7 @@ export class LeaseNode {
 
 /** Returns the server's refusal, or the driver's message. */
 function causeOf(fault: unknown): string {
-  if (isTimeout(fault)) return "it gave no answer in time";
+  if (isTimeout(fault)) return "it timed out";
   const { cause = fault } = fault instanceof OncewardError ? fault : {};
   return cause instanceof Error ? cause.message : String(cause);
 }

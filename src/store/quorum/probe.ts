@@ -63,7 +63,8 @@ export function serverOf(info: string, sync: unknown): Omit<NodeProbe, "text" | 
     settings.get("no-appendfsync-on-rewrite") === "no";
   const findings: Finding[] = [];
   if (policy === "") {
-    const message = "INFO tells no maxmemory_policy: whether a full Redis drops locks and the fence is not known";
+    const message =
+      "INFO does not report maxmemory_policy: cannot check whether a full Redis evicts locks and the fence";
     findings.push({ code: "NOT_INSPECTED", message });
   } else if (policy !== "noeviction") {
     const message = `maxmemory-policy is ${policy}: a full Redis may drop locks and the fence; set noeviction`;

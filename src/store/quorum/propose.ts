@@ -70,7 +70,7 @@ export async function propose(
     const reached = answers.map((answer) => (answer.kind === "behind" ? answer.counter : token));
     token = fencingToken(highest(reached) + 1n);
   }
-  return deadline.isNear ? { kind: "late" } : { kind: "unanswered", why: "others' tokens were always higher" };
+  return deadline.isNear ? { kind: "late" } : { kind: "unanswered", why: "competing tokens were always higher" };
 }
 
 /** Returns the outcome if one holder has a majority, or if every node has answered; otherwise undefined. */

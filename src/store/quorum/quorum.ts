@@ -132,7 +132,8 @@ export class Quorum {
   assertMajority(answers: ReadonlyMap<LeaseNode, unknown>): void {
     if (answers.size >= this.majority) return;
     const { voting, majority, nodes } = this;
-    const had = voting < majority ? `${voting} of ${nodes.length} vote` : `${answers.size} of ${nodes.length} answered`;
+    const had =
+      voting < majority ? `${voting} of ${nodes.length} vote` : `${answers.size} of ${nodes.length} responded`;
     throw this.unavailable(`${had}, ${majority} are needed`);
   }
 

@@ -77,7 +77,7 @@ export async function inspectLease(quorum: Quorum, keys: LeaseKeys): Promise<Hel
   const might = [...Map.groupBy(known, ({ id }) => id)].some(
     ([id, same]) => id !== "" && same.length + silent >= quorum.majority && same.some(({ token }) => token > 0n),
   );
-  if (might) throw quorum.unavailable("whether the lease is held hangs on nodes that are silent");
+  if (might) throw quorum.unavailable("too few nodes responded to determine whether the lease is held");
   return undefined;
 }
 
@@ -95,8 +95,8 @@ export async function checkFence(quorum: Quorum, keys: LeaseKeys, token: Fencing
   if (token < latest || (latest === 0n && token <= highest(known.map(({ counter }) => counter)))) {
     return { kind: "stale" };
   }
-  if (token > latest) throw quorum.unavailable("the token is above all that is known of the resource");
+  if (token > latest) throw quorum.unavailable("the token is higher than any known token of the resource");
   const confirming = known.filter((one) => (one.isLastSure && one.last === token) || token >= one.forgottenTo).length;
   if (confirming >= quorum.majority) return { kind: "current" };
-  throw quorum.unavailable("nodes may have forgotten a later token of the resource");
+  throw quorum.unavailable("nodes may have lost a later token of the resource");
 }

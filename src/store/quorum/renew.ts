@@ -35,7 +35,7 @@ export async function renew(quorum: Quorum, keys: LeaseKeys, command: LeaseRenew
     quorum.assertMajority(count.answers);
     const without = [...count.answers.values()].filter(({ kind }) => kind === "missing" || kind === "other").length;
     if (without >= quorum.majority) return { outcome: { kind: "lost" } };
-    throw quorum.unavailable("too few could extend the lease");
+    throw quorum.unavailable("too few nodes could extend the lease");
   }
   const extended = [...count.answers.values()].filter((answer) => answer.kind === "extended");
   const left = leftOnMajority(

@@ -20,7 +20,7 @@ export async function resume(quorum: Quorum, keys: LeaseKeys, leaseId: string): 
   if (same.length < quorum.majority) {
     const silent = quorum.nodes.length - known.length;
     if (same.length + silent < quorum.majority) return undefined;
-    throw quorum.unavailable("whether the lease is the caller's own hangs on nodes that are silent");
+    throw quorum.unavailable("too few nodes responded to determine whether the caller holds the lease");
   }
   const left = leftOnMajority(
     same.map((lock) => lock.leftMs),

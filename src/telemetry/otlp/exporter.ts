@@ -42,7 +42,9 @@ export function readOtlpExporter(variables: Variables, signal: Signal): OtlpExpo
     readFilePath(variables, names("CLIENT_KEY")),
   ];
   if ((certificate === "") !== (key === "")) {
-    variables.report(`${names("CLIENT_CERTIFICATE")[1]} and ${names("CLIENT_KEY")[1]} belong together: none is used`);
+    variables.report(
+      `${names("CLIENT_CERTIFICATE")[1]} and ${names("CLIENT_KEY")[1]} must be set together: both are ignored`,
+    );
   }
   const values: Readonly<Record<Suffix, string>> = {
     ENDPOINT: readEndpoint(variables, signal, protocol) ?? "",
@@ -77,7 +79,7 @@ function readEndpoint(variables: Variables, signal: Signal, protocol: Protocol):
     const shown = text.replace(/[^/]*@/, "…@"); // without a password
     const suggestion = `http://${shown.replace(/^[a-z]*:?\/+/i, "")}`;
     variables.report(
-      `${name}=${shown} is no URL: write ${URL.canParse(suggestion) ? suggestion : "http://collector:4318"}`,
+      `${name}=${shown} is not a URL: write ${URL.canParse(suggestion) ? suggestion : "http://collector:4318"}`,
     );
     return undefined;
   }

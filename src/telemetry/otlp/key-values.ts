@@ -16,7 +16,7 @@ export function readHeaders(variables: Variables, names: readonly string[]): Rea
     for (const [index, entry] of splitEntries(variables.text(name)).entries()) {
       const [key, value] = parsePair(entry) ?? ["", ""];
       if (HEADER.test(key) && PRINTABLE.test(value)) headers.set(key.toLowerCase(), value);
-      else variables.report(`${name}: entry ${index + 1} is no header=value, percent-encoded: it is not sent`);
+      else variables.report(`${name}: entry ${index + 1} is not a percent-encoded header=value: it is not sent`);
     }
   }
   return headers;
@@ -32,9 +32,7 @@ export function readResource(variables: Variables): Readonly<Record<string, stri
   const pairs = entries.map((entry) => (entry.split("=").length === 2 ? parsePair(entry) : undefined));
   const wrong = entries[pairs.findIndex((pair) => pair === undefined || pair[0] === "")];
   if (wrong !== undefined) {
-    variables.report(
-      `${name}: ${wrong} is no key=value with , = and % percent-encoded: none of the attributes is used`,
-    );
+    variables.report(`${name}: ${wrong} is not key=value with , = and % percent-encoded: all attributes are ignored`);
   }
   const attributes = wrong === undefined ? Object.fromEntries(pairs.filter((pair) => pair !== undefined)) : {};
   const service = variables.text("OTEL_SERVICE_NAME");

@@ -133,13 +133,10 @@ function sdkLogger(logger: Logger) {
       suppressed++;
       return;
     }
-    logger.warn(
-      { cause: truncateUtf8(message, MESSAGE_BYTES_MAX), heldBack: suppressed },
-      "telemetry cannot be exported as it should",
-    );
+    logger.warn({ cause: truncateUtf8(message, MESSAGE_BYTES_MAX), heldBack: suppressed }, "telemetry export failed");
     [suppressed, quietUntil] = [0, now + PROBLEM_LOG_MS];
   };
   const logMessage = (message: string) =>
-    logger.info({ word: truncateUtf8(message, MESSAGE_BYTES_MAX) }, "OpenTelemetry's SDK says something");
+    logger.info({ word: truncateUtf8(message, MESSAGE_BYTES_MAX) }, "OpenTelemetry SDK message");
   return { error: logProblem, warn: logProblem, info: logMessage, debug: logMessage, verbose: logMessage };
 }

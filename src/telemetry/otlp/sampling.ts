@@ -27,6 +27,6 @@ export function readSampler(variables: Variables): Sampling {
 function readRatio(variables: Variables, text = "1"): number {
   const ratio = Number(text);
   if (ratio >= 0 && ratio <= 1) return ratio;
-  variables.report(`OTEL_TRACES_SAMPLER_ARG=${text} is no share from 0 to 1: 1 is used`);
+  variables.report(`OTEL_TRACES_SAMPLER_ARG=${text} is not a ratio from 0 to 1: 1 is used`);
   return 1;
 }

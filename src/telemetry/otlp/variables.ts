@@ -70,7 +70,7 @@ export class Variables {
       const value = /^\+?\d+$/.test(text) ? Number(text) : Number.NaN;
       return value >= min && value <= INTEGER_MAX ? value : undefined;
     };
-    return this.#readFirst(names, { read, what: `no whole number from ${min} to ${INTEGER_MAX}`, fallback });
+    return this.#readFirst(names, { read, what: `not a whole number from ${min} to ${INTEGER_MAX}`, fallback });
   }
 
   /** Reads a time-out, ms. */

@@ -123,7 +123,7 @@ describe("onceward report", () => {
       `onceward: ${empty} is empty: no request was recorded, or it is another file`,
       `onceward: ${other} is no log of observe mode: name the file that ONCEWARD_HTTP_OBSERVATIONS names`,
       `onceward: cannot read ${missing}: there is no such file`,
-      `onceward: cannot read ${folder.path}: it is a folder`,
+      `onceward: cannot read ${folder.path}: it is a directory`,
       `onceward: ${good} and ${copy} are copies of one log: name only the longest`,
     ]);
   });

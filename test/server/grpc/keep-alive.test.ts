@@ -55,7 +55,7 @@ describe("a KeepAlive", () => {
     await served.client.forceRelease({ resource: RESOURCE, reason: "stuck" });
     send();
     expect(await ended).toMatchObject({ code: "OK" });
-    expect(told.at(-1)).toMatchObject({ outcome: "LOST", reason: expect.stringMatching(/taken away/) });
+    expect(told.at(-1)).toMatchObject({ outcome: "LOST", reason: expect.stringMatching(/revoked/) });
     expect(told.filter(({ outcome }) => outcome === "LOST")).toHaveLength(1);
   });
 
@@ -82,7 +82,7 @@ describe("a KeepAlive", () => {
   it("renews no more for a caller who is heard of less often than was agreed", async () => {
     const { told, ended } = await keep(600, { everyMs: 100 });
     await ended;
-    expect(told.at(-1)).toMatchObject({ outcome: "LOST", reason: "the holder was not heard of for 100 ms" });
+    expect(told.at(-1)).toMatchObject({ outcome: "LOST", reason: "no message from the holder for 100 ms" });
   });
 
   it.each(["halfClose", "cancel"] as const)("renews no more after %s, and gives nothing back", async (way) => {

@@ -57,7 +57,7 @@ describe("a failed write", () => {
     await expect(subject.begin()).rejects.toMatchObject(UNKNOWN);
     const status = harness.store.status();
     expect(status).toMatchObject({ serving: false, shards: [{ state: "unavailable" }] });
-    expect(status.reason).toContain("its disk is full: make room there");
+    expect(status.reason).toContain("the disk is full: free some space");
     expect(status.warnings).toEqual([
       { code: "DISK_TROUBLE", message: status.reason, since: epochMs(Math.floor(harness.nowUs() / 1000)) },
     ]);
@@ -120,11 +120,11 @@ describe("a failed write", () => {
   it("is told with what mends it, once, however long that takes", async () => {
     const fail = () => Promise.reject(new Error("ENOTDIR: not a directory"));
     Object.assign(harness, { beforeWrite: fail, beforeOpen: fail });
-    const remedy = "a file is in its way (ENOTDIR): remove it, or name another folder in ONCEWARD_STORE";
+    const remedy = "part of the path is a file (ENOTDIR): remove it, or set ONCEWARD_STORE to another directory";
     const told = { message: `the embedded store cannot serve: ${remedy}` };
     await expect(subjectOf(harness).begin()).rejects.toMatchObject(told);
-    await expect.poll(() => harness.store.status().reason).toBe(`cannot open the database again: ${remedy}`);
-    const still = { message: `the embedded store cannot serve: cannot open the database again: ${remedy}` };
+    await expect.poll(() => harness.store.status().reason).toBe(`cannot reopen the database: ${remedy}`);
+    const still = { message: `the embedded store cannot serve: cannot reopen the database: ${remedy}` };
     await expect(subjectOf(harness).begin()).rejects.toMatchObject(still);
     harness.beforeOpen = async () => {};
   });

@@ -127,9 +127,9 @@ describe("an embedded store that is not whole", () => {
     const files = await copy();
     await harm(files);
     const why = await refusal(files.directory);
-    expect(why).toContain(`${files.directory} is not whole`);
+    expect(why).toContain(`${files.directory} is corrupt`);
     expect(why).toMatch(what);
-    expect(why).toContain("Copy it again with all its files, or name another folder in ONCEWARD_STORE");
+    expect(why).toContain("Copy it again with all its files, or set ONCEWARD_STORE to another directory");
   });
 
   it("is refused where its log is gone, until an operator says that it may go on without", async () => {
@@ -138,7 +138,7 @@ describe("an embedded store that is not whole", () => {
     const why = await refusal(directory);
     expect(why).toMatch(/the log \d+\.log is missing/);
     const acceptance = join(directory, "accept-loss");
-    expect(why).toContain(`make an empty file ${acceptance}`);
+    expect(why).toContain(`create the empty file ${acceptance}`);
     await writeFile(acceptance, "");
     const store = await open(directory, true);
     const [gap, ...others] = store.status().gaps;
@@ -202,7 +202,7 @@ describe("an embedded store that is not whole", () => {
     async (what, harm) => {
       const files = await copy();
       await harm(files);
-      await expect(open(files.directory, false, openOnFullDisk)).rejects.toThrow("its disk is full");
+      await expect(open(files.directory, false, openOnFullDisk)).rejects.toThrow("the disk is full");
       const store = await open(files.directory);
       expect(store.status()).toMatchObject({ warnings: [{ message: expect.stringContaining(what) }], gaps: [{}] });
       await store.close();
@@ -215,7 +215,7 @@ describe("an embedded store that is not whole", () => {
   it("remembers what a start that came to nothing has found, though the next is killed as it adds to it", async () => {
     const { directory, log } = await copy();
     await damage(log);
-    await expect(open(directory, false, openOnFullDisk)).rejects.toThrow("its disk is full");
+    await expect(open(directory, false, openOnFullDisk)).rejects.toThrow("the disk is full");
     await writeFile(join(directory, "untold-losses.new"), '[{"what":"the lo');
     const store = await open(directory);
     expect(store.status().gaps).toHaveLength(1);
@@ -225,9 +225,7 @@ describe("an embedded store that is not whole", () => {
   it("is refused where nobody can read what earlier starts have found", async () => {
     const { directory } = await copy();
     await writeFile(join(directory, "untold-losses"), "[");
-    expect(await refusal(directory, false)).toMatch(
-      /untold-losses cannot be read: let this user read it, or remove it/,
-    );
+    expect(await refusal(directory, false)).toMatch(/untold-losses cannot be read: make it readable, or remove it/);
   });
 
   it("says what it has lost though another onceward is started beside it", async () => {

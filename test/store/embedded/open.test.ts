@@ -70,7 +70,7 @@ describe("opening the embedded store", () => {
   it("is refused where no directory can be made", async () => {
     await writeFile(join(parent, "some"), "a file in the way");
     const why = await refusal();
-    expect(why).toContain(`cannot make the directory ${directory}`);
+    expect(why).toContain(`cannot create the directory ${directory}`);
     expect(why).toContain("ENOTDIR");
   });
 

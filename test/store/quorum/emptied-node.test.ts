@@ -55,7 +55,7 @@ describe("nodes that come back", () => {
     await wear(store, 2);
     for (const node of nodes) await node.kill(); // none is there to see another come back
     for (const node of nodes) await node.restart();
-    await expect.poll(() => store.status().reason, SOON).toMatch(/all nodes have lost their data; to begin anew/);
+    await expect.poll(() => store.status().reason, SOON).toMatch(/all nodes have lost their data; to reinitialize/);
     await expect(store.acquire(ADDRESS, leaseOf(1000))).rejects.toEqual(UNAVAILABLE);
   });
 
@@ -202,7 +202,7 @@ describe("nodes that come back", () => {
     await nodes[2]!.kill();
     const store = await lab.open(nodes, { ...NEVER, firstVerifyTimeout: durationMs(500) });
     expect(store.status()).toMatchObject({ serving: false });
-    expect(store.status().reason).toMatch(/not all nodes answer/);
+    expect(store.status().reason).toMatch(/not all nodes respond/);
     await nodes[2]!.restart();
     await sayNew(nodes[2]!);
     await allVote(store);

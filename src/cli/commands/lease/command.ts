@@ -7,13 +7,13 @@ import { leaseRunCommand } from "./run.ts";
 
 export function leaseCommand(): Command {
   const command = new Command("lease")
-    .description("Exclusive leases on resources: run a command while holding one, see who holds what, take one away.")
+    .description("Manages exclusive leases on resources: run a command under a lease, list holders or revoke a lease.")
     // What stands behind `run` belongs to it, and what stands behind `--` to the command that it runs.
     .enablePositionalOptions()
     .addCommand(leaseRunCommand().summary("run a command while holding a lease"))
     .addCommand(leaseListCommand().summary("list the leases that are held in a namespace"))
     .addCommand(inspectCommand().summary("show who holds a lease"))
-    .addCommand(forceReleaseCommand().summary("take a lease away from its holder"));
+    .addCommand(forceReleaseCommand().summary("revoke a lease"));
   return withExample(
     command,
     "onceward lease run --resource nightly-report --ttl 30s -- ./report.sh",

@@ -22,14 +22,14 @@ interface ForceReleaseOptions extends ConnectionOptions, ResourceOptions {
 }
 
 const TEXTS = {
-  RELEASED: success("the holder has lost it, and hears of it when it next renews: its token is below the next one's"),
-  NOT_HELD: failure("nobody held it", "doubtful"),
-  FENCED: failure("somebody else holds it by now, and still does: look again", "doubtful"),
+  RELEASED: success("revoked: the holder finds out at its next renewal, and the next holder gets a higher token"),
+  NOT_HELD: failure("the lease was not held", "doubtful"),
+  FENCED: failure("the lease has a different holder now and was not revoked: inspect it again", "doubtful"),
 } satisfies OutcomeTexts<Messages["ForceReleaseResponse"]["outcome"]>;
 
 export function forceReleaseCommand(): Command {
   const command = withAudit(withResource(new Command("force-release"))).description(
-    "Takes a lease away from its holder, who may go on working until it next renews: nothing but the token stops it.",
+    "Revokes a lease. The holder may keep working until its next renewal; only the fencing token stops its writes.",
   );
   command.addOption(lookedAtOption("only the lease with the token that list showed"));
   withConnection(command).addHelpText("after", exitHelp(TEXTS));

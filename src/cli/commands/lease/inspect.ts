@@ -19,9 +19,9 @@ interface InspectOptions extends ConnectionOptions, ResourceOptions {}
 
 export function inspectCommand(): Command {
   const command = withResource(new Command("inspect")).description(
-    "Shows who holds the lease of a resource. By the time it is printed it may be untrue.",
+    "Shows who holds the lease on a resource. The holder can change at any time.",
   );
-  withConnection(command).addHelpText("after", "\nExit status: 0 if somebody holds it, 1 otherwise.");
+  withConnection(command).addHelpText("after", "\nExit status: 0 if the lease is held, 1 otherwise.");
   return withExample(command, "onceward lease inspect --resource nightly-report").action(withExitCode(inspect));
 }
 
@@ -31,10 +31,10 @@ async function inspect(options: InspectOptions) {
   const { lease } = response;
   printAnswer(response, options, () => {
     if (lease === undefined) {
-      const told = headline("FREE", failure("nobody holds it", "quiet"));
+      const told = headline("FREE", failure("the lease is not held", "quiet"));
       return `${told}\n${formatFields([...resourceFields(options)])}`;
     }
-    return `${headline("HELD", success("somebody holds it"))}\n${formatFields(leaseFields(lease, systemClock.now()))}`;
+    return `${headline("HELD", success("the lease is held"))}\n${formatFields(leaseFields(lease, systemClock.now()))}`;
   });
   return response.held ? EXIT_CODE.done : EXIT_CODE.no;
 }

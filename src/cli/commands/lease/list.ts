@@ -16,10 +16,8 @@ interface ListOptions extends ConnectionOptions {
 const HEAD = ["RESOURCE", "OWNER", "TOKEN", "LEFT", "ACQUIRED"];
 
 export function leaseListCommand(): Command {
-  const command = withNamespace(new Command("list")).description(
-    "Lists the leases that are held in a namespace, all pages of them.",
-  );
-  withConnection(command).addHelpText("after", "\nWith --json, every lease is an object on a line of its own.");
+  const command = withNamespace(new Command("list")).description("Lists all leases that are held in a namespace.");
+  withConnection(command).addHelpText("after", "\nWith --json, prints one object per line for each lease.");
   return withExample(command, "onceward lease list --namespace payments").action(withExitCode(list));
 }
 
@@ -37,7 +35,7 @@ async function list(options: ListOptions) {
       pageToken = nextPageToken;
     } while (pageToken !== "");
   });
-  if (count === 0) printError(`nobody holds a lease in namespace ${printable(namespace)}`);
+  if (count === 0) printError(`no leases are held in namespace ${printable(namespace)}`);
   return EXIT_CODE.done;
 }
 

@@ -33,32 +33,32 @@ const TTL_MS_MIN = 1000;
 const TTL_DEFAULT = durationMs(30_000);
 
 const HELP = `
-The command is told ONCEWARD_NAMESPACE, ONCEWARD_RESOURCE, ONCEWARD_LEASE_ID and ONCEWARD_FENCING_TOKEN. It should
-pass the token with every write, so that the resource can refuse a holder whose time is over.
+The command receives ONCEWARD_NAMESPACE, ONCEWARD_RESOURCE, ONCEWARD_LEASE_ID and ONCEWARD_FENCING_TOKEN. It should
+pass the token with every write, so that the resource can reject a holder whose lease has expired.
 
-When the lease is lost, or cannot be renewed in time, the command gets SIGTERM, and SIGKILL before anybody else can get
-the lease; so does whatever it started in its process group. Should this program itself be killed with SIGKILL or be
-stopped, nothing ends the command: then only the token guards the resource.
+If the lease is lost or cannot be renewed in time, the command's process group gets SIGTERM, then SIGKILL before
+another client can acquire the lease. If onceward itself is killed with SIGKILL or suspended, the command keeps
+running and only the token protects the resource.
 
-Exit status: that of the command, 128 and the signal that ended it, 126 or 127 if it cannot be run; 1 if somebody else
-holds the lease or if it was lost; 69 if no sidecar or no store answers.`;
+Exit status: the command's status; 128 plus the signal that terminated it; 126 or 127 if it cannot be run; 1 if another
+client holds the lease or the lease was lost; 69 if the sidecar or store is unavailable.`;
 
 export function leaseRunCommand(): Command {
   const command = withResource(new Command("run"))
     .usage("--resource <name> [options] -- <command> [argument...]")
-    .argument("<command...>", "what to run, behind --")
-    .description("Runs a command while holding a lease, and ends it before the lease can be somebody else's.")
+    .argument("<command...>", "the command to run, after --")
+    .description("Runs a command while holding a lease, and terminates it before another client can acquire the lease.")
     .addOption(
-      new Option("--ttl <duration>", "length of the lease")
+      new Option("--ttl <duration>", "lease duration")
         .default(TTL_DEFAULT, "30s")
         .argParser(parseWith(duration({ min: TTL_MS_MIN, max: LEASE_MS_MAX }))),
     )
     .addOption(
-      new Option("--wait <duration>", "wait while somebody else holds it")
+      new Option("--wait <duration>", "wait while another client holds the lease")
         .default(durationMs(0), "do not wait")
         .argParser(parseWith(duration({ min: 0, max: WAIT_MS_MAX }))),
     )
-    .option("--owner <name>", "who holds it, for people", whoAmI())
+    .option("--owner <name>", "holder name shown to operators", whoAmI())
     .passThroughOptions();
   withConnection(command).addHelpText("after", HELP);
   const example = "onceward lease run --resource nightly-report --ttl 30s --wait 10s -- ./report.sh --all";
@@ -68,7 +68,7 @@ export function leaseRunCommand(): Command {
 }
 
 async function run(command: readonly string[], options: RunOptions): Promise<number> {
-  if (command[0] === "") throw usageError("there is nothing to run: name a command behind --");
+  if (command[0] === "") throw usageError("missing command: pass it after --");
   const { wait: waitMs, timeout } = options;
   return await withClient(
     options,
@@ -84,7 +84,7 @@ async function run(command: readonly string[], options: RunOptions): Promise<num
       });
       // An answer that was waited for does not say when it was made: another call does.
       const held = waitMs === 0 || (await heartbeat.renew(timeout)).kind === "renewed";
-      if (!held) return lost(options, "it was taken away before the command was started");
+      if (!held) return lost(options, "it was revoked before the command was started");
       return runHolding(command, { call, lease, heartbeat, options });
     },
     { waitMs },
@@ -102,7 +102,7 @@ interface Lease {
 async function renew(call: CallSidecar, lease: Lease, limits: Limits): Promise<Renewal> {
   const { outcome, validityMs } = await call("LeaseService/Renew", lease, limits);
   if (outcome === "RENEWED") return { kind: "renewed", validMs: Number(validityMs) };
-  return { kind: "lost", why: "the sidecar says that it has run out or was taken away" };
+  return { kind: "lost", why: "the sidecar reports that it expired or was revoked" };
 }
 
 interface Holding {
@@ -126,8 +126,8 @@ async function runHolding(command: readonly string[], holding: Holding): Promise
         ONCEWARD_FENCING_TOKEN: fencingToken,
       },
     });
-    if (lostFor !== undefined) return lost(options, `${lostFor}, so the command was ended`);
-    return (await giveBack(holding)) ? code : lost(options, "it was no longer ours when the command ended");
+    if (lostFor !== undefined) return lost(options, `${lostFor}, so the command was terminated`);
+    return (await giveBack(holding)) ? code : lost(options, "it was no longer held when the command exited");
   } catch (error) {
     if (!(error instanceof NotStarted)) throw error;
     await giveBack(holding);
@@ -149,14 +149,14 @@ function leaseOf(
 
 function busy(answer: Messages["AcquireResponse"], { resource, json }: RunOptions): number {
   const { owner, retryAfterMs } = answer;
-  const who = owner === "" ? "somebody else holds" : `${printable(owner)} holds`;
+  const who = owner === "" ? "another client holds" : `${printable(owner)} holds`;
   if (json) printJson(answer);
-  printError(`BUSY: ${who} the lease of ${printable(resource)}, ask again in ${formatDuration(Number(retryAfterMs))}`);
+  printError(`BUSY: ${who} the lease on ${printable(resource)}, retry in ${formatDuration(Number(retryAfterMs))}`);
   return EXIT_CODE.no;
 }
 
 function lost({ resource }: RunOptions, why: string): number {
-  printError(`LOST: the lease of ${printable(resource)}: ${printable(why)}`);
+  printError(`LOST: the lease on ${printable(resource)}: ${printable(why)}`);
   return EXIT_CODE.no;
 }
 
@@ -170,7 +170,8 @@ async function giveBack({ call, lease, options, heartbeat }: Holding): Promise<b
     if (!(error instanceof OncewardError)) throw error;
     const left = formatDuration(Math.max(0, heartbeat.validUntil - monotonicMs()));
     printError(
-      `the lease of ${printable(lease.resource)} was not given back (${printable(error.message)}): it ends in ${left}`,
+      `the lease on ${printable(lease.resource)} could not be released (${printable(error.message)}): ` +
+        `it expires in ${left}`,
     );
     return true;
   }

@@ -6,10 +6,10 @@ import { skipCommand } from "./skip.ts";
 
 export function sequenceCommand(): Command {
   const command = new Command("sequence")
-    .description("Where a stream stands, and what an operator needs to get it going again.")
-    .addCommand(sequenceGetCommand().summary("show where a stream stands"))
-    .addCommand(skipCommand().summary("step over places that will never be committed"))
-    .addCommand(resetCommand().summary("set where a stream stands, forward or back"));
+    .description("Shows a stream's position, or moves it to unblock the stream.")
+    .addCommand(sequenceGetCommand().summary("show a stream's position"))
+    .addCommand(skipCommand().summary("skip sequence numbers that will never be committed"))
+    .addCommand(resetCommand().summary("move a stream's position forward or back"));
   return withExample(
     command,
     "onceward sequence get order-17",

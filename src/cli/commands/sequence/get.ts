@@ -11,7 +11,7 @@ import { withClient } from "../../sidecar.ts";
 import { type StreamOptions, streamFields, withStream } from "./options.ts";
 
 export function sequenceGetCommand(): Command {
-  const command = withStream(new Command("get")).description("Shows where a stream stands; changes nothing.");
+  const command = withStream(new Command("get")).description("Shows a stream's position without changing it.");
   command.addHelpText("after", "\nExit status: 0 if the stream is known, 1 otherwise.");
   return withExample(command, "onceward sequence get order-17 --namespace shop").action(withExitCode(get));
 }
@@ -27,10 +27,10 @@ async function get(stream: string, options: StreamOptions) {
   return response.found ? EXIT_CODE.done : EXIT_CODE.no;
 }
 
-const UNKNOWN = failure("nothing was ever begun in it, or its state was lost", "quiet");
+const UNKNOWN = failure("the stream was never used, or its state was lost", "quiet");
 
 function lastOf({ found, last }: Messages["SequenceServiceGetResponse"]): string | undefined {
-  return found ? (last ?? "none, it stands before place 0") : undefined;
+  return found ? (last ?? "none, the stream is before sequence 0") : undefined;
 }
 
 function fieldsOf({ found, epoch, reservation, updatedAt }: Messages["SequenceServiceGetResponse"]): OutputField[] {
@@ -44,8 +44,9 @@ function fieldsOf({ found, epoch, reservation, updatedAt }: Messages["SequenceSe
 }
 
 function heldFor({ sequence, leaseMs, revoked }: Messages["Reservation"]): string {
-  if (revoked) return `${sequence}, and moves nothing: its place was taken away; others wait for its lease to end`;
+  if (revoked)
+    return `${sequence}, superseded: it cannot advance the stream; other events wait for its lease to expire`;
   if (leaseMs === "0")
-    return `${sequence}, its lease has lapsed: whoever may take it over begins it again, or an operator resolves it`;
+    return `${sequence}, its lease has lapsed: a retry must take it over, or an operator must resolve it`;
   return `${sequence}, its lease ends in ${formatDuration(Number(leaseMs))}`;
 }

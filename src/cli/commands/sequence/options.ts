@@ -44,11 +44,7 @@ export function withStream(command: Command): Command {
 
 export function withMove(command: Command, toMeaning: string): Command {
   return withAudit(withStream(command))
-    .option(
-      "--expected-last <place>",
-      "where it was seen to stand; left away: unknown, or before place 0",
-      parseSequence,
-    )
+    .option("--expected-last <place>", "expected current position; omit if unknown or before sequence 0", parseSequence)
     .requiredOption("--to <place>", toMeaning, parseSequence);
 }
 

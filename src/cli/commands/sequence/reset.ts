@@ -7,19 +7,15 @@ import { withClient } from "../../sidecar.ts";
 import { type MoveOptions, moveRequest, parseUint64, printMove, withMove } from "./options.ts";
 
 const TEXTS = {
-  RESET: success("the stream stands there now"),
-  CONFLICT: failure("the stream does not stand where you saw it: look again"),
+  RESET: success("the stream is at the new position"),
+  CONFLICT: failure("the stream is not at the expected position: check it again"),
 } satisfies OutcomeTexts<Messages["ResetResponse"]["outcome"]>;
 
 export function resetCommand(): Command {
-  const command = withMove(new Command("reset"), "where it is to stand: the next place is the one after").description(
-    "Sets where a stream stands, forward or back, or makes an unknown one known. Back, places may run again.",
+  const command = withMove(new Command("reset"), "new position; the stream continues after it").description(
+    "Moves a stream forward or back, or creates an unknown stream. After moving back, events may run again.",
   );
-  command.option(
-    "--epoch <number>",
-    "the epoch of its producer (default: the one it is in; 0 if unknown)",
-    parseUint64,
-  );
+  command.option("--epoch <number>", "producer epoch (default: the current epoch; 0 if unknown)", parseUint64);
   command.addHelpText("after", exitHelp(TEXTS));
   const example = 'onceward sequence reset order-17 --to 41 --reason "the store was restored from a backup"';
   return withExample(command, example).action(withExitCode(reset));

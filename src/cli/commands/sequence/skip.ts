@@ -7,14 +7,14 @@ import { withClient } from "../../sidecar.ts";
 import { type MoveOptions, moveRequest, printMove, withMove } from "./options.ts";
 
 const TEXTS = {
-  SKIPPED: success("the next place is the one after"),
-  CONFLICT: failure("the stream does not stand where you saw it: look again"),
-  NOT_FOUND: failure("nobody knows the stream: reset makes it known"),
+  SKIPPED: success("the stream continues after the skipped sequence numbers"),
+  CONFLICT: failure("the stream is not at the expected position: check it again"),
+  NOT_FOUND: failure("the stream does not exist: create it with reset"),
 } satisfies OutcomeTexts<Messages["SkipResponse"]["outcome"]>;
 
 export function skipCommand(): Command {
-  const command = withMove(new Command("skip"), "the last place to step over").description(
-    "Steps over places of a stream that will never be committed: never sent, or failed for good.",
+  const command = withMove(new Command("skip"), "last sequence number to skip").description(
+    "Skips sequence numbers that will never be committed because they were never sent or failed permanently.",
   );
   command.addHelpText("after", exitHelp(TEXTS));
   const example = 'onceward sequence skip order-17 --expected-last 41 --to 42 --reason "event 42 was never sent"';

@@ -111,11 +111,11 @@ export class ReopeningDatabase {
         if (signal.aborted || this.#isReplaced) return await database.close();
         this.#database = database;
         this.#trouble = undefined;
-        logger.warn({ directory: own.path, since }, "the embedded store serves again");
+        logger.warn({ directory: own.path, since }, "the embedded store has recovered");
         return;
       } catch (cause) {
         if (this.#isReplaced) return;
-        this.#trouble = { reason: `cannot open the database again: ${withRemedy(cause)}`, since };
+        this.#trouble = { reason: `cannot reopen the database: ${withRemedy(cause)}`, since };
         this.#retryAfterMs = Math.min(2 * this.#retryAfterMs, REOPEN_DELAY_MS_MAX);
       }
     }
@@ -126,8 +126,9 @@ export class ReopeningDatabase {
     const { own, clock, logger } = this.#deps;
     const replaced = this.#isReplaced || this.closed ? undefined : own.findReplaced();
     if (replaced === undefined) return this.#isReplaced;
-    const remedy = `see that no other onceward uses ${own.path}, then start this one again`;
-    const reason = `${replaced} was removed or replaced while the store was open, which starts nothing more: ${remedy}`;
+    const remedy = `make sure that no other onceward uses ${own.path}, then restart this sidecar`;
+    const reason =
+      `${replaced} was removed or replaced while the store was open, ` + `so no new attempts can start: ${remedy}`;
     this.#isReplaced = true;
     this.#trouble = { reason, since: clock.now() };
     this.#retryAfterMs = REOPEN_DELAY_MS_MAX;

@@ -7,18 +7,18 @@ function rootCauseMessage(cause: unknown): string {
 /** Says why a directory cannot be used, in the words of Node or LevelDB, and what can be done about it. */
 export function withRemedy(cause: unknown): string {
   const message = rootCauseMessage(cause);
-  const orElse = "or name another folder in ONCEWARD_STORE";
+  const orElse = "or set ONCEWARD_STORE to another directory";
   if (/EROFS|read-only file system/i.test(message)) {
     return `the file system is read-only: mount a volume there, ${orElse}`;
   }
   if (/ENOSPC|EDQUOT|no space left|quota exceeded/i.test(message))
-    return `its disk is full: make room there, ${orElse}`;
+    return `the disk is full: free some space, ${orElse}`;
   if (/EACCES|EPERM|permission denied|not permitted/i.test(message)) {
-    return `this user may not write there: let it, ${orElse}`;
+    return `permission denied: make the directory writable, ${orElse}`;
   }
-  if (/ENOTDIR|EEXIST/.test(message)) return `a file is in its way (ENOTDIR): remove it, ${orElse}`;
+  if (/ENOTDIR|EEXIST/.test(message)) return `part of the path is a file (ENOTDIR): remove it, ${orElse}`;
   const code = /^(E[A-Z]{3,}):/.exec(message)?.[1];
-  return code === undefined ? message : `the system refuses (${code}): see to its disk, ${orElse}`;
+  return code === undefined ? message : `system error (${code}): check the disk, ${orElse}`;
 }
 
 /** True if the operating system gave this error code as the reason. */
