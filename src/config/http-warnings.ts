@@ -22,6 +22,18 @@ export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): read
         "service its own namespace, or set it to default to keep this service's existing records",
     );
   }
+  for (const [index, { stream, order, events, hmac }] of settings.webhooks.entries()) {
+    if (stream !== undefined && order === "newer" && events === undefined) {
+      warn(
+        `webhooks[${index}].events`,
+        "is not set, so order: newer drops late events of every type, including comments and payments. List only " +
+          "the types whose payload carries the complete state, such as events: [issues]",
+      );
+    }
+    if (hmac?.timestamp !== undefined && !hmac.signed.includes("{timestamp}")) {
+      warn(`webhooks[${index}].timestamp`, "does not prevent replays, because signed does not contain {timestamp}");
+    }
+  }
   return warnings;
 }
 

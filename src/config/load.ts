@@ -81,7 +81,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   }
   const namespaces = readNamespaces(file.namespaces, problems);
   const http = readHttp(file.http, problems);
-  const webhooks = readWebhooks(file.webhooks, environment, problems);
+  const webhooks = readWebhooks(file.webhooks, environment, problems, String(values.http_namespace));
   checkTogether(values, problems);
   checkGuard({ ...values, http }, file, problems);
   checkObserved(values, http.routes, problems);

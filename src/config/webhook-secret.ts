@@ -8,12 +8,12 @@ import { readErrorReason } from "../base/file-text.ts";
 import { trimInput } from "./input-schema.ts";
 
 /** Whose way of signing a webhook follows. */
-export const WEBHOOK_SCHEMES = ["standard", "stripe", "github", "shopify", "slack", "paddle"] as const;
+export const WEBHOOK_SCHEMES = ["standard", "stripe", "github", "shopify", "slack", "paddle", "hmac"] as const;
 export type WebhookScheme = (typeof WEBHOOK_SCHEMES)[number];
 
 export type WebhookSecret =
-  /** Known to both sides: the key of an HMAC. */
-  | { readonly kind: "shared"; readonly key: Buffer }
+  /** Known to both sides: the key of an HMAC. `textKey` is a second key to try: the undecoded secret. */
+  | { readonly kind: "shared"; readonly key: Buffer; readonly textKey?: Buffer }
   /** The sender's public key, ed25519. */
   | { readonly kind: "public"; readonly key: KeyObject };
 
@@ -25,20 +25,21 @@ const PUBLIC_KEY_BYTES = 32;
 const CALLED: Readonly<Record<WebhookScheme, string>> = {
   standard: "the endpoint's signing secret (whsec_…) or the sender's public key (whpk_…)",
   stripe: "the endpoint's signing secret, whsec_…",
-  github: "the text in the field Secret of the webhook",
+  github: "the value of the webhook's Secret field",
   shopify: "the app's client secret",
   slack: "the app's Signing Secret",
   paddle: "the notification destination's secret key, pdl_ntfset_…",
+  hmac: "the sender's signing secret",
 };
 
 /** Other secrets of the same senders, which sign nothing. */
 const OTHER_SECRETS: readonly (readonly [begin: RegExp, name: string])[] = [
   [/^whsk_/, "the sender's private key"],
-  [/^[srp]k_(live|test)_/, "an API key of Stripe"],
-  [/^(gh[a-z]|github_pat)_/, "an access token of GitHub"],
-  [/^shp(at|ca|pa|ua)_/, "an access token of Shopify"],
-  [/^(xox[a-z]|xapp)-/, "a token of Slack"],
-  [/^pdl_\w*apikey_/, "an API key of Paddle"],
+  [/^[srp]k_(live|test)_/, "a Stripe API key"],
+  [/^(gh[a-z]|github_pat)_/, "a GitHub access token"],
+  [/^shp(at|ca|pa|ua)_/, "a Shopify access token"],
+  [/^(xox[a-z]|xapp)-/, "a Slack token"],
+  [/^pdl_\w*apikey_/, "a Paddle API key"],
 ];
 
 /** Where a secret is kept: `env:NAME` or `file:PATH`. */
@@ -54,7 +55,7 @@ export function parseSecretPlaces(text: string): readonly SecretPlace[] {
     const [, kind = "", name = ""] = /^(env|file):\s*(.+)$/is.exec(part.trim()) ?? [];
     if (/^file$/i.test(kind)) return { kind: "file", name };
     if (/^env$/i.test(kind) && /^[A-Za-z_]\w*$/.test(name)) return { kind: "env", name };
-    throw new Error("must be env:NAME of a variable or file:PATH, and not the secret itself");
+    throw new Error("must be env:NAME or file:PATH, not the secret itself");
   });
 }
 
@@ -70,7 +71,7 @@ export function readSecret(
   const place = `${kind}:${name}`;
   const text = trimInput((kind === "env" ? environment[name] : readSecretFile(name)) ?? "");
   if (text === "")
-    throw new Error(`${place} ${kind === "env" ? "is not set" : "is empty"}: put ${CALLED[scheme]} there`);
+    throw new Error(`${place} ${kind === "env" ? "is not set" : "is empty"}: set it to ${CALLED[scheme]}`);
   try {
     return parseSecret(text, scheme);
   } catch (error) {
@@ -87,25 +88,34 @@ function readSecretFile(path: string): string {
 }
 
 function parseSecret(text: string, scheme: WebhookScheme): WebhookSecret {
-  const other = OTHER_SECRETS.find(([begin]) => begin.test(text))?.[1];
-  if (other !== undefined) throw new Error(`holds ${other}: put ${CALLED[scheme]} there`);
+  // Any sender may use the hmac scheme, and its signing secret may have one of these prefixes.
+  const other = scheme === "hmac" ? undefined : OTHER_SECRETS.find(([begin]) => begin.test(text))?.[1];
+  if (other !== undefined) throw new Error(`contains ${other}: set it to ${CALLED[scheme]}`);
   if (scheme === "standard" && text.startsWith("whpk_")) return { kind: "public", key: readPublicKey(text.slice(5)) };
-  const key = scheme === "standard" ? readStandardKey(text) : Buffer.from(text);
-  if (key.length >= SECRET_BYTES_MIN) return { kind: "shared", key };
-  throw new Error(`is shorter than ${SECRET_BYTES_MIN} bytes and can be guessed: have a longer one made`);
+  const textKey = Buffer.from(text);
+  const decoded = scheme === "standard" ? readStandardKey(text) : undefined;
+  if ((decoded ?? textKey).length < SECRET_BYTES_MIN) {
+    throw new Error(`is shorter than ${SECRET_BYTES_MIN} bytes and can be guessed: generate a longer secret`);
+  }
+  return decoded === undefined ? { kind: "shared", key: textKey } : { kind: "shared", key: decoded, textKey };
 }
 
-/** Some senders leave out the prefix, and others write `v1,` before it. */
-function readStandardKey(text: string): Buffer {
-  const key = readBase64(text.replace(/^(v1,)?whsec_/, ""));
-  if (key === undefined) throw new Error(`is not base64 behind whsec_: copy ${CALLED.standard} as a whole`);
+/**
+ * Decodes a Standard Webhooks secret. Some senders omit the prefix, and others put `v1,` before it. Returns undefined
+ * if only the text itself can be the key, as with Polar's older secrets.
+ */
+function readStandardKey(text: string): Buffer | undefined {
+  const encoded = text.replace(/^(v1,)?whsec_/, "");
+  const key = /^[\w+/-]+=*$/.test(encoded) ? Buffer.from(encoded, "base64") : undefined;
+  if (encoded === text) return key !== undefined && key.length >= SECRET_BYTES_MIN ? key : undefined;
+  if (key === undefined) throw new Error("is not base64 after whsec_: copy the complete signing secret");
   return key;
 }
 
 function readPublicKey(text: string): KeyObject {
   const key = readBase64(text);
   if (key?.length !== PUBLIC_KEY_BYTES) {
-    throw new Error(`is not base64 of ${PUBLIC_KEY_BYTES} bytes behind whpk_: copy the sender's public key as a whole`);
+    throw new Error(`is not ${PUBLIC_KEY_BYTES} bytes of base64 after whpk_: copy the complete public key`);
   }
   return createPublicKey({ key: { kty: "OKP", crv: "Ed25519", x: key.toString("base64url") }, format: "jwk" });
 }

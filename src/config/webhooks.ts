@@ -1,10 +1,14 @@
 /** The part `webhooks` of the settings file: from whom they are taken, and where the service takes them. */
+
+import type { JsonPointer } from "../base/json-pointer.ts";
 import { NAMESPACE_PATTERN, TOMBSTONE_MS_MAX, WAIT_MS_MAX } from "../base/limits.ts";
 import { type DurationMs, durationMs } from "../base/units.ts";
 import { optional } from "./http-routes.ts";
 import { inputSchema } from "./input-schema.ts";
 import { readFields, readList, readMapping, setting } from "./setting.ts";
 import { duration, oneOf } from "./values.ts";
+import { parsePayloadField } from "./webhook-fields.ts";
+import { type HmacSettings, hmacFields } from "./webhook-hmac.ts";
 import {
   parseSecretPlaces,
   readSecret,
@@ -18,13 +22,17 @@ const SECOND = 1000;
 const HOUR = 3600 * SECOND;
 const PATH_LENGTH_MAX = 128;
 
-/** Names of a JSON pointer, from the outermost to the innermost. */
-export type PointerNames = readonly string[];
+/** How a sender signs. `endpoint_id` is its id for this endpoint if it signs that too, or empty. */
+export type SigningSettings = { readonly endpoint_id: string } & (
+  | { readonly scheme: Exclude<WebhookScheme, "hmac">; readonly hmac?: undefined }
+  | { readonly scheme: "hmac"; readonly hmac: HmacSettings }
+);
 
 /** One path at which a sender's webhooks arrive. */
-export interface WebhookSettings {
+export type WebhookSettings = SigningSettings & DeliverySettings;
+
+interface DeliverySettings {
   readonly path: string;
-  readonly scheme: WebhookScheme;
   /** A delivery has to fit one of them. */
   readonly secrets: readonly WebhookSecret[];
   /** Where each of them is kept. */
@@ -33,10 +41,14 @@ export interface WebhookSettings {
   readonly upstream: string;
   /** Namespace of their records. */
   readonly namespace: string;
+  /** False if `namespace` is inherited from `http_namespace`. */
+  readonly isNamespaceSet: boolean;
   /** What the deliveries are about; undefined = they are not ordered. */
-  readonly stream: PointerNames | undefined;
+  readonly stream: JsonPointer | undefined;
   /** The place of a delivery in its stream; there if `stream` is. */
-  readonly sequence: PointerNames | undefined;
+  readonly sequence: JsonPointer | undefined;
+  /** The event types that are ordered; undefined for all. */
+  readonly events: readonly string[] | undefined;
   /** `newer`: what is older than the last one is left out; `next`: each number has its turn. */
   readonly order: "newer" | "next";
   /** How far the time that the sender signs may lie from now, either way. */
@@ -45,8 +57,6 @@ export interface WebhookSettings {
   readonly wait: DurationMs;
   /** How long an event is known after the service has taken it. */
   readonly remember: DurationMs;
-  /** What the sender calls this endpoint, where it signs that too; or empty. */
-  readonly endpoint_id: string;
 }
 
 /** Senders that sign the time at which they send. */
@@ -54,25 +64,32 @@ const TIMED: ReadonlySet<WebhookScheme> = new Set(["standard", "stripe", "slack"
 
 /** How long a delivery waits by default, ms: a little less than its sender, who may not come again. */
 const WAIT_MS: Readonly<Record<WebhookScheme, number>> = {
-  ...{ standard: 10_000, stripe: 8000, github: 8000, shopify: 3500, slack: 2000, paddle: 3500 },
+  standard: 10_000,
+  stripe: 8000,
+  github: 8000,
+  shopify: 3500,
+  slack: 2000,
+  paddle: 3500,
+  hmac: 2000,
 };
 
 /** Built when it is needed: most sidecars take no webhooks. */
 function fieldsOfWebhook() {
   const schemes = { svix: "standard", standardwebhooks: "standard", "standard-webhooks": "standard" } as const;
   return {
-    path: setting(inputSchema(parsePath), "", "Where they arrive."),
-    scheme: setting(oneOf(WEBHOOK_SCHEMES, schemes), "", "Whose way of signing they follow."),
-    secrets: setting(inputSchema(parseSecretPlaces, { list: true }), "", "Where their secrets are kept."),
-    upstream: setting(optional(inputSchema(parsePath)), "", "Where the service takes them, if not at the same path."),
-    namespace: setting(inputSchema(parseNamespace), "default", "Namespace of their records."),
-    stream: setting(inputSchema(parsePointer), "", "What they are about."),
-    sequence: setting(inputSchema(parsePointer), "", "Their place in the stream."),
-    order: setting(oneOf(["newer", "next"]), "newer", "Which of a stream the service gets."),
-    tolerance: setting(duration({ min: SECOND, max: HOUR }), "5m", "How far the signed time may lie from now."),
-    wait: setting(optional(duration({ min: 0, max: WAIT_MS_MAX })), "", "How long one waits for its turn."),
-    remember: setting(duration({ min: HOUR, max: TOMBSTONE_MS_MAX }), "30d", "How long an event is known."),
-    endpoint_id: setting(inputSchema(parseEndpointId), "", "What the sender calls this endpoint."),
+    path: setting(inputSchema(parsePath), "", "Path that the sender posts to."),
+    scheme: setting(oneOf(WEBHOOK_SCHEMES, schemes), "", "The sender's signature scheme."),
+    secrets: setting(inputSchema(parseSecretPlaces, { list: true }), "", "Where the signing secrets are stored."),
+    upstream: setting(optional(inputSchema(parsePath)), "", "Path of the upstream's handler; `path` by default."),
+    namespace: setting(optional(inputSchema(parseNamespace)), "", "Record namespace; `http_namespace` by default."),
+    stream: setting(optional(inputSchema(parsePayloadField)), "", "Field that identifies the event's subject."),
+    sequence: setting(optional(inputSchema(parsePayloadField)), "", "Field with the sequence number or timestamp."),
+    events: setting(inputSchema(parseEvents, { list: true }), "", "Event types that are ordered; all by default."),
+    order: setting(oneOf(["newer", "next"]), "newer", "`newer` drops older events; `next` waits for each number."),
+    tolerance: setting(duration({ min: SECOND, max: HOUR }), "5m", "Maximum skew of the signed timestamp."),
+    wait: setting(optional(duration({ min: 0, max: WAIT_MS_MAX })), "", "How long a blocked delivery waits."),
+    remember: setting(duration({ min: HOUR, max: TOMBSTONE_MS_MAX }), "30d", "How long an event is deduplicated."),
+    endpoint_id: setting(inputSchema(parseEndpointId), "", "The sender's id for this endpoint."),
   };
 }
 
@@ -81,55 +98,67 @@ export function readWebhooks(
   content: unknown,
   environment: Readonly<Record<string, string | undefined>>,
   problems: string[],
+  httpNamespace = "default",
 ): readonly WebhookSettings[] {
   const webhooks = readList(content, "webhooks", problems).flatMap((one, index): WebhookSettings[] => {
     const label = `webhooks[${index}]`;
     const found = problems.length;
     const given = readMapping(one, label, problems);
-    const fields = readFields(fieldsOfWebhook(), given, { label, problems });
+    const nested = Object.keys(hmacFields());
+    const { scheme, ...fields } = readFields(fieldsOfWebhook(), given, { label, nested, problems });
+    const signing =
+      scheme === "hmac"
+        ? { scheme, hmac: readFields(hmacFields(), given, { label, nested: Object.keys(given), problems }) }
+        : { scheme };
     if (problems.length > found) return [];
-    checkTogether(fields, { given, label, problems });
     const secrets = fields.secrets.flatMap((place) => {
       try {
-        return [readSecret(place, fields.scheme, environment)];
+        return [readSecret(place, scheme, environment)];
       } catch (error) {
         problems.push(`${label}.secrets: ${error instanceof Error ? error.message : "cannot be read"}`);
         return [];
       }
     });
-    const { upstream = fields.path, wait = durationMs(WAIT_MS[fields.scheme]) } = fields;
-    return [{ ...fields, upstream, wait, secrets, secret_places: fields.secrets }];
+    const webhook = {
+      ...fields,
+      ...signing,
+      upstream: fields.upstream ?? fields.path,
+      wait: fields.wait ?? durationMs(WAIT_MS[scheme]),
+      namespace: fields.namespace ?? httpNamespace,
+      isNamespaceSet: fields.namespace !== undefined,
+      secrets,
+      secret_places: fields.secrets,
+    };
+    for (const conflict of conflictsIn(webhook, given)) problems.push(`${label}.${conflict}`);
+    return [webhook];
   });
   for (const [path, same] of Map.groupBy(webhooks, (webhook) => webhook.path.toLowerCase())) {
     if (same.length > 1)
-      problems.push(`webhooks: ${path} is there ${same.length} times: keep one, with the secrets of all`);
+      problems.push(`webhooks: ${path} appears ${same.length} times: keep one entry and list all secrets in it`);
   }
   return webhooks;
 }
 
-interface Given {
-  /** The fields that are in the file. */
-  readonly given: Readonly<Record<string, unknown>>;
-  readonly label: string;
-  readonly problems: string[];
-}
-
-/** Checks fields that depend on each other. */
-function checkTogether(
-  { scheme, stream, sequence }: Pick<WebhookSettings, "scheme" | "stream" | "sequence">,
-  { given, label, problems }: Given,
-): void {
-  if (stream !== undefined && sequence === undefined) {
-    problems.push(`${label}.stream: needs sequence: where is the number or the instant that grows?`);
+/** Checks fields that depend on each other. `given` is the entry as it is written in the file. */
+function* conflictsIn(webhook: WebhookSettings, given: Readonly<Record<string, unknown>>): Generator<string> {
+  const { scheme, hmac, stream, sequence, events } = webhook;
+  if (stream === undefined) {
+    const field = sequence === undefined ? ["order", "events"].find((name) => name in given) : "sequence";
+    if (field !== undefined) yield `${field}: needs stream, the field that identifies the event's subject`;
+  } else {
+    if (sequence === undefined) yield "stream: needs sequence, the field with an increasing number or timestamp";
+    if (hmac?.id.kind === "none") yield "stream: cannot order events with id: none. Remove stream, or change id";
+    if ("events" in given && events === undefined) yield "events: must list at least one event type, such as [issues]";
   }
-  if (stream === undefined && (sequence !== undefined || "order" in given)) {
-    problems.push(`${label}.${sequence === undefined ? "order" : "sequence"}: needs stream: what has this order?`);
-  }
-  if ("tolerance" in given && !TIMED.has(scheme)) {
-    problems.push(`${label}.tolerance: leave it out, since ${scheme} signs no time`);
-  }
-  if ("endpoint_id" in given && scheme !== "standard") {
-    problems.push(`${label}.endpoint_id: leave it out, since only standard signs it`);
+  if ("endpoint_id" in given && scheme !== "standard") yield "endpoint_id: applies only to scheme: standard. Remove it";
+  if (hmac === undefined) {
+    if ("tolerance" in given && !TIMED.has(scheme)) yield `tolerance: ${scheme} does not sign a timestamp. Remove it`;
+    for (const name of Object.keys(hmacFields())) {
+      if (name in given) yield `${name}: applies only to scheme: hmac. Remove it`;
+    }
+  } else if (hmac.timestamp === undefined) {
+    if ("tolerance" in given) yield "tolerance: needs timestamp: header:NAME";
+    if (hmac.signed.includes("{timestamp}")) yield "signed: contains {timestamp}, which needs timestamp: header:NAME";
   }
 }
 
@@ -140,23 +169,17 @@ function parsePath(text: string): string {
 
 function parseNamespace(text: string): string {
   if (NAMESPACE_PATTERN.test(text)) return text;
-  throw new Error("must be a name in small letters, digits and . _ -, such as payments");
+  throw new Error("must contain only lowercase letters, digits and . _ -, such as payments");
 }
 
-function parsePointer(text: string): PointerNames | undefined {
+function parseEvents(text: string): readonly string[] | undefined {
   if (text === "") return undefined;
-  const [, pointer] = /^json:\s*((?:\/(?:[^~/]|~[01])*)+)$/i.exec(text) ?? [];
-  if (pointer !== undefined) {
-    const names = pointer.slice(1).split("/");
-    return names.map((name) => name.replaceAll("~1", "/").replaceAll("~0", "~"));
-  }
-  if (/^header:/i.test(text)) throw new Error("must be in the body, which is signed: json: and a JSON pointer");
-  const meant = /^(?:json:)?(?:\$\.|\.|\/)?([\w-]+(?:[./][\w-]+)*)$/i.exec(text)?.[1];
-  const example = meant === undefined ? "such as json:/order/id" : `write json:/${meant.replaceAll(".", "/")}`;
-  throw new Error(`must be json: and a JSON pointer: ${example}`);
+  const types = text.split(",").map((type) => type.trim());
+  if (types.every((type) => /^[^*=]+$/.test(type))) return types;
+  throw new Error("must list exact event types without wildcards, such as [issues] or [orders/updated]");
 }
 
 function parseEndpointId(text: string): string {
   if (/^[!-~]{0,128}$/.test(text) && !text.includes(".")) return text;
-  throw new Error("must be the id that the sender shows for this endpoint, without a point");
+  throw new Error("must be the sender's id for this endpoint, without dots");
 }

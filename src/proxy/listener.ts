@@ -14,7 +14,6 @@ import { mayUpgrade, passUpgrade } from "./http/upgrade.ts";
 import { Upstream } from "./http/upstream.ts";
 import { openObserver } from "./observe/observer.ts";
 import { watchRoutes } from "./reload.ts";
-import { webhookFinder } from "./webhooks/paths.ts";
 import { openWebhooks } from "./webhooks/webhooks.ts";
 
 /** How long a connection stays open for the next request, ms: longer than balancers in front keep theirs. */
@@ -50,12 +49,11 @@ export async function startGuardServer(deps: ServiceDeps, environment: Environme
   let { routes } = settings.http;
   const upstream = new Upstream(settings.http_upstream);
   const webhooks = openWebhooks(deps, upstream);
-  const findWebhook = webhookFinder(settings.webhooks);
   const guard = openGuard(deps, upstream);
   const observer = openObserver(deps, upstream);
   const serve = (request: IncomingMessage, response: ServerResponse) => {
     if (stopping.aborted) response.shouldKeepAlive = false;
-    if (hasUnknownEnd(request) || webhooks(request, response)) return;
+    if (hasUnknownEnd(request) || webhooks.serve(request, response)) return;
     const route = findRoute(routes, request);
     if (route !== undefined && isGuarded(route, request)) guard(request, response, route);
     else if (route?.mode === "observe") observer.observe(request, response, route);
@@ -67,12 +65,14 @@ export async function startGuardServer(deps: ServiceDeps, environment: Environme
     }
   };
   const mayChange = (request: IncomingMessage) =>
-    mayUpgrade(request) && findWebhook(request) === undefined && !isGuarded(findRoute(routes, request), request);
+    mayUpgrade(request) && !webhooks.handles(request) && !isGuarded(findRoute(routes, request), request);
   const server = createServer({ ...OPTIONS, shouldUpgradeCallback: mayChange }, serve);
   server.maxHeadersCount = 0;
   server.on("upgrade", (request, socket, first) => passUpgrade(request, socket, upstream, first));
   refuseMalformed(server, deps.http);
-  formatProblemsByRoute(server, (request) => (findWebhook(request) ? undefined : findRouteForErrors(routes, request)));
+  formatProblemsByRoute(server, (request) =>
+    webhooks.handles(request) ? undefined : findRouteForErrors(routes, request),
+  );
   server.on("checkContinue", serve);
   server.on("checkExpectation", serve);
   const address = await listenWith(server, { listen: settings.http_listen, setting: variableName("http_listen") });

@@ -224,7 +224,7 @@ export class GuardedAttempt {
 
   async #renew(): Promise<void> {
     const { token = "", address, leaseMs, caller } = this.#started;
-    const request = { address, fencingToken: token, leaseMs: String(leaseMs) };
+    const request = { address, fencingToken: token, leaseMs: String(leaseMs), endLease: false };
     const result = await call(this.#deps, ["Renew", RPC.Renew], { request, caller });
     if (this.#isOver) return;
     if ("response" in result && result.response.outcome !== "RENEWED") {

@@ -33,6 +33,7 @@ export class WebhookCounters {
 
   /** Shows a path with zeros, so that its first refusal is an increase. */
   add(path: string): void {
+    if (this.#byPath.has(path)) return;
     this.#byPath.set(path, new Map(Object.keys(WEBHOOK_RESULTS).map((result) => [result, 0])));
   }
 

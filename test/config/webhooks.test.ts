@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import type { Environment } from "../../src/config/load.ts";
+import { type Environment, loadSettings } from "../../src/config/load.ts";
 import { readWebhooks } from "../../src/config/webhooks.ts";
 import { parseYaml } from "../../src/config/yaml.ts";
 import { freshFolder } from "../support/sidecar.ts";
@@ -33,6 +33,13 @@ function github(...lines: readonly string[]): string {
   return `webhooks:\n  - ${all.join("\n    ")}\n`;
 }
 
+function hmac(fields: object): string {
+  const entry = { path: "/a", scheme: "hmac", secrets: "env:GITHUB_SECRET", signature: "header:x-sig", id: "body" };
+  return JSON.stringify({ webhooks: [{ ...entry, ...fields }] });
+}
+
+const ORDERED = ["stream: json:/issue/id", "sequence: json:/issue/updated_at"];
+
 describe("webhooks in the settings file", () => {
   it("need a path, a scheme and a secret, and have a default for the rest", () => {
     const [webhook] = load(github());
@@ -58,7 +65,9 @@ describe("webhooks in the settings file", () => {
   it("read whsec_ as base64 for the scheme standard, and as it stands for Stripe", () => {
     const text = "webhooks: [{path: /a, scheme: standard, secrets: env:A}, {path: /b, scheme: stripe, secrets: env:B}]";
     const [standard, stripe] = load(text, { A: SENDER_SECRETS.standard, B: SENDER_SECRETS.stripe });
-    expect(standard?.secrets).toEqual([{ kind: "shared", key: Buffer.alloc(24, "standard") }]);
+    expect(standard?.secrets).toEqual([
+      { kind: "shared", key: Buffer.alloc(24, "standard"), textKey: Buffer.from(SENDER_SECRETS.standard) },
+    ]);
     expect(stripe?.secrets).toEqual([{ kind: "shared", key: Buffer.from(SENDER_SECRETS.stripe) }]);
     expect(load(text, { A: new KeyedSender().publicKey, B: SENDER_SECRETS.stripe })[0]?.secrets[0]?.kind).toBe(
       "public",
@@ -73,19 +82,48 @@ describe("webhooks in the settings file", () => {
     [github("secret: x"), /^webhooks\[0\]\.secret: is not known here: did you mean secrets\?$/],
     [github().replace("/hooks/github", "hooks?x=1"), /path: must be a path .* such as \/hooks\/github$/],
     [github().replace("scheme: github", "scheme: svix"), /scheme: .*: write standard, not svix$/],
-    [github("stream: json:/issue/id"), /stream: needs sequence: where is the number or the instant that grows\?$/],
+    [github("stream: json:/issue/id"), /stream: needs sequence, the field with an increasing number or timestamp$/],
     [github("sequence: json:/issue/id"), /sequence: needs stream/],
+    [github("events: [issues]"), /events: needs stream/],
+    [github(...ORDERED, "events: []"), /events: must list at least one event type/],
+    [github(...ORDERED, "events: [orders/*]"), /events: must list exact event types/],
+    [github("id: body"), /id: applies only to scheme: hmac/],
+    [hmac({ id: undefined }), /id: must be header:NAME, json:\/POINTER, body/],
+    [hmac({ signature: undefined }), /signature: must be header: followed by a header name/],
+    [hmac({ signed: "v0" }), /signed: must contain \{body\}/],
+    [hmac({ signed: "{url}{body}" }), /signed: \{url\} is unknown/],
+    [hmac({ signed: "{timestamp}{body}" }), /signed: .* needs timestamp/],
+    [hmac({ tolerance: "1m" }), /tolerance: needs timestamp/],
+    [hmac({ algoritm: "sha1" }), /algoritm: .* algorithm\?/],
+    [hmac({ id: "none", stream: "json:/a", sequence: "json:/b" }), /stream: cannot order events with id: none/],
     [github("order: next"), /order: needs stream/],
     [
       github("stream: issue.id", "sequence: json:/at"),
-      /stream: must be json: and a JSON pointer: write json:\/issue\/id$/,
+      /stream: must be json: followed by a JSON pointer: use json:\/issue\/id$/,
     ],
-    [github("tolerance: 1m"), /tolerance: leave it out, since github signs no time$/],
-    [github("endpoint_id: ep_1"), /endpoint_id: leave it out, since only standard signs it$/],
-    [github() + github().replace("webhooks:\n", ""), /^webhooks: \/hooks\/github is there 2 times: keep one/],
+    [github("tolerance: 1m"), /tolerance: github does not sign a timestamp\. Remove it$/],
+    [github("endpoint_id: ep_1"), /endpoint_id: applies only to scheme: standard\. Remove it$/],
+    [github() + github().replace("webhooks:\n", ""), /^webhooks: \/hooks\/github appears 2 times: keep one/],
   ])("say what mends %j", (text, problem) => {
     expect(problemsOf(text)).toEqual([expect.stringMatching(problem)]);
   });
+});
+
+it.each([
+  [github(...ORDERED), ["webhooks[0].events"]],
+  [github(...ORDERED, "events: [issues]"), []],
+  [github(...ORDERED, "order: next"), []],
+  [hmac({ timestamp: "header:x-time" }), ["webhooks[0].timestamp"]],
+])("%j causes warnings about %j", (text, names) => {
+  const file = join(folder.path, "warnings.yaml");
+  writeFileSync(file, text);
+  const environment = {
+    ...SECRETS,
+    ONCEWARD_CONFIG: file,
+    ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+    ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:3000",
+  };
+  expect(loadSettings(environment, parseYaml).hints.map(({ name }) => name)).toEqual(names);
 });
 
 describe("a secret of a webhook that cannot be used", () => {
@@ -93,13 +131,17 @@ describe("a secret of a webhook that cannot be used", () => {
     problemsOf(github().replace("scheme: github", `scheme: ${scheme}`), { GITHUB_SECRET: secret });
 
   it.each([
-    ["github", undefined, /env:GITHUB_SECRET is not set: put the text in the field Secret of the webhook there$/],
-    ["github", "easy-12345", /is shorter than 16 bytes and can be guessed: have a longer one made$/],
-    ["stripe", "sk_live_0123456789abcdef", /holds an API key of Stripe: put the endpoint's signing secret, whsec_…/],
-    ["slack", "xoxb-0123456789-abcdef", /holds a token of Slack: put the app's Signing Secret there$/],
-    ["standard", "whsec_not base64 at all", /is not base64 behind whsec_/],
-    ["standard", `whsk_${Buffer.alloc(32).toString("base64")}`, /holds the sender's private key/],
-    ["standard", `whpk_${Buffer.alloc(31).toString("base64")}`, /is not base64 of 32 bytes behind whpk_/],
+    ["github", undefined, /env:GITHUB_SECRET is not set: set it to the value of the webhook's Secret field$/],
+    ["github", "easy-12345", /is shorter than 16 bytes and can be guessed: generate a longer secret$/],
+    [
+      "stripe",
+      "sk_live_0123456789abcdef",
+      /contains a Stripe API key: set it to the endpoint's signing secret, whsec_…/,
+    ],
+    ["slack", "xoxb-0123456789-abcdef", /contains a Slack token: set it to the app's Signing Secret$/],
+    ["standard", "whsec_not base64 at all", /is not base64 after whsec_/],
+    ["standard", `whsk_${Buffer.alloc(32).toString("base64")}`, /contains the sender's private key/],
+    ["standard", `whpk_${Buffer.alloc(31).toString("base64")}`, /is not 32 bytes of base64 after whpk_/],
   ])("of %s, %j, is refused with what to write, and not shown", (scheme, secret, problem) => {
     const [said = "", ...more] = bad(scheme, secret);
     expect(said).toMatch(problem);
@@ -110,9 +152,7 @@ describe("a secret of a webhook that cannot be used", () => {
   it("is refused when it stands in the settings themselves, and not shown", () => {
     const said = problemsOf(github().replace("env:GITHUB_SECRET", "ein-geheimnis-von-gestern"));
     expect(said).toEqual([
-      expect.stringMatching(
-        /^webhooks\[0\]\.secrets: must be env:NAME of a variable or file:PATH, and not the secret itself$/,
-      ),
+      expect.stringMatching(/^webhooks\[0\]\.secrets: must be env:NAME or file:PATH, not the secret itself$/),
     ]);
     expect(said.join()).not.toContain("geheimnis");
   });

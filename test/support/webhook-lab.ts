@@ -8,8 +8,8 @@ import { startSidecar } from "../../src/app/sidecar.ts";
 import { loadSettings } from "../../src/config/load.ts";
 import type { WebhookScheme } from "../../src/config/webhook-secret.ts";
 import { parseYaml } from "../../src/config/yaml.ts";
-import { silentLogger } from "../../src/telemetry/logger.ts";
-import { freshFolder } from "./sidecar.ts";
+import { openLogger } from "../../src/telemetry/logger.ts";
+import { freshFolder, startProcess } from "./sidecar.ts";
 import { SENDER_SECRETS, type Sent, sendAs } from "./webhook-senders.ts";
 
 interface Received {
@@ -24,6 +24,10 @@ type Answer = (received: Received, response: ServerResponse) => void | Promise<v
 export interface WebhookLab {
   /** What the service got, in the order in which it came. */
   readonly received: readonly Received[];
+  /** The log lines of the sidecar. */
+  readonly logged: readonly Readonly<Record<string, unknown>>[];
+  /** The address of its gRPC listener. */
+  readonly listen: string;
   /** What the service does from now on; it answers 200 until told otherwise. */
   answer: Answer;
   /** Delivers to a path of the sidecar. */
@@ -35,13 +39,28 @@ export interface WebhookLab {
   stop(): Promise<void>;
 }
 
-/**
- * @param webhooks entries of the settings file without their secrets, which are those of `SENDER_SECRETS`
- * @param store where records live; a folder that is removed in the end where nothing is said
- */
+interface LabOptions {
+  /** Further contents of the settings file. The default store is a temporary folder. */
+  readonly settings?: Readonly<Record<string, unknown>>;
+  /** Further environment variables. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** The source tree of a release to run, in its own process, instead of this build. */
+  readonly tree?: string;
+}
+
+async function startReleased(tree: string, environment: Readonly<Record<string, string>>) {
+  const sidecar = await startProcess(environment, [process.execPath, join(tree, "src/main.ts"), "serve"]);
+  const stop = async () => {
+    sidecar.signal("SIGTERM");
+    await sidecar.exited;
+  };
+  return { ...sidecar.ready, stop };
+}
+
+/** @param webhooks entries of the settings file without their secrets, which are those of `SENDER_SECRETS` */
 export async function openWebhookLab(
-  webhooks: readonly Readonly<Record<string, string>>[],
-  store?: string,
+  webhooks: readonly Readonly<Record<string, unknown>>[],
+  { settings, env, tree }: LabOptions = {},
 ): Promise<WebhookLab> {
   const received: Received[] = [];
   const service = createServer(async (incoming, response) => {
@@ -54,20 +73,27 @@ export async function openWebhookLab(
   const folder = freshFolder();
   const file = join(folder.path, "onceward.yaml");
   const entries = webhooks.map((webhook) => ({ secrets: `env:${String(webhook.scheme).toUpperCase()}`, ...webhook }));
-  writeFileSync(file, JSON.stringify({ store: store ?? `embedded:${folder.path}/store`, webhooks: entries }));
+  writeFileSync(file, JSON.stringify({ store: `embedded:${folder.path}/store`, ...settings, webhooks: entries }));
   const secrets = Object.entries(SENDER_SECRETS).map(([scheme, secret]) => [scheme.toUpperCase(), secret]);
-  const { settings } = loadSettings(
-    {
-      ...Object.fromEntries(secrets),
-      ...{ ONCEWARD_CONFIG: file, ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0" },
-      ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
-      ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${(service.address() as AddressInfo).port}`,
-    },
-    parseYaml,
-  );
-  const sidecar = await startSidecar(settings, { logger: silentLogger });
+  const environment = {
+    ...Object.fromEntries(secrets),
+    ...env,
+    ONCEWARD_CONFIG: file,
+    ONCEWARD_LISTEN: "127.0.0.1:0",
+    ONCEWARD_OPS_LISTEN: "127.0.0.1:0",
+    ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+    ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${(service.address() as AddressInfo).port}`,
+  };
+  const logged: Record<string, unknown>[] = [];
+  const logger = openLogger({ level: "info", out: { write: (line) => void logged.push(JSON.parse(line)) } });
+  const sidecar =
+    tree === undefined
+      ? await startSidecar(loadSettings(environment, parseYaml).settings, { logger })
+      : await startReleased(tree, environment);
   const lab: WebhookLab = {
     received,
+    logged,
+    listen: sidecar.listen,
     answer: (_received, response) => void response.end("done"),
     deliver: (path, { headers, body }, init) =>
       fetch(`http://${sidecar.http}${path}`, { method: "POST", headers, body: new Uint8Array(body), ...init }),
@@ -100,4 +126,21 @@ export async function openWebhookLab(
 export function sendNow(scheme: WebhookScheme, payload: object | string, id?: string): Sent {
   const body = typeof payload === "string" ? payload : JSON.stringify(payload);
   return sendAs(scheme, { body, at: Math.floor(Date.now() / 1000), ...(id !== undefined && { id }) });
+}
+
+/** Delivers in turn. Each result is `attempt N` if the service received the delivery, otherwise the status. */
+export async function deliverAll(
+  lab: WebhookLab,
+  path: string,
+  ...deliveries: readonly (Sent | Promise<Sent>)[]
+): Promise<(string | number)[]> {
+  const results = [];
+  for (const sent of deliveries) {
+    const before = lab.received.length;
+    const response = await lab.deliver(path, await sent);
+    await response.arrayBuffer();
+    const received = lab.received[before];
+    results.push(received ? `attempt ${received.headers["onceward-attempt"] ?? "unrecorded"}` : response.status);
+  }
+  return results;
 }

@@ -23,7 +23,16 @@ export const SENDER_SECRETS: Readonly<Record<WebhookScheme, string>> = {
   shopify: "0123456789abcdef0123456789abcdef",
   slack: "fedcba9876543210fedcba9876543210",
   paddle: "pdl_ntfset_01hv8x29_0123456789abcdefghijklmn",
+  hmac: "0123456789abcdef-signing-secret",
 };
+
+/** The settings that match what {@link sendAs} sends for the hmac scheme. */
+export const HMAC_SENDER = {
+  signature: "header:x-signature",
+  signed: "{timestamp}.{body}",
+  timestamp: "header:x-timestamp",
+  id: "json:/id",
+} as const;
 
 /** One delivery, with a signature for each secret, as senders make them while they change theirs. */
 export function sendAs(
@@ -52,6 +61,7 @@ export function sendAs(
       "x-shopify-hmac-sha256": Buffer.from(first, "hex").toString("base64"),
     }),
     slack: () => ({ "x-slack-request-timestamp": `${at}`, "x-slack-signature": `v0=${hex(`v0:${at}:`)[0]}` }),
+    hmac: () => ({ "x-timestamp": `${at}`, "x-signature": hex(`${at}.`)[0] ?? "" }),
     paddle: () => ({ "paddle-signature": [`ts=${at}`, ...hex(`${at}:`).map((mac) => `h1=${mac}`)].join(";") }),
   };
   return { headers: { "content-type": "application/json", ...headersOf[scheme]() }, body };

@@ -1,53 +1,67 @@
-/** By which id a sender knows an event, however often it delivers it. */
+/** Where each sender puts an event's id, type and subscription. */
+import { sha256 } from "../../base/sha256.ts";
+import type { EventIdSource } from "../../config/webhook-hmac.ts";
 import type { WebhookScheme } from "../../config/webhook-secret.ts";
-import type { PointerNames } from "../../config/webhooks.ts";
+import type { SigningSettings } from "../../config/webhooks.ts";
 import { type Payload, textAt } from "./payload.ts";
 import { type Delivery, headerOf } from "./schemes.ts";
 
-interface IdPlace {
-  /** Headers that hold the id, the first that is there. A delivery without one has lost it on its way. */
-  readonly headers?: readonly string[];
-  /** Pointer into the payload. Some requests of these senders are no events, and have none. */
-  readonly pointer?: PointerNames;
-}
+type Field = Extract<EventIdSource, { names: unknown }>;
 
-/**
- * Shopify's `X-Shopify-Event-Id` is not in the list: deliveries about several things, or of several topics, share it
- * where one change caused them all.
- */
-const PLACES: Readonly<Record<WebhookScheme, IdPlace>> = {
-  standard: { headers: ["webhook-id"] },
-  stripe: { pointer: ["id"] },
-  github: { headers: ["X-GitHub-Delivery"] },
-  shopify: { headers: ["X-Shopify-Webhook-Id", "Shopify-Webhook-Id"] },
-  slack: { pointer: ["event_id"] },
-  paddle: { pointer: ["event_id"] },
+const header = (...names: string[]): Field => ({ kind: "header", names });
+const json = (...names: string[]): Field => ({ kind: "json", names });
+
+/** Shopify's `X-Shopify-Event-Id` is not an id: all deliveries that one change causes share it, across topics. */
+const IDS: Readonly<Record<Exclude<WebhookScheme, "hmac">, Field>> = {
+  standard: header("webhook-id"),
+  stripe: json("id"),
+  github: header("X-GitHub-Delivery"),
+  shopify: header("X-Shopify-Webhook-Id", "Shopify-Webhook-Id"),
+  slack: json("event_id"),
+  paddle: json("event_id"),
 };
 
-export type EventId =
-  | { readonly kind: "known"; readonly id: string }
-  /** The request is no event: a command, a ping. */
-  | { readonly kind: "none" }
-  /** The header in which it should be is not there. */
-  | { readonly kind: "missing"; readonly header: string };
+const TYPES: Readonly<Record<WebhookScheme, Field>> = {
+  standard: json("type"),
+  stripe: json("type"),
+  github: header("X-GitHub-Event"),
+  shopify: header("X-Shopify-Topic", "Shopify-Topic"),
+  slack: json("event", "type"),
+  paddle: json("event_type"),
+  hmac: json("type"),
+};
 
-/** @param signedId the id that the signature covers, where the sender has it in a header */
-export function eventIdOf(
-  { scheme, signedId }: { readonly scheme: WebhookScheme; readonly signedId: string | undefined },
+export function idSourceOf(webhook: SigningSettings): EventIdSource {
+  return webhook.scheme === "hmac" ? webhook.hmac.id : IDS[webhook.scheme];
+}
+
+export function eventIdOf(source: EventIdSource, delivery: Delivery, payload: Payload | undefined): string | undefined {
+  if ("names" in source) return readField(source, delivery, payload);
+  return source.kind === "body" ? `sha256:${sha256(delivery.body).toString("hex")}` : undefined;
+}
+
+/** The name that the `events` setting is compared with. */
+export function eventTypeOf(
+  scheme: WebhookScheme,
   delivery: Delivery,
   payload: Payload | undefined,
-): EventId {
-  const { headers = [], pointer } = PLACES[scheme];
-  const found = signedId ?? (pointer === undefined ? firstOf(headers, delivery) : textAt(payload, pointer));
-  if (found !== undefined) return { kind: "known", id: found };
-  return pointer === undefined ? { kind: "missing", header: headers[0] ?? "" } : { kind: "none" };
+): string | undefined {
+  return readField(TYPES[scheme], delivery, payload);
 }
 
-/** Whether the id stands in the payload. */
-export function isIdInPayload(scheme: WebhookScheme): boolean {
-  return PLACES[scheme].pointer !== undefined;
+/** Distinguishes the copies of an event that a sender delivers under one id to several endpoints or apps. */
+export function subscriptionOf(
+  scheme: WebhookScheme,
+  delivery: Delivery,
+  payload: Payload | undefined,
+): string | undefined {
+  if (scheme === "stripe") return textAt(payload, ["api_version"]);
+  if (scheme === "slack") return textAt(payload, ["api_app_id"]);
+  const isApp = scheme === "github" && headerOf(delivery, "X-GitHub-Hook-Installation-Target-Type") === "integration";
+  return isApp ? headerOf(delivery, "X-GitHub-Hook-Installation-Target-ID") : undefined;
 }
 
-function firstOf(names: readonly string[], delivery: Delivery): string | undefined {
+function readField({ kind, names }: Field, delivery: Delivery, payload: Payload | undefined): string | undefined {
+  if (kind === "json") return textAt(payload, names);
   return names.map((name) => headerOf(delivery, name)).find((value) => value !== undefined);
 }

@@ -1,43 +1,74 @@
-/** What a delivery that is its sender's is about: which event, and where its place is. */
+/** Identifies the event in a verified delivery: its record's address and its position in a stream. */
 import { KEY_BYTES_MAX, STREAM_BYTES_MAX } from "../../base/limits.ts";
 import { sha256 } from "../../base/sha256.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
-import { eventIdOf, isIdInPayload } from "./event-id.ts";
-import { readPayload, sequenceIn, textAt } from "./payload.ts";
+import type { RecordAddress } from "../../domain/address.ts";
+import { eventIdOf, eventTypeOf, idSourceOf, subscriptionOf } from "./event-id.ts";
+import { type ParsedBody, sequenceIn, textAt } from "./payload.ts";
 import type { Delivery } from "./schemes.ts";
 
 export interface WebhookEvent {
   readonly kind: "event";
-  /** The sender's id, as the key of a record. */
-  readonly key: string;
-  /** Undefined = it is not ordered. */
-  readonly place: { readonly stream: string; readonly sequence: bigint } | undefined;
+  /** Its key is the sender's event id. */
+  readonly address: RecordAddress;
+  /** Where earlier builds recorded the event; undefined if that is `address`. */
+  readonly oldAddress: RecordAddress | undefined;
+  /** `key` replaces the address's key if another subscription received the event first. */
+  readonly subscription: { readonly name: string; readonly key: string } | undefined;
+  /** Undefined if the event is not ordered. */
+  readonly sequence: bigint | undefined;
 }
 
 type ReadEvent =
   | WebhookEvent
-  /** Its sender expects an answer, and nothing to be remembered. */
+  /** A request without an id, such as a handshake. It is forwarded and not recorded. */
   | { readonly kind: "no_event" }
   | { readonly kind: "id_missing"; readonly header: string }
   | { readonly kind: "unordered" };
 
-/** @param signedId the id that the signature covers, where the sender has it in a header */
-export function readEvent(webhook: WebhookSettings, delivery: Delivery, signedId: string | undefined): ReadEvent {
-  const { scheme, path, stream, sequence } = webhook;
-  const payload = stream !== undefined || isIdInPayload(scheme) ? readPayload(delivery.body) : undefined;
-  const found = eventIdOf({ scheme, signedId }, delivery, payload);
-  if (found.kind === "none") return { kind: "no_event" };
-  if (found.kind === "missing") return { kind: "id_missing", header: found.header };
-  const key = shortened(found.id, KEY_BYTES_MAX);
-  const about = stream && textAt(payload, stream);
-  if (about === undefined) return { kind: "event", key, place: undefined };
-  const place = sequenceIn((sequence && textAt(payload, sequence)) ?? "");
-  if (place === undefined) return { kind: "unordered" };
-  // Streams have no operation that tells those of two senders apart.
-  return { kind: "event", key, place: { stream: shortened(`${path} ${about}`, STREAM_BYTES_MAX), sequence: place } };
+/** Whether {@link readEvent} needs the parsed body. */
+export function needsPayload(webhook: WebhookSettings): boolean {
+  return webhook.stream !== undefined || idSourceOf(webhook).kind === "json";
 }
 
-/** A text that is too long for a part of an address is known by its digest. */
+/** @param signedId the id that the signature covers, if the sender puts it in a header */
+export function readEvent(
+  webhook: WebhookSettings,
+  delivery: Delivery,
+  { payload, isPlain }: ParsedBody,
+  signedId: string | undefined,
+): ReadEvent {
+  const { scheme, namespace, path, events } = webhook;
+  const source = idSourceOf(webhook);
+  const id = signedId ?? eventIdOf(source, delivery, payload);
+  if (id === undefined) {
+    return source.kind === "header" ? { kind: "id_missing", header: source.names[0] ?? "" } : { kind: "no_event" };
+  }
+  const subject = webhook.stream && textAt(payload, webhook.stream);
+  // A stream has no operation, so its name includes the path to keep senders apart.
+  const stream = subject === undefined ? "" : shortened(`${path} ${subject}`, STREAM_BYTES_MAX);
+  const isOrdered = stream !== "" && (events?.includes(eventTypeOf(scheme, delivery, payload) ?? "") ?? true);
+  const sequence = isOrdered && webhook.sequence ? sequenceIn(textAt(payload, webhook.sequence) ?? "") : undefined;
+  if (isOrdered && sequence === undefined) return { kind: "unordered" };
+  const address = { namespace, operation: path, stream: isOrdered ? stream : "", key: shortened(id, KEY_BYTES_MAX) };
+  const name = subscriptionOf(scheme, delivery, payload);
+  return {
+    kind: "event",
+    address,
+    oldAddress: oldAddressOf(webhook, address, isPlain ? stream : ""),
+    subscription: name === undefined ? undefined : { name, key: shortened(`${id} ${name}`, KEY_BYTES_MAX) },
+    sequence,
+  };
+}
+
+/** Earlier builds ignored `http_namespace`, had neither `events` nor `hmac`, and found streams only in plain JSON. */
+function oldAddressOf(webhook: WebhookSettings, address: RecordAddress, stream: string): RecordAddress | undefined {
+  const namespace = webhook.isNamespaceSet ? address.namespace : "default";
+  const hasMoved = namespace !== address.namespace || stream !== address.stream;
+  return hasMoved && webhook.scheme !== "hmac" ? { ...address, namespace, stream } : undefined;
+}
+
+/** Replaces a string that is too long for a part of an address with its digest. */
 function shortened(text: string, bytesMax: number): string {
   const valid = text.toWellFormed();
   return Buffer.byteLength(valid) <= bytesMax ? valid : `sha256:${sha256(valid).toString("hex")}`;

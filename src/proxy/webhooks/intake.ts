@@ -1,18 +1,22 @@
 /** The way of one delivery: read, verify, look up, hand to the service, answer. In this order, and never otherwise. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { sha256 } from "../../base/sha256.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { httpCallerOf } from "../../server/http/rpc-caller.ts";
 import type { BeginResult, GuardedAttempt } from "../../service/attempt.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import type { WebhookResult } from "../../telemetry/webhook-counters.ts";
 import { type BodyMemory, readGuardedBody } from "../http/body.ts";
+import { formValues, isUrlencoded } from "../http/content.ts";
 import { forward } from "../http/forward.ts";
 import { endToEnd, without } from "../http/headers.ts";
 import { type Problem, sendProblem } from "../http/problem.ts";
 import type { ServiceAnswer } from "../http/send.ts";
+import type { ThrottledWarn } from "../http/throttled-warnings.ts";
 import type { Upstream } from "../http/upstream.ts";
-import { deliver, isOfPayload, servicePath, wasTaken } from "./deliver.ts";
-import { readEvent, type WebhookEvent } from "./event.ts";
+import { DIGEST_METADATA, deliver, wasTaken } from "./deliver.ts";
+import { needsPayload, readEvent, type WebhookEvent } from "./event.ts";
+import { type ParsedBody, parseBody } from "./payload.ts";
 import { refusalProblem, type WebhookRefusal } from "./refusals.ts";
 import type { Delivery } from "./schemes.ts";
 import type { SecretFiles } from "./secrets.ts";
@@ -26,6 +30,7 @@ interface Intake {
   readonly memory: BodyMemory;
   readonly waiters: StreamWaiters;
   readonly secrets: SecretFiles;
+  readonly warn: ThrottledWarn;
 }
 
 interface Exchange {
@@ -40,13 +45,19 @@ interface Read extends Exchange {
 
 /** When a sender may come again, ms, where nobody knows what it waits for. */
 const POSTPONED_MS = 10_000;
+/** How long the upstream may take, ms. The sender has timed out long before, but a late 2xx still counts. */
+const UPSTREAM_MS_MAX = 10 * 60_000;
+/** GitHub sends up to 25 MB and never retries, so a lower default would lose events. */
+const GITHUB_BODY_BYTES_MAX = 25 * 1024 * 1024;
+/** Longest unverified body that is parsed, bytes. Slack's certificate check has two short fields. */
+const SSL_CHECK_BYTES_MAX = 1024;
 const OWN_LENGTH: ReadonlySet<string> = new Set(["content-length", "trailer"]);
 
 /** Answers a delivery and counts what became of it. Never rejects. */
 export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<void> {
   const { deps, memory } = intake;
   const { request, response, webhook } = exchange;
-  const limits = { max: deps.settings.http.body_max, memory, onPiece: () => {} };
+  const limits = { max: bodyMaxOf(deps, webhook), memory, onPiece: () => {} };
   const body = await readGuardedBody(request, response, limits);
   if (body === undefined) return;
   if ("name" in body) {
@@ -57,9 +68,9 @@ export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<
   try {
     deps.webhooks.count(webhook.path, await answer(intake, { ...exchange, body }));
   } catch (error) {
-    deps.logger.error({ err: error, webhook: webhook.path }, "a webhook could not be taken");
+    deps.logger.error({ err: error, webhook: webhook.path }, "failed to process a webhook");
     deps.webhooks.count(webhook.path, "unavailable");
-    postpone(response, { name: "busy", detail: "The webhook could not be taken: the sidecar's log says why." });
+    postpone(response, { name: "busy", detail: "The webhook could not be processed. See the sidecar's log." });
   } finally {
     memory.free(body.length);
   }
@@ -70,8 +81,17 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   const { request, response, webhook, body } = read;
   const delivery = { headers: request.headers, body };
   const verified = verify(intake, webhook, delivery);
-  if (verified.kind !== "genuine") return refuse(deps, read, verified);
-  const event = readEvent(webhook, delivery, verified.id);
+  if (verified.kind !== "genuine") {
+    if (!isSlackSslCheck(webhook, delivery)) return refuse(deps, read, verified);
+    response.end();
+    return "unrecorded";
+  }
+  const parsed = parse(intake, webhook, delivery);
+  if ("name" in parsed) {
+    sendProblem(response, parsed);
+    return "too_long";
+  }
+  const event = readEvent(webhook, delivery, parsed, verified.id);
   if (event.kind === "no_event") {
     const { status } = await forward(request, response, upstream, {
       path: servicePath(webhook, request.url ?? ""),
@@ -83,7 +103,7 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   const caller = httpCallerOf({ request, response }, { timeoutMs: undefined, stopping: deps.stopping });
   const begun = await beginInTurn(deps, { webhook, event, waiters }, caller);
   if ("error" in begun) {
-    const detail = "The store of what was taken gives no answer, so nothing was passed on.";
+    const detail = "The store is unavailable, so the event was not delivered. Retry later.";
     postpone(response, { name: "store_unavailable", detail, retryAfterMs: begun.error.retryAfterMs });
     return "unavailable";
   }
@@ -91,8 +111,29 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   try {
     return await passOn(upstream, read, begun.attempt);
   } finally {
-    if (event.place !== undefined) waiters.wake(event.place.stream);
+    if (event.sequence !== undefined) waiters.wake(event.address.stream);
   }
+}
+
+function bodyMaxOf({ settings: { http } }: ServiceDeps, { scheme }: WebhookSettings): number {
+  return scheme === "github" && !http.isBodyMaxSet ? GITHUB_BODY_BYTES_MAX : http.body_max;
+}
+
+/** Slack checks the certificate of a command's URL with an unsigned form, and expects an empty 200. */
+function isSlackSslCheck({ scheme }: WebhookSettings, { headers, body }: Delivery): boolean {
+  if (scheme !== "slack" || !isUrlencoded(headers) || body.length > SSL_CHECK_BYTES_MAX) return false;
+  return formValues(body.toString(), "ssl_check").includes("1");
+}
+
+function parse({ deps, warn }: Intake, webhook: WebhookSettings, delivery: Delivery): ParsedBody | Problem {
+  if (!needsPayload(webhook)) return { payload: undefined, isPlain: false };
+  const { scheme, path } = webhook;
+  const parsed = parseBody(scheme, delivery, bodyMaxOf(deps, webhook));
+  const isSlackCommand = scheme === "slack" && isUrlencoded(delivery.headers);
+  if ("payload" in parsed && parsed.payload === undefined && !isSlackCommand) {
+    warn(path, { webhook: path }, "a webhook body is not JSON; forwarding it without reading an id or stream from it");
+  }
+  return parsed;
 }
 
 function verify({ deps, secrets }: Intake, webhook: WebhookSettings, delivery: Delivery): Verification {
@@ -104,14 +145,27 @@ function verify({ deps, secrets }: Intake, webhook: WebhookSettings, delivery: D
 
 async function passOn(upstream: Upstream, read: Read, attempt: GuardedAttempt): Promise<WebhookResult> {
   const { request, response, webhook, body } = read;
-  const said = await deliver(upstream, { request, body, webhook, attempt });
+  const { method = "POST", url = "", rawHeaders: headers } = request;
+  // Not aborted when the lease is lost: a late 2xx can still restore a record that the store has lost.
+  const options = { attempt, digest: digestOf(body), rememberMs: webhook.remember, timeoutMs: UPSTREAM_MS_MAX };
+  const said = await deliver(upstream, { method, path: servicePath(webhook, url), headers, body }, options);
   if (said === undefined) {
-    const detail = "The service behind this address gave no answer: look whether it runs.";
+    const detail = "The upstream service did not respond. Check that it is running.";
     sendProblem(response, { name: "service_unreachable", detail, retryAfterMs: POSTPONED_MS });
     return "failed";
   }
   sendAnswer(response, said);
   return wasTaken(said) ? "taken" : "failed";
+}
+
+/** The upstream's path, with the sender's query. */
+function servicePath({ upstream }: WebhookSettings, url: string): string {
+  const [query = ""] = /\?[^#]*/.exec(url) ?? [];
+  return upstream + query;
+}
+
+function digestOf(body: Buffer): string {
+  return sha256(body).toString("hex");
 }
 
 interface Unstarted {
@@ -123,29 +177,31 @@ interface Unstarted {
 function answerWithoutService(deps: ServiceDeps, read: Read, { event, begun }: Unstarted): WebhookResult {
   const { response, webhook, body } = read;
   const { outcome, record, retryAfterMs = 0 } = begun.response;
+  const { namespace, key } = record?.address ?? event.address;
   if (outcome === "REPLAY") {
-    const isSame = webhook.scheme !== "standard" || isOfPayload(record?.result?.metadata, body);
-    if (!isSame) return refuse(deps, read, { kind: "id_reused" });
-    sendNote(response, "The service has taken this event before.");
+    const digest = webhook.scheme === "standard" ? record?.result?.metadata?.[DIGEST_METADATA] : undefined;
+    if (digest !== undefined && digest !== digestOf(body)) return refuse(deps, read, { kind: "id_reused" });
+    sendNote(response, "This event was already delivered.");
     return "duplicate";
   }
   if (outcome === "STALE" && !isTie(webhook, event, begun)) {
-    sendNote(response, "The service has taken a newer event about the same: this one was left out.");
+    deps.logger.info({ webhook: webhook.path, id: key }, "dropped a stale webhook event: its stream has moved past it");
+    sendNote(response, "This event was dropped because its stream has moved past it.");
     return "stale";
   }
   const detail =
     outcome === "UNRESOLVED"
-      ? `An operator has to say whether the service has taken it: onceward resolve ${event.key} -o ${webhook.path}.`
+      ? `The outcome of an earlier delivery is unknown. Run onceward resolve for ${key} in namespace ${namespace}.`
       : outcome === "GAP"
-        ? "An earlier event about the same has to come first: deliver this one again."
-        : "An earlier delivery is not over yet: deliver this one again.";
+        ? "An earlier event of this stream must be delivered first. Retry later."
+        : "An earlier delivery is still in progress. Retry later.";
   postpone(response, { name: "webhook_postponed", detail, retryAfterMs: Number(retryAfterMs) || POSTPONED_MS });
   return "postponed";
 }
 
 function refuse(deps: ServiceDeps, { response, webhook }: Exchange, refusal: WebhookRefusal): WebhookResult {
   const problem = refusalProblem(refusal, webhook);
-  deps.logger.info({ webhook: webhook.path, result: refusal.kind, detail: problem.detail }, "a webhook was refused");
+  deps.logger.info({ webhook: webhook.path, result: refusal.kind, detail: problem.detail }, "rejected a webhook");
   sendProblem(response, problem);
   return refusal.kind;
 }

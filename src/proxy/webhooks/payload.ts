@@ -1,9 +1,20 @@
 /** Reads what a payload says of the event. The payload itself is passed on as it came. */
-import type { PointerNames } from "../../config/webhooks.ts";
+import { type JsonPointer, valueAtPointer } from "../../base/json-pointer.ts";
+import type { WebhookScheme } from "../../config/webhook-secret.ts";
 import { UINT64_MAX } from "../../domain/stream.ts";
+import { bodyText, formValues, isUrlencoded, parseJsonKeepingDigits } from "../http/content.ts";
+import type { Problem } from "../http/problem.ts";
+import type { Delivery } from "./schemes.ts";
 
 /** A payload in JSON. Its numbers are texts with all their digits. */
-export type Payload = Readonly<Record<string, unknown>>;
+export type Payload = object;
+
+export interface ParsedBody {
+  /** Undefined if the body is not a JSON object or array. */
+  readonly payload: Payload | undefined;
+  /** Whether {@link readPayload} could parse it. */
+  readonly isPlain: boolean;
+}
 
 const NANOS = 1_000_000_000n;
 /** RFC 3339. */
@@ -11,12 +22,25 @@ const INSTANT = /^(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d:\d\d)(?:\.(\d{1,9})\d*)?([Zz]
 /** Seconds since 1970 with a fraction, as Slack writes instants. */
 const FRACTION = /^(\d{1,10})\.(\d{1,9})$/;
 
-/** Undefined = it is no JSON object, as the forms of Slack's commands are not. */
-export function readPayload(body: Uint8Array): Payload | undefined {
+/** Parses a body of any depth, also if it is compressed, has a byte order mark, or is GitHub's `payload=` form. */
+export function parseBody(scheme: WebhookScheme, { headers, body }: Delivery, maxBytes: number): ParsedBody | Problem {
+  const plain = readPayload(body);
+  if (plain !== undefined) return { payload: plain, isPlain: true };
+  const text = bodyText(headers, body, maxBytes);
+  if (typeof text !== "string") return text;
+  const [json = text] = scheme === "github" && isUrlencoded(headers) ? formValues(text, "payload") : [];
+  const value = parseJsonKeepingDigits(json);
+  return { payload: typeof value === "object" && value !== null ? value : undefined, isPlain: false };
+}
+
+/**
+ * Parses a plain JSON object. Earlier builds had only this parser, and an event's old address depends on whether it
+ * succeeds. It must therefore keep failing on the same bodies, including those so deep that the reviver overflows.
+ */
+export function readPayload(body: Buffer): Payload | undefined {
   try {
-    const text = Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString();
-    const value: unknown = JSON.parse(text, keepDigits);
-    return typeof value === "object" && value !== null && !Array.isArray(value) ? (value as Payload) : undefined;
+    const value: unknown = JSON.parse(body.toString(), keepDigits);
+    return typeof value === "object" && value !== null && !Array.isArray(value) ? value : undefined;
   } catch {
     return undefined;
   }
@@ -30,15 +54,9 @@ function keepDigits(_name: string, value: unknown, { source }: { readonly source
 /**
  * The text or number that a JSON pointer (RFC 6901) leads to; undefined = there is none, or it is neither, or empty.
  */
-export function textAt(payload: Payload | undefined, pointer: PointerNames): string | undefined {
-  const found = pointer.reduce<unknown>(memberOf, payload);
+export function textAt(payload: Payload | undefined, pointer: JsonPointer): string | undefined {
+  const found = valueAtPointer(payload, pointer);
   return typeof found === "string" && found !== "" ? found : undefined;
-}
-
-function memberOf(value: unknown, name: string): unknown {
-  if (typeof value !== "object" || value === null) return undefined;
-  if (Array.isArray(value) && !/^(0|[1-9]\d*)$/.test(name)) return undefined;
-  return Object.hasOwn(value, name) ? (value as Readonly<Record<string, unknown>>)[name] : undefined;
 }
 
 /**

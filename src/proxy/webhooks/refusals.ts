@@ -1,4 +1,5 @@
 /** What a sender, or whoever reads its log of deliveries, is told about one that is not passed on. */
+import { formatJsonPointer } from "../../base/json-pointer.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { Problem } from "../http/problem.ts";
 import type { Distrust } from "./verify.ts";
@@ -8,32 +9,41 @@ export type WebhookRefusal =
   | { readonly kind: "id_missing"; readonly header: string }
   | { readonly kind: "id_reused" | "unordered" };
 
-/** What has happened and what mends it. Nothing here helps to make a signature. */
-export function refusalProblem(refusal: WebhookRefusal, { tolerance, sequence = [] }: WebhookSettings): Problem {
-  return { name: `webhook_${refusal.kind}`, detail: detailOf(refusal, tolerance, `json:/${sequence.join("/")}`) };
+const BAD_SIGNATURE: ReadonlySet<WebhookRefusal["kind"]> = new Set(["unsigned", "malformed", "wrong_signature"]);
+
+/** Describes the rejection and its fix, without anything that helps to forge a signature. */
+export function refusalProblem(refusal: WebhookRefusal, webhook: WebhookSettings): Problem {
+  const problem: Problem = { name: `webhook_${refusal.kind}`, detail: detailOf(refusal, webhook) };
+  // Shopify's app review requires 401.
+  return webhook.scheme === "shopify" && BAD_SIGNATURE.has(refusal.kind) ? { ...problem, status: 401 } : problem;
 }
 
-function detailOf(refusal: WebhookRefusal, toleranceMs: number, sequence: string): string {
+function detailOf(refusal: WebhookRefusal, { tolerance, sequence = [] }: WebhookSettings): string {
   switch (refusal.kind) {
     case "unsigned":
-      return `${refusal.header} is missing: have the sender sign its webhooks, with the secret that is known here.`;
-    case "malformed":
-      return `${refusal.header} must be ${refusal.form}: look who calls, and whether a proxy changes headers.`;
+      return `${refusal.header} is missing. Configure the sender to sign its webhooks with this endpoint's secret.`;
+    case "malformed": {
+      const { header, form, fix = "Check that the scheme matches the sender and no proxy changes headers." } = refusal;
+      return `${header} must be ${form}. ${fix}`;
+    }
     case "wrong_signature":
-      return "No signature fits: compare the secret with the sender's, and look whether a proxy changes the body.";
+      return "The signature is invalid. Check that the secret matches the sender's and no proxy changes the body.";
     case "too_old":
-      return `${apart(refusal.byMs, "ago", toleranceMs)}: set the clock here, or have it delivered again.`;
+      return `${apart(refusal.byMs, "ago", tolerance)}. Check the receiver's clock, or redeliver the event.`;
     case "too_new":
-      return `${apart(refusal.byMs, "in the future", toleranceMs)}: set the clock here.`;
+      return `${apart(refusal.byMs, "in the future", tolerance)}. Check the receiver's clock.`;
     case "id_missing":
-      return `${refusal.header} is missing, which tells one event from another: have the proxy in front hand it on.`;
+      return `${refusal.header} is missing. It identifies the event, so every proxy must forward it.`;
     case "id_reused":
-      return "Another event was taken under this id: have the sender give each event an id of its own.";
+      return "A different payload was already delivered with this id. The sender must give each event a unique id.";
     case "unordered":
-      return `There is no number and no instant at ${sequence}: write in the settings where this payload has it.`;
+      return (
+        `The payload has no number or timestamp at json:${formatJsonPointer(sequence)}. ` +
+        "Correct the sequence setting, or list only the event types that have this field in the events setting."
+      );
   }
 }
 
 function apart(byMs: number, when: string, toleranceMs: number): string {
-  return `It was signed ${Math.ceil(byMs / 1000)} s ${when}, and ${toleranceMs / 1000} s are allowed`;
+  return `The webhook was signed ${Math.ceil(byMs / 1000)} s ${when}, but the tolerance is ${toleranceMs / 1000} s`;
 }

@@ -1,13 +1,15 @@
 /** How each sender signs: which headers it sends, and which bytes its signatures are about. */
 import { createHash } from "node:crypto";
-import type { WebhookScheme } from "../../config/webhook-secret.ts";
+import type { IncomingHttpHeaders } from "node:http";
+import type { HmacSettings } from "../../config/webhook-hmac.ts";
+import type { SigningSettings } from "../../config/webhooks.ts";
 
 /** A request as it came; nothing in it is known to be true. */
 export interface Delivery {
   /** By their names in small letters. */
-  readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
+  readonly headers: Readonly<IncomingHttpHeaders>;
   /** The raw bytes: a payload that is read and written again has other ones. */
-  readonly body: Uint8Array;
+  readonly body: Buffer;
 }
 
 export interface Signature {
@@ -21,7 +23,7 @@ export interface Signature {
 /** What a delivery says about itself. */
 export interface Claim {
   readonly signatures: readonly Signature[];
-  /** When it was sent, s since 1970, as it was written; undefined = the sender does not sign the time. */
+  /** When it was sent, as it was written; undefined = the sender does not sign the time. */
   readonly time: string | undefined;
   /** The event's id, where that is signed beside the body; undefined = it is not. */
   readonly id?: string;
@@ -32,38 +34,52 @@ export interface NoClaim {
   readonly header: string;
   /** What the header has to look like; undefined = it is missing. */
   readonly form?: string;
+  /** How to fix it, if the cause is known. */
+  readonly fix?: string;
 }
 
 /** Most signatures that are looked at. Senders send one for each of their secrets, and none has more than a few. */
 const SIGNATURES_MAX = 8;
 const HEX = /^(?:[0-9a-f]{2})+$/i;
 
-/** Reads the headers of a sender. `endpointId` is what it calls this endpoint, where it signs that too, or empty. */
-export function readClaim(scheme: WebhookScheme, delivery: Delivery, endpointId: string): Claim | NoClaim {
-  const { body } = delivery;
-  switch (scheme) {
+/** One signature in one header. */
+type SingleForm = Omit<HmacSettings, "algorithm" | "id">;
+
+const GITHUB: SingleForm = {
+  signature: "X-Hub-Signature-256",
+  prefix: "sha256=",
+  encoding: "hex",
+  signed: "{body}",
+  timestamp: undefined,
+};
+const SLACK: SingleForm = {
+  signature: "X-Slack-Signature",
+  prefix: "v0=",
+  encoding: "hex",
+  signed: "v0:{timestamp}:{body}",
+  timestamp: "X-Slack-Request-Timestamp",
+};
+const SHOPIFY = { prefix: "", encoding: "base64", signed: "{body}", timestamp: undefined } as const;
+
+/** Reads the signature headers of a delivery. */
+export function readClaim(webhook: SigningSettings, delivery: Delivery): Claim | NoClaim {
+  switch (webhook.scheme) {
     case "standard":
-      return readStandard(delivery, endpointId);
+      return readStandard(delivery, webhook.endpoint_id);
     case "stripe":
       return readPairs(delivery, { header: "Stripe-Signature", between: ",", time: "t", signature: "v1", join: "." });
     case "paddle":
       return readPairs(delivery, { header: "Paddle-Signature", between: ";", time: "ts", signature: "h1", join: ":" });
     case "github":
-      return readSingle(delivery, "X-Hub-Signature-256", "sha256=", [body]);
-    case "slack": {
-      const time = headerOf(delivery, "X-Slack-Request-Timestamp");
-      if (time === undefined) return { header: "X-Slack-Request-Timestamp" };
-      return { ...readSingle(delivery, "X-Slack-Signature", "v0=", [Buffer.from(`v0:${time}:`), body]), time };
-    }
+      return readSingle(delivery, GITHUB);
+    case "slack":
+      return readSingle(delivery, SLACK);
     case "shopify": {
-      const header =
-        delivery.headers["shopify-hmac-sha256"] === undefined ? "X-Shopify-Hmac-Sha256" : "Shopify-Hmac-Sha256";
-      const given = headerOf(delivery, header);
-      if (given === undefined) return { header };
-      const bytes = base64Bytes(given);
-      if (bytes === undefined) return { header, form: "base64" };
-      return { signatures: [{ by: "shared", bytes, content: [body] }], time: undefined };
+      const prefix = delivery.headers["shopify-hmac-sha256"] === undefined ? "X-" : "";
+      return readSingle(delivery, { ...SHOPIFY, signature: `${prefix}Shopify-Hmac-Sha256` });
     }
+    case "hmac":
+      return readSingle(delivery, webhook.hmac);
   }
 }
 
@@ -92,7 +108,10 @@ function readStandard(delivery: Delivery, endpointId: string): Claim | NoClaim {
     if (version === "v1a") return [{ by: "public", bytes, content }];
     return digest === undefined ? [] : [{ by: "public", bytes, content: [digest] }];
   });
-  return signatures.length === 0 ? { header: names[0], form: "v1,… in base64" } : { signatures, time, id };
+  if (signatures.length > 0) return { signatures, time, id };
+  const malformed = { header: names[0], form: "v1,… in base64" };
+  if (endpointId !== "" || !given.includes("v2a,")) return malformed;
+  return { ...malformed, fix: "To verify v2a signatures, set endpoint_id to the sender's id for this endpoint." };
 }
 
 interface PairsForm {
@@ -122,18 +141,24 @@ function readPairs(delivery: Delivery, { header, between, time, signature, join 
   return { signatures: found.map((hex) => ({ by: "shared", bytes: Buffer.from(hex, "hex"), content })), time: sent };
 }
 
-/** One signature in hex behind a fixed word. */
-function readSingle(
-  delivery: Delivery,
-  header: string,
-  prefix: string,
-  content: Signature["content"],
-): Claim | NoClaim {
+function readSingle(delivery: Delivery, form: SingleForm): Claim | NoClaim {
+  const { signature: header, prefix, encoding, signed, timestamp } = form;
+  const time = timestamp && headerOf(delivery, timestamp);
+  if (timestamp !== undefined && time === undefined) return { header: timestamp };
   const given = headerOf(delivery, header);
   if (given === undefined) return { header };
-  const hex = given.startsWith(prefix) ? given.slice(prefix.length) : "";
-  if (!HEX.test(hex)) return { header, form: `${prefix}… in hex` };
-  return { signatures: [{ by: "shared", bytes: Buffer.from(hex, "hex"), content }], time: undefined };
+  const decode = encoding === "hex" ? hexBytes : base64Bytes;
+  const bytes = given.startsWith(prefix) ? decode(given.slice(prefix.length)) : undefined;
+  if (bytes === undefined) return { header, form: prefix === "" ? encoding : `${prefix}… in ${encoding}` };
+  const content = signed.split(/(\{body\}|\{timestamp\})/).map((part) => {
+    if (part === "{body}") return delivery.body;
+    return Buffer.from(part === "{timestamp}" ? (time ?? "") : part);
+  });
+  return { signatures: [{ by: "shared", bytes, content }], time };
+}
+
+function hexBytes(text: string): Buffer | undefined {
+  return HEX.test(text) ? Buffer.from(text, "hex") : undefined;
 }
 
 /** Undefined = the text is no base64. */

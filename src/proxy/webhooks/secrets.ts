@@ -17,7 +17,7 @@ interface Known {
 /** The secrets of all webhooks. Those in files may change without a restart. */
 export class SecretFiles {
   readonly #logger: Logger;
-  readonly #known = new Map<WebhookSettings, Known>();
+  readonly #known = new WeakMap<WebhookSettings, Known>();
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -47,7 +47,7 @@ export class SecretFiles {
       try {
         return readSecret(place, scheme, {});
       } catch (error) {
-        this.#logger.warn({ err: error, webhook: path }, "a webhook's secret cannot be read, and stays as it was");
+        this.#logger.warn({ err: error, webhook: path }, "cannot reload a webhook secret; keeping the previous value");
         return secret;
       }
     });

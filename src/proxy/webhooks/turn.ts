@@ -4,10 +4,11 @@ import { monotonicMs } from "../../base/clock.ts";
 import { sleep } from "../../base/wait.ts";
 import { policiesOf } from "../../config/settings.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
-import { type BeginResult, beginAttempt } from "../../service/attempt.ts";
+import type { BeginResult } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import type { WebhookEvent } from "./event.ts";
+import { beginForSubscription } from "./subscription.ts";
 
 /** How soon a place in a stream is asked for again, ms: other sidecars do not tell when it is free. It doubles. */
 const ASK_AGAIN_MS = 50;
@@ -51,9 +52,7 @@ export async function beginInTurn(
   { webhook, event, waiters }: Turn,
   caller: Caller,
 ): Promise<BeginResult> {
-  const { namespace, path: operation } = webhook;
-  const stream = event.place?.stream ?? "";
-  const address = { namespace, operation, stream, key: event.key };
+  const { namespace, stream } = event.address;
   const leaseMs = Math.min(policiesOf(deps.settings, namespace).lease, LEASE_MS_MAX);
   const until = monotonicMs() + webhook.wait;
   let isOfRecord = true;
@@ -61,8 +60,7 @@ export async function beginInTurn(
     const leftMs = Math.max(0, Math.floor(until - monotonicMs()));
     const ordering = orderingOf(webhook, event, deps.clock.nowUs());
     const waitMs = isOfRecord ? leftMs : 0;
-    const wanted = { address, fingerprint: null, lapsePolicy: "TAKE_OVER", waitMs, leaseMs, ordering } as const;
-    const result = await beginAttempt(deps, wanted, caller);
+    const result = await beginForSubscription(deps, { event, order: webhook.order, waitMs, leaseMs, ordering }, caller);
     const mayChange =
       "response" in result && (MAY_CHANGE.has(result.response.outcome) || isTie(webhook, event, result));
     if (!mayChange || leftMs === 0 || caller.signal().aborted) return result;
@@ -78,10 +76,12 @@ export async function beginInTurn(
  * Instants have gaps and mostly whole seconds. So in `newer` an event passes whatever comes before it, and of two with
  * one instant the one that arrives later counts as the later one: none of them is left out.
  */
-function orderingOf({ order }: WebhookSettings, { place }: WebhookEvent, nowUs: number): Ordering__Output | null {
-  if (place === undefined) return null;
+function orderingOf({ order }: WebhookSettings, { sequence }: WebhookEvent, nowUs: number): Ordering__Output | null {
+  if (sequence === undefined) return null;
   const common = {
-    ...{ sequence: String(place.sequence), epoch: "0", tiebreak: "0" },
+    sequence: String(sequence),
+    epoch: "0",
+    tiebreak: "0",
     onUnknownStream: "UNKNOWN_STREAM_UNSPECIFIED",
     onTerminalFailure: "TERMINAL_FAILURE_UNSPECIFIED",
   } as const;
@@ -94,8 +94,8 @@ function orderingOf({ order }: WebhookSettings, { place }: WebhookEvent, nowUs: 
  * Whether an event is refused though its instant is the last one that was taken: the clock of the sidecar that took the
  * other event is ahead, and it is this one's turn a little later.
  */
-export function isTie({ order }: WebhookSettings, { place }: WebhookEvent, result: BeginResult): boolean {
-  if (order === "next" || place === undefined || !("response" in result)) return false;
+export function isTie({ order }: WebhookSettings, { sequence }: WebhookEvent, result: BeginResult): boolean {
+  if (order === "next" || sequence === undefined || !("response" in result)) return false;
   const { outcome, expectedSequence = 0 } = result.response;
-  return outcome === "STALE" && BigInt(String(expectedSequence)) === place.sequence + 1n;
+  return outcome === "STALE" && BigInt(String(expectedSequence)) === sequence + 1n;
 }

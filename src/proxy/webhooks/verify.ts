@@ -2,13 +2,13 @@
 import { createHmac, timingSafeEqual, verify } from "node:crypto";
 import type { EpochMs } from "../../base/units.ts";
 import type { WebhookSecret } from "../../config/webhook-secret.ts";
-import type { WebhookSettings } from "../../config/webhooks.ts";
+import type { SigningSettings, WebhookSettings } from "../../config/webhooks.ts";
 import { type Delivery, readClaim, type Signature } from "./schemes.ts";
 
 /** Why a delivery is not taken as its sender's, or not as one of now. */
 export type Distrust =
   | { readonly kind: "unsigned"; readonly header: string }
-  | { readonly kind: "malformed"; readonly header: string; readonly form: string }
+  | { readonly kind: "malformed"; readonly header: string; readonly form: string; readonly fix?: string }
   | { readonly kind: "wrong_signature" }
   /** `byMs`: how far the signed time lies from now. */
   | { readonly kind: "too_old" | "too_new"; readonly byMs: number };
@@ -18,30 +18,39 @@ export type Verification = { readonly kind: "genuine"; readonly id: string | und
 
 /** A time as senders write it: whole seconds, and nothing that a lenient reader would leave out. */
 const SECONDS = /^[1-9]\d{0,11}$/;
+const MILLISECONDS = /^[1-9]\d{12}$/;
 
 export function verifyDelivery(
-  webhook: Pick<WebhookSettings, "scheme" | "secrets" | "tolerance" | "endpoint_id">,
+  webhook: SigningSettings & Pick<WebhookSettings, "secrets" | "tolerance">,
   delivery: Delivery,
   now: EpochMs,
 ): Verification {
-  const claim = readClaim(webhook.scheme, delivery, webhook.endpoint_id);
+  const claim = readClaim(webhook, delivery);
   if ("header" in claim) {
     const { header, form } = claim;
-    return form === undefined ? { kind: "unsigned", header } : { kind: "malformed", header, form };
+    return form === undefined ? { kind: "unsigned", header } : { ...claim, kind: "malformed", form };
   }
-  if (claim.time !== undefined && !SECONDS.test(claim.time)) {
-    return { kind: "malformed", header: "the signed time", form: "whole seconds since 1970" };
+  const isHmac = webhook.scheme === "hmac";
+  const inMs = isHmac && MILLISECONDS.test(claim.time ?? "");
+  if (claim.time !== undefined && !inMs && !SECONDS.test(claim.time)) {
+    const form = `Unix time in whole seconds${isHmac ? " or milliseconds" : ""}`;
+    return { kind: "malformed", header: "The signed timestamp", form };
   }
-  if (!isSigned(claim.signatures, webhook.secrets)) return { kind: "wrong_signature" };
+  const algorithm = isHmac ? webhook.hmac.algorithm : "sha256";
+  if (!isSigned(claim.signatures, webhook.secrets.flatMap(keysOf), algorithm)) return { kind: "wrong_signature" };
   const genuine = { kind: "genuine", id: claim.id } as const;
   if (claim.time === undefined) return genuine;
-  const byMs = now - Number(claim.time) * 1000;
+  const byMs = now - Number(claim.time) * (inMs ? 1 : 1000);
   if (Math.abs(byMs) <= webhook.tolerance) return genuine;
   return { kind: byMs > 0 ? "too_old" : "too_new", byMs: Math.abs(byMs) };
 }
 
+function keysOf(secret: WebhookSecret): readonly WebhookSecret[] {
+  return secret.kind === "shared" && secret.textKey ? [secret, { kind: "shared", key: secret.textKey }] : [secret];
+}
+
 /** Compares every signature with every secret, also after one fits: the time it takes tells nothing. */
-function isSigned(signatures: readonly Signature[], secrets: readonly WebhookSecret[]): boolean {
+function isSigned(signatures: readonly Signature[], secrets: readonly WebhookSecret[], algorithm: string): boolean {
   let fitting = 0;
   for (const secret of secrets) {
     // Signatures are mostly about the same content, which may be long.
@@ -49,7 +58,7 @@ function isSigned(signatures: readonly Signature[], secrets: readonly WebhookSec
     for (const { bytes, content } of signatures.filter(({ by }) => by === secret.kind)) {
       if (secret.kind === "public") fitting += verify(null, Buffer.concat(content), secret.key, bytes) ? 1 : 0;
       else {
-        const expected = macs.get(content) ?? macOf(content, secret.key);
+        const expected = macs.get(content) ?? macOf(content, secret.key, algorithm);
         macs.set(content, expected);
         fitting += bytes.length === expected.length && timingSafeEqual(bytes, expected) ? 1 : 0;
       }
@@ -58,8 +67,8 @@ function isSigned(signatures: readonly Signature[], secrets: readonly WebhookSec
   return fitting > 0;
 }
 
-function macOf(content: Signature["content"], key: Buffer): Buffer {
-  const mac = createHmac("sha256", key);
+function macOf(content: Signature["content"], key: Buffer, algorithm: string): Buffer {
+  const mac = createHmac(algorithm, key);
   for (const piece of content) mac.update(piece);
   return mac.digest();
 }

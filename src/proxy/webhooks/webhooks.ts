@@ -1,34 +1,57 @@
 /** Takes the webhooks that the settings file names: each event reaches the service once, and in its turn. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { BodyMemory } from "../http/body.ts";
 import { sendProblem } from "../http/problem.ts";
+import { throttledWarnings } from "../http/throttled-warnings.ts";
 import type { Upstream } from "../http/upstream.ts";
 import { takeDelivery } from "./intake.ts";
 import { webhookFinder } from "./paths.ts";
 import { SecretFiles } from "./secrets.ts";
 import { StreamWaiters } from "./turn.ts";
 
-/** Serves a request if it is a webhook's; false = it is not, and nothing was done with it. */
-type WebhookHandler = (request: IncomingMessage, response: ServerResponse) => boolean;
+interface Webhooks {
+  /** Whether {@link serve} would take the request. */
+  handles(request: IncomingMessage): boolean;
+  /** Serves a request to a webhook's path. Returns false, and does nothing, for any other request. */
+  serve(request: IncomingMessage, response: ServerResponse): boolean;
+  /** Applies reloaded settings. Deliveries in flight keep the previous ones. */
+  replace(webhooks: readonly WebhookSettings[]): void;
+}
 
-export function openWebhooks(deps: ServiceDeps, upstream: Upstream): WebhookHandler {
-  const { webhooks, http } = deps.settings;
-  const findWebhook = webhookFinder(webhooks);
-  for (const { path } of webhooks) deps.webhooks.add(path);
+export function openWebhooks(deps: ServiceDeps, upstream: Upstream): Webhooks {
+  const { settings, logger } = deps;
   const intake = {
-    ...{ deps, upstream, memory: new BodyMemory(http.body_memory) },
-    ...{ waiters: new StreamWaiters(), secrets: new SecretFiles(deps.logger) },
+    deps,
+    upstream,
+    memory: new BodyMemory(settings.http.body_memory),
+    waiters: new StreamWaiters(),
+    secrets: new SecretFiles(logger),
+    warn: throttledWarnings(logger),
   };
-  return (request, response) => {
-    const place = findWebhook(request);
-    if (place === undefined) return false;
-    const { kind, webhook } = place;
-    if (kind === "webhook") upstream.hold(takeDelivery(intake, { request, response, webhook }));
-    else {
-      const detail = `The service takes only those webhooks here that were checked: send them to ${webhook.path}.`;
-      sendProblem(response, { name: "webhook_elsewhere", detail });
-    }
-    return true;
+  const register = (webhooks: readonly WebhookSettings[]) => {
+    for (const { path } of webhooks) deps.webhooks.add(path);
+    // `http_namespace` is not reloaded, so a new value in the file must not move the records before a restart.
+    const namespace = settings.http_namespace;
+    return webhookFinder(webhooks.map((webhook) => (webhook.isNamespaceSet ? webhook : { ...webhook, namespace })));
+  };
+  let findWebhook = register(settings.webhooks);
+  return {
+    handles: (request) => findWebhook(request) !== undefined,
+    serve(request, response) {
+      const place = findWebhook(request);
+      if (place === undefined) return false;
+      const { kind, webhook } = place;
+      if (kind === "webhook") upstream.hold(takeDelivery(intake, { request, response, webhook }));
+      else {
+        const detail = `This path accepts only verified webhooks: send them to ${webhook.path}.`;
+        sendProblem(response, { name: "webhook_elsewhere", detail });
+      }
+      return true;
+    },
+    replace(webhooks) {
+      findWebhook = register(webhooks);
+    },
   };
 }

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { WEBHOOK_SCHEMES } from "../../../src/config/webhook-secret.ts";
 import { openWebhookLab, sendNow, type WebhookLab } from "../../support/webhook-lab.ts";
+import { HMAC_SENDER } from "../../support/webhook-senders.ts";
 
 /** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000 };
@@ -8,7 +9,12 @@ const BOUND = { timeout: 20_000 };
 let lab: WebhookLab;
 beforeAll(async () => {
   lab = await openWebhookLab([
-    ...WEBHOOK_SCHEMES.map((scheme) => ({ path: `/hooks/${scheme}`, scheme, upstream: "/webhooks" })),
+    ...WEBHOOK_SCHEMES.map((scheme) => ({
+      path: `/hooks/${scheme}`,
+      scheme,
+      upstream: "/webhooks",
+      ...(scheme === "hmac" && HMAC_SENDER),
+    })),
     { path: "/impatient", scheme: "stripe", wait: "0s" },
   ]);
 });
@@ -48,10 +54,13 @@ describe.each(WEBHOOK_SCHEMES)("an event of %s", (scheme) => {
       ...sent,
       body: Buffer.from(`{"id":"${id}","event_id":"${id}","more":1}`),
     });
-    expect([response.status, response.headers.get("content-type")]).toEqual([403, "application/problem+json"]);
+    expect([response.status, response.headers.get("content-type")]).toEqual([
+      scheme === "shopify" ? 401 : 403,
+      "application/problem+json",
+    ]);
     expect(await response.json()).toMatchObject({
       type: expect.stringMatching(/docs\/webhooks\.md#webhook-wrong-signature$/),
-      detail: expect.stringMatching(/^No signature fits: compare the secret/),
+      detail: expect.stringMatching(/^The signature is invalid\. Check that the secret/),
     });
     expect(times(id)).toBe(0);
     expect(await lab.counts(path)).toMatchObject({ taken: 1, duplicate: 1, wrong_signature: 1 });
@@ -146,7 +155,7 @@ describe("what is no event", () => {
     expect([unsigned.status, await unsigned.json()]).toEqual([
       400,
       expect.objectContaining({
-        detail: expect.stringMatching(/^X-Slack-Request-Timestamp is missing: have the sender sign/),
+        detail: expect.stringMatching(/^X-Slack-Request-Timestamp is missing\. Configure the sender to sign/),
       }),
     ]);
     expect(await lab.counts("/hooks/slack")).toMatchObject({ unrecorded: 2, unsigned: 1 });
@@ -158,7 +167,9 @@ describe("what is no event", () => {
     const response = await lab.deliver("/hooks/github", { headers: others, body });
     expect([response.status, await response.json()]).toEqual([
       400,
-      expect.objectContaining({ detail: expect.stringMatching(/^X-GitHub-Delivery is missing.*have the proxy/) }),
+      expect.objectContaining({
+        detail: expect.stringMatching(/^X-GitHub-Delivery is missing.*every proxy must forward it/),
+      }),
     ]);
   });
 });
@@ -170,7 +181,9 @@ describe("an id that comes with another payload", () => {
     const other = await lab.deliver("/hooks/standard", sendNow("standard", { a: 2 }, id));
     expect([other.status, await other.json()]).toEqual([
       422,
-      expect.objectContaining({ detail: expect.stringMatching(/^Another event was taken under this id/) }),
+      expect.objectContaining({
+        detail: expect.stringMatching(/^A different payload was already delivered with this id/),
+      }),
     ]);
   });
 

@@ -68,7 +68,7 @@ describe("events about one thing, of which the newer counts", () => {
     const response = await send(fresh(), "yesterday");
     expect([response.status, await response.json()]).toEqual([
       422,
-      expect.objectContaining({ detail: expect.stringContaining("no number and no instant at json:/at") }),
+      expect.objectContaining({ detail: expect.stringContaining("no number or timestamp at json:/at") }),
     ]);
   });
 
@@ -94,7 +94,7 @@ describe("events about one thing that are numbered", () => {
     expect([early.status, early.headers.get("retry-after"), await early.json()]).toEqual([
       503,
       "10",
-      expect.objectContaining({ detail: expect.stringMatching(/^An earlier event about the same/), retryable: true }),
+      expect.objectContaining({ detail: expect.stringMatching(/^An earlier event of this stream/), retryable: true }),
     ]);
   });
 });

@@ -1,21 +1,31 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { durationMs, epochMs } from "../../../src/base/units.ts";
-import { readSecret, WEBHOOK_SCHEMES, type WebhookScheme } from "../../../src/config/webhook-secret.ts";
-import { eventIdOf } from "../../../src/proxy/webhooks/event-id.ts";
+import { epochMs } from "../../../src/base/units.ts";
+import { WEBHOOK_SCHEMES, type WebhookScheme } from "../../../src/config/webhook-secret.ts";
+import { readWebhooks } from "../../../src/config/webhooks.ts";
+import { eventIdOf, idSourceOf } from "../../../src/proxy/webhooks/event-id.ts";
 import { readPayload } from "../../../src/proxy/webhooks/payload.ts";
 import type { Delivery } from "../../../src/proxy/webhooks/schemes.ts";
 import { verifyDelivery } from "../../../src/proxy/webhooks/verify.ts";
-import { KeyedSender, SENDER_SECRETS, sendAs } from "../../support/webhook-senders.ts";
+import { HMAC_SENDER, KeyedSender, SENDER_SECRETS, sendAs } from "../../support/webhook-senders.ts";
 
 const AT = 1_798_000_000;
-const TIMED: readonly WebhookScheme[] = ["standard", "stripe", "slack", "paddle"];
+const TIMED: readonly WebhookScheme[] = ["standard", "stripe", "slack", "paddle", "hmac"];
 /** A payload whose bytes another writer of JSON would change. */
 const BODY = '{ "id":"evt_1", "event_id":"evt_1", "total": 10.00, "name":"Käse \\u00e9" }\n';
 
 function hookOf(scheme: WebhookScheme, secrets: readonly string[] = [SENDER_SECRETS[scheme]], endpointId = "") {
-  const read = secrets.map((secret) => readSecret({ kind: "env", name: "SECRET" }, scheme, { SECRET: secret }));
-  return { scheme, secrets: read, tolerance: durationMs(300_000), endpoint_id: endpointId };
+  const environment = Object.fromEntries(secrets.map((secret, n) => [`SECRET_${n}`, secret]));
+  const entry = {
+    path: "/hooks",
+    scheme,
+    secrets: Object.keys(environment).map((name) => `env:${name}`),
+    ...(scheme === "hmac" && HMAC_SENDER),
+  };
+  const problems: string[] = [];
+  const [webhook] = readWebhooks([entry], environment, problems);
+  if (webhook === undefined || problems.length > 0) throw new Error(problems.join("\n"));
+  return { ...webhook, endpoint_id: endpointId };
 }
 
 function check(hook: ReturnType<typeof hookOf>, delivery: Delivery, secondsLater = 0) {
@@ -65,7 +75,7 @@ describe.each(WEBHOOK_SCHEMES)("a delivery signed as by %s", (scheme) => {
   it("has the id by which its sender knows the event", () => {
     const verified = verifyDelivery(hookOf(scheme), sent, epochMs(AT * 1000));
     const signedId = verified.kind === "genuine" ? verified.id : undefined;
-    expect(eventIdOf({ scheme, signedId }, sent, readPayload(sent.body))).toEqual({ kind: "known", id: "evt_1" });
+    expect(signedId ?? eventIdOf(idSourceOf(hookOf(scheme)), sent, readPayload(sent.body))).toBe("evt_1");
   });
 });
 

@@ -1,0 +1,40 @@
+/**
+ * Begins an event once per subscription. The first subscription uses the plain event id as its key, so that existing
+ * records and `onceward forget <id>` keep working. The others find its fingerprint there and use a key of their own.
+ */
+import { sha256 } from "../../base/sha256.ts";
+import type { WebhookSettings } from "../../config/webhooks.ts";
+import { type AttemptRequest, type BeginResult, beginAttempt, getRecord } from "../../service/attempt.ts";
+import type { Caller } from "../../service/caller.ts";
+import { policies, type ServiceDeps } from "../../service/context.ts";
+import type { WebhookEvent } from "./event.ts";
+
+/** Stored with the fingerprint, so it must never change. */
+const ALGORITHM = "subscription";
+
+interface EventRequest extends Pick<AttemptRequest, "waitMs" | "leaseMs" | "ordering"> {
+  readonly event: WebhookEvent;
+  readonly order: WebhookSettings["order"];
+}
+
+export async function beginForSubscription(
+  deps: ServiceDeps,
+  { event, order, ...options }: EventRequest,
+  caller: Caller,
+): Promise<BeginResult> {
+  const { address, oldAddress, subscription } = event;
+  const request = { ...options, address, fingerprint: null, lapsePolicy: "TAKE_OVER" } as const;
+  if (subscription === undefined) return beginAttempt(deps, { ...request, oldAddress }, caller);
+  const ownAddress = { ...address, key: subscription.key };
+  const failsOpen = policies(deps, address).fail_open && address.stream === "";
+  // Check the subscription's own key first: after Release or Forget the plain id accepts any fingerprint.
+  const own = await getRecord(deps, ownAddress, caller, failsOpen ? 0 : undefined);
+  if ("error" in own && !(failsOpen && own.error.reason === "STORE_UNAVAILABLE")) return own;
+  if ("error" in own || !own.response.found) {
+    const fingerprint = { source: "digest", algorithm: ALGORITHM, digest: sha256(subscription.name) } as const;
+    const first = await beginAttempt(deps, { ...request, oldAddress, fingerprint }, caller);
+    if ("error" in first || first.response.outcome !== "MISMATCH") return first;
+  }
+  // Under `next` the first subscription has used the sequence number, so an ordered Begin would be STALE.
+  return beginAttempt(deps, { ...request, address: ownAddress, ...(order === "next" && { ordering: null }) }, caller);
+}
