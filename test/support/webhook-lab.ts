@@ -26,6 +26,8 @@ export interface WebhookLab {
   readonly received: readonly Received[];
   /** The log lines of the sidecar. */
   readonly logged: readonly Readonly<Record<string, unknown>>[];
+  /** The URL of its HTTP listener. */
+  readonly url: string;
   /** The address of its gRPC listener. */
   readonly listen: string;
   /** What the service does from now on; it answers 200 until told otherwise. */
@@ -93,6 +95,7 @@ export async function openWebhookLab(
   const lab: WebhookLab = {
     received,
     logged,
+    url: `http://${sidecar.http}`,
     listen: sidecar.listen,
     answer: (_received, response) => void response.end("done"),
     deliver: (path, { headers, body }, init) =>

@@ -24,27 +24,27 @@ interface ReportOptions {
 const DAY = durationMs(86_400_000);
 
 const HELP = `
-A duplicate is equal to an earlier request in method, path, query, content type, body, caller and idempotency key.
-Requests that are equal but for their keys are two on purpose.`;
+A duplicate has the same method, path, query, content type, body, client and idempotency key as an earlier request.
+Requests with different idempotency keys are not duplicates.`;
 
 export function reportCommand(): Command {
   const retention = parseWith(duration({ min: RETENTION_MS_MIN, max: TOMBSTONE_MS_MAX }));
   const command = new Command("report")
-    .argument("<file...>", "logs of all sidecars, older ones too; - for stdin")
-    .description("Tells from the logs of observe mode what the guard would have prevented. Talks to no sidecar.")
+    .argument("<file...>", "observation logs of all sidecars, including rotated files; - for stdin")
+    .description("Reports the duplicate requests in observe mode logs and suggests routes. Needs no sidecar.")
     .addOption(
-      new Option("--retention <duration>", "how long after a request an equal one is its duplicate")
+      new Option("--retention <duration>", "window in which an identical request counts as a duplicate")
         .default(DAY, "24h")
         .argParser(retention),
     )
     .addOption(
-      new Option("--except <route>", "leave out a route that only reads, as the report names it; may be given again")
+      new Option("--except <route>", "exclude a read-only route, such as 'POST /search'; repeatable")
         .default([], "none")
         .argParser((route: string, before: readonly string[]) => [...before, route]),
     )
     .option("--minor-units", "amounts are in the smallest unit of their currency, such as cents")
-    .option("--html <path>", "also write a page with charts, for whoever decides")
-    .option("--title <text>", "what the page is about, such as the name of the service", "Duplicate requests")
+    .option("--html <path>", "also write an HTML report with charts")
+    .option("--title <text>", "title of the HTML report, such as the service name", "Duplicate requests")
     .option("--json", "print one JSON object")
     .addHelpText("after", HELP);
   return withExample(
@@ -67,7 +67,7 @@ async function report(paths: readonly string[], options: ReportOptions) {
   }).finally(progress.end);
   for (const remark of remarks) printError(remark);
   const found = builder.finish();
-  if (found === undefined) throw usageError("there is no request in these logs yet");
+  if (found === undefined) throw usageError("these logs contain no requests yet");
   if (html !== undefined) {
     const { writeReportPage } = await import("../report/html/page.ts");
     writeReportPage(found, { path: html, title });

@@ -82,14 +82,14 @@ function refuseCompressed(name: string, path: string, bytes: Buffer): void {
   const found = COMPRESSED.find(([known]) => start.startsWith(known));
   if (found === undefined) return;
   const [, by, read] = found;
-  throw new LogProblem(`${name} is compressed by ${by}: ${read} ${path === STDIN ? "…" : name} | onceward report -`);
+  throw new LogProblem(`${name} is compressed with ${by}: ${read} ${path === STDIN ? "…" : name} | onceward report -`);
 }
 
 function headerOf(name: string, first: LineBatch | undefined): LogHeader {
-  if (first === undefined) throw new LogProblem(`${name} is empty: no request was recorded, or it is another file`);
+  if (first === undefined) throw new LogProblem(`${name} is empty: no request was recorded, or this is the wrong file`);
   const header = parseHeader(first.lines[0] ?? "");
   if (header === undefined) {
-    throw new LogProblem(`${name} is no log of observe mode: name the file that ONCEWARD_HTTP_OBSERVATIONS names`);
+    throw new LogProblem(`${name} is not an observation log: pass the file set in ONCEWARD_HTTP_OBSERVATIONS`);
   }
   if (!isReadable(header)) {
     throw new LogProblem(`${name} was written by a later version of onceward: read it with that version`);

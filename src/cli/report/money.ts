@@ -2,25 +2,32 @@ import { addDecimals, type Decimal, formatDecimal, parseDecimal, ZERO } from "..
 
 /** Digits behind the point where a currency is not known: cents. */
 const USUAL_DIGITS = 2;
+/** The ISO 4217 currencies with other minor units. `Intl` has display digits instead, which differ for HUF or IDR. */
+const OTHER_DIGITS = [
+  [0, "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XOF XPF"],
+  [3, "BHD IQD JOD KWD LYD OMR TND"],
+  [4, "CLF UYW"],
+] as const;
 
 /** One sum a currency, without rounding; "" is the currency of amounts that name none. */
 export class MoneySums {
-  readonly #sums = new Map<string, Decimal>();
+  readonly #sums = new Map<string, { readonly sum: Decimal; readonly count: number }>();
 
   add(amount: string, currency = ""): void {
     const decimal = parseDecimal(amount);
-    if (decimal !== undefined) this.#sums.set(currency, addDecimals(this.#sums.get(currency) ?? ZERO, decimal));
+    const { sum, count } = this.#sums.get(currency) ?? { sum: ZERO, count: 0 };
+    if (decimal !== undefined) this.#sums.set(currency, { sum: addDecimals(sum, decimal), count: count + 1 });
   }
 
   /**
-   * All sums, as `{ currency: "EUR", amount: "12.50" }`.
+   * All sums, as `{ currency: "EUR", amount: "12.50" }`. The currency with the most amounts comes first.
    * @param inMinorUnits true if the amounts are in the smallest unit of their currency, such as cents
    */
   list(inMinorUnits: boolean): Money[] {
-    const sums = [...this.#sums].sort(([one], [other]) => (one < other ? -1 : 1));
-    return sums.map(([currency, { units, scale }]) => {
+    const sums = [...this.#sums].sort(([one, a], [other, b]) => b.count - a.count || (one < other ? -1 : 1));
+    return sums.map(([currency, { sum }]) => {
       const digits = inMinorUnits ? minorDigits(currency) : 0;
-      return { currency, amount: formatDecimal({ units, scale: scale + digits }) };
+      return { currency, amount: formatDecimal({ units: sum.units, scale: sum.scale + digits }) };
     });
   }
 }
@@ -32,9 +39,7 @@ export interface Money {
 
 /** How many digits a currency has behind the point: 2 for EUR, 0 for JPY, 3 for KWD. */
 function minorDigits(currency: string): number {
-  if (!/^[A-Z]{3}$/.test(currency)) return USUAL_DIGITS;
-  const { maximumFractionDigits } = new Intl.NumberFormat("en", { style: "currency", currency }).resolvedOptions();
-  return maximumFractionDigits ?? USUAL_DIGITS;
+  return OTHER_DIGITS.find(([, codes]) => codes.split(" ").includes(currency))?.[0] ?? USUAL_DIGITS;
 }
 
 /** Formats sums for people: `1,234.50 EUR and 200 USD`; empty if there are none. */

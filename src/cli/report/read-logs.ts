@@ -36,14 +36,14 @@ export async function readLogs(paths: readonly string[], { onRead, visit }: Read
 function copiesAmong(logs: readonly LogFile[]): string[] {
   return [...Map.groupBy(logs, ({ id }) => id).values()]
     .filter((same) => same.length > 1)
-    .map((same) => `${same.map(({ name }) => name).join(" and ")} are copies of one log: name only the longest`);
+    .map((same) => `${same.map(({ name }) => name).join(" and ")} are copies of one log: pass only the longest`);
 }
 
 function remarksOn({ name, unreadable, isCut }: LogFile): string[] {
   const [count, cut] = [unreadable(), isCut()];
   return [
-    ...(count === 0 ? [] : [`${name}: ${count} ${count === 1 ? "line is" : "lines are"} damaged and left out`]),
-    ...(cut ? [`${name}: its last line is cut and left out`] : []),
+    ...(count === 0 ? [] : [`${name}: skipped ${count} corrupt ${count === 1 ? "line" : "lines"}`]),
+    ...(cut ? [`${name}: skipped the incomplete last line`] : []),
   ];
 }
 

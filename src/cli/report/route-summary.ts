@@ -1,5 +1,5 @@
 import type { Duplicate, RequestMatch } from "../../domain/observation/duplicates.ts";
-import type { Observation } from "../../domain/observation/observation.ts";
+import type { Observation, ObservedSettings } from "../../domain/observation/observation.ts";
 import { type Money, MoneySums } from "./money.ts";
 
 /** What is told of one route, or of all together. Counts are of requests. */
@@ -31,6 +31,15 @@ export interface RouteReport {
   readonly withoutScope: number;
   /** Those whose scope is a token that expires. */
   readonly expiringScope: number;
+  /** The latest settings that the route was observed with; undefined if the logs do not have them. */
+  readonly settings: ObservedSettings | undefined;
+  /** True if some requests were observed with other or unknown settings. */
+  readonly hasMixedSettings: boolean;
+}
+
+export function sameSettings(one: ObservedSettings | undefined, other: ObservedSettings | undefined): boolean {
+  if (one === undefined || other === undefined) return one === other;
+  return one.key === other.key && one.scope === other.scope && one.preset === other.preset;
 }
 
 /** Adds up the requests of one route. */
@@ -42,14 +51,18 @@ export class RouteSummary {
     ...{ slowestAnswerMs: 0, concurrent: 0, otherKey: 0, otherScope: 0, withoutScope: 0, expiringScope: 0 },
   };
   #shortestRetryMs: number | undefined;
+  #settings: ObservedSettings | undefined;
+  #hasMixedSettings = false;
 
   constructor(route: string) {
     this.#route = route;
   }
 
   add(observation: Observation, finding: RequestMatch | undefined): void {
-    const { took, ended, scope, scopeExpires, key } = observation;
+    const { took, ended, scope, scopeExpires, key, settings } = observation;
     const counts = this.#counts;
+    if (counts.requests > 0 && !sameSettings(this.#settings, settings)) this.#hasMixedSettings = true;
+    this.#settings = settings ?? this.#settings;
     counts.requests++;
     if (key !== undefined) counts.withKey++;
     if (scope === undefined) counts.withoutScope++;
@@ -78,6 +91,8 @@ export class RouteSummary {
     return {
       ...{ route: this.#route, ...this.#counts, atStake: this.#atStake.list(inMinorUnits) },
       ...(shortest !== undefined && { shortestRetryMs: shortest }),
+      settings: this.#settings,
+      hasMixedSettings: this.#hasMixedSettings,
     };
   }
 }

@@ -1,6 +1,8 @@
-/** The settings that follow from a report, as the part `http` of the settings file. */
+/** The guarded routes that a report suggests. The log lacks all other settings, so they never replace any. */
+
+import type { ObservedSettings } from "../../domain/observation/observation.ts";
 import { formatDuration } from "../format.ts";
-import type { RouteReport } from "./route-summary.ts";
+import { type RouteReport, sameSettings } from "./route-summary.ts";
 
 /** How long a duplicate waits for the first answer unless a route says otherwise, and at most, ms. */
 const [WAIT_DEFAULT_MS, WAIT_MS_MAX] = [10_000, 30_000];
@@ -8,6 +10,7 @@ const [WAIT_DEFAULT_MS, WAIT_MS_MAX] = [10_000, 30_000];
 const ROUTES_MAX = 50;
 /** What is written into the file: anything else in a log is no route that a sidecar has recorded. */
 const ROUTE = /^([A-Z]{1,20}) (\/[\w.~:{}/-]*\*?)$/;
+const VARIABLE = /\{\w+\}/g;
 /** Above this share of duplicates without a key, of so many requests, a route seems to read, as a search does. */
 const [READING_SHARE, READING_REQUESTS_MIN] = [0.3, 100];
 
@@ -17,55 +20,74 @@ interface Note {
   readonly mend?: string;
 }
 
-export interface SuggestedRoute {
+export interface SuggestedRoute extends ObservedSettings {
   readonly match: { readonly methods: readonly string[]; readonly path: string };
   readonly mode: "guard";
-  readonly required?: true;
+  readonly required?: boolean;
   readonly wait?: string;
   readonly notes: readonly Note[];
 }
 
-/** One route for each that has duplicates. The first that matches applies, so those with fewer variables come first. */
+/** One route for each that has duplicates. The first match applies, so the more specific paths come first. */
 export function suggestRoutes(routes: readonly RouteReport[]): SuggestedRoute[] {
-  const variables = ({ match }: SuggestedRoute) => match.path.split("{").length;
+  const variables = ({ match }: SuggestedRoute) => match.path.split(/[{*]/).length;
+  const literals = ({ match }: SuggestedRoute) => match.path.replace(VARIABLE, "").length;
   return routes
-    .filter(({ duplicates, otherScope }) => duplicates + otherScope > 0)
-    .flatMap(suggestRoute)
+    .filter(({ route, duplicates, otherScope }) => duplicates + otherScope > 0 && ROUTE.test(route))
     .slice(0, ROUTES_MAX)
-    .sort((one, other) => variables(one) - variables(other));
+    .map((route) => suggestRoute(route, routes))
+    .sort((one, other) => variables(one) - variables(other) || literals(other) - literals(one));
 }
 
-function suggestRoute(report: RouteReport): SuggestedRoute[] {
-  const [, method, path] = ROUTE.exec(report.route) ?? [];
-  if (method === undefined || path === undefined) return [];
-  const { requests, withKey, slowestAnswerMs } = report;
+function suggestRoute(report: RouteReport, all: readonly RouteReport[]): SuggestedRoute {
+  const [, method = "", path = ""] = ROUTE.exec(report.route) ?? [];
+  const { settings, slowestAnswerMs } = report;
   const waitMs = Math.min(Math.ceil(slowestAnswerMs / 5000) * 5000, WAIT_MS_MAX);
-  return [
-    {
-      match: { methods: [method], path },
-      mode: "guard",
-      ...(withKey === requests && { required: true }),
-      ...(waitMs > WAIT_DEFAULT_MS && { wait: `${waitMs / 1000}s` }),
-      notes: [...notesOnKeys(report), ...notesOnScope(report), ...notesOnTime(report)],
-    },
-  ];
+  const required = canRequireKey(report, all);
+  return {
+    match: { methods: [method], path },
+    mode: "guard",
+    ...settings,
+    // This preset requires a key by default.
+    ...((required || settings?.preset === "acp") && { required }),
+    ...(waitMs > WAIT_DEFAULT_MS && { wait: `${waitMs / 1000}s` }),
+    notes: [notesOnSettings, notesOnKeys, notesOnScope, notesOnTime].flatMap((notesOn) => notesOn(report)),
+  };
+}
+
+/** Whether every observed request that the route would match had its key: `/orders/{id}` also matches `/orders/new`. */
+function canRequireKey({ route, settings }: RouteReport, all: readonly RouteReport[]): boolean {
+  if (settings === undefined) return false;
+  const literals = route.replace(/\*$/, "").split(VARIABLE).map(RegExp.escape);
+  const pattern = new RegExp(`^${literals.join("[^/]+")}${route.endsWith("*") ? "" : "$"}`);
+  return all
+    .filter((other) => pattern.test(other.route))
+    .every(
+      (other) => other.withKey === other.requests && !other.hasMixedSettings && sameSettings(other.settings, settings),
+    );
 }
 
 const SEND_KEYS =
-  "a repeat is known by its key: let clients send Idempotency-Key, or name a member of the body: key: json:/order_id";
-const NAME_SCOPE = "a key belongs to its caller: name what every retry has, such as scope: header:x-user-id";
+  "Clients must send a key (by default Idempotency-Key), or set a body field: key: json:/order_id";
+const NAME_SCOPE = "Keys are scoped to a client: set a stable identity such as scope: header:x-user-id";
+
+function notesOnSettings({ settings, hasMixedSettings }: RouteReport): Note[] {
+  if (settings === undefined)
+    return [{ fact: "logged by an older version: copy key, scope and preset from your route" }];
+  return hasMixedSettings ? [{ fact: "observed with different settings: key, scope and preset are the latest" }] : [];
+}
 
 function notesOnKeys({ requests, duplicates, duplicatesWithKey, otherKey }: RouteReport): Note[] {
   const without = duplicates - duplicatesWithKey;
   const notes: Note[] = [];
-  if (without > 0) notes.push({ fact: `without a key: ${without} of ${duplicates} duplicates`, mend: SEND_KEYS });
+  if (without > 0) notes.push({ fact: `duplicates without a key: ${without} of ${duplicates}`, mend: SEND_KEYS });
   if (requests >= READING_REQUESTS_MIN && without > requests * READING_SHARE) {
     notes.push({
-      fact: `${Math.round((without / requests) * 100)}% of the requests repeat: if it only reads, write mode: off`,
+      fact: `${Math.round((without / requests) * 100)}% are duplicates: if this route is read-only, set mode: off`,
     });
   }
   if (otherKey > 0) {
-    notes.push({ fact: `${otherKey} more are equal but for their key: does a client make a new key for each retry?` });
+    notes.push({ fact: `requests that differ only in their key: ${otherKey}. Check that retries reuse the key` });
   }
   return notes;
 }
@@ -73,16 +95,16 @@ function notesOnKeys({ requests, duplicates, duplicatesWithKey, otherKey }: Rout
 function notesOnScope({ withoutScope, expiringScope, otherScope }: RouteReport): Note[] {
   const notes: Note[] = [];
   if (otherScope > 0) {
-    notes.push({ fact: `${otherScope} retries have the key of the first, but another token`, mend: NAME_SCOPE });
+    notes.push({ fact: `retries with the same key but a different token: ${otherScope}`, mend: NAME_SCOPE });
   } else if (expiringScope > 0) {
     notes.push({
-      fact: `${expiringScope} requests have a token that expires: with a key they would be refused`,
+      fact: `requests with a short-lived token, which the guard rejects as a scope: ${expiringScope}`,
       mend: NAME_SCOPE,
     });
   }
   if (withoutScope > 0) {
     notes.push({
-      fact: `${withoutScope} requests do not say whose they are: equal ones are taken for repeats`,
+      fact: `requests without a client identity, counted as one client: ${withoutScope}`,
       mend: NAME_SCOPE,
     });
   }
@@ -93,34 +115,35 @@ function notesOnTime({ slowestAnswerMs, shortestRetryMs, concurrent, perhapsTwic
   const notes: Note[] = [];
   if (concurrent > 0 && shortestRetryMs !== undefined) {
     const [slowest, shortest] = [formatDuration(slowestAnswerMs), formatDuration(shortestRetryMs)];
-    const times = `answers take up to ${slowest}, retries come after ${shortest}`;
-    notes.push({ fact: `${concurrent} came while the first still ran: ${times}` });
+    const times = `slowest response ${slowest}, fastest retry ${shortest}`;
+    notes.push({ fact: `concurrent duplicates: ${concurrent} (${times})` });
   }
   if (perhapsTwice > 0) {
-    const mend = "after a 5xx or no answer a key is held until somebody settles it, unless you write ambiguous: retry";
-    notes.push({ fact: `${perhapsTwice} followed a 5xx or no answer, or had none`, mend });
+    const mend = "After a 5xx or no response, a key is held for an operator by default; ambiguous: retry frees it";
+    notes.push({ fact: `duplicates with an unknown outcome (5xx or no response): ${perhapsTwice}`, mend });
   }
   return notes;
 }
 
-/** The settings as YAML, to be pasted into the settings file. All other routes stay observed. */
+/** The routes as YAML list entries, indented for `http.routes`. */
 export function formatSettings(routes: readonly SuggestedRoute[]): string {
-  const lines = routes.flatMap(({ match, mode, required, wait, notes }) => [
+  const lines = routes.flatMap(({ match, notes, ...fields }) => [
     ...notes.map(({ fact }) => `    # ${fact}`),
     "    - match:",
     `        methods: [${match.methods.join(", ")}]`,
-    `        path: ${match.path}`,
-    `      mode: ${mode}`,
-    ...(required ? ["      required: true"] : []),
-    ...(wait === undefined ? [] : [`      wait: ${wait}`]),
+    `        path: ${yamlScalar(match.path)}`,
+    ...Object.entries(fields).flatMap(([name, value]) =>
+      value === undefined ? [] : [`      ${name}: ${yamlScalar(String(value))}`],
+    ),
   ]);
   const mends = new Set(routes.flatMap(({ notes }) => notes.flatMap(({ mend = [] }) => mend)));
   return [
+    "# Insert into http.routes, before the first route with mode: observe. Keep your other settings.",
     ...[...mends].map((mend) => `# ${mend}`),
-    "http:",
-    "  routes:",
     ...lines,
-    "    # all others, as before",
-    "    - mode: observe",
   ].join("\n");
+}
+
+function yamlScalar(text: string): string {
+  return /^[\w/][\w.,~:{}*/-]*$/.test(text) && !text.endsWith(":") ? text : JSON.stringify(text);
 }

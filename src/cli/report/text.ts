@@ -8,9 +8,7 @@ import { formatSettings, suggestRoutes } from "./suggested-settings.ts";
 
 /** Most routes that a terminal is given; `--json` has all of them. */
 const ROUTES_MAX = 20;
-const HEAD = ["ROUTE", "REQUESTS", "DUPLICATES", "SUCCEEDED TWICE", "AT STAKE", "SLOWEST ANSWER", "SOONEST RETRY"];
-
-const SETTINGS_HEAD = "# the settings that follow, for the file that ONCEWARD_CONFIG names";
+const HEAD = ["ROUTE", "REQUESTS", "DUPLICATES", "SUCCEEDED TWICE", "AT STAKE", "SLOWEST RESPONSE", "FASTEST RETRY"];
 
 /** Formats a report for a terminal. */
 export function reportText(report: Report): string {
@@ -20,13 +18,13 @@ export function reportText(report: Report): string {
   const more = harmed.length - ROUTES_MAX;
   const summary = formatFields([
     ["requests", `${total.requests}, from ${first} to ${last}`],
-    ["duplicates", `${total.duplicates} (equal within ${formatDuration(report.retentionMs)})`],
+    ["duplicates", `${total.duplicates} (identical within ${formatDuration(report.retentionMs)})`],
     ["succeeded twice", paint(total.succeededTwice > 0 ? "bad" : "good", String(total.succeededTwice))],
-    total.perhapsTwice > 0 ? ["perhaps twice", `${total.perhapsTwice}, after a 5xx or no answer`] : undefined,
+    total.perhapsTwice > 0 ? ["possibly twice", `${total.perhapsTwice}, after a 5xx or no response`] : undefined,
     total.otherScope > 0
-      ? ["token changed", `${total.otherScope} more retries, by their key; not counted above`]
+      ? ["token changed", `${total.otherScope} more with the same key, not counted above`]
       : undefined,
-    total.withoutScope > 0 ? ["caller unknown", `${total.withoutScope}: equal ones are taken for repeats`] : undefined,
+    total.withoutScope > 0 ? ["client unknown", `${total.withoutScope}, counted as one client`] : undefined,
     total.atStake.length > 0 ? ["at stake", formatMoney(total.atStake)] : undefined,
   ]);
   if (harmed.length === 0 && total.otherScope === 0) return summary;
@@ -34,7 +32,7 @@ export function reportText(report: Report): string {
     summary,
     ...(harmed.length === 0 ? [] : [table(HEAD, harmed.slice(0, ROUTES_MAX).map(rowOf))]),
     ...(more > 0 ? [`and ${more} more routes: see --json`] : []),
-    [paint("quiet", SETTINGS_HEAD), formatSettings(suggestRoutes(routes))].join("\n"),
+    formatSettings(suggestRoutes(routes)),
   ].join("\n\n");
 }
 

@@ -40,8 +40,8 @@ export class DuplicateFinder {
 
   /** Adds the next request; undefined if nothing like it came before. */
   add(observation: Observation): RequestMatch | undefined {
-    const { at, took, ended, request, scope, key } = observation;
-    const sighting = { at, endedAt: at + took, effect: effectOf(ended) };
+    const { at, took, ended, request, scope, key, replayed } = observation;
+    const sighting = { at, endedAt: at + took, effect: replayed ? "none" : effectOf(ended) };
     const [ofRequest, ofScope, ofKey] = [halvesOf(request), halvesOf(scope), halvesOf(key)];
     const earlier = this.#requests.add(combine(ofRequest, ofScope, ofKey), sighting);
     const [inOtherScope, withOtherKey] =

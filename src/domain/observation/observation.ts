@@ -5,6 +5,13 @@ import { type DurationMs, durationMs, type EpochMs, epochMs } from "../../base/u
 const BREAKS = ["unreachable", "broken"] as const;
 type Break = (typeof BREAKS)[number];
 
+/** The settings of an observed route that differ from their defaults, as written in the settings file. */
+export interface ObservedSettings {
+  readonly key?: string | undefined;
+  readonly scope?: string | undefined;
+  readonly preset?: string | undefined;
+}
+
 export interface Observation {
   /** When the request came. */
   readonly at: EpochMs;
@@ -25,6 +32,10 @@ export interface Observation {
   /** A decimal number as the request had it, such as `12.50`. */
   readonly amount?: string | undefined;
   readonly currency?: string | undefined;
+  /** True if the upstream marked its response as a replay. */
+  readonly replayed?: boolean | undefined;
+  /** Undefined in the logs of earlier builds, which did not record them. */
+  readonly settings?: ObservedSettings | undefined;
 }
 
 /** Digests are cut to 64 bits: among ten million requests two have the same one by chance once in 300 000 logs. */
@@ -58,15 +69,18 @@ export function isReadable({ version }: LogHeader): boolean {
 }
 
 export function formatObservation(observation: Observation): string {
-  const { at, took, route, ended, request, scope, scopeExpires, key, amount, currency } = observation;
+  const { at, took, route, ended, request, scope, scopeExpires, key, amount, currency, settings } = observation;
+  const replayed = observation.replayed === true ? true : undefined;
   const expires = scopeExpires === true ? true : undefined;
   // JSON leaves out what is undefined.
-  return `${JSON.stringify({ at, took, route, ended, request, scope, expires, key, amount, currency })}\n`;
+  const line = { at, took, route, ended, request, scope, expires, key, amount, currency, replayed, settings };
+  return `${JSON.stringify(line)}\n`;
 }
 
 /** Reads one line of a log; undefined if it is no observation, such as a line that was cut. */
 export function parseObservation(line: string): Observation | undefined {
-  const { at, took, route, ended, request, scope, expires, key, amount, currency } = parseObject(line) ?? {};
+  const { at, took, route, ended, request, scope, expires, key, amount, currency, replayed, settings } =
+    parseObject(line) ?? {};
   if (!isWhole(at) || !isWhole(took) || !isEnd(ended)) return undefined;
   if (typeof route !== "string" || route.length > ROUTE_LENGTH_MAX || !isDigest(request)) return undefined;
   return {
@@ -80,7 +94,20 @@ export function parseObservation(line: string): Observation | undefined {
     key: isDigest(key) ? key : undefined,
     amount: typeof amount === "string" && AMOUNT_PATTERN.test(amount) ? amount : undefined,
     currency: typeof currency === "string" ? currency : undefined,
+    replayed: replayed === true,
+    settings: parseSettings(settings),
   };
+}
+
+function parseSettings(value: unknown): ObservedSettings | undefined {
+  if (typeof value !== "object" || value === null) return undefined;
+  const { key, scope, preset }: Readonly<Record<string, unknown>> = { ...value };
+  return isSetting(key) && isSetting(scope) && isSetting(preset) ? { key, scope, preset } : undefined;
+}
+
+/** The report prints these values, so they must not contain control characters. */
+function isSetting(value: unknown): value is string | undefined {
+  return value === undefined || (typeof value === "string" && !/\p{C}/u.test(value));
 }
 
 function parseObject(line: string): Readonly<Record<string, unknown>> | undefined {

@@ -24,6 +24,8 @@ export interface ForwardOptions {
 /** How a forwarded request ended: with the service's status, or without any. */
 export interface ForwardEnd {
   readonly status: number | undefined;
+  /** The response headers, if there was a response. */
+  readonly headers?: RawHeaders | undefined;
   /** False where the answer broke off, or the caller did not wait for its end. */
   readonly complete: boolean;
   /** False where the request certainly has not reached the service. */
@@ -49,7 +51,7 @@ export function forward(
     }
     let answer: IncomingMessage | undefined;
     const end = (isSent: boolean) => {
-      resolve({ status: answer?.statusCode, complete: answer?.complete === true, isSent });
+      resolve({ status: answer?.statusCode, headers: answer?.rawHeaders, complete: answer?.complete === true, isSent });
     };
     outgoing.on("information", (information) => passInformational(response, information));
     outgoing.on("response", (incoming: IncomingMessage) => {

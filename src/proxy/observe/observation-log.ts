@@ -80,7 +80,7 @@ export class ObservationLog {
       const before = await this.#textBefore(Buffer.byteLength(text));
       if (before + text !== "") await appendFile(path, before + text, { mode: FILE_MODE });
       this.#isChecked = true;
-      if (this.#hasFailed) logger.info({ path }, "observed requests are written down again");
+      if (this.#hasFailed) logger.info({ path }, "the observation log is writable again");
       this.#hasFailed = false;
     } catch (error) {
       this.#isChecked = false;
@@ -93,7 +93,7 @@ export class ObservationLog {
     if (this.#hasFailed) return;
     this.#hasFailed = true;
     const { path, logger } = this.#options;
-    logger.warn({ path, err: error }, "observed requests cannot be written down; they reach the service all the same");
+    logger.warn({ path, err: error }, "cannot write the observation log; requests are still forwarded");
   }
 
   /** Makes room for so many bytes. Returns what has to stand before them: a first line, or the end of a cut one. */
@@ -128,7 +128,8 @@ async function endsWithLine(path: string, size: number): Promise<boolean> {
   try {
     const start = await handle.read(Buffer.alloc(HEADER_BYTES_MAX), 0, HEADER_BYTES_MAX, 0);
     const [first = ""] = start.buffer.toString("utf8", 0, start.bytesRead).split("\n");
-    if (parseHeader(first) === undefined) throw new Error("the file has something else in it: name another");
+    if (parseHeader(first) === undefined)
+      throw new Error("the file is not an observation log: set ONCEWARD_HTTP_OBSERVATIONS to another path");
     const end = await handle.read(Buffer.alloc(1), 0, 1, size - 1);
     return end.buffer[0] === LINE_BREAK;
   } finally {

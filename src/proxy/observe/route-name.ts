@@ -4,6 +4,12 @@ import type { HttpRoute } from "../../config/http-routes.ts";
 const WORD = /^(?:[a-z]+(?:[._~-][a-z]+)*\d?|v\d+(?:\.\d+)*)$/i;
 /** Longer texts without a break are ids that happen to have no digit. */
 const WORD_LENGTH_MAX = 32;
+/** `v1`, `v1beta1`, `v2alpha`, `v1p1beta1`. */
+const VERSION = /^v\d+(?:(?:p\d+)?-?(?:alpha|beta)\d*)?$/i;
+/** `b2b`, `p2p`. */
+const ABBREVIATION = /^[a-z]2[a-z]$/i;
+/** Longest segment that is kept, such as a gRPC service name. It keeps a route within what the log's reader accepts. */
+const SEGMENT_LENGTH_MAX = 80;
 /** Parts of a path that are told apart; what follows is one. */
 const PARTS_MAX = 12;
 
@@ -14,10 +20,25 @@ const PARTS_MAX = 12;
 export function routeName(method: string, path: string, { path: pattern }: Pick<HttpRoute, "path">): string {
   if (!pattern.endsWith("*")) return `${method} ${pattern}`;
   const parts = path.replace(/\/+$/, "").split("/").slice(1);
-  const named = parts.slice(0, PARTS_MAX).map((part) => (isWord(part) ? part : "{id}"));
+  const named = parts.slice(0, PARTS_MAX).map(segmentName);
   return `${method} /${[...named, ...(parts.length > PARTS_MAX ? ["*"] : [])].join("/")}`;
 }
 
+/** Keeps a custom method after a colon: `12:cancel` becomes `{id}:cancel`. */
+function segmentName(segment: string): string {
+  if (segment.length > SEGMENT_LENGTH_MAX) return "{id}";
+  const [, resource = segment, method] = /^([^:]+):([^:]+)$/.exec(segment) ?? [];
+  const name = isWord(resource) || isVersionedName(resource) ? resource : "{id}";
+  if (method === undefined) return name;
+  return isWord(method) ? `${name}:${method}` : "{id}";
+}
+
 function isWord(part: string): boolean {
-  return part.length <= WORD_LENGTH_MAX && WORD.test(part);
+  return part.length <= WORD_LENGTH_MAX && (WORD.test(part) || VERSION.test(part) || ABBREVIATION.test(part));
+}
+
+/** Matches a name such as `shop.v1.OrderService`. */
+function isVersionedName(segment: string): boolean {
+  const parts = segment.split(".");
+  return parts.some((part) => VERSION.test(part)) && parts.every(isWord);
 }

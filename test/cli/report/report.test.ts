@@ -35,6 +35,7 @@ const logs = [0, 1].map((own) =>
 const REQUEST: Observation = {
   ...{ at: epochMs(1_793_577_600_000), took: durationMs(20), route: "POST /orders/{id}/refunds", ended: 201 },
   ...{ request: digest(1), scope: digest(2) },
+  settings: {},
 };
 const later = (ms: number, given: Partial<Observation> = {}) => ({
   ...REQUEST,
@@ -48,7 +49,7 @@ describe("onceward report", () => {
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(labels(stdout)).toMatchObject({
       requests: "10000, from 2026-11-02 00:00:00 UTC to 2026-11-08 23:59:09 UTC",
-      duplicates: "137 (equal within 1d)",
+      duplicates: "137 (identical within 1d)",
       "succeeded twice": "41",
       "at stake": expect.stringMatching(/^[\d,]+\.\d\d EUR$/),
     });
@@ -70,7 +71,7 @@ describe("onceward report", () => {
       ]),
     );
     const { stdout } = await onceward(["report", log]);
-    const settings = stdout.slice(stdout.indexOf("# the settings"));
+    const settings = `http:\n  routes:\n${stdout.slice(stdout.indexOf("# Insert"))}    - mode: observe\n`;
     const environment = {
       ...{ ONCEWARD_CONFIG: file("settings.yaml", settings), ONCEWARD_HTTP_LISTEN: "127.0.0.1:0" },
       ...{ ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:3000", ONCEWARD_HTTP_OBSERVATIONS: log },
@@ -83,7 +84,7 @@ describe("onceward report", () => {
       { path: "/*", mode: "observe", wait: 10_000, required: false },
       { path: "/*", mode: "guard", wait: 10_000, required: false },
     ]);
-    expect(settings).toContain("# 1 retries have the key of the first, but another token");
+    expect(settings).toContain("# retries with the same key but a different token: 1");
   });
 
   it("leaves out a route that only reads, and knows cents", async () => {
@@ -103,9 +104,9 @@ describe("onceward report", () => {
     const { code, stderr, stdout } = await onceward(["report", "-"], { stdin: log });
     expect({ code, stderr }).toEqual({
       code: 0,
-      stderr: "onceward: stdin: 1 line is damaged and left out\nonceward: stdin: its last line is cut and left out\n",
+      stderr: "onceward: stdin: skipped 1 corrupt line\nonceward: stdin: skipped the incomplete last line\n",
     });
-    expect(labels(stdout)).toMatchObject({ duplicates: "2 (equal within 1d)" });
+    expect(labels(stdout)).toMatchObject({ duplicates: "2 (identical within 1d)" });
   });
 
   it("says of each file that it cannot read what is wrong with it", async () => {
@@ -119,18 +120,18 @@ describe("onceward report", () => {
     const { code, stdout, stderr } = await onceward(["report", ...files, good]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr.trimEnd().split("\n")).toEqual([
-      `onceward: ${compressed} is compressed by gzip: zcat ${compressed} | onceward report -`,
-      `onceward: ${empty} is empty: no request was recorded, or it is another file`,
-      `onceward: ${other} is no log of observe mode: name the file that ONCEWARD_HTTP_OBSERVATIONS names`,
+      `onceward: ${compressed} is compressed with gzip: zcat ${compressed} | onceward report -`,
+      `onceward: ${empty} is empty: no request was recorded, or this is the wrong file`,
+      `onceward: ${other} is not an observation log: pass the file set in ONCEWARD_HTTP_OBSERVATIONS`,
       `onceward: cannot read ${missing}: there is no such file`,
       `onceward: cannot read ${folder.path}: it is a directory`,
-      `onceward: ${good} and ${copy} are copies of one log: name only the longest`,
+      `onceward: ${good} and ${copy} are copies of one log: pass only the longest`,
     ]);
   });
 
   it("says so when nothing was recorded yet", async () => {
     const { code, stderr } = await onceward(["report", file("new.log", logOf([]))]);
-    expect({ code, stderr }).toEqual({ code: 2, stderr: "onceward: there is no request in these logs yet\n" });
+    expect({ code, stderr }).toEqual({ code: 2, stderr: "onceward: these logs contain no requests yet\n" });
   });
 });
 
@@ -142,7 +143,7 @@ describe("onceward report --html", () => {
     const { code } = await onceward(["report", ...logs, "--html", page, "--title", title]);
     const html = readFileSync(page, "utf8");
     expect(code).toBe(0);
-    expect(html).toContain('<span class="count">41</span> requests took effect twice');
+    expect(html).toContain('<span class="count">41</span> requests succeeded twice');
     expect(html).toContain("&lt;script&gt;alert(&quot;x&quot;)&lt;/script&gt;");
     expect(html).not.toMatch(/<script|<link|<img|\ssrc=|\shref=|\sstyle=|url\(/);
     const [, style = ""] = /<style>([\s\S]*)<\/style>/.exec(html) ?? [];
@@ -155,7 +156,7 @@ describe("onceward report --html", () => {
     const refused = await onceward(["report", log, "--html", log]);
     expect(refused).toMatchObject({
       code: 2,
-      stderr: `onceward: ${log} is there and is no report: name another file\n`,
+      stderr: `onceward: ${log} exists and is not a report: choose another path\n`,
     });
     expect(readFileSync(log, "utf8")).toBe(before);
     expect(await onceward(["report", log, "--html", page])).toMatchObject({ code: 0, stderr: "" });

@@ -50,5 +50,5 @@ it("leaves a file alone that is none of its own", async () => {
   logged.length = 0;
   await write(path, 1, 3);
   expect(readFileSync(path, "utf8")).toBe("mine");
-  expect(logged.join("")).toContain("the file has something else in it: name another");
+  expect(logged.join("")).toContain("the file is not an observation log");
 });

@@ -115,7 +115,7 @@ describe("mode: observe", () => {
       ...{ requests: 10_000, duplicates: 137, succeededTwice: 41, perhapsTwice: 0 },
       atStake: [{ currency: "EUR", amount: "4.10" }],
       settings: {
-        http: { routes: [{ match: { methods: ["POST"], path: "/v1/orders" }, mode: "guard" }, { mode: "observe" }] },
+        http: { routes: [{ match: { methods: ["POST"], path: "/v1/orders" }, mode: "guard" }] },
       },
     });
     expect(readFileSync(log, "utf8")).not.toMatch(/Bearer|shop|number/);
@@ -152,7 +152,7 @@ describe("mode: observe", () => {
     for (const body of ["1", "2", "3"]) expect(await post(address, { body })).toMatchObject({ status: 201 });
     await sidecar?.stop();
     expect(existsSync(log)).toBe(false);
-    expect(logged.filter((line) => line.includes("cannot be written down"))).toHaveLength(1);
+    expect(logged.filter((line) => line.includes("cannot write the observation log"))).toHaveLength(1);
   });
 
   it("says of a retry what a guard would need to know: its key, its token, how it ended", async () => {

@@ -37,7 +37,7 @@ export function timelineChart({ periodMs, periods }: Timeline): Markup {
   const labels = labelsFor(periods).map(
     ([n, label]) => html`<text class="label" x="${percent(LEFT + width * (n + 0.5))}" y="97%">${label}</text>`,
   );
-  return html`<svg class="timeline" role="img" aria-label="Repeated requests over time">
+  return html`<svg class="timeline" role="img" aria-label="Duplicate requests over time">
 ${lines}
 ${bars}
 ${labels}
@@ -73,13 +73,13 @@ ${rows}
 }
 
 function countsInWords({ duplicates, succeededTwice }: Pick<Period, "duplicates" | "succeededTwice">): string {
-  return `${countOf(duplicates, "repeat")}, ${formatCount(succeededTwice)} took effect twice`;
+  return `${countOf(duplicates, "duplicate")}, ${formatCount(succeededTwice)} succeeded twice`;
 }
 
 /** One name for each of {@link GAP_BOUNDS_MS}, and one for what is later. */
 const GAP_NAMES = [
   ...["under 1 second", "1 to 5 seconds", "5 to 30 seconds", "30 seconds to 2 minutes"],
-  ...["2 to 10 minutes", "10 minutes to 1 hour", "1 to 6 hours", "after 6 hours"],
+  ...["2 to 10 minutes", "10 minutes to 1 hour", "1 to 6 hours", "over 6 hours"],
 ] as const satisfies { readonly length: 8 };
 GAP_BOUNDS_MS satisfies { readonly length: 7 };
 

@@ -27,7 +27,7 @@ interface PageOptions {
 export function writeReportPage(report: Report, { path, title }: PageOptions): void {
   try {
     if (existsSync(path) && !readFileSync(path, "utf8").startsWith(START)) {
-      throw usageError(`${printable(path)} is there and is no report: name another file`);
+      throw usageError(`${printable(path)} exists and is not a report: choose another path`);
     }
     writeFileSync(path, reportPage(report, title));
   } catch (error) {
@@ -66,8 +66,8 @@ ${footer(report)}`.markup
 }
 
 function headline({ succeededTwice: twice, perhapsTwice: perhaps }: RouteReport): { text: string; markup: Markup } {
-  const [count, verb] = twice > 0 ? [twice, "took effect twice"] : [perhaps, "may have taken effect twice"];
-  if (count === 0) return { text: "no request took effect twice", markup: html`No request took effect twice` };
+  const [count, verb] = twice > 0 ? [twice, "succeeded twice"] : [perhaps, "may have succeeded twice"];
+  if (count === 0) return { text: "no request succeeded twice", markup: html`No request succeeded twice` };
   const rest = `${count === 1 ? "request" : "requests"} ${verb}`;
   return {
     text: `${formatCount(count)} ${rest}`,
@@ -77,21 +77,21 @@ function headline({ succeededTwice: twice, perhapsTwice: perhaps }: RouteReport)
 
 function summary({ total, from, to }: Report, title: string): Markup {
   const { requests, duplicates, succeededTwice: twice, perhapsTwice: perhaps, atStake } = total;
-  const worth = atStake.length === 0 ? html`` : html` Together they are worth <strong>${formatSums(atStake)}</strong>.`;
-  const meaning = html` ${formatCount(twice)} of these succeeded though the first one had succeeded as well:
-each may be a customer who was charged twice, or an order that was made twice.${worth}`;
-  const doubtful = html` After ${formatCount(perhaps)} of these nobody knows whether it happened again, because the
-service had failed or had not answered.`;
+  const worth = atStake.length === 0 ? html`` : html` The total amount is <strong>${formatSums(atStake)}</strong>.`;
+  const meaning = html` Of those, ${formatCount(twice)} succeeded after the original had also succeeded.
+Unless the service deduplicates them itself, each may be a double charge or a duplicate order.${worth}`;
+  const doubtful = html` For ${formatCount(perhaps)} of them the outcome is unknown, because the service failed or
+did not respond.`;
   return html`<header>
 <p class="period">${title}, ${formatSpan(from, to)}</p>
 <h1>${headline(total).markup}</h1>
-<p class="lead">${countOf(requests, "request")} asked the service to change something, and
-${duplicates === 0 ? "none" : formatCount(duplicates)} of them repeated an earlier one.
+<p class="lead">The service received ${countOf(requests, "write request")},
+${duplicates === 0 ? "with no duplicates" : `including ${countOf(duplicates, "duplicate")}`}.
 ${twice > 0 ? meaning : perhaps > 0 ? doubtful : html``}</p>
 <dl>
 <div><dt>Requests</dt><dd>${formatCount(requests)}</dd></div>
-<div><dt>Repeated</dt><dd>${formatCount(duplicates)} <small>${formatShare(duplicates, requests)}</small></dd></div>
-<div><dt>Took effect twice</dt><dd>${formatCount(twice)}</dd></div>
+<div><dt>Duplicates</dt><dd>${formatCount(duplicates)} <small>${formatShare(duplicates, requests)}</small></dd></div>
+<div><dt>Succeeded twice</dt><dd>${formatCount(twice)}</dd></div>
 ${perhaps === 0 ? html`` : html`<div><dt>Possibly twice</dt><dd>${formatCount(perhaps)}</dd></div>`}
 ${atStake.length === 0 ? html`` : html`<div><dt>At stake</dt><dd>${linesOf(atStake)}</dd></div>`}
 </dl>
@@ -100,8 +100,8 @@ ${atStake.length === 0 ? html`` : html`<div><dt>At stake</dt><dd>${linesOf(atSta
 
 const sampleOf = (name: string) =>
   html`<svg aria-hidden="true"><rect class="${name}" width="100%" height="100%"/></svg>`;
-const LEGEND = html`<p class="legend"><span>${sampleOf("twice")}took effect twice</span>
-<span>${sampleOf("harmless")}other repeats</span></p>`;
+const LEGEND = html`<p class="legend"><span>${sampleOf("twice")}succeeded twice</span>
+<span>${sampleOf("harmless")}other duplicates</span></p>`;
 
 function details(report: Report): Markup[] {
   const { total, routes, timeline, gaps } = report;
@@ -109,18 +109,18 @@ function details(report: Report): Markup[] {
   const worst = periods.reduce((most, one) => (one.duplicates > most.duplicates ? one : most));
   const soon = gaps.slice(0, 3).reduce((sum, { duplicates }) => sum + duplicates, 0);
   return [
-    html`<section><h2>When it happens</h2>
-<p>Most ${formatPeriod(worst.from, periodMs)}:
+    html`<section><h2>Duplicates over time</h2>
+<p>The peak was ${formatPeriod(worst.from, periodMs)}:
 ${formatCount(worst.duplicates)} of ${formatCount(total.duplicates)}.</p>
 ${LEGEND}
 ${timelineChart(timeline)}</section>`,
-    html`<section><h2>How soon the repeat comes</h2>
-<p>${soon === total.duplicates ? "All" : formatShare(soon, total.duplicates)} came within 30 seconds.
-Within a second it is mostly a double click, within minutes a program that did not wait for the answer, and later a
-job that ran again.</p>
+    html`<section><h2>Time between duplicates</h2>
+<p>${soon === total.duplicates ? "All" : formatShare(soon, total.duplicates)} arrived within 30 seconds.
+A gap under a second usually means a double click, up to a few minutes a retry after a timeout, and anything longer
+a job that ran again.</p>
 ${LEGEND}
 ${gapChart(gaps)}</section>`,
-    html`<section><h2>Where it happens</h2>
+    html`<section><h2>Duplicates by route</h2>
 ${routeTable(routes.filter(({ duplicates }) => duplicates > 0))}</section>`,
     prevention(report),
   ];
@@ -128,34 +128,26 @@ ${routeTable(routes.filter(({ duplicates }) => duplicates > 0))}</section>`,
 
 function prevention({ total, routes }: Report): Markup {
   const { duplicates, duplicatesWithKey: withKey } = total;
-  const missing = duplicates - withKey;
-  const [all, isNone] = [formatCount(duplicates), withKey === 0];
-  const keys =
-    missing === 0
-      ? `All of these ${all} repeats had one.`
-      : `${isNone ? "None" : formatCount(withKey)} of these ${all} repeats had one.
-${isNone ? "The" : "For the others the"} programs that call the service have to send it.`;
-  return html`<section><h2>What prevents it</h2>
-<p>onceward stands in front of the service and answers a repeat with the first answer, so that the service does not see
-it. It knows a repeat by its idempotency key. ${keys}</p>
-<details><summary>The settings for it</summary>
+  const advice = withKey === duplicates ? "" : " Clients that send no key need to add one.";
+  return html`<section><h2>Preventing duplicates</h2>
+<p>In guard mode, onceward returns the stored response to a duplicate instead of forwarding it. It recognizes duplicates
+by their idempotency key; ${formatCount(withKey)} of ${formatCount(duplicates)} had one.${advice}</p>
+<details><summary>Suggested routes</summary>
 <pre>${formatSettings(suggestRoutes(routes))}</pre></details></section>`;
 }
 
 function footer({ total, retentionMs }: Report): Markup {
   const perhaps =
-    total.perhapsTwice === 0
-      ? ""
-      : " “Possibly twice” are those where the service failed or did not answer, so that nobody knows.";
+    total.perhapsTwice === 0 ? "" : " “Possibly twice” means that the outcome is unknown after a 5xx or no response.";
   const unknown =
     total.withoutScope === 0
       ? ""
-      : ` ${countOf(total.withoutScope, "request")} did not say who sent them: equal ones count as the same caller's.`;
+      : ` ${countOf(total.withoutScope, "request")} had no client identity; such requests count as one client's.`;
   const token =
     total.otherScope === 0
       ? ""
-      : ` Not counted: ${countOf(total.otherScope, "repeat")} whose sender had another token by then.`;
-  return html`<footer class="soft"><p>A repeat is equal to a request of the same caller within
-${formatLength(retentionMs)}: same address, same content. No request was changed to count it, and no content was
+      : ` Not counted: ${countOf(total.otherScope, "request")} with the same key but a different token.`;
+  return html`<footer class="soft"><p>A duplicate has the same client, URL, body and idempotency key as a request
+up to ${formatLength(retentionMs)} earlier. Requests were forwarded unchanged, and their bodies were not
 stored.${perhaps}${unknown}${token}</p></footer>`;
 }

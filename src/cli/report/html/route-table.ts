@@ -18,14 +18,14 @@ export function routeTable(routes: readonly RouteReport[]): Markup {
 <td class="number wide">${formatLength(shortestRetryMs)}</td></tr>`;
   });
   const more = routes.length - rows.length;
-  return html`<div class="scroll" tabindex="0" role="region" aria-label="Requests by address">
-<table class="routes"><thead><tr><th scope="col">Request</th><th scope="col" class="number wide">Requests</th>
-<th scope="col" class="number">Repeated</th><th scope="col" class="number">Twice</th>
-<th scope="col" class="number">At stake</th><th scope="col" class="number wide">Slowest answer</th>
-<th scope="col" class="number wide">Soonest repeat</th></tr></thead><tbody>
+  return html`<div class="scroll" tabindex="0" role="region" aria-label="Duplicates by route">
+<table class="routes"><thead><tr><th scope="col">Route</th><th scope="col" class="number wide">Requests</th>
+<th scope="col" class="number">Duplicates</th><th scope="col" class="number">Twice</th>
+<th scope="col" class="number">At stake</th><th scope="col" class="number wide">Slowest response</th>
+<th scope="col" class="number wide">Fastest retry</th></tr></thead><tbody>
 ${rows}
 </tbody></table></div>
-${more > 0 ? html`<p class="soft">And ${countOf(more, "more route")} with fewer.</p>` : html``}`;
+${more > 0 ? html`<p class="soft">${countOf(more, "more route")} not shown.</p>` : html``}`;
 }
 
 /** Sums below each other. */
