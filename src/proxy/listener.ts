@@ -13,7 +13,7 @@ import { formatProblemsByRoute } from "./http/problem.ts";
 import { mayUpgrade, passUpgrade } from "./http/upgrade.ts";
 import { Upstream } from "./http/upstream.ts";
 import { openObserver } from "./observe/observer.ts";
-import { watchRoutes } from "./reload.ts";
+import { watchSettingsFile } from "./reload.ts";
 import { openWebhooks } from "./webhooks/webhooks.ts";
 
 /** How long a connection stays open for the next request, ms: longer than balancers in front keep theirs. */
@@ -42,7 +42,7 @@ export interface GuardServer {
 
 /**
  * Binds and serves. Rejects when the address cannot be bound.
- * @param environment names the settings file, whose routes are read again when it changes
+ * @param environment names the settings file, whose routes and webhooks are reloaded when it changes
  */
 export async function startGuardServer(deps: ServiceDeps, environment: Environment = {}): Promise<GuardServer> {
   const { settings, logger, stopping } = deps;
@@ -56,11 +56,11 @@ export async function startGuardServer(deps: ServiceDeps, environment: Environme
     if (hasUnknownEnd(request) || webhooks.serve(request, response)) return;
     const route = findRoute(routes, request);
     if (route !== undefined && isGuarded(route, request)) guard(request, response, route);
-    else if (route?.mode === "observe") observer.observe(request, response, route);
     else {
       deps.http.count("passed");
       const key = preflightKeyHeader(routes, request);
-      if (key === undefined) void forward(request, response, upstream);
+      if (route?.mode === "observe") observer.observe(request, response, route);
+      else if (key === undefined) void forward(request, response, upstream);
       else void forward(request, response, upstream, { editHeaders: (all) => allowKeyHeader(request, all, key) });
     }
   };
@@ -68,7 +68,10 @@ export async function startGuardServer(deps: ServiceDeps, environment: Environme
     mayUpgrade(request) && !webhooks.handles(request) && !isGuarded(findRoute(routes, request), request);
   const server = createServer({ ...OPTIONS, shouldUpgradeCallback: mayChange }, serve);
   server.maxHeadersCount = 0;
-  server.on("upgrade", (request, socket, first) => passUpgrade(request, socket, upstream, first));
+  server.on("upgrade", (request, socket, first) => {
+    deps.http.count("passed");
+    passUpgrade(request, socket, upstream, first);
+  });
   refuseMalformed(server, deps.http);
   formatProblemsByRoute(server, (request) =>
     webhooks.handles(request) ? undefined : findRouteForErrors(routes, request),
@@ -76,8 +79,9 @@ export async function startGuardServer(deps: ServiceDeps, environment: Environme
   server.on("checkContinue", serve);
   server.on("checkExpectation", serve);
   const address = await listenWith(server, { listen: settings.http_listen, setting: variableName("http_listen") });
-  const stopWatching = watchRoutes({ environment, logger }, (found) => {
-    routes = found;
+  const stopWatching = watchSettingsFile({ environment, settings, logger }, (reloaded) => {
+    routes = reloaded.routes;
+    webhooks.replace(reloaded.webhooks);
   });
   const stop = async (drainMs: number) => {
     stopWatching();

@@ -1,44 +1,61 @@
-import { statSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
+import { fileVersion } from "../base/file-version.ts";
 import { runEvery } from "../base/wait.ts";
-import type { HttpRoute } from "../config/http-routes.ts";
+import { trimInput } from "../config/input-schema.ts";
 import { type Environment, readSettings } from "../config/load.ts";
+import type { Settings } from "../config/settings.ts";
 import type { Logger } from "../telemetry/logger.ts";
 
-/** How often the settings file is looked at, ms: whoever turns a guard off does not want to wait. */
-const LOOK_MS = 1000;
+/** How often the settings file is checked, ms. A change applies after two checks. */
+const CHECK_MS = 500;
 
 interface Watched {
   readonly environment: Environment;
+  /** The settings that the process started with. */
+  readonly settings: Settings;
   readonly logger: Logger;
 }
 
+type Apply = (reloaded: Pick<Settings["http"], "routes"> & Pick<Settings, "webhooks">) => void;
+
 /**
- * Calls `apply` with the routes of the settings file whenever it has changed, until the returned function is called. A
- * file with mistakes is logged, and changes nothing. All other settings are read at the start only.
+ * Calls `apply` with the routes and webhooks of the settings file whenever it changes, until the returned function is
+ * called. An invalid file is logged and changes nothing. All other settings need a restart.
  */
-export function watchRoutes(
-  { environment, logger }: Watched,
-  apply: (routes: readonly HttpRoute[]) => void,
-): () => void {
-  const path = environment.ONCEWARD_CONFIG?.trim() ?? "";
+export function watchSettingsFile(watched: Watched, apply: Apply): () => void {
+  const path = trimInput(watched.environment.ONCEWARD_CONFIG ?? "");
   if (path === "") return () => {};
-  let seen = changeOf(path);
-  return runEvery(LOOK_MS, () => {
-    const now = changeOf(path);
-    if (now === seen) return;
-    seen = now;
-    readSettings(environment).then(
-      ({ settings }) => {
-        apply(settings.http.routes);
-        logger.info({ path }, "the routes of the settings file have been read again");
-      },
-      (error: unknown) => logger.error({ path, err: error }, "the settings file has mistakes: the last routes apply"),
-    );
+  let loaded = fileVersion(path);
+  let previous = loaded;
+  return runEvery(CHECK_MS, () => {
+    const version = fileVersion(path);
+    // A half-written file can be valid and lack its webhooks, so wait until it stops changing.
+    const isStable = version === previous;
+    previous = version;
+    if (!isStable || version === loaded) return;
+    loaded = version;
+    reload(watched, path, apply).catch((error: unknown) => {
+      watched.logger.error(
+        { path, err: error },
+        "the settings file is invalid; keeping the current routes and webhooks",
+      );
+    });
   });
 }
 
-/** A file that is replaced, as Kubernetes does, has another inode. */
-function changeOf(path: string): string {
-  const found = statSync(path, { throwIfNoEntry: false });
-  return found === undefined ? "" : `${found.ino} ${found.mtimeMs} ${found.size}`;
+async function reload({ environment, settings: running, logger }: Watched, path: string, apply: Apply): Promise<void> {
+  const { settings, hints } = await readSettings(environment);
+  apply({ routes: settings.http.routes, webhooks: settings.webhooks });
+  for (const { name, text } of hints) logger.warn({ name }, text);
+  const [before, after] = [startupSettings(running), startupSettings(settings)];
+  const changed = Object.keys(after).filter((name) => !isDeepStrictEqual(before[name], after[name]));
+  if (changed.length > 0) logger.warn({ path }, `restart the sidecar to apply changes to: ${changed.join(", ")}`);
+  logger.info({ path }, "reloaded routes and webhooks from the settings file");
+}
+
+/** The settings that are only read at startup, by their names in the file. */
+function startupSettings({ http, webhooks: _webhooks, ...others }: Settings): Readonly<Record<string, unknown>> {
+  const { routes: _routes, isBodyMaxSet, ...fields } = http;
+  const entries = Object.entries({ ...fields, body_max: isBodyMaxSet ? fields.body_max : undefined });
+  return { ...others, ...Object.fromEntries(entries.map(([name, value]) => [`http.${name}`, value])) };
 }

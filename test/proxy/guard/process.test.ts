@@ -1,3 +1,4 @@
+import { createHmac } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, request, type ServerResponse } from "node:http";
 import { join } from "node:path";
@@ -91,12 +92,49 @@ describe("a sidecar in front of a service", () => {
     };
     await answered("k");
     writeFileSync(file, `${readFileSync(file, "utf8").replace("guard", "of")}`);
-    await vi.waitUntil(() => sidecar.stdout().includes("has mistakes"), BOUND);
+    await vi.waitUntil(() => sidecar.stdout().includes("is invalid"), BOUND);
     expect(await (await post(sidecar, "k")).text()).toBe("a receipt");
     writeFileSync(file, `${readFileSync(file, "utf8").replace("mode: of", "mode: off")}`);
-    await vi.waitUntil(() => sidecar.stdout().includes("have been read again"), BOUND);
+    await vi.waitUntil(() => sidecar.stdout().includes("reloaded routes"), BOUND);
     await answered("k");
     expect(service.seen).toHaveLength(2);
+  });
+
+  it("reloads webhooks, and names the changed settings that need a restart", async () => {
+    service.server.on("request", (_, response) => response.end());
+    const file = join(folder.path, "onceward.yaml");
+    writeFileSync(file, "http: {}");
+    const sidecar = await start({ ONCEWARD_CONFIG: file, SECRET: "a-long-test-secret" });
+    const reloads = () => sidecar.stdout().split("reloaded routes").length;
+    const reload = async (settings: object) => {
+      const before = reloads();
+      writeFileSync(file, JSON.stringify(settings));
+      await vi.waitUntil(() => reloads() > before, BOUND);
+    };
+    const deliver = async (secret: string) => {
+      const signature = `sha256=${createHmac("sha256", secret).update("{}").digest("hex")}`;
+      const headers = { "x-hub-signature-256": signature, "x-github-delivery": "1" };
+      const response = await fetch(`http://${sidecar.ready.http}/hooks`, { method: "POST", headers, body: "{}" });
+      return [response.status, response.headers.get("idempotent-replayed")];
+    };
+    const webhooks = [{ path: "/hooks", scheme: "github", secrets: "env:SECRET" }];
+    await reload({ webhooks });
+    expect(await deliver("wrong")).toEqual([403, null]);
+    expect(await deliver("a-long-test-secret")).toEqual([200, null]);
+    expect(sidecar.stdout()).not.toContain("restart the sidecar");
+    await reload({ webhooks, http_namespace: "shop", http: { body_max: "1MiB" } });
+    expect(sidecar.stdout()).toContain('restart the sidecar to apply changes to: http_namespace, http.body_max"');
+    expect(await deliver("a-long-test-secret")).toEqual([200, "true"]);
+    await reload({ http: {} });
+    expect(await deliver("wrong")).toEqual([200, null]);
+  });
+
+  it("starts with a warning if the key file is missing", async () => {
+    const file = join(folder.path, "onceward.yaml");
+    writeFileSync(file, `http: { jwks: ${folder.path}/missing.json }`);
+    const sidecar = await start({ ONCEWARD_CONFIG: file, ONCEWARD_HTTP_SCOPE: "jwt:sub" });
+    await vi.waitFor(() => expect(sidecar.stdout()).toContain("http.jwks: cannot read"), BOUND);
+    expect((await post(sidecar, "k")).status).toBe(401);
   });
 
   it("speaks by sockets on both sides", async () => {
