@@ -17,7 +17,7 @@ export const JWT_ALGORITHMS: readonly string[] = Object.values(ALGORITHMS).flat(
 /** RFC 7518, section 3.3. */
 const RSA_BITS_MIN = 2048;
 const PEM_BLOCK = /-----BEGIN [A-Z ]+-----[^-]+-----END [A-Z ]+-----/g;
-const FORMATS = "a JWK set, a single JWK, PEM, or a JSON map of key ids to PEM certificates";
+const FORMATS = "PEM, or valid JSON with a JWK set, a single JWK or a map of key ids to PEM certificates";
 
 export interface VerificationKey {
   readonly id: unknown;
@@ -63,7 +63,7 @@ function readEntries(path: string): readonly KeyEntry[] | string {
 }
 
 function parseEntries(text: string): readonly KeyEntry[] | undefined {
-  if (!/^\s*[{[]/.test(text)) return text.match(PEM_BLOCK)?.map((pem) => [undefined, pem.replace(/^\s+/gm, "")]);
+  if (!/^\s*[{[]/.test(text)) return text.match(PEM_BLOCK)?.map((pem) => [undefined, pem.replace(/[\r\n]\s*/g, "\n")]);
   try {
     const json = JSON.parse(text);
     const jwks: unknown = Array.isArray(json) ? json : "kty" in json ? [json] : json.keys;
