@@ -35,6 +35,8 @@ export interface Loaded {
   readonly sources: Readonly<
     Record<string, { readonly text: string; readonly source: "default" | "file" | "environment" }>
   >;
+  /** These sections as they are written in the file, for `onceward config`. */
+  readonly proxyInFile: { readonly http: unknown; readonly webhooks: unknown };
   /** Variables with our prefix that are no settings, and mostly misspelt. */
   readonly unknown: readonly string[];
   /** Hints for the operator, such as which setting an unknown variable may stand for. */
@@ -76,7 +78,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   if (environment[variableName("store")] !== undefined && sources.store?.source === "default") {
     // A variable that should have named a Redis was left empty. Each sidecar would then keep its own records, and run
     // every effect.
-    const remedy = `name the store, or remove the variable for ${SETTINGS.store.default}`;
+    const remedy = `set a store, or remove the variable to use ${SETTINGS.store.default}`;
     problems.push(`${variableName("store")}: is empty: ${remedy}`);
   }
   const namespaces = readNamespaces(file.namespaces, problems);
@@ -87,7 +89,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   checkObserved(values, http.routes, problems);
   for (const name of Object.keys(file).filter((one) => !Object.hasOwn(SETTINGS, one) && !FILE_PARTS.includes(one))) {
     const meant = suggestSetting(name, [...Object.keys(SETTINGS), ...FILE_PARTS]);
-    problems.push(`${name} (in the file): is no setting${didYouMean(meant)}`);
+    problems.push(`${name} (in the file): is not a setting${didYouMean(meant)}`);
   }
   if (problems.length > 0) throw new ConfigError(problems);
   // Each value was checked just above by the schema of its setting.
@@ -95,10 +97,10 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   const unknown = unknownVariables(environment);
   const hints: ConfigWarning[] = unknown.map((name) => hintFor(name, environment[name]));
   if (path !== "" && Object.keys(file).length === 0) {
-    hints.push({ name: CONFIG_FILE_VARIABLE, text: `${path} holds no settings` });
+    hints.push({ name: CONFIG_FILE_VARIABLE, text: `${path} contains no settings` });
   }
   hints.push(...proxyWarnings(settings, sources.http_namespace?.source !== "default"));
-  return { settings, sources, unknown, hints };
+  return { settings, sources, proxyInFile: { http: file.http, webhooks: file.webhooks }, unknown, hints };
 }
 
 export function variableName(name: string): string {
@@ -132,7 +134,7 @@ function checkObserved(
 ): void {
   const [observed, name] = [routes.findIndex(({ mode }) => mode === "observe"), variableName("http_observations")];
   if (values.http_observations !== "" || observed === -1) return;
-  problems.push(`http.routes[${observed}].mode: observe needs ${name}: write a file for it, such as ./observed.log`);
+  problems.push(`http.routes[${observed}].mode: observe needs ${name}: set it to a file path, such as ./observed.log`);
 }
 
 /** Checks that the listener in front of a service has one, since requests would pass it unguarded, or not at all. */
@@ -141,13 +143,13 @@ function checkGuard(values: Partial<Settings>, file: object, problems: string[])
   const [listenName, upstreamName] = [variableName("http_listen"), variableName("http_upstream")];
   if (listen === undefined || upstream === undefined) return;
   if (listen !== "" && upstream === "") {
-    problems.push(`${upstreamName}: is empty: write where your service listens, such as 127.0.0.1:3000`);
+    problems.push(`${upstreamName}: is empty: set the address of your service, such as 127.0.0.1:3000`);
   } else if (listen !== "" && listen === upstream) {
-    problems.push(`${upstreamName}: is ${listenName} itself: write where your service listens`);
+    problems.push(`${upstreamName}: is ${listenName} itself: set the address of your service`);
   }
   const scopes = [scope, ...(http?.routes ?? []).map((route) => route.scope)];
   if (http?.jwks === "" && scopes.flat().some((one) => one?.kind === "jwt")) {
-    problems.push("http.jwks: is empty, and a scope is jwt: write the path of a file with the public keys");
+    problems.push("http.jwks: is required for a jwt scope: set the path of a file with the public keys");
   }
   if (listen !== "") return;
   const needing = ["http", "webhooks"]
@@ -155,7 +157,7 @@ function checkGuard(values: Partial<Settings>, file: object, problems: string[])
     .map((part) => `${part} (in the file)`);
   if (upstream !== "") needing.unshift(upstreamName);
   for (const name of needing)
-    problems.push(`${name}: needs ${listenName}: write where callers come, such as 0.0.0.0:8080`);
+    problems.push(`${name}: needs ${listenName}: set the address of the proxy, such as 0.0.0.0:8080`);
 }
 
 function readFile(path: string, parseYaml: ParseYaml | undefined, problems: string[]): Record<string, unknown> {
@@ -173,7 +175,7 @@ function readFile(path: string, parseYaml: ParseYaml | undefined, problems: stri
     // A comment may be in any encoding.
     content = parseYaml(decodeText(bytes) ?? bytes.toString("utf8"));
   } catch (error) {
-    problems.push(`${label}: ${error instanceof Error ? error.message : "is no YAML"}`);
+    problems.push(`${label}: ${error instanceof Error ? error.message : "is not valid YAML"}`);
     return {};
   }
   if (JSON.stringify(content)?.includes("\ufffd")) problems.push(`${label}: is not UTF-8: save it as UTF-8`);
@@ -184,13 +186,13 @@ function readNamespaces(raw: unknown, problems: string[]): ReadonlyMap<string, P
   const namespaces = new Map<string, Partial<Policies>>();
   for (const [namespace, content] of Object.entries(readMapping(raw ?? {}, "namespaces (in the file)", problems))) {
     const label = `namespaces.${namespace}`;
-    if (!isNamespace(namespace)) problems.push(`${label}: is no name of a namespace`);
+    if (!isNamespace(namespace)) problems.push(`${label}: is not a valid namespace name`);
     const policies: Record<string, unknown> = {};
     for (const [name, value] of Object.entries(readMapping(content ?? {}, label, problems))) {
       const setting: Setting<unknown> | undefined = isPolicy(name) ? POLICIES[name] : undefined;
       if (setting === undefined) {
         const meant = suggestSetting(name, Object.keys(POLICIES));
-        problems.push(`${label}.${name}: is no policy of a namespace${didYouMean(meant)}`);
+        problems.push(`${label}.${name}: is not a namespace policy${didYouMean(meant)}`);
       } else policies[name] = checkValue(setting, value, `${label}.${name}`, problems);
     }
     namespaces.set(namespace, policies);
@@ -234,5 +236,5 @@ function hintFor(name: string, value: string | undefined): Hint {
   const setting = suggestSetting(name, Object.keys(SETTINGS));
   const meant = setting === undefined ? undefined : variableName(setting);
   const port = isPort(name, value) && setting?.endsWith("listen") ? `=127.0.0.1:${trimInput(value ?? "")}` : "";
-  return { name, text: `${name} is no setting${didYouMean(meant && `${meant}${port}`)}` };
+  return { name, text: `${name} is not a setting${didYouMean(meant && `${meant}${port}`)}` };
 }

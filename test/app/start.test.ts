@@ -56,7 +56,7 @@ const SERVE: readonly Start[] = [
   {
     why: "its file has a misspelt name",
     env: { ONCEWARD_CONFIG: at("misspelt.yaml") },
-    told: "leese (in the file): is no setting: did you mean lease?",
+    told: "leese (in the file): is not a setting: did you mean lease?",
   },
   {
     why: "a file is in the way of its store",

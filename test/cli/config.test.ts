@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { SETTINGS } from "../../src/config/settings.ts";
+import { freshFolder } from "../support/sidecar.ts";
 import { onceward } from "./process.ts";
 
 describe("onceward config", () => {
@@ -51,7 +52,7 @@ describe("onceward config", () => {
       expect(stdout).toContain("redis.example");
       expect(stdout).toContain("k1=***");
       expect(stdout + stderr).not.toMatch(new RegExp(`hunter2|${secret}`));
-      expect(stderr).toBe("onceward: ONCEWARD_LISEN is no setting: did you mean ONCEWARD_LISTEN?\n");
+      expect(stderr).toBe("onceward: ONCEWARD_LISEN is not a setting: did you mean ONCEWARD_LISTEN?\n");
     }
   });
 
@@ -72,8 +73,39 @@ describe("onceward config", () => {
         "ONCEWARD_LEASE: 30 has no unit: write 30s",
         "ONCEWARD_LISTEN: must be host:port or unix:/path: write nowhere:7600",
         "log_level (in the file): must be debug, info, warn, error or silent",
-        "retension (in the file): is no setting: did you mean retention?",
+        "retension (in the file): is not a setting: did you mean retention?",
       ]);
     },
   );
+});
+
+describe("onceward config for a proxy", () => {
+  const folder = freshFolder();
+  afterAll(() => folder.remove());
+  const env = {
+    ONCEWARD_CONFIG: join(folder.path, "proxy.yaml"),
+    ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+    ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:1",
+    HOOK_SECRET: "a-secret-that-is-never-printed",
+  };
+  const route = { match: { path: "/v1/*" }, preset: "stripe", amount: "form:amount", currency: "form:currency" };
+  const webhook = { path: "/hooks", scheme: "github", secrets: ["env:HOOK_SECRET"] };
+  const http = { jwks: join(folder.path, "missing.json"), routes: [route] };
+  writeFileSync(env.ONCEWARD_CONFIG, JSON.stringify({ http, webhooks: [webhook] }));
+
+  it("shows routes and webhooks with their defaults, and only the location of a secret", async () => {
+    const [text, json] = [await onceward(["config"], { env }), await onceward(["config", "--json"], { env })];
+    expect(text.stdout).toMatch(/http\.routes\[0\]\.match\.methods\W+POST,PATCH,DELETE\W+default/);
+    expect(text.stdout).toMatch(/webhooks\[0\]\.secrets\W+env:HOOK_SECRET\W+file/);
+    expect(JSON.parse(json.stdout)).toMatchObject({
+      http: { body_max: "10MiB", routes: [{ ...route, ambiguous: "store" }, { preset: "ietf" }] },
+      webhooks: [{ ...webhook, namespace: "default", wait: "8s" }],
+    });
+    expect(text.stdout + json.stdout).not.toContain(env.HOOK_SECRET);
+  });
+
+  it("fails the check if the key file is unusable", async () => {
+    const { code, stderr } = await onceward(["config", "--check"], { env });
+    expect([code, stderr]).toEqual([78, expect.stringContaining(`http.jwks: cannot read ${http.jwks}`)]);
+  });
 });

@@ -101,7 +101,7 @@ describe("a file of settings", () => {
   });
 
   it.each(["", "\n", "# nothing yet\n", "{}"])("is told when it holds nothing: %j", (text) => {
-    expect(loaded(text).hints).toEqual([{ name: "ONCEWARD_CONFIG", text: `${file} holds no settings` }]);
+    expect(loaded(text).hints).toEqual([{ name: "ONCEWARD_CONFIG", text: `${file} contains no settings` }]);
     expect(loaded("lease: 1m\n").hints).toEqual([]);
   });
 });
@@ -118,13 +118,13 @@ describe("a file that cannot be taken", () => {
     ["lease: ~", "lease (in the file): has no value"],
     ["lease: [30s]", "lease (in the file): must be one value, not a list"],
     ["lease:\n  s: 30", "lease (in the file): must be one value, not a mapping"],
-    ["leese: 1m", "leese (in the file): is no setting: did you mean lease?"],
-    ["Lease: 1m", "Lease (in the file): is no setting: did you mean lease?"],
-    ["lease-total: 1h", "lease-total (in the file): is no setting: did you mean lease_total?"],
-    ["ONCEWARD_LEASE: 1m", "ONCEWARD_LEASE (in the file): is no setting: did you mean lease?"],
-    ["port: 7600", "port (in the file): is no setting: did you mean listen?"],
-    ["colour: red", "colour (in the file): is no setting"],
-    ["namespaces:\n  a:\n    leese: 1m", "namespaces.a.leese: is no policy of a namespace: did you mean lease?"],
+    ["leese: 1m", "leese (in the file): is not a setting: did you mean lease?"],
+    ["Lease: 1m", "Lease (in the file): is not a setting: did you mean lease?"],
+    ["lease-total: 1h", "lease-total (in the file): is not a setting: did you mean lease_total?"],
+    ["ONCEWARD_LEASE: 1m", "ONCEWARD_LEASE (in the file): is not a setting: did you mean lease?"],
+    ["port: 7600", "port (in the file): is not a setting: did you mean listen?"],
+    ["colour: red", "colour (in the file): is not a setting"],
+    ["namespaces:\n  a:\n    leese: 1m", "namespaces.a.leese: is not a namespace policy: did you mean lease?"],
   ])("is told with what mends it: %j", (text, told) => {
     expect(problemsOf(text)).toEqual([told]);
   });
@@ -156,6 +156,6 @@ describe("a variable that is no setting", () => {
     ["ONCEWARD_REDIS_URL", "redis://h1", ": did you mean ONCEWARD_STORE?"],
     ["ONCEWARD_COLOUR", "red", ""],
   ])("is told with the one that was meant: %s=%s", (name, value, meant) => {
-    expect(loadSettings({ [name]: value }).hints).toEqual([{ name, text: `${name} is no setting${meant}` }]);
+    expect(loadSettings({ [name]: value }).hints).toEqual([{ name, text: `${name} is not a setting${meant}` }]);
   });
 });

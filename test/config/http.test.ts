@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { type Environment, loadSettings } from "../../src/config/load.ts";
 import { parseYaml } from "../../src/config/yaml.ts";
+import { CERTIFICATE } from "../support/certificate.ts";
 import { freshFolder } from "../support/sidecar.ts";
 
 const folder = freshFolder();
@@ -10,11 +11,12 @@ afterAll(() => folder.remove());
 
 const FRONT = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:8080", ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:3000" };
 
-const load = (yaml: string, environment: Environment = FRONT) => {
+const loadAll = (yaml: string, environment: Environment = FRONT) => {
   const file = join(folder.path, "onceward.yaml");
   writeFileSync(file, yaml);
-  return loadSettings({ ...environment, ONCEWARD_CONFIG: file }, parseYaml).settings;
+  return loadSettings({ ...environment, ONCEWARD_CONFIG: file }, parseYaml);
 };
+const load = (yaml: string, environment?: Environment) => loadAll(yaml, environment).settings;
 
 describe("the listener in front of a service", () => {
   it.each([
@@ -26,14 +28,14 @@ describe("the listener in front of a service", () => {
   });
 
   it.each([
-    [{ ONCEWARD_HTTP_UPSTREAM: "" }, "ONCEWARD_HTTP_UPSTREAM: is empty: write where your service listens"],
+    [{ ONCEWARD_HTTP_UPSTREAM: "" }, "ONCEWARD_HTTP_UPSTREAM: is empty: set the address of your service"],
     [{ ONCEWARD_HTTP_LISTEN: "" }, "ONCEWARD_HTTP_UPSTREAM: needs ONCEWARD_HTTP_LISTEN"],
     [{ ONCEWARD_HTTP_UPSTREAM: "127.0.0.1:8080" }, "ONCEWARD_HTTP_UPSTREAM: is ONCEWARD_HTTP_LISTEN itself"],
     [{ ONCEWARD_HTTP_UPSTREAM: "https://shop" }, "must be the service's port without TLS"],
     [{ ONCEWARD_HTTP_UPSTREAM: "3000" }, "must be host:port or unix:/path: write 127.0.0.1:3000"],
     [{ ONCEWARD_HTTP_SCOPE: "authorization" }, "must be like header:authorization, cookie:session, jwt:sub or shared"],
     [{ ONCEWARD_HTTP_SCOPE: "header:cookie" }, "must name one cookie, since others change"],
-    [{ ONCEWARD_HTTP_SCOPE: "jwt:sub" }, "http.jwks: is empty, and a scope is jwt"],
+    [{ ONCEWARD_HTTP_SCOPE: "jwt:sub" }, "http.jwks: is required for a jwt scope"],
     [{ ONCEWARD_HTTP_NAMESPACE: "My Shop" }, "must be a name of up to 63 lower-case letters"],
   ])("is refused with the mend: %j", (environment, why) => {
     expect(() => loadSettings({ ...FRONT, ...environment })).toThrow(why);
@@ -67,6 +69,11 @@ describe("http.routes", () => {
     ["routes: [{ required: yes }]", "http.routes[0].required: must be true or false: write true"],
     ["routes: [{ wait: 1h }]", "http.routes[0].wait: must be 0ms to 30s, not 1h"],
     ["routes: [{ key: request_id }]", "http.routes[0].key: must be like header:x-request-id, json:/request_id"],
+    ["routes: [{ retry_on: [402, 200] }]", "http.routes[0].retry_on: must be statuses from 400 to 599"],
+    ["routes: [{ scope: jwt:sub jwt:org }]", "http.routes[0].scope: must have commas between its parts"],
+    ["routes: [{ scope: [header:host, shared] }]", "http.routes[0].scope: can have shared only as its first part"],
+    ["routes: [{ scope: [header:host, jwt:org] }]", "http.jwks: is required for a jwt scope"],
+    ["issuer: { url: a }", "http.issuer: must be a string or a list of strings"],
     ["routes: [{}, { preset: paypal }]", "http.routes[1].preset: must be ietf, stripe or acp"],
   ])("say what is wrong with %s", (yaml, why) => {
     expect(() => load(`http:\n  ${yaml}\n`)).toThrow(why);
@@ -74,5 +81,26 @@ describe("http.routes", () => {
 
   it("are refused where nothing listens, since requests would pass unguarded", () => {
     expect(() => load("http: { routes: [] }", {})).toThrow("http (in the file): needs ONCEWARD_HTTP_LISTEN");
+  });
+});
+
+describe("a warning", () => {
+  const warned = (yaml: string, environment?: Environment) => loadAll(yaml, environment).hints.map(({ name }) => name);
+
+  it("names the namespace if a proxy uses Redis without setting one", () => {
+    const redis = "store: redis://127.0.0.1:1";
+    expect(warned(redis)).toEqual(["ONCEWARD_HTTP_NAMESPACE"]);
+    expect([warned(`${redis}\nhttp_namespace: default`), warned(redis, {}), warned("http: {}")]).toEqual([[], [], []]);
+  });
+
+  it.each([
+    ["jwt:sub", "", ["http.issuer", "http.audience"]],
+    ["jwt:sub", "issuer: a, audience: b", []],
+    ["jwt:sub", "issuer: [a, b], audience: c", ["http.issuer"]],
+    ["[jwt:sub, jwt:iss]", "issuer: [a, b], audience: c", []],
+  ])("names what the scope %s with %j leaves unchecked", (scope, fields, names) => {
+    const jwks = join(folder.path, "keys.pem");
+    writeFileSync(jwks, CERTIFICATE);
+    expect(warned(`http_scope: ${scope}\nhttp: { jwks: ${jwks}, ${fields} }`)).toEqual(names);
   });
 });

@@ -11,7 +11,7 @@ it("mode observe is refused without a file for what it notes", () => {
   const yaml = "http: { routes: [{ mode: off }, { mode: observe }] }";
   expect(() => load(yaml, {})).toThrow(
     new ConfigError([
-      "http.routes[1].mode: observe needs ONCEWARD_HTTP_OBSERVATIONS: write a file for it, such as ./observed.log",
+      "http.routes[1].mode: observe needs ONCEWARD_HTTP_OBSERVATIONS: set it to a file path, such as ./observed.log",
     ]),
   );
   expect(load(yaml, { ONCEWARD_HTTP_OBSERVATIONS: "o.log" }).hints).toEqual([]);

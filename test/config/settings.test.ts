@@ -88,7 +88,7 @@ describe("the settings", () => {
   it.each(["", " ", '""'])(
     "refuse a store of %j: what was meant to be shared would lie in a folder of this sidecar",
     (text) => {
-      const why = "ONCEWARD_STORE: is empty: name the store, or remove the variable for embedded:./.onceward";
+      const why = "ONCEWARD_STORE: is empty: set a store, or remove the variable to use embedded:./.onceward";
       expect(() => loadSettings({ ONCEWARD_STORE: text })).toThrow(why);
       const { store } = loadSettings({ ...withFile("store: redis://h1"), ONCEWARD_STORE: text }, parseYaml).settings;
       expect(store).toMatchObject({ kind: "redis" });

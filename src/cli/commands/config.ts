@@ -8,6 +8,7 @@ import { printable } from "../format.ts";
 import type { Json } from "../json.ts";
 import { withExample } from "../options.ts";
 import { paint, print, printJson, table } from "../output.ts";
+import { proxyRows, proxySections } from "../proxy-settings.ts";
 
 interface ConfigOptions {
   readonly json?: true;
@@ -16,8 +17,8 @@ interface ConfigOptions {
 
 export function configCommand(): Command {
   const command = new Command("config")
-    .description("Shows the settings in force and where each came from, secrets masked. Talks to no sidecar.")
-    .option("--check", "only say whether they are good: every problem on a line of its own, exit status 78")
+    .description("Shows the effective settings and their sources, with secrets masked. Needs no running sidecar.")
+    .option("--check", "only validate: print one line per problem and exit with status 78 if there are any")
     .option("--json", "print one JSON object");
   return withExample(command, "ONCEWARD_CONFIG=onceward.yaml onceward config --check").action(withExitCode(config));
 }
@@ -31,7 +32,7 @@ async function config(options: ConfigOptions) {
   }
   for (const { text } of loaded.hints) printError(printable(text));
   if (options.check && loaded.hints.some(({ failsCheck }) => failsCheck)) return EXIT_CODE.config;
-  if (options.check) printError("the configuration is good");
+  if (options.check) printError("the configuration is valid");
   else if (options.json) printJson(jsonOf(loaded));
   else print(tableOf(loaded));
   return EXIT_CODE.done;
@@ -46,7 +47,8 @@ async function load(): Promise<Loaded | ConfigError> {
   }
 }
 
-function tableOf({ sources, settings }: Loaded): string {
+function tableOf(loaded: Loaded): string {
+  const { sources, settings } = loaded;
   const rows = Object.entries(sources).map(([name, { text, source }]) => [
     name,
     source === "default" ? text : paint("good", printable(text)),
@@ -55,10 +57,14 @@ function tableOf({ sources, settings }: Loaded): string {
   for (const { namespace, name, text } of policiesOf(settings)) {
     rows.push([`namespaces.${namespace}.${name}`, paint("good", text), "file"]);
   }
+  for (const { name, text, source } of settings.http_listen === "" ? [] : proxyRows(loaded)) {
+    rows.push([name, source === "default" ? printable(text) : paint("good", printable(text)), source]);
+  }
   return table(["SETTING", "VALUE", "FROM"], rows);
 }
 
-function jsonOf({ sources, settings, unknown }: Loaded): Json {
+function jsonOf(loaded: Loaded): Json {
+  const { sources, settings, unknown } = loaded;
   const namespaces: Record<string, Record<string, string>> = {};
   for (const { namespace, name, text } of policiesOf(settings)) {
     namespaces[namespace] = { ...namespaces[namespace], [name]: text };
@@ -67,7 +73,7 @@ function jsonOf({ sources, settings, unknown }: Loaded): Json {
     name,
     { value, source, variable: variableName(name) },
   ]);
-  return { settings: Object.fromEntries(shown), namespaces, unknown };
+  return { settings: Object.fromEntries(shown), namespaces, ...proxySections(loaded), unknown };
 }
 
 /** What single namespaces say otherwise, written as in the file. */

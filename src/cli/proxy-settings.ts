@@ -1,0 +1,73 @@
+/** The `http` and `webhooks` sections for `onceward config`, in the file's notation and with defaults filled in. */
+import { valueAtPointer } from "../base/json-pointer.ts";
+import { type HttpRoute, showField } from "../config/http-routes.ts";
+import { type HttpScope, showScope } from "../config/http-scope.ts";
+import type { Loaded } from "../config/load.ts";
+import { showDuration, showSize } from "../config/values.ts";
+import type { WebhookSettings } from "../config/webhooks.ts";
+import type { Json } from "./json.ts";
+
+type Section = Readonly<Record<string, Json>>;
+
+export function proxySections({ settings, proxyInFile }: Loaded): Section {
+  const { body_max, body_memory, jwks, issuer, audience } = settings.http;
+  const routes = settings.http.routes.map((route) => routeSection(route, settings.http_scope));
+  return {
+    http: { body_max: showSize(body_max), body_memory: showSize(body_memory), jwks, issuer, audience, routes },
+    webhooks: settings.webhooks.map((webhook, index) => ({
+      // The entry was validated, so it is a mapping, and it contains no secret.
+      ...(valueAtPointer(proxyInFile, ["webhooks", String(index)]) as Section),
+      ...webhookSection(webhook),
+    })),
+  };
+}
+
+function routeSection(route: HttpRoute, defaultScope: HttpScope): Section {
+  const { methods, path, preset, amount, currency } = route;
+  return {
+    match: { methods: preset === "stripe" && route.hasDefaultMethods ? [...methods, "DELETE"] : methods, path },
+    mode: route.mode,
+    preset,
+    operation: route.operation,
+    key: showField(route.key),
+    scope: showScope(route.scope ?? defaultScope),
+    required: route.required,
+    ambiguous: route.ambiguous,
+    retry_on: route.retry_on,
+    wait: showDuration(route.wait),
+    ...(amount && { amount: showField(amount) }),
+    ...(currency && { currency: typeof currency === "string" ? currency : showField(currency) }),
+  };
+}
+
+function webhookSection(webhook: WebhookSettings): Section {
+  return {
+    scheme: webhook.scheme,
+    secrets: webhook.secret_places.map(({ kind, name }) => `${kind}:${name}`),
+    upstream: webhook.upstream,
+    namespace: webhook.namespace,
+    wait: showDuration(webhook.wait),
+    remember: showDuration(webhook.remember),
+    ...(webhook.stream && { order: webhook.order }),
+  };
+}
+
+interface SettingRow {
+  /** As in error messages, such as `http.routes[0].key`. */
+  readonly name: string;
+  readonly text: string;
+  readonly source: "file" | "default";
+}
+
+/** One row for each value of {@link proxySections}. */
+export function proxyRows(loaded: Loaded): readonly SettingRow[] {
+  const rowsOf = (value: Json, pointer: readonly string[]): SettingRow[] => {
+    const isPlainList = Array.isArray(value) && value.every((item) => typeof item !== "object");
+    if (typeof value === "object" && !isPlainList) {
+      return Object.entries(value).flatMap(([name, child]) => rowsOf(child, [...pointer, name]));
+    }
+    const source = valueAtPointer(loaded.proxyInFile, pointer) === undefined ? "default" : "file";
+    return [{ name: pointer.join(".").replace(/\.(\d+)/g, "[$1]"), text: String(value), source }];
+  };
+  return rowsOf(proxySections(loaded), []);
+}
