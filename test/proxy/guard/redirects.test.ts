@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
+import { OncewardError } from "../../../src/base/errors.ts";
 import { guardedService } from "../../support/guarded.ts";
 
 function open(locations: Readonly<Record<string, string>>, status = 307) {
@@ -49,7 +50,9 @@ describe("a redirect that repeats the request", () => {
 
   it("does not reach the service if the stored redirect cannot be read", async () => {
     const { service, guard } = await open({ "/pay": "/pay/" });
-    vi.spyOn(guard.deps.store, "get").mockRejectedValue(new Error("corrupt"));
-    expect([(await guard.post("/pay", "k")).status, service.seen.length]).toEqual([500, 1]);
+    vi.spyOn(guard.deps.store, "get").mockRejectedValue(new OncewardError("STORE_UNAVAILABLE", "timeout"));
+    // A sidecar that is stopping does not retry the read for five seconds.
+    guard.deps.stop();
+    expect([(await guard.post("/pay", "k")).status, service.seen.length]).toEqual([503, 1]);
   });
 });
