@@ -59,6 +59,7 @@ footer { margin-top: 3rem; border-top: 1px solid var(--line); padding-top: 1rem;
   dd .sum + .sum { font-size: 1rem; }
   .timeline { height: 12rem; }
   .routes th, .routes td { padding-left: 0.6rem; }
+  .routes th:first-child { min-width: 6rem; }
 }
 @media print {
   html { font-size: 9.5pt; }
