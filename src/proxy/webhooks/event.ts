@@ -26,9 +26,14 @@ type ReadEvent =
   | { readonly kind: "id_missing"; readonly header: string }
   | { readonly kind: "unordered" };
 
-/** Whether {@link readEvent} needs the parsed body. */
-export function needsPayload(webhook: WebhookSettings): boolean {
-  return webhook.stream !== undefined || idSourceOf(webhook).kind === "json";
+/** Whether {@link readEvent} needs the parsed body, which takes several times the body's memory. */
+export function needsPayload(webhook: WebhookSettings, delivery: Delivery, httpBodyMax: number): boolean {
+  if (idSourceOf(webhook).kind === "json") return true;
+  if (webhook.stream === undefined) return false;
+  const type = eventTypeOf(webhook.scheme, delivery, undefined);
+  const isUnordered = type !== undefined && webhook.events?.includes(type) === false;
+  // An unordered event is parsed only for its old address, and earlier builds rejected bodies above `http.body_max`.
+  return !isUnordered || delivery.body.length <= httpBodyMax;
 }
 
 /** @param signedId the id that the signature covers, if the sender puts it in a header */

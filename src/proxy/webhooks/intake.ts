@@ -126,7 +126,7 @@ function isSlackSslCheck({ scheme }: WebhookSettings, { headers, body }: Deliver
 }
 
 function parse({ deps, warn }: Intake, webhook: WebhookSettings, delivery: Delivery): ParsedBody | Problem {
-  if (!needsPayload(webhook)) return { payload: undefined, isPlain: false };
+  if (!needsPayload(webhook, delivery, deps.settings.http.body_max)) return { payload: undefined, isPlain: false };
   const { scheme, path } = webhook;
   const parsed = parseBody(scheme, delivery, bodyMaxOf(deps, webhook));
   const isSlackCommand = scheme === "slack" && isUrlencoded(delivery.headers);

@@ -167,6 +167,13 @@ describe("a body", () => {
     expect(lab.logged.slice(before)).toMatchObject([{ level: 40, webhook: "/stripe" }]);
   });
 
+  it("that is large and of an unordered type is deduplicated without being parsed", async () => {
+    const push = fromGitHub("push", "not JSON ".repeat(1_200_000), { "x-github-event": "push" });
+    const before = lab.logged.length;
+    expect(await deliverAll(lab, "/github", push, push)).toEqual([FIRST, 200]);
+    expect(lab.logged.slice(before)).toEqual([]);
+  });
+
   it("from GitHub may have 20 MB unless body_max is set", async () => {
     expect(await deliverAll(lab, "/github", fromGitHub("large", { text: "x".repeat(20_000_000) }))).toEqual([FIRST]);
     const limited = await openWebhookLab([{ path: "/github", scheme: "github" }], {
