@@ -6,6 +6,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { pythonWith } from "../../../scripts/support/python.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
+import { hasTool } from "../../support/tools.ts";
 
 const SHOP = new URL("shop.py", import.meta.url).pathname;
 const INSTALL_MS = 240_000;
@@ -61,16 +62,19 @@ it("curl gives up, repeats by itself, and gets the one receipt", async () => {
   expect(charges("curl")).toBe(1);
 });
 
-it("a browser charges once for a double click, and for a page that gives up and comes back", async () => {
-  const page = `http://${sidecar.ready.http}/`;
-  const options = ["--headless", "--no-sandbox", "--disable-gpu", `--user-data-dir=${join(folder.path, "browser")}`];
-  const dom = await run("chromium", ...options, "--virtual-time-budget=20000", "--dump-dom", page);
-  const receipts = /<p>(.*)<\/p>/.exec(dom)?.[1]?.split("|") ?? [];
-  expect(receipts).toHaveLength(3);
-  expect(receipts[0]).toMatch(/^receipt \d+$/);
-  expect(new Set(receipts).size).toBe(1);
-  expect(charges("order-1")).toBe(1);
-});
+it.skipIf(!hasTool("chromium"))(
+  "a browser charges once for a double click, and for a page that gives up and comes back",
+  async () => {
+    const page = `http://${sidecar.ready.http}/`;
+    const options = ["--headless", "--no-sandbox", "--disable-gpu", `--user-data-dir=${join(folder.path, "browser")}`];
+    const dom = await run("chromium", ...options, "--virtual-time-budget=20000", "--dump-dom", page);
+    const receipts = /<p>(.*)<\/p>/.exec(dom)?.[1]?.split("|") ?? [];
+    expect(receipts).toHaveLength(3);
+    expect(receipts[0]).toMatch(/^receipt \d+$/);
+    expect(new Set(receipts).size).toBe(1);
+    expect(charges("order-1")).toBe(1);
+  },
+);
 
 it("Python's httpx repeats a request on its one connection", { timeout: INSTALL_MS }, async () => {
   const python = await pythonWith(["httpx==0.28.1"]);
