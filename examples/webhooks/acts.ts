@@ -126,8 +126,8 @@ async function crashSidecar({ sidecar, terminal }: Stage): Promise<void> {
   await sidecar.crash();
   const ms = Math.round(performance.now() - began);
   terminal.print(
-    `  sidecar killed halfway, process ${pid}\n    process ${sidecar.pid} serves the same records on the same port ` +
-      `after ${ms} ms`,
+    `  sidecar killed halfway, process ${pid}\n` +
+      `    process ${sidecar.pid} serves the same records on the same port after ${ms} ms`,
   );
 }
 

@@ -17,8 +17,7 @@ export const ERRORS = {
       "Whether the call took effect is unknown.",
     remedy:
       "After the `RetryInfo` delay, retry with the same arguments, including `attempt_id`. If the store rejected " +
-      "the call, the message gives the fix and `refusal` in `ErrorInfo` gives the store's error code, such as " +
-      "`OOM`.",
+      "the call, the message gives the fix and `refusal` in `ErrorInfo` gives its error code, such as `OOM`.",
   },
   SHARD_TABLE_CHANGED: {
     status: "UNAVAILABLE",

@@ -56,8 +56,7 @@ export function completionOutcomeText({ outcome, resultDiffers }: Messages["Comp
 }
 
 const EXIT_HELP =
-  "\n" +
-  "Exit status: 0 for STORED, or ALREADY_STORED with the same result; 1 for any other outcome.\n" +
+  "\nExit status: 0 for STORED, or ALREADY_STORED with the same result; 1 for any other outcome.\n" +
   "Retry until you get a response: the call is idempotent.";
 
 export function completeCommand(): Command {
