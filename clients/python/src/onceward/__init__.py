@@ -5,12 +5,12 @@
 
 from ._attempt import Attempt, Checkpoint, attempt
 from ._client import AsyncClient, Client
+from ._db.rows import SCHEMA
 from ._errors import EffectError, Fatal, LeaseLost, NotRun, NotStored, OncewardError, Outcome, Retryable
 from ._handle import Action, Verdict
 from ._lease import Lease
 from ._options import Happened, Options
-from ._rows import SCHEMA
-from ._values import Result
+from ._results.values import Result
 from ._workflow import AsyncWorkflow, Workflow
 
 __all__ = [

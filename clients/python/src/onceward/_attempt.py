@@ -8,11 +8,11 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar, overload
 
+from ._db.rows import is_async
+from ._db.transactions import Transactions
 from ._errors import LeaseLost
-from ._rows import is_async
-from ._runtime import Handle, Stop, run_blocking
-from ._status import CallError
-from ._transactions import Transactions
+from ._transport.runtime import Handle, Stop, run_blocking
+from ._transport.status import CallError
 from .v1.idempotency_pb2 import (
     CheckpointRequest,
     CheckpointResponse,
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from typing_extensions import TypeVarTuple, Unpack
 
     from ._options import Settings
-    from ._sidecar import Sidecar
+    from ._transport.sidecar import Sidecar
     from .v1.types_pb2 import Attempt as Given
 
     Ts = TypeVarTuple("Ts")

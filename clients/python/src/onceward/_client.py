@@ -10,16 +10,16 @@ from collections.abc import Awaitable, Callable, Coroutine
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
-from ._aio import AioConnection, AioRuntime
-from ._connection import address_of
 from ._decorator import decorator
 from ._handle import Verdict, verdict_of
 from ._lease import AsyncHolding, Holding, Lease
 from ._once import run_once
 from ._options import Duration, Options, settings_of
-from ._runtime import Connection, run_blocking
-from ._sidecar import Sidecar
-from ._threads import ThreadConnection, ThreadRuntime
+from ._transport.aio import AioConnection, AioRuntime
+from ._transport.connection import address_of
+from ._transport.runtime import Connection, run_blocking
+from ._transport.sidecar import Sidecar
+from ._transport.threads import ThreadConnection, ThreadRuntime
 from ._workflow import AsyncWorkflow, Workflow
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ import functools
 from collections.abc import Callable
 from typing import Any
 
-from ._types import restorer_of
+from ._results.types import restorer_of
 
 
 def decorator(run: Callable[..., Any], operation: str, options: dict[str, Any]) -> Callable[..., Any]:

@@ -15,7 +15,7 @@ from google.rpc import error_details_pb2, status_pb2
 
 from ._errors import NotRun, Outcome, Retryable, ending_of
 from ._options import Options
-from ._values import Result
+from ._results.values import Result
 
 Ambiguous = Literal["hold", "store", "retry"]
 """What becomes of a call that ends with an error after which nobody knows whether its effect has happened, such as

@@ -9,9 +9,9 @@ from typing import Any
 
 from ._errors import LeaseLost, NotRun, Outcome
 from ._options import Settings
-from ._runtime import Handle, Stop, run_blocking
-from ._sidecar import CALL_TIMEOUT, Sidecar
-from ._status import CallError
+from ._transport.runtime import Handle, Stop, run_blocking
+from ._transport.sidecar import CALL_TIMEOUT, Sidecar
+from ._transport.status import CallError
 from .v1 import lease_pb2 as pb
 
 _WAIT_MAX = 10.0

@@ -11,10 +11,10 @@ from typing import Any
 from ._attempt import CURRENT, Attempt
 from ._errors import Fatal, NotRun, NotStored, Outcome, ending_of, told
 from ._options import Happened, Settings, milliseconds_of
-from ._sidecar import CALL_TIMEOUT, Sidecar
-from ._status import CallError
-from ._types import restorer_of
-from ._values import decode, encode
+from ._results.types import restorer_of
+from ._results.values import decode, encode
+from ._transport.sidecar import CALL_TIMEOUT, Sidecar
+from ._transport.status import CallError
 from .v1.idempotency_pb2 import BeginRequest, BeginResponse, CompleteRequest, CompleteResponse, SessionRequest
 from .v1.types_pb2 import Attempt as Given
 from .v1.types_pb2 import Record, Result

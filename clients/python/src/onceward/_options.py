@@ -10,7 +10,7 @@ from datetime import timedelta
 from typing import Any, TypedDict
 
 from ._errors import NotRun, Outcome
-from ._fingerprint import canonical
+from ._results.fingerprint import canonical
 from .v1.idempotency_pb2 import BeginRequest
 from .v1.types_pb2 import Ordering
 

@@ -13,7 +13,7 @@ from ._client import AsyncClient, Client
 from ._errors import NotRun
 from ._guarded_call import Ambiguous, GuardedCall, Method
 from ._options import Options
-from ._values import Result
+from ._results.values import Result
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack

@@ -16,7 +16,7 @@ import grpc
 
 from ._client import AsyncClient, Client
 from ._options import Options
-from ._status import CallError
+from ._transport.status import CallError
 from .v1.idempotency_pb2 import (
     BeginRequest,
     BeginResponse,

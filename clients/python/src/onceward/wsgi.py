@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 from ._client import Client
 from ._errors import NotRun, ending_of
-from ._http import (
+from ._http.answers import (
     ANSWER_MAX,
     BODY_MAX,
     METHODS,
@@ -26,7 +26,7 @@ from ._http import (
     too_long,
 )
 from ._options import Options
-from ._values import Result
+from ._results.values import Result
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack

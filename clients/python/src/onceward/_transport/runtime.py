@@ -12,7 +12,7 @@ from typing import Any, Protocol, TypeVar
 
 from google.protobuf.message import Message
 
-from .v1.idempotency_pb2 import SessionRequest, SessionResponse
+from ..v1.idempotency_pb2 import SessionRequest, SessionResponse
 
 T = TypeVar("T")
 Stop = Callable[[], object]

@@ -7,10 +7,10 @@ from typing import Any
 import grpc
 import grpc.aio
 
-from ._mailbox import BYTES_MAX
-from .v1 import lease_pb2
-from .v1.idempotency_pb2 import SessionRequest
-from .v1.idempotency_pb2_grpc import IdempotencyServiceStub
+from ..v1 import lease_pb2
+from ..v1.idempotency_pb2 import SessionRequest
+from ..v1.idempotency_pb2_grpc import IdempotencyServiceStub
+from .mailbox import BYTES_MAX
 
 _Metadata = tuple[tuple[str, str], ...]
 

@@ -7,10 +7,10 @@ import json
 from collections.abc import Callable
 from typing import Any
 
-from ._errors import Fatal, Retryable, ending_of
-from ._plain import plain
-from ._rows import Row, RowError, begin, now
-from ._types import restorer_of
+from .._errors import Fatal, Retryable, ending_of
+from .._results.plain import plain
+from .._results.types import restorer_of
+from .rows import Row, RowError, begin, now
 
 _FAILED = "failed: "
 """Begins the result of an effect that has failed for good, in every language. No JSON begins so."""

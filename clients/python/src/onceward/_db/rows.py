@@ -10,7 +10,7 @@ import inspect
 import sys
 from typing import Any
 
-from ._errors import OncewardError
+from .._errors import OncewardError
 
 SCHEMA = """CREATE TABLE IF NOT EXISTS onceward_effects (
   id CHAR(64) NOT NULL PRIMARY KEY,

@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._errors import NotRun, Outcome
-from ._plain import plain
-from .v1 import types_pb2
+from .._errors import NotRun, Outcome
+from ..v1 import types_pb2
+from .plain import plain
 
 
 @dataclass(frozen=True)

@@ -16,13 +16,13 @@ from typing import Any
 import grpc
 from google.protobuf.message import Message
 
-from ._calls import call_alone, goes_alone, lease_method
-from ._connection import open_channel
-from ._mailbox import Call, Mailbox
-from ._runtime import CLOSE_TIMEOUT, Connection, Handle, Stop, T, Work, run_blocking
-from ._status import CallError, closed_error, error_of_call
-from .v1.idempotency_pb2 import SessionRequest, SessionResponse
-from .v1.idempotency_pb2_grpc import IdempotencyServiceStub
+from ..v1.idempotency_pb2 import SessionRequest, SessionResponse
+from ..v1.idempotency_pb2_grpc import IdempotencyServiceStub
+from .calls import call_alone, goes_alone, lease_method
+from .connection import open_channel
+from .mailbox import Call, Mailbox
+from .runtime import CLOSE_TIMEOUT, Connection, Handle, Stop, T, Work, run_blocking
+from .status import CallError, closed_error, error_of_call
 
 _UNDER_WAY_MAX = 2
 

@@ -12,14 +12,14 @@ import grpc
 import grpc.aio
 from google.protobuf.message import Message
 
-from ._calls import call_alone, goes_alone, lease_method
-from ._connection import open_async_channel
-from ._errors import LeaseLost
-from ._mailbox import Call, Mailbox
-from ._runtime import CLOSE_TIMEOUT, Connection, Handle, Stop, T, Work
-from ._status import CallError, closed_error, error_of_call
-from .v1.idempotency_pb2 import SessionRequest, SessionResponse
-from .v1.idempotency_pb2_grpc import IdempotencyServiceStub
+from .._errors import LeaseLost
+from ..v1.idempotency_pb2 import SessionRequest, SessionResponse
+from ..v1.idempotency_pb2_grpc import IdempotencyServiceStub
+from .calls import call_alone, goes_alone, lease_method
+from .connection import open_async_channel
+from .mailbox import Call, Mailbox
+from .runtime import CLOSE_TIMEOUT, Connection, Handle, Stop, T, Work
+from .status import CallError, closed_error, error_of_call
 
 _UNLIMITED = 1 << 30
 _LAST_WORDS = 0.01

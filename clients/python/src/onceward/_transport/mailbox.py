@@ -8,13 +8,13 @@ from typing import Protocol
 
 import grpc
 
-from ._status import CallError, error_of
-from .v1.idempotency_pb2 import (
+from ..v1.idempotency_pb2 import (
     BeginBatchRequest,
     CompleteBatchRequest,
     SessionRequest,
     SessionResponse,
 )
+from .status import CallError, error_of
 
 ITEMS_MAX = 500
 """Calls in one message: the sidecar's limit."""

@@ -5,9 +5,9 @@ from __future__ import annotations
 from random import random
 from time import monotonic
 
-from ._runtime import Runtime
-from ._status import CallError
-from .v1.idempotency_pb2 import BeginRequest, BeginResponse, ReleaseRequest, SessionRequest, SessionResponse
+from ..v1.idempotency_pb2 import BeginRequest, BeginResponse, ReleaseRequest, SessionRequest, SessionResponse
+from .runtime import Runtime
+from .status import CallError
 
 CALL_TIMEOUT = 5.0
 """How long a call is repeated, besides what it waits, in seconds."""

@@ -13,8 +13,8 @@ from email.message import Message
 from http import HTTPStatus
 from typing import Literal
 
-from ._errors import NotRun, Outcome, Retryable
-from ._values import Result
+from .._errors import NotRun, Outcome, Retryable
+from .._results.values import Result
 
 Ambiguous = Literal["hold", "store", "retry"]
 """What becomes of a request that ends with a status of 500 or above, or with an exception: nobody knows whether its

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from ._plain import plain
+from .plain import plain
 
 
 def canonical(value: Any) -> bytes:

@@ -1,0 +1,1 @@
+"""Records an effect in the application's own database transaction."""

@@ -1,0 +1,1 @@
+"""Converts results and fingerprints to their stored form, and back."""

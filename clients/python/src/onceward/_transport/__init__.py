@@ -1,0 +1,1 @@
+"""Calls to the sidecar, from threads and from asyncio."""
