@@ -1,7 +1,8 @@
-"""Charges an account once for each order, whoever asks how often, and wherever this process is killed.
+"""Charges an account once per order, even with retries and if the process is killed.
 
-It needs `onceward serve`, a PostgreSQL at DATABASE_URL, and `pip install onceward "psycopg[binary]" fastapi uvicorn`.
-Run it by `uvicorn payments:app`, and try `curl -X POST http://127.0.0.1:8000/orders/17/charge` twice.
+It needs `onceward serve`, PostgreSQL at DATABASE_URL and, with the checkout at ../onceward:
+`pip install ../onceward/clients/python "psycopg[binary]" fastapi uvicorn`.
+Run `uvicorn payments:app`, then run `curl -X POST http://127.0.0.1:8000/orders/17/charge` twice.
 """
 
 import math

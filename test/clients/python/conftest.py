@@ -1,11 +1,13 @@
 """What the tests of the Python client are given: a sidecar at ONCEWARD_ADDRESS, and databases by their sockets."""
 
 import os
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import closing
 from pathlib import Path
 from uuid import uuid4
 
 import pytest
+from connections import BLOCKING, ask
 
 import onceward
 
@@ -20,6 +22,33 @@ def postgres() -> str:
 def mariadb() -> str:
     """The socket of a MariaDB."""
     return str(Path(os.environ["TEST_MARIADB"]) / "socket")
+
+
+BANK = ("DROP TABLE IF EXISTS bank", "CREATE TABLE bank (cents INT)", "INSERT INTO bank VALUES (1000)")
+PAYMENTS = "CREATE TABLE IF NOT EXISTS payments (id SERIAL, ref TEXT, cents INT)"
+
+
+@pytest.fixture(scope="session")
+def places(postgres: str, mariadb: str, tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    """Where each database is. All have an account."""
+    places = {"postgres": postgres, "mariadb": mariadb, "sqlite": str(tmp_path_factory.mktemp("bank") / "bank.db")}
+    for driver in ("sqlite3", "psycopg", "PyMySQL"):
+        with closing(BLOCKING[driver](places)) as connection:
+            for sql in (*BANK, PAYMENTS, onceward.SCHEMA):
+                ask(connection, sql)
+            connection.commit()
+    return places
+
+
+@pytest.fixture
+def rows(places: dict[str, str], key: str) -> Callable[..., int]:
+    """Counts the committed payments of this test."""
+
+    def count(driver: str = "psycopg") -> int:
+        with BLOCKING[driver](places) as connection:
+            return ask(connection, f"SELECT COUNT(*) FROM payments WHERE ref = '{key}'")
+
+    return count
 
 
 @pytest.fixture

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { copyFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -11,31 +11,35 @@ import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
 import { openSql } from "../../support/sql.ts";
 import { execute, PYTHON_MS_MAX, pythonFor, REQUIREMENTS } from "./python.ts";
 
-const { path: folder, remove } = freshFolder();
+const { path: parent, remove } = freshFolder();
+const folder = join(parent, "shop");
+const checkout = join(parent, "onceward");
 const PYTHON = join(folder, "venv/bin/python");
 const README = page("clients/python/README.md");
-const OTHERS = ["psycopg[binary]==3.3.10", "fastapi==0.168.4", "uvicorn==0.58.0"];
+const OTHERS = ["psycopg[binary]==3.3.10", "fastapi==0.168.4", "uvicorn==0.58.0", "hatchling==1.29.0"];
 
 let env: Record<string, string> = {};
 let database: RunningDatabase;
 
 const WHEEL = ["-m", "pip", "wheel", "--quiet", "--disable-pip-version-check", "--wheel-dir"];
 
-/** What a release consists of and all that it needs, in two folders: no registry is asked for the client. */
+/** A project next to a checkout. Dependencies come from cached wheels, so pip contacts no registry. */
 beforeAll(async () => {
-  const python = await pythonFor("hatchling==1.29.0");
+  const python = await pythonFor();
   const others = join(CACHE, `python-wheels-${OTHERS.join("-").replace(/[^\w.]+/g, "-")}`);
   await makeOnce(others, async (fresh) => {
     await execute({}, python, ...WHEEL, fresh, ...REQUIREMENTS, ...OTHERS);
   });
-  await execute({}, python, ...WHEEL, folder, "--no-deps", "--no-build-isolation", join(ROOT, "clients/python"));
+  mkdirSync(folder);
+  cpSync(join(ROOT, "clients/python"), join(checkout, "clients/python"), { recursive: true });
   await execute({}, "python3", "-m", "venv", join(folder, "venv"));
   database = await startDatabase("postgres");
   const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${folder}/store` });
   env = {
     PATH: `${join(folder, "venv/bin")}:${process.env.PATH}`,
     PIP_NO_INDEX: "1",
-    PIP_FIND_LINKS: `${folder} ${others}`,
+    PIP_FIND_LINKS: others,
+    ONCEWARD_GIT_URL: `file://${checkout}`,
     ONCEWARD_ADDRESS: ready.listen,
     DATABASE_URL: `host=${database.place.path} user=test dbname=postgres`,
   };
@@ -89,7 +93,16 @@ describe("the Python client outside of the checkout", () => {
   it("does what the other examples of the page say", async () => {
     const opened = first.split("\n\n").slice(0, 2).join("\n");
     expect(await run(`${opened}\n${exampleOf("tried: database")}`)).toBe("900\n");
-    expect(await run(`${opened}\n${exampleOf("tried: others")}`)).toBe("applied\nack\nTrue\n");
+    expect(await run(`${opened}\n${exampleOf("tried: others")}`)).toBe("applied\nack\nTrue\nADVANCED\n");
+  });
+
+  it("is installed from a git URL, with the Django migration", { timeout: PYTHON_MS_MAX }, async () => {
+    const git = "git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false";
+    await execute({ cwd: checkout }, "sh", "-c", `git init -q && git add . && ${git} commit -qm client`);
+    await execute({ env }, "pip", "uninstall", "--yes", "onceward");
+    await install(README.slice(README.indexOf('pip install "git+')));
+    expect(await execute({ env }, "pip", "show", "--files", "onceward")).toContain("django/migrations/0001_initial.py");
+    expect(await run(first.replace("order-17", "order-19"))).toBe("charging\nreceipt of order-19\n");
   });
 
   it("lets a payment endpoint charge once, before and after it is killed", { timeout: PYTHON_MS_MAX }, async () => {

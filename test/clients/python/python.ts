@@ -1,5 +1,6 @@
 /** The Python that tests of the Python client run on. */
 import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pythonWith } from "../../../scripts/support/python.ts";
 import { ROOT } from "../../../scripts/support/run.ts";
@@ -17,6 +18,11 @@ export const REQUIREMENTS = ["grpcio==1.86.1", "protobuf==7.37.1", "googleapis-c
 /** A Python with what the client needs, and what else a test asks for. */
 export function pythonFor(...others: readonly string[]): Promise<string> {
   return pythonWith([...REQUIREMENTS, ...others]);
+}
+
+/** A Python that also has the packages of requirements.txt. */
+export function pythonWithTools(): Promise<string> {
+  return pythonFor(...(readFileSync(join(import.meta.dirname, "requirements.txt"), "utf8").match(/^\w\S+/gm) ?? []));
 }
 
 interface Place {

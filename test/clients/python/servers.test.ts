@@ -3,12 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ROOT } from "../../../scripts/support/run.ts";
 import { type RunningNats, startNats } from "../../support/nats.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
-import { CLIENT, execute, PYTHON_MS_MAX, pythonFor } from "./python.ts";
-
-const SERVERS = [
-  ...["fastapi==0.168.4", "starlette==1.11.2", "uvicorn==0.58.0", "httpx==0.29.0", "python-multipart==0.0.37"],
-  ...["pytest==9.2.0", "pytest-asyncio==1.5.0", "nats-py==2.17.0"],
-];
+import { CLIENT, execute, PYTHON_MS_MAX, pythonWithTools } from "./python.ts";
 
 const folder = freshFolder();
 let address: string;
@@ -33,7 +28,7 @@ describe("Python's client", () => {
     ["does without a sidecar in tests", "test_testing.py"],
     ["handles messages of NATS once and in order", "test_nats.py"],
   ])("%s", { timeout: PYTHON_MS_MAX }, async (_title, file) => {
-    const python = await pythonFor(...SERVERS);
+    const python = await pythonWithTools();
     const env = { ...CLIENT, ONCEWARD_ADDRESS: address, TEST_NATS: nats.url };
     const printed = await execute({ env }, python, ...PYTEST, join(ROOT, "test/clients/python", file));
     expect(printed).toMatch(/^\d+ passed/m);

@@ -115,7 +115,7 @@ def test_a_return_type_that_is_no_json(client: onceward.Client, key: str) -> Non
     def effect() -> threading.Thread:
         raise AssertionError
 
-    with pytest.raises(TypeError, match="Thread cannot be made of JSON: return a dataclass, a pydantic model"):
+    with pytest.raises(TypeError, match="Thread cannot be restored from JSON: return a dataclass, a pydantic model"):
         client.once("charge", key, effect)
 
 
@@ -166,13 +166,13 @@ def test_a_result_that_cannot_be_kept(client: onceward.Client, key: str) -> None
 @pytest.mark.parametrize(
     ("asked", "text"),
     [
-        ({"key": ""}, "the key is empty: give the id"),
-        ({"key": "x" * 600}, "the key has 600 bytes, and may have 512: use a hash of it"),
-        ({"key": 7}, "the key is of type int, and has to be text"),
-        ({"lease_time": 0}, "lease_time is 0, and has to be at least"),
+        ({"key": ""}, "the key is empty: pass the id"),
+        ({"key": "x" * 600}, "the key is 600 bytes, over the limit of 512: hash it"),
+        ({"key": 7.5}, "the key is of type float: convert it"),
+        ({"lease_time": 0}, "lease_time is 0, but must be at least"),
         ({"lease_time": 0.001}, "lease_ms"),
-        ({"stream": "s"}, "needs stream=…, and one of place=…"),
-        ({"fingerprint": 1.5}, "1.5 is a fraction"),
+        ({"stream": "s"}, "needs stream=… and exactly one of place=…"),
+        ({"fingerprint": 1.5}, "1.5 is a float"),
     ],
 )
 def test_a_call_that_is_wrong(client: onceward.Client, key: str, asked: dict[str, Any], text: str) -> None:
@@ -186,9 +186,9 @@ def test_a_call_that_is_wrong(client: onceward.Client, key: str, asked: dict[str
 
 def test_an_address_that_is_wrong() -> None:
     """The error says what it has to be."""
-    with pytest.raises(ValueError, match=r"has to be '127\.0\.0\.1:7600'"):
+    with pytest.raises(ValueError, match=r"use '127\.0\.0\.1:7600'"):
         onceward.Client("http://127.0.0.1:7600/")
-    with pytest.raises(ValueError, match="has to be host:port or unix:/path"):
+    with pytest.raises(ValueError, match="must be host:port or unix:/path"):
         onceward.AsyncClient("localhost")
 
 
@@ -222,7 +222,7 @@ async def test_a_caller_who_has_less_time_than_the_lease(aclient: onceward.Async
     """The error says what to change."""
     first = asyncio.ensure_future(aclient.once("charge", key, asyncio.sleep, 30))
     await asyncio.sleep(0.2)
-    with pytest.raises(onceward.NotRun, match="wait longer, or give it a shorter lease_time"):
+    with pytest.raises(onceward.NotRun, match="increase wait, or set a shorter lease_time"):
         await aclient.once("charge", key, asyncio.sleep, 0, wait=0.1)
     with pytest.raises(asyncio.TimeoutError) as late:
         await asyncio.wait_for(aclient.once("charge", key, asyncio.sleep, 0, wait=1), 0.3)
@@ -282,21 +282,6 @@ assert charge(sys.argv[1]) == "receipt"
 def test_a_fork_before_the_first_call(key: str) -> None:
     """Each process has a connection of its own."""
     subprocess.run([sys.executable, "-c", PRELOADED, key], check=True, timeout=60)
-
-
-def test_a_fork_after_a_call(key: str) -> None:
-    """The error says what to do, rather than that gRPC breaks one process or another."""
-    client = onceward.Client()
-    client.once("charge", key, lambda: "receipt")
-    reader, writer = os.pipe()
-    if os.fork() == 0:
-        try:
-            client.once("charge", key, lambda: "receipt")
-        except RuntimeError as error:
-            os.write(writer, str(error).encode())
-        os._exit(0)
-    os.close(writer)
-    assert "make the first call after the fork" in os.fdopen(reader).read()
 
 
 def test_a_lease(client: onceward.Client, key: str) -> None:

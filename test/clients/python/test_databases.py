@@ -1,27 +1,11 @@
 """Effects in a database happen once, through each driver."""
 
-from contextlib import closing
 from pathlib import Path
 
 import pytest
 from connections import ASYNC, BLOCKING, ask, ask_async
 
 import onceward
-
-BANK = ("DROP TABLE IF EXISTS bank", "CREATE TABLE bank (cents INT)", "INSERT INTO bank VALUES (1000)")
-
-
-@pytest.fixture(scope="module")
-def places(postgres: str, mariadb: str, tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
-    """Where each database is. All have an account."""
-    places = {"postgres": postgres, "mariadb": mariadb, "sqlite": str(tmp_path_factory.mktemp("bank") / "bank.db")}
-    for driver in ("sqlite3", "psycopg", "PyMySQL"):
-        with closing(BLOCKING[driver](places)) as connection:
-            for sql in (*BANK, onceward.SCHEMA):
-                ask(connection, sql)
-            connection.commit()
-    return places
-
 
 CHARGE = "UPDATE bank SET cents = cents - 100"
 BALANCE = "SELECT cents FROM bank"
@@ -110,7 +94,7 @@ def test_what_goes_wrong_in_the_transaction_undoes_it(
 
 @pytest.mark.parametrize("driver", ["sqlite3", "psycopg", "PyMySQL", "a session of SQLAlchemy"])
 def test_a_transaction_of_the_callers(driver: str, places: dict[str, str], client: onceward.Client, key: str) -> None:
-    """`first_time` is true again after a rollback, and false after a commit, on any connection."""
+    """`first_time` is true again after a rollback, and false in the next attempt after a commit."""
 
     def effect() -> str:
         attempt = onceward.attempt()
@@ -124,13 +108,19 @@ def test_a_transaction_of_the_callers(driver: str, places: dict[str, str], clien
             with pytest.raises(RuntimeError, match='name its parts, as in first_time\\(tx, "mail"\\)'):
                 attempt.first_time(connection)
             connection.rollback()
+        raise ConnectionError
+
+    def retry() -> str:
+        attempt = onceward.attempt()
         with BLOCKING[driver](places) as connection:
             assert not attempt.first_time(connection)
             assert not attempt.first_time(connection, "mail")
             assert attempt.once_in(connection, lambda: {"number": 8}, part="receipt") == {"number": 7}
         return "done"
 
-    assert client.once("charge", key, effect) == "done"
+    with pytest.raises(ConnectionError):
+        client.once("charge", key, effect, repeatable=True)
+    assert client.once("charge", key, retry, repeatable=True) == "done"
 
 
 @pytest.mark.parametrize("driver", [name for name in BLOCKING if name.endswith("each statement")])
@@ -147,7 +137,7 @@ async def test_a_forgotten_await(places: dict[str, str], aclient: onceward.Async
 
     async def effect() -> None:
         async with ASYNC["psycopg"](places) as connection:
-            with pytest.raises(TypeError, match="await the answer"):
+            with pytest.raises(TypeError, match="await the result"):
                 if onceward.attempt().first_time(connection):
                     raise AssertionError
 
@@ -158,4 +148,4 @@ def test_a_database_without_the_table(tmp_path: Path, client: onceward.Client, k
     """Nothing has happened, and the error names the table."""
     connection = BLOCKING["sqlite3"]({"sqlite": str(tmp_path / "empty.db")})
     with pytest.raises(onceward.Retryable, match="see SCHEMA: no such table"):
-        client.once("charge", key, lambda: onceward.attempt().first_time(connection))
+        client.once("charge", key, lambda: onceward.attempt().first_time(connection), repeatable=True)

@@ -1,16 +1,15 @@
 """The middlewares under real servers, beside a sidecar at ONCEWARD_ADDRESS."""
 
 import asyncio
-import contextlib
 import threading
 import uuid
 import wsgiref.simple_server
 
 import httpx
 import pytest
-import uvicorn
 from fastapi import BackgroundTasks, FastAPI, Header, Response, UploadFile
 from fastapi.responses import StreamingResponse
+from support import serving
 
 import onceward
 import onceward.asgi
@@ -66,20 +65,6 @@ class Payments:
     async def mail(self, order):
         await self.may_end.wait()
         self.mailed.append(order)
-
-
-@contextlib.asynccontextmanager
-async def serving(app):
-    """Serves an application on ASGI, and gives a client for it."""
-    server = uvicorn.Server(uvicorn.Config(app, port=0, log_level="critical"))
-    running = asyncio.create_task(server.serve())
-    while not server.started:  # noqa: ASYNC110
-        await asyncio.sleep(0.01)
-    port = server.servers[0].sockets[0].getsockname()[1]
-    async with httpx.AsyncClient(base_url=f"http://127.0.0.1:{port}", headers={"user": "alice"}, timeout=60) as http:
-        yield http
-    server.should_exit = True
-    await running
 
 
 def keyed(key=None):

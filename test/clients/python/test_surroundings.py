@@ -4,26 +4,17 @@ import asyncio
 import gc
 import os
 import threading
-import time
-from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
 import grpc
 import pytest
 from google.protobuf.wrappers_pb2 import StringValue
+from support import until
 
 import onceward
 import onceward.grpc
 from onceward import testing
-
-
-def until(holds: Callable[[], bool]) -> None:
-    """Waits for something that happens soon."""
-    end = time.monotonic() + 20
-    while not holds():
-        assert time.monotonic() < end
-        time.sleep(0.01)
 
 
 @pytest.mark.parametrize("kind", [KeyboardInterrupt, SystemExit, TimeoutError])

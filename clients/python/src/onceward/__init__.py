@@ -3,20 +3,36 @@
 `AsyncClient` is for asyncio, `Client` for everything else.
 """
 
+from importlib import import_module
+from typing import TYPE_CHECKING
+
 from ._attempt import Attempt, Checkpoint, attempt
 from ._client import AsyncClient, Client
 from ._db.rows import SCHEMA
-from ._errors import EffectError, Fatal, LeaseLost, NotRun, NotStored, OncewardError, Outcome, Retryable
+from ._errors import (
+    EffectError,
+    Fatal,
+    LeaseLost,
+    NotRun,
+    NotStored,
+    OncewardError,
+    OpenTransaction,
+    Outcome,
+    ReplayDiffers,
+    Retryable,
+)
 from ._handle import Action, Verdict
 from ._lease import Lease
 from ._options import Happened, Options
 from ._results.values import Result
+from ._sequences import AsyncSequences, SequenceResult, Sequences, StreamPosition
 from ._workflow import AsyncWorkflow, Workflow
 
 __all__ = [
     "SCHEMA",
     "Action",
     "AsyncClient",
+    "AsyncSequences",
     "AsyncWorkflow",
     "Attempt",
     "Checkpoint",
@@ -29,10 +45,15 @@ __all__ = [
     "NotRun",
     "NotStored",
     "OncewardError",
+    "OpenTransaction",
     "Options",
     "Outcome",
+    "ReplayDiffers",
     "Result",
     "Retryable",
+    "SequenceResult",
+    "Sequences",
+    "StreamPosition",
     "Verdict",
     "Workflow",
     "attempt",
@@ -41,3 +62,11 @@ __all__ = [
 for _name in __all__:
     if isinstance(_class := globals()[_name], type):
         _class.__module__ = __name__  # Tracebacks call it by the name that users import.
+
+if not TYPE_CHECKING:  # Type checkers would accept every misspelled name.
+
+    def __getattr__(name: str) -> object:
+        """Imports an integration on first use, so that `import onceward` loads no framework."""
+        if name in ("asgi", "celery", "django", "fastapi", "grpc", "nats", "otel", "testing", "wsgi"):
+            return import_module(f"{__name__}.{name}")
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextvars import ContextVar
 from dataclasses import dataclass
+from time import monotonic
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar, overload
 
-from ._db.rows import is_async
+from ._db.drivers import is_async
 from ._db.transactions import Transactions
 from ._errors import LeaseLost
+from ._results.codec import Codec, codec_for
 from ._transport.runtime import Handle, Stop, run_blocking
 from ._transport.status import CallError
 from .v1.idempotency_pb2 import (
+    BeginRequest,
     CheckpointRequest,
     CheckpointResponse,
     RenewRequest,
@@ -34,8 +38,13 @@ T = TypeVar("T")
 _RENEW_SHARE = 3
 _RENEW_SHARE_AFTER_FAILURE = 20
 """When to renew, as divisors of the lease. After a try without an answer the next one comes sooner."""
+_END_LEASE_TIMEOUT = 2.0
+"""Longest wait for a heartbeat in flight, and then for ending the lease, in seconds."""
+_HEARTBEAT_POLL = 0.005
+_SHORTEST_LEASE_MS = 100
+"""Sent with `end_lease`, so that a sidecar that does not know that field does not extend the lease."""
 
-CURRENT: ContextVar[Attempt] = ContextVar("onceward.attempt")
+CURRENT: ContextVar[Attempt | None] = ContextVar("onceward.attempt", default=None)
 
 
 def attempt() -> Attempt:
@@ -43,10 +52,9 @@ def attempt() -> Attempt:
 
     A thread that an effect starts itself does not know it: pass the attempt on, or use `asyncio.to_thread`.
     """
-    try:
-        return CURRENT.get()
-    except LookupError:
-        raise LookupError("no effect is running here: attempt() is for functions that onceward calls") from None
+    if (current := CURRENT.get()) is None:
+        raise LookupError("attempt() was called outside an effect: call it inside once, or require an Idempotency-Key")
+    return current
 
 
 @dataclass(frozen=True)
@@ -78,7 +86,7 @@ class _Asked(Awaitable[T]):
 
     def __bool__(self) -> bool:
         self._work.close()
-        raise TypeError("this connection is one of asyncio: await the answer")
+        raise TypeError("this connection is async: await the result")
 
 
 def _asked(tx: Any, work: Coroutine[Any, Any, T]) -> Awaitable[T] | T:
@@ -88,7 +96,7 @@ def _asked(tx: Any, work: Coroutine[Any, Any, T]) -> Awaitable[T] | T:
 class Attempt:
     """One try at an effect."""
 
-    def __init__(self, sidecar: Sidecar, settings: Settings, given: Given) -> None:
+    def __init__(self, sidecar: Sidecar, settings: Settings, given: Given, codec: Codec | None = None) -> None:
         self.number = given.number
         """1 for the first attempt."""
         self.token = given.fencing_token
@@ -112,7 +120,10 @@ class Attempt:
         self._stop: Stop = lambda: None
         self._next_renewal: Handle | None = None
         self._ended = False
-        self._transactions = Transactions()
+        self._is_renewing = False
+        self._codec = codec or codec_for(Any)
+        self._repeatable = settings.begin.lapse_policy == BeginRequest.TAKE_OVER
+        self._transactions = Transactions(settings.begin.address.operation, self._repeatable, self._codec)
 
     @property
     def downstream_key(self) -> str:
@@ -175,9 +186,9 @@ class Attempt:
         """Does what `once_in` does in a transaction of its own. With `repeatable` the effect happens once whatever
         crashes.
 
-        The transaction is committed or rolled back as a whole, so whatever goes wrong is raised as `Retryable`, unless
-        the effect raises `Fatal`: then no attempt runs it any more. That is said of the transaction alone: see
-        `ambiguous_from_here`.
+        An error rolls the transaction back. With `repeatable` it is raised as `Retryable`, except after
+        `ambiguous_from_here`; otherwise the outcome is unknown. After `Fatal` no attempt runs the effect again. Do not
+        commit or roll back inside `effect`, and give each transaction of one effect its own `part`.
         """
         return _asked(connection, self._transactions.in_tx(connection, self._id_of(part), effect, args))
 
@@ -202,12 +213,12 @@ class Attempt:
         response = await self._sidecar.ask(SessionRequest(checkpoint=request), self._settings.traceparent)
         if response.checkpoint.outcome not in (CheckpointResponse.SAVED, CheckpointResponse.STALE):
             self.lost = True
-            raise LeaseLost("the checkpoint was not saved: the attempt is somebody else's")
+            raise LeaseLost("the checkpoint was not saved: another attempt took over")
 
     def keep_alive(self, stop: Stop) -> None:
         """Renews the lease until `end`. `stop` is called where the attempt is lost."""
         self._stop = stop
-        if not self.unguarded:
+        if not self.unguarded and self._next_renewal is None:
             self._renew_in(self._lease / _RENEW_SHARE)
 
     def _renew_in(self, seconds: float) -> None:
@@ -217,7 +228,10 @@ class Attempt:
         renew = RenewRequest(address=self._settings.begin.address, fencing_token=self.token)
         # No answer is no loss: the lease may lapse, the token goes on guarding, and Complete still counts.
         pause = self._lease / _RENEW_SHARE_AFTER_FAILURE
+        self._is_renewing = True
         try:
+            if self._ended:
+                return
             response = await self._sidecar.ask(
                 SessionRequest(renew=renew), self._settings.traceparent, self._lease / _RENEW_SHARE
             )
@@ -231,6 +245,8 @@ class Attempt:
                 return
             self._lease = max(response.renew.lease_ms, 1) / 1000
             pause = self._lease / _RENEW_SHARE
+        finally:
+            self._is_renewing = False
         if not self._ended:
             self._renew_in(pause)
 
@@ -239,3 +255,21 @@ class Attempt:
         self._ended = True
         if self._next_renewal is not None:
             self._next_renewal.cancel()
+
+    @property
+    def _may_end_lease(self) -> bool:
+        """With `ask` or after `ambiguous_from_here`, a request that timed out needs the rest of the lease to land."""
+        may_be_in_flight = self._settings.ask is not None or self._transactions.is_ambiguous
+        return self._repeatable and not (may_be_in_flight or self.unguarded or self.lost)
+
+    async def _end_lease(self) -> None:
+        """After an unknown outcome, lets the next attempt start immediately if that is safe. Best effort."""
+        if not self._may_end_lease:
+            return
+        deadline = monotonic() + _END_LEASE_TIMEOUT
+        while self._is_renewing and monotonic() < deadline:  # A later heartbeat would revive the lease.
+            await self._sidecar.runtime.sleep(_HEARTBEAT_POLL)
+        address = self._settings.begin.address
+        renew = RenewRequest(address=address, fencing_token=self.token, lease_ms=_SHORTEST_LEASE_MS, end_lease=True)
+        with contextlib.suppress(CallError):
+            await self._sidecar.ask(SessionRequest(renew=renew), self._settings.traceparent, _END_LEASE_TIMEOUT)

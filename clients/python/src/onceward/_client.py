@@ -14,12 +14,14 @@ from ._decorator import decorator
 from ._handle import Verdict, verdict_of
 from ._lease import AsyncHolding, Holding, Lease
 from ._once import run_once
-from ._options import Duration, Options, settings_of
+from ._options import Duration, Key, Options, settings_of
+from ._sequences import AsyncSequences, Sequences
 from ._transport.aio import AioConnection, AioRuntime
 from ._transport.connection import address_of
 from ._transport.runtime import Connection, run_blocking
 from ._transport.sidecar import Sidecar
-from ._transport.threads import ThreadConnection, ThreadRuntime
+from ._transport.thread_connection import ThreadConnection
+from ._transport.threads import ThreadRuntime
 from ._workflow import AsyncWorkflow, Workflow
 
 if TYPE_CHECKING:
@@ -57,7 +59,7 @@ class AsyncClient:
     def once(
         self,
         operation: str,
-        key: str,
+        key: Key,
         effect: Callable[[Unpack[Ts]], Awaitable[T]],
         /,
         *args: Unpack[Ts],
@@ -65,7 +67,7 @@ class AsyncClient:
     ) -> Coroutine[Any, Any, T]: ...
     @overload
     def once(
-        self, operation: str, /, *, key: Callable[..., str], **options: Unpack[Options]
+        self, operation: str, /, *, key: Callable[..., Key], **options: Unpack[Options]
     ) -> Callable[[Callable[P, Awaitable[T]]], Callable[P, Coroutine[Any, Any, T]]]: ...
     def once(  # type: ignore[misc]  # mypy does not see that *args takes whatever Ts stands for.
         self, operation: str, key: Any = None, effect: Any = None, /, *args: Any, **options: Any
@@ -84,14 +86,14 @@ class AsyncClient:
             return decorator(self._run, operation, options)
         return self._run(operation, key, effect, *args, **options)
 
-    async def _run(self, operation: str, key: str, effect: Callable[..., Any], *args: Any, **options: Any) -> Any:
+    async def _run(self, operation: str, key: Key, effect: Callable[..., Any], *args: Any, **options: Any) -> Any:
         settings = settings_of(operation, key, self._defaults, options)
         return await run_once(self._sidecar(), settings, effect, args)
 
     async def handle(
         self,
         operation: str,
-        key: str,
+        key: Key,
         effect: Callable[[Unpack[Ts]], Awaitable[object]],
         *args: Unpack[Ts],
         **options: Unpack[Options],
@@ -108,7 +110,7 @@ class AsyncClient:
             return verdict_of(error)
         return verdict_of(None)
 
-    def workflow(self, name: str, instance: str, **options: Unpack[Options]) -> AsyncWorkflow:
+    def workflow(self, name: str, instance: Key, **options: Unpack[Options]) -> AsyncWorkflow:
         """Names a run of several steps, such as the checkout of one order. The options hold for all of its steps."""
         return AsyncWorkflow(self, name, instance, options)
 
@@ -121,6 +123,11 @@ class AsyncClient:
         settings = settings_of("", resource, self._defaults, options, {"lease_time": ttl})
         sidecar = self._sidecar()
         return AsyncHolding(Lease(sidecar, settings), sidecar)
+
+    @property
+    def sequences(self) -> AsyncSequences:
+        """Reads and moves the position of a stream: `advance`, `get`, `reset` and `skip`."""
+        return AsyncSequences(self._sidecar, self._defaults)
 
     async def close(self) -> None:
         """Ends the client. Let every effect end first: what has run and is not stored counts as unknown."""
@@ -165,7 +172,7 @@ class Client:
     def once(
         self,
         operation: str,
-        key: str,
+        key: Key,
         effect: Callable[[Unpack[Ts]], T],
         /,
         *args: Unpack[Ts],
@@ -173,7 +180,7 @@ class Client:
     ) -> T: ...
     @overload
     def once(
-        self, operation: str, /, *, key: Callable[..., str], **options: Unpack[Options]
+        self, operation: str, /, *, key: Callable[..., Key], **options: Unpack[Options]
     ) -> Callable[[Callable[P, T]], Callable[P, T]]: ...
     def once(  # type: ignore[misc]  # mypy does not see that *args takes whatever Ts stands for.
         self, operation: str, key: Any = None, effect: Any = None, /, *args: Any, **options: Any
@@ -192,7 +199,7 @@ class Client:
             return decorator(self._run, operation, options)
         return self._run(operation, key, effect, *args, **options)
 
-    def _run(self, operation: str, key: str, effect: Callable[..., Any], *args: Any, **options: Any) -> Any:
+    def _run(self, operation: str, key: Key, effect: Callable[..., Any], *args: Any, **options: Any) -> Any:
         _check_blocking(effect)
         settings = settings_of(operation, key, self._defaults, options)
         return run_blocking(run_once(self._sidecar(), settings, effect, args))
@@ -200,7 +207,7 @@ class Client:
     def handle(
         self,
         operation: str,
-        key: str,
+        key: Key,
         effect: Callable[[Unpack[Ts]], object],
         *args: Unpack[Ts],
         **options: Unpack[Options],
@@ -218,7 +225,7 @@ class Client:
             return verdict_of(error)
         return verdict_of(None)
 
-    def workflow(self, name: str, instance: str, **options: Unpack[Options]) -> Workflow:
+    def workflow(self, name: str, instance: Key, **options: Unpack[Options]) -> Workflow:
         """Names a run of several steps, such as the checkout of one order. The options hold for all of its steps."""
         return Workflow(self, name, instance, options)
 
@@ -231,6 +238,11 @@ class Client:
         """
         settings = settings_of("", resource, self._defaults, options, {"lease_time": ttl})
         return Holding(Lease(self._sidecar(), settings))
+
+    @property
+    def sequences(self) -> Sequences:
+        """Reads and moves the position of a stream: `advance`, `get`, `reset` and `skip`."""
+        return Sequences(AsyncSequences(self._sidecar, self._defaults))
 
     def close(self) -> None:
         """Ends the client. Let every effect end first: what has run and is not stored counts as unknown."""

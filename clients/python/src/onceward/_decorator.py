@@ -2,26 +2,26 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
+import inspect
 from collections.abc import Callable
 from typing import Any
 
-from ._results.types import restorer_of
+from ._results.codec import codec_of
+from ._results.types import UnresolvedType
 
 
 def decorator(run: Callable[..., Any], operation: str, options: dict[str, Any]) -> Callable[..., Any]:
     """What `client.once` returns without an effect. `run` is how the client runs one."""
     key = options.pop("key", None)
     if not callable(key):
-        raise TypeError("give the key that is made of the arguments, as in key=lambda order: order.id")
+        raise TypeError("key must be a function of the arguments, such as key=lambda order: order.id")
     fingerprint = options.pop("fingerprint", None)
 
     def decorate(function: Callable[..., Any]) -> Callable[..., Any]:
-        try:
-            restorer_of(function, options.get("returns"))
-        except TypeError as error:
-            if "is not known when it runs" not in str(error):  # It may be defined further down.
-                raise
+        with contextlib.suppress(UnresolvedType):  # It may be defined further down.
+            codec_of(function, options.get("returns"))
 
         @functools.wraps(function)
         def once(*args: Any, **named: Any) -> Any:
@@ -32,6 +32,11 @@ def decorator(run: Callable[..., Any], operation: str, options: dict[str, Any]) 
                 said["ask"] = functools.partial(options["ask"], *args, **named)
             return run(operation, key(*args, **named), functools.partial(function, *args, **named), **said)
 
-        return once
+        # Frameworks await a function only if it is an `async def`.
+        @functools.wraps(function)
+        async def once_async(*args: Any, **named: Any) -> Any:
+            return await once(*args, **named)
+
+        return once_async if inspect.iscoroutinefunction(run) else once
 
     return decorate

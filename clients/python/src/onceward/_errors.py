@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from datetime import timedelta
 from enum import Enum
 from typing import Any
@@ -46,21 +47,41 @@ class Outcome(str, Enum):
 
 _EXPLANATIONS = {
     Outcome.IN_PROGRESS: "another attempt is running",
-    Outcome.BACKING_OFF: "the last attempt asked for a pause",
+    Outcome.BACKING_OFF: "the backoff after the last attempt has not expired",
     Outcome.MISMATCH: "the key was used for another request",
-    Outcome.UNRESOLVED: "it may have happened, and an operator has to find out, with onceward resolve",
-    Outcome.FAILED: "it has failed for good before",
-    Outcome.RESULT_GONE: "it has happened, and its result cannot be given",
-    Outcome.STALE: "its stream is past this place",
-    Outcome.GAP: "an earlier place of its stream has to come first",
-    Outcome.CONFLICT: "its place in the stream belongs to another key",
-    Outcome.REFUSED: "the call is wrong",
-    Outcome.NO_ANSWER: "the sidecar could not answer",
-    Outcome.UNKNOWN: "the sidecar said something that this version of the client does not know",
-    Outcome.FENCED: "another attempt took over, and the effect may have happened twice",
-    Outcome.NOT_FOUND: "its record is gone",
-    Outcome.DIFFERS: "another result had been stored before",
+    Outcome.UNRESOLVED: "the outcome of an earlier attempt is unknown; check it, then run `onceward resolve`",
+    Outcome.FAILED: "an earlier attempt failed permanently",
+    Outcome.RESULT_GONE: "it already succeeded, but its result cannot be replayed",
+    Outcome.STALE: "the stream is past this sequence number",
+    Outcome.GAP: "an earlier sequence number of the stream must be processed first",
+    Outcome.CONFLICT: "another key holds this sequence number",
+    Outcome.REFUSED: "the call is invalid",
+    Outcome.NO_ANSWER: "the sidecar is unavailable",
+    Outcome.UNKNOWN: "the sidecar returned an outcome that this client does not support; upgrade the client",
+    Outcome.FENCED: "another attempt took over, so the effect may have run twice",
+    Outcome.NOT_FOUND: "the record no longer exists",
+    Outcome.DIFFERS: "a different result was already stored",
 }
+_WARNED_MAX = 1024
+"""Bounds the memory for applications that generate operation names."""
+_warned: set[tuple[str, str]] = set()
+
+
+class ReplayDiffers(UserWarning):
+    """A replay would not return the same value as the first call."""
+
+
+class OpenTransaction(UserWarning):
+    """An effect returned inside a transaction whose commit the client cannot observe."""
+
+
+def warn_once(subject: tuple[str, str], warning: Warning) -> None:
+    """Issues the warning once per operation and kind of problem."""
+    if subject not in _warned:
+        if len(_warned) >= _WARNED_MAX:
+            _warned.clear()
+        _warned.add(subject)
+        warnings.warn(warning, stacklevel=2)
 
 
 class OncewardError(Exception):
@@ -79,7 +100,7 @@ class NotRun(OncewardError):
         """What is known besides; empty where the outcome says it all."""
 
     def __str__(self) -> str:
-        later = f"; try again in {self.retry_after:g} s" if self.retry_after > 0 else ""
+        later = f"; retry in {self.retry_after:g} s" if self.retry_after > 0 else ""
         reason = f": {self.reason}" if self.reason else ""
         return f"the effect was not run: {_EXPLANATIONS[self.outcome]}{later}{reason}"
 
@@ -96,7 +117,7 @@ class NotStored(OncewardError):
 
     def __str__(self) -> str:
         reason = f": {self.reason}" if self.reason else ""
-        return f"the effect has run, but its result was not stored: {_EXPLANATIONS[self.outcome]}{reason}"
+        return f"the effect ran, but its result was not stored: {_EXPLANATIONS[self.outcome]}{reason}"
 
 
 class LeaseLost(OncewardError):

@@ -13,6 +13,7 @@ from google.protobuf.duration_pb2 import Duration
 from google.protobuf.message import Message
 from google.rpc import error_details_pb2, status_pb2
 
+from ._attempt import attempt
 from ._errors import NotRun, Outcome, Retryable, ending_of
 from ._options import Options
 from ._results.values import Result
@@ -118,7 +119,7 @@ class GuardedCall:
         """The key of the record: that of the call behind whose it is, which may be a credential. Raises a status."""
         key = self._method.key(self.request)
         if not key or not owner:
-            text = "the call needs an idempotency key, and has to say whose it is"
+            text = "the call needs an idempotency key and a caller identity"
             self.failure = _Failure(grpc.StatusCode.INVALID_ARGUMENT, text)
         elif (size := len(key.encode())) > _KEY_MAX:
             text = f"the idempotency key has {size} bytes, and may have {_KEY_MAX}: use a hash of it"
@@ -155,6 +156,7 @@ class GuardedCall:
         if failure is None:
             self._body = body = self._serialize(self.response)
             return _result(body, self.response)
+        attempt()._transactions.allow_rollback()
         if said := ending_of(failure.__cause__):
             raise said
         if failure.code in _RETRYABLE or (failure.code in _AMBIGUOUS and self._method.ambiguous == "retry"):

@@ -77,7 +77,8 @@ class Lease:
             await self._sidecar.runtime.sleep(pause)
 
     def _call(self, method: str, request: Any, timeout: float) -> Any:
-        return self._sidecar.runtime.connection.ask_lease(method, request, timeout, self._settings.traceparent)
+        connection = self._sidecar.runtime.connection
+        return connection.call(f"LeaseService/{method}", request, timeout, self._settings.traceparent)
 
     def _hold_from(self, asking: float, validity_ms: int) -> None:
         self._validity = validity_ms / 1000
@@ -147,7 +148,7 @@ class AsyncHolding:
     def __init__(self, lease: Lease, sidecar: Sidecar) -> None:
         self._lease = lease
         self._sidecar = sidecar
-        self._stoppable = sidecar.runtime.stoppable("the lease is somebody else's: what held it was cancelled")
+        self._stoppable = sidecar.runtime.stoppable("the lease was lost, so its block was cancelled")
 
     async def __aenter__(self) -> Lease:
         await self._lease.acquire()
@@ -185,4 +186,4 @@ class Holding:
 def _check(lease: Lease, error: BaseException | None) -> None:
     """A block that has ended does not know whether it was alone."""
     if lease.lost and error is None:
-        raise LeaseLost("the lease was lost before its block had ended")
+        raise LeaseLost("the lease was lost before its block finished")

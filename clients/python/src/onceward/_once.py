@@ -2,28 +2,32 @@
 
 from __future__ import annotations
 
-import hashlib
+import sys
 from asyncio import CancelledError
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from contextlib import nullcontext
+from functools import partial
 from time import monotonic
 from typing import Any
 
 from ._attempt import CURRENT, Attempt
-from ._errors import Fatal, NotRun, NotStored, Outcome, ending_of, told
-from ._options import Happened, Settings, milliseconds_of
-from ._results.types import restorer_of
-from ._results.values import decode, encode
-from ._transport.sidecar import CALL_TIMEOUT, Sidecar
+from ._complete import complete, store, store_error
+from ._db.django_writes import django_writes
+from ._db.transactions import RowResultGone
+from ._errors import NotRun, NotStored, Outcome, told
+from ._options import Happened, Settings
+from ._pending import current_caller, store_after_commit
+from ._results.codec import Codec, codec_of, warn_of
+from ._transport.sidecar import Sidecar
 from ._transport.status import CallError
-from .v1.idempotency_pb2 import BeginRequest, BeginResponse, CompleteRequest, CompleteResponse, SessionRequest
+from .v1.idempotency_pb2 import BeginRequest, BeginResponse, CompleteRequest
 from .v1.types_pb2 import Attempt as Given
 from .v1.types_pb2 import Record, Result
 
 _WAIT_MAX = 10.0
 """The longest that one call waits, in seconds; what is longer are several."""
-_COMPLETE_TIMEOUT = 30.0
-"""How long Complete is repeated, in seconds: the effect has run, and nobody else may run it."""
-_BUSY = "the attempt has a lease for longer than its duplicate waits: wait longer, or give it a shorter lease_time"
+_BUSY = "its lease outlasts the wait of this call: increase wait, or set a shorter lease_time"
+_NO_DJANGO = nullcontext()
 _RUNS_AFTER = 0.002
 """When the next attempt may begin after one that has not happened, in seconds."""
 _REFUSALS = {
@@ -42,15 +46,28 @@ _REFUSALS = {
 
 async def run_once(sidecar: Sidecar, settings: Settings, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
     """Runs the effect, or returns what it returned before."""
-    restore = restorer_of(effect, settings.returns)
-    response = await _begin(sidecar, settings)
-    if response.outcome == BeginResponse.UNRESOLVED and settings.ask is not None and response.record.fencing_token:
-        response = await _settle(sidecar, settings, response.record, settings.ask, args)
-    if response.outcome != BeginResponse.STARTED or not response.HasField("attempt"):
-        record = _replayed(response, settings.wait > 0)
-        return None if settings.is_message else decode(record, restore)
-    work = _run(sidecar, settings, Attempt(sidecar, settings, response.attempt), effect, args)
+    codec = codec_of(effect, settings.returns)
+    started = await start(sidecar, settings, codec, args)
+    if not isinstance(started, Attempt):
+        return None if settings.is_message else codec.decode(started)
+    work = run_attempt(started, effect, args)
     return await (sidecar.runtime.to_its_end(work) if settings.detached else work)
+
+
+async def start(sidecar: Sidecar, settings: Settings, codec: Codec, args: tuple[Any, ...]) -> Attempt | Record:
+    """Starts an attempt, or returns the record to replay. Raises `NotRun` otherwise."""
+    pending = sidecar.pending.get(settings.begin.address.SerializeToString()) if sidecar.pending else None
+    if pending is not None and (record := await pending.duplicate(settings)) is not None:
+        return record
+    response = await _begin(sidecar, settings)
+    if response.outcome == BeginResponse.MISMATCH and settings.released_fingerprint is not None:
+        settings.begin.fingerprint.payload = settings.released_fingerprint
+        response = await _begin(sidecar, settings)
+    if response.outcome == BeginResponse.UNRESOLVED and settings.ask is not None and response.record.fencing_token:
+        response = await _settle(sidecar, settings, codec, response.record, partial(settings.ask, *args))
+    if response.outcome != BeginResponse.STARTED or not response.HasField("attempt"):
+        return _replayed(response, settings.wait > 0)
+    return Attempt(sidecar, settings, response.attempt, codec)
 
 
 def _replayed(response: BeginResponse, has_waited: bool) -> Record:
@@ -103,7 +120,7 @@ async def _begin_once(sidecar: Sidecar, settings: Settings, begin: BeginRequest)
 
 
 async def _settle(
-    sidecar: Sidecar, settings: Settings, record: Record, ask: Callable[..., Any], args: tuple[Any, ...]
+    sidecar: Sidecar, settings: Settings, codec: Codec, record: Record, ask: Callable[[], Any]
 ) -> BeginResponse:
     """Completes an attempt whose fate nobody knows by what the target says of it, and begins again.
 
@@ -112,151 +129,74 @@ async def _settle(
     given = Given(number=record.attempts, fencing_token=record.fencing_token, maybe_executed=True)
     if record.HasField("checkpoint"):
         given.checkpoint.CopyFrom(record.checkpoint)
-    attempt = Attempt(sidecar, settings, given)
+    attempt = Attempt(sidecar, settings, given, codec)
+    difference = None
     running = CURRENT.set(attempt)
     try:
-        said = await sidecar.runtime.perform(ask, args)
+        said = await sidecar.runtime.perform(ask, ())
         if isinstance(said, Happened):
+            result, difference = codec.encode(said.result)
             request = CompleteRequest(
                 kind=CompleteRequest.SUCCEEDED,
-                result=encode(said.result),
+                result=result,
                 tombstone_retention_ms=settings.tombstone_ms,
             )
         elif said is False:
-            error = "the target says that it has not happened"
+            error = "ask reported that the effect did not happen"
             request = CompleteRequest(kind=CompleteRequest.RETRYABLE, error=error, retry_after_ms=1)
         else:
-            raise TypeError(f"ask has to return onceward.Happened(result) or False, and returned {said!r}")
+            raise TypeError(f"ask must return onceward.Happened(result) or False, but returned {said!r}")
     except Exception as error:
         raise NotRun(Outcome.UNRESOLVED, reason=str(error) or type(error).__name__) from error
     finally:
         CURRENT.reset(running)
     try:
-        await _complete(sidecar, settings, attempt, request, None)
+        await complete(attempt, request, None)
     except NotStored as error:
         raise NotRun(error.outcome, reason=error.reason) from None
+    warn_of(settings.begin.address.operation, None if settings.is_message else difference)
     await sidecar.runtime.sleep(_RUNS_AFTER)
     return await _begin(sidecar, settings)
 
 
-async def _run(
-    sidecar: Sidecar, settings: Settings, attempt: Attempt, effect: Callable[..., Any], args: tuple[Any, ...]
-) -> Any:
+async def run_attempt(attempt: Attempt, effect: Callable[..., Any], args: tuple[Any, ...] = ()) -> Any:
     """Runs the effect as that attempt, and stores how it ended."""
+    runtime, transactions = attempt._sidecar.runtime, attempt._transactions
     running = CURRENT.set(attempt)
     try:
-        with sidecar.runtime.stoppable("the attempt is somebody else's: its effect was cancelled") as stop:
+        with (
+            runtime.stoppable("another attempt took over, so this effect was cancelled") as stop,
+            django_writes(transactions.depend_on) if "django.db" in sys.modules else _NO_DJANGO,
+        ):
             attempt.keep_alive(stop)
-            value = await sidecar.runtime.perform(effect, args)
+            value = transactions.typed(await runtime.perform(effect, args))
     except Exception as error:
-        await _store_error(sidecar, settings, attempt, error)
-        outer = told(error)
+        attempt.end()
+        await store_error(attempt, error)
+        outer = NotRun(*error.args) if isinstance(error, RowResultGone) else told(error)
         if outer is error:
             raise
         raise outer from outer.__cause__
+    except CancelledError:
+        if attempt._may_end_lease:
+            runtime.afterwards(attempt._end_lease())
+        raise
     finally:
         attempt.end()
         CURRENT.reset(running)
     try:
-        result = Result() if settings.is_message else encode(value)
+        result, difference = (Result(), None) if attempt._settings.is_message else attempt._codec.encode(value)
     except Exception as error:  # A value of the effect's may raise anything when it is read.
         # It has run, so nobody may run it again: that it has a result which is not kept is said by its length.
-        await _store(sidecar, settings, attempt, Result(body_size=1), value)
+        await _store(attempt, Result(body_size=1), value)
         raise NotStored(Outcome.REFUSED, str(error), value) from error
-    await _store(sidecar, settings, attempt, result, value)
+    await _store(attempt, result, value)
+    if difference is not None:
+        warn_of(attempt._settings.begin.address.operation, difference)
     return value
 
 
-async def _store(sidecar: Sidecar, settings: Settings, attempt: Attempt, result: Result, value: Any) -> None:
-    """Records that the effect has happened."""
-    request = CompleteRequest(
-        kind=CompleteRequest.SUCCEEDED, result=result, tombstone_retention_ms=settings.tombstone_ms
-    )
-    response = await _complete(sidecar, settings, attempt, request, value)
-    outcome = {
-        CompleteResponse.STORED: None,
-        CompleteResponse.SUPERSEDED: None,
-        CompleteResponse.ALREADY_STORED: Outcome.DIFFERS if response.result_differs else None,
-        CompleteResponse.FENCED: Outcome.FENCED,
-        CompleteResponse.NOT_FOUND: Outcome.NOT_FOUND,
-    }.get(response.outcome, Outcome.UNKNOWN)
-    if outcome is not None:
-        raise NotStored(outcome, result=value)
-
-
-async def _store_error(sidecar: Sidecar, settings: Settings, attempt: Attempt, error: Exception) -> None:
-    """Records what the effect says of its own error.
-
-    Where it says nothing nobody knows whether it has happened: the lease lapses. So it does where the sidecar does not
-    answer, which is the safe side; an effect that has failed for good says so.
-    """
-    said = ending_of(error)
-    if said is None:
-        return
-    request = CompleteRequest(kind=CompleteRequest.RETRYABLE, error=_valid(str(said)))
-    if isinstance(said, Fatal):
-        request.kind = CompleteRequest.FAILED
-        request.tombstone_retention_ms = settings.tombstone_ms
-    elif said.after is not None:
-        request.retry_after_ms = milliseconds_of(said.after)
-    try:
-        await _complete(sidecar, settings, attempt, request, None)
-    except NotStored as failure:
-        if isinstance(said, Fatal):
-            said.not_stored = failure
-
-
-async def _complete(
-    sidecar: Sidecar, settings: Settings, attempt: Attempt, request: CompleteRequest, value: Any
-) -> CompleteResponse:
-    """Repeats a Complete until it is answered, whether or not the caller has gone. After a refusal for good it says
-    less of the result: a proxy may find the message too long, and that nobody runs the effect again matters more.
-    """
-    if attempt.unguarded:
-        return CompleteResponse(outcome=CompleteResponse.STORED)
-    request.address.CopyFrom(settings.begin.address)
-    request.fencing_token = attempt.token
-
-    async def ask() -> CompleteResponse:
-        interruption: BaseException | None = None
-        try:
-            while True:
-                call = SessionRequest(complete=request)
-                try:
-                    return (await sidecar.ask(call, settings.traceparent, _COMPLETE_TIMEOUT, CALL_TIMEOUT)).complete
-                except CallError as error:
-                    if error.is_passing or not _say_less(request):
-                        raise
-                except (CancelledError, GeneratorExit):
-                    raise
-                except BaseException as error:  # A signal's, such as KeyboardInterrupt or a task queue's time limit.
-                    if interruption is not None:
-                        raise
-                    interruption = error
-        finally:
-            if interruption is not None:
-                raise interruption
-
-    try:
-        return await sidecar.runtime.to_its_end(ask())
-    except CallError as error:
-        reason = error.reason(sidecar.runtime.connection.address)
-        raise NotStored(error.outcome, reason, value) from None
-
-
-def _say_less(request: CompleteRequest) -> bool:
-    """Leaves out the body, then the result; False where nothing is left to leave out."""
-    if not request.HasField("result"):
-        return False
-    if body := request.result.body:
-        request.result.body = b""
-        request.result.body_size = len(body)
-        request.result.body_sha256 = hashlib.sha256(body).digest()
-    else:
-        request.ClearField("result")
-    return True
-
-
-def _valid(text: str) -> str:
-    """The text as a message can hold it."""
-    return text.encode(errors="replace").decode()
+def _store(attempt: Attempt, result: Result, value: Any) -> Awaitable[None]:
+    if attempt._transactions.commits:
+        return attempt._sidecar.runtime.to_its_end(store_after_commit(attempt, result, value, current_caller()))
+    return store(attempt, result, value)

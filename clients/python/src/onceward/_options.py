@@ -8,14 +8,17 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any, TypedDict
+from uuid import UUID
 
 from ._errors import NotRun, Outcome
-from ._results.fingerprint import canonical
+from ._results.fingerprint import fingerprints_of
 from .v1.idempotency_pb2 import BeginRequest
 from .v1.types_pb2 import Ordering
 
 Duration = float | timedelta
 """Seconds, or a `timedelta`."""
+Key = str | int | UUID
+"""An idempotency key. An integer or a UUID is the same key as its string."""
 
 DEFAULT_WAIT = 10.0
 _LIMITS = {"namespace": 63, "key": 512, "operation": 128, "stream": 256}
@@ -101,14 +104,16 @@ class Settings:
     is_message: bool = False
     """Nobody wants the result."""
     traceparent: str = ""
+    released_fingerprint: bytes | None = None
+    """The fingerprint that earlier releases computed, if it differs. It is tried after a MISMATCH."""
     faults: list[str] = field(default_factory=list)
 
 
-def settings_of(operation: str, key: str, *layers: Mapping[str, Any]) -> Settings:
+def settings_of(operation: str, key: Key, *layers: Mapping[str, Any]) -> Settings:
     """What a call asks for; later layers go first. Raises `NotRun` with everything that is wrong with it."""
     options: dict[str, Any] = {name: value for layer in layers for name, value in layer.items()}
     if unknown := options.keys() - Options.__annotations__.keys():
-        raise TypeError(f"onceward knows no option {', '.join(sorted(unknown))}")
+        raise TypeError(f"unknown onceward option: {', '.join(sorted(unknown))}")
     # The nonce comes from chance alone: two callers with one id would share an attempt.
     settings = Settings(BeginRequest(attempt_id=secrets.token_hex(16), owner=_OWNER))
     settings.begin.lapse_policy = BeginRequest.TAKE_OVER if options.get("repeatable") else BeginRequest.HOLD
@@ -124,7 +129,7 @@ def settings_of(operation: str, key: str, *layers: Mapping[str, Any]) -> Setting
     settings.begin.max_attempts = options.get("max_attempts", 0)
     if "fingerprint" in options:
         try:
-            settings.begin.fingerprint.payload = canonical(options["fingerprint"])
+            settings.begin.fingerprint.payload, settings.released_fingerprint = fingerprints_of(options["fingerprint"])
         except (TypeError, ValueError) as error:
             settings.faults.append(str(error))
     if settings.faults:
@@ -132,24 +137,26 @@ def settings_of(operation: str, key: str, *layers: Mapping[str, Any]) -> Setting
     return settings
 
 
-def _set_address(settings: Settings, operation: str, key: str, options: Mapping[str, Any]) -> None:
+def _set_address(settings: Settings, operation: str, key: Key, options: Mapping[str, Any]) -> None:
+    if not isinstance(key, (str, bool)) and isinstance(key, (int, UUID)):
+        key = str(key if isinstance(key, UUID) else int(key))
     if not key:
-        settings.faults.append("the key is empty: give the id of the request or the message")
+        settings.faults.append("the key is empty: pass the id of the request or message")
     address = settings.begin.address
     address.SetInParent()
     texts = {"operation": operation, "key": key}
     texts |= {name: options[name] for name in ("namespace", "stream") if name in options}
     for name, text in texts.items():
         if not isinstance(text, str):
-            settings.faults.append(f"the {name} is of type {type(text).__name__}, and has to be text: use str(…)")
+            settings.faults.append(f"the {name} is of type {type(text).__name__}: convert it with str(…)")
             continue
         try:
             size = len(text.encode())
         except UnicodeEncodeError:
-            settings.faults.append(f"the {name} is not UTF-8: use its hex or base64 form")
+            settings.faults.append(f"the {name} is not valid UTF-8: encode it as hex or base64")
             continue
         if size > _LIMITS[name]:
-            settings.faults.append(f"the {name} has {size} bytes, and may have {_LIMITS[name]}: use a hash of it")
+            settings.faults.append(f"the {name} is {size} bytes, over the limit of {_LIMITS[name]}: hash it")
         else:
             setattr(address, name, text)
 
@@ -160,7 +167,7 @@ def _set_durations(settings: Settings, options: Mapping[str, Any]) -> None:
         if name in options:
             milliseconds[name] = int(seconds_of(options[name]) * 1000)
             if milliseconds[name] < 1:
-                settings.faults.append(f"{name} is {options[name]}, and has to be at least 0.001 s")
+                settings.faults.append(f"{name} is {options[name]}, but must be at least 0.001 s")
                 return
     settings.begin.lease_ms = milliseconds.get("lease_time", 0)
     settings.begin.retention_ms = milliseconds.get("retention", 0)
@@ -172,7 +179,7 @@ def _set_ordering(settings: Settings, options: Mapping[str, Any]) -> None:
     if not given and "stream" not in options:
         return
     if len(given) != 1 or "stream" not in options:
-        settings.faults.append("an effect of a stream needs stream=…, and one of place=…, version=… and ordering=…")
+        settings.faults.append("an ordered call needs stream=… and exactly one of place=…, version=… or ordering=…")
     elif "ordering" in options:
         settings.begin.ordering.CopyFrom(options["ordering"])
     else:

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from typing_extensions import TypeVarTuple, Unpack
 
     from ._client import AsyncClient, Client
-    from ._options import Options
+    from ._options import Key, Options
 
     Ts = TypeVarTuple("Ts")
 T = TypeVar("T")
@@ -20,14 +20,14 @@ T = TypeVar("T")
 def operation_of(name: str, step: str) -> str:
     """What a step is known as."""
     if "/" in name:
-        raise NotRun(Outcome.REFUSED, reason=f"the name of a workflow has no slash, and is {name!r}")
+        raise NotRun(Outcome.REFUSED, reason=f"the workflow name {name!r} must not contain a slash")
     return f"{name}/{step}"
 
 
 class AsyncWorkflow:
     """One run of several steps, such as the checkout of one order."""
 
-    def __init__(self, client: AsyncClient, name: str, instance: str, options: Any) -> None:
+    def __init__(self, client: AsyncClient, name: str, instance: Key, options: Any) -> None:
         self._client = client
         self._name = name
         self._instance = instance
@@ -50,7 +50,7 @@ class AsyncWorkflow:
 class Workflow:
     """One run of several steps, such as the checkout of one order."""
 
-    def __init__(self, client: Client, name: str, instance: str, options: Any) -> None:
+    def __init__(self, client: Client, name: str, instance: Key, options: Any) -> None:
         self._client = client
         self._name = name
         self._instance = instance

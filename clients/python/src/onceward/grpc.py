@@ -13,6 +13,7 @@ from ._client import AsyncClient, Client
 from ._errors import NotRun
 from ._guarded_call import Ambiguous, GuardedCall, Method
 from ._options import Options
+from ._pending import is_rolled_back
 from ._results.values import Result
 
 if TYPE_CHECKING:
@@ -33,7 +34,7 @@ class _Guard:
         }
         for name in self._methods:
             if name.count("/") != 2 or not name.startswith("/"):
-                raise ValueError(f"{name!r} is no method: write it like /pay.v1.Payments/Charge")
+                raise ValueError(f"{name!r} is not a full method name, such as /pay.v1.Payments/Charge")
         self._options = options
 
     def _of(self, name: str, handler: Any) -> Method | None:
@@ -42,7 +43,7 @@ class _Guard:
         if method is None or handler is None:
             return None
         if handler.request_streaming or handler.response_streaming:
-            raise TypeError(f"{name} is a stream, which cannot be repeated: take it out of the guarded methods")
+            raise TypeError(f"{name} is a streaming method and cannot be replayed: remove it from the guarded methods")
         return method
 
 
@@ -83,8 +84,8 @@ class AsyncOnce(_Guard, grpc.aio.ServerInterceptor):
             except NotRun as error:
                 if not call.has_run:
                     call.refuse(error)
-            except Exception:
-                if not call.has_run:
+            except Exception as error:
+                if not call.has_run or (call.failure is None and is_rolled_back(error)):
                     raise
             else:
                 if not call.has_run:
@@ -132,8 +133,8 @@ class Once(_Guard, grpc.ServerInterceptor):
             except NotRun as error:
                 if not call.has_run:
                     call.refuse(error)
-            except Exception:
-                if not call.has_run:
+            except Exception as error:
+                if not call.has_run or (call.failure is None and is_rolled_back(error)):
                     raise
             else:
                 if not call.has_run:

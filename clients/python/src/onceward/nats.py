@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from ._client import AsyncClient
 from ._handle import Action, Verdict
-from ._options import Options
+from ._options import Key, Options
 
 if TYPE_CHECKING:
     from typing_extensions import TypeVarTuple, Unpack
@@ -32,7 +32,7 @@ class Message(Protocol):
 async def handle(
     client: AsyncClient,
     operation: str,
-    key: str,
+    key: Key,
     message: Message,
     effect: Callable[[Unpack[Ts]], Awaitable[object]],
     *args: Unpack[Ts],

@@ -24,6 +24,8 @@ from .v1.idempotency_pb2 import (
     CheckpointResponse,
     CompleteRequest,
     CompleteResponse,
+    GetRequest,
+    GetResponse,
     ReleaseRequest,
     ReleaseResponse,
     RenewRequest,
@@ -101,16 +103,20 @@ class Memory:
             answer = getattr(self, f"_{name}")(call, kept)
             return deepcopy(SessionResponse(**{name: answer}))
 
+    async def call(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
+        """Leases of resources and sequences need a sidecar."""
+        raise CallError(grpc.StatusCode.UNIMPLEMENTED, f"onceward.testing does not support {method}: use a sidecar")
+
     async def ask_lease(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
-        """Leases of resources need a sidecar."""
-        raise CallError(grpc.StatusCode.UNIMPLEMENTED, "onceward.testing has no leases: test them with a sidecar")
+        """The released name of `call` for LeaseService."""
+        return await self.call(f"LeaseService/{method}", request, timeout, traceparent)
 
     async def close(self) -> None:
         """Keeps the records: a client may be used again."""
 
     def _begin(self, request: BeginRequest, kept: _Kept | None) -> BeginResponse:
         if request.HasField("ordering"):
-            text = "onceward.testing keeps no streams: test their order with a sidecar"
+            text = "onceward.testing does not support ordered streams: use a sidecar"
             raise CallError(grpc.StatusCode.FAILED_PRECONDITION, text)
         if kept is None:
             return self._start(request, _Kept(request.fingerprint))
@@ -169,9 +175,15 @@ class Memory:
         kept.until = monotonic() + request.retry_after_ms / 1000
         return CompleteResponse(outcome=CompleteResponse.STORED)
 
+    def _get(self, request: GetRequest, kept: _Kept | None) -> GetResponse:
+        return GetResponse() if kept is None else GetResponse(found=True, record=kept.record())
+
     def _renew(self, request: RenewRequest, kept: _Kept | None) -> RenewResponse:
         if kept is None or not _is_running(kept, request.fencing_token):
             return RenewResponse(outcome=RenewResponse.FENCED)
+        if request.end_lease:
+            kept.until = 0.0
+            return RenewResponse(outcome=RenewResponse.RENEWED)
         kept.until = monotonic() + kept.lease
         return RenewResponse(outcome=RenewResponse.RENEWED, lease_ms=int(kept.lease * 1000))
 

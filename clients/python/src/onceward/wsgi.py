@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterable
 from http.client import responses
 from io import BytesIO
@@ -9,24 +10,12 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from ._client import Client
-from ._errors import NotRun, ending_of
-from ._http.answers import (
-    ANSWER_MAX,
-    BODY_MAX,
-    METHODS,
-    Ambiguous,
-    Answer,
-    BadRequest,
-    Held,
-    fingerprint,
-    of_result,
-    record_key,
-    refusal,
-    to_result,
-    too_long,
-)
-from ._options import Options
+from ._http.answers import ANSWER_MAX, METHODS, Ambiguous, Answer, BadRequest, Held, fingerprint, record_key
+from ._http.bodies import BODY_MEMORY, BodyMemory, Reserve, declared_length, incomplete
+from ._http.guard import GUARDED, KeyedRequest, admit, result_of, run_handler
+from ._options import Key, Options
 from ._results.values import Result
+from ._transport.runtime import run_blocking
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -34,6 +23,10 @@ if TYPE_CHECKING:
 Environ = dict[str, Any]
 StartResponse = Callable[..., Any]
 App = Callable[[Environ, StartResponse], Iterable[bytes]]
+
+_READ_BYTES = 64 << 10
+_HANDLED = "onceward.handled"
+"""In the environ: a list of the exceptions that the framework has turned into a 500."""
 
 
 class IdempotencyKey:
@@ -45,16 +38,19 @@ class IdempotencyKey:
 
     `scope` says whose keys they are, such as the id of the user or the tenant. Without it one customer would read the
     answer of another. It is given the environ. `required` refuses requests without a key.
+
+    `body_memory` limits the bytes of all request bodies together. The read timeout is the server's.
     """
 
     def __init__(
         self,
         app: App,
         client: Client,
-        scope: Callable[[Environ], str],
+        scope: Callable[[Environ], Key | None],
         *,
         required: bool = False,
         ambiguous: Ambiguous = "hold",
+        body_memory: int = BODY_MEMORY,
         **options: Unpack[Options],
     ) -> None:
         self._app = app
@@ -63,37 +59,29 @@ class IdempotencyKey:
         self._required = required
         self._ambiguous: Ambiguous = ambiguous
         self._options = options
+        self._memory = BodyMemory(body_memory)
+        if "flask" in sys.modules and "blinker" in sys.modules:  # Before Flask 2.3, signals were optional.
+            sys.modules["flask"].got_request_exception.connect(_note_flask_error)
 
     def __call__(self, environ: Environ, start_response: StartResponse) -> Iterable[bytes]:
         key: str | None = environ.get("HTTP_IDEMPOTENCY_KEY")
-        if environ["REQUEST_METHOD"] not in METHODS or (key is None and not self._required):
+        if environ["REQUEST_METHOD"] not in METHODS or (key is None and not self._required) or GUARDED in environ:
             return self._app(environ, start_response)
-        try:
-            name = record_key([] if key is None else [key.encode("latin-1")], self._scope(environ))
-            body = _read(environ)
-        except BadRequest as error:
-            return _send(error.answer, "", start_response)
-        return self._answer(environ, start_response, name, body)
+        with self._memory.request() as reserve:
+            try:
+                name = record_key([] if key is None else [key.encode("latin-1")], self._scope(environ))
+                body = _read(environ, reserve)
+            except BadRequest as error:
+                return _send(error.answer, "", start_response)
+            return self._answer(environ, start_response, name, body)
 
     def _answer(self, environ: Environ, start_response: StartResponse, key: str, body: bytes) -> Iterable[bytes]:
         """Runs the application, or repeats what it answered."""
+        started = run_blocking(admit(self._client, _keyed(environ, key, body), self._options))
+        if isinstance(started, Answer):
+            return _send(started, "", start_response)
         call = _Call(self._app, {**environ, "wsgi.input": BytesIO(body), "CONTENT_LENGTH": str(len(body))})
-        options: Options = {"fingerprint": _fingerprint(environ, body), **self._options}
-
-        def run() -> Result:
-            return call.run(self._ambiguous)
-
-        try:
-            stored = self._client.once(environ["REQUEST_METHOD"], key, run, **options)
-        except NotRun as error:
-            if not call.has_run:
-                return _send(refusal(error), "", start_response)
-        except Exception:
-            if not call.has_run:
-                raise
-        else:
-            if not call.has_run:
-                return _send(of_result(stored), "", start_response)
+        run_blocking(run_handler(started, lambda: call.run(self._ambiguous)))
         if call.error is not None:
             raise call.error
         # Whether or not it was stored: the application has done what it says.
@@ -105,16 +93,15 @@ class _Call:
 
     def __init__(self, app: App, environ: Environ) -> None:
         self._app = app
-        self._environ = environ
+        self._handled: list[Exception] = []
+        self._environ = {**environ, GUARDED: "true", _HANDLED: self._handled}
         self._pieces: list[bytes] = []
-        self.has_run = False
         self.answer = Answer(0)
         self.reason = ""
         self.error: Exception | None = None
 
     def run(self, ambiguous: Ambiguous) -> Result:
         """The effect: the application, judged by its answer."""
-        self.has_run = True
         try:
             written = self._app(self._environ, self._start)
             try:
@@ -124,15 +111,13 @@ class _Call:
                 if close is not None:
                     close()
             if self.answer.status == 0:
-                raise Held("the application ended without an answer")
+                raise Held("the application returned without a response")
         except Exception as error:
             self.error = error
-            if ambiguous == "hold" or ending_of(error):
-                raise
-            return to_result(Answer(500), ambiguous)
+            return result_of(None, error, ambiguous)
         self.answer.body = b"".join(self._pieces)
         self.answer.streamed = len(self.answer.body) > ANSWER_MAX
-        return to_result(self.answer, ambiguous)
+        return result_of(self.answer, next(iter(self._handled), None), ambiguous)
 
     def _start(self, status: str, headers: list[tuple[str, str]], exc_info: object = None) -> Callable[[bytes], None]:
         number, _, self.reason = status.partition(" ")
@@ -141,19 +126,31 @@ class _Call:
         return self._pieces.append
 
 
-def _read(environ: Environ) -> bytes:
+def _note_flask_error(sender: object, exception: Exception, **extra: object) -> None:
+    sys.modules["flask"].request.environ.get(_HANDLED, []).append(exception)
+
+
+def _read(environ: Environ, reserve: Reserve) -> bytes:
     """The body of the request. Raises BadRequest."""
-    length = environ.get("CONTENT_LENGTH") or ("" if environ.get("wsgi.input_terminated") else "0")
-    size = int(length) if length else BODY_MAX + 1
-    if length and size > BODY_MAX:
-        raise too_long()
-    body: bytes = environ["wsgi.input"].read(size) if size else b""
-    if len(body) > BODY_MAX:
-        raise too_long()
-    return body
+    length = declared_length(str(environ.get("CONTENT_LENGTH") or ""))
+    if length is None and not environ.get("wsgi.input_terminated"):
+        return b""
+    body = bytearray()
+    while len(body) != length:
+        try:
+            piece = environ["wsgi.input"].read(_READ_BYTES if length is None else min(_READ_BYTES, length - len(body)))
+        except OSError as error:
+            raise incomplete(isinstance(error, TimeoutError)) from None
+        if not piece:
+            break
+        reserve(len(piece))
+        body += piece
+    if len(body) < (length or 0):
+        raise incomplete()
+    return bytes(body)
 
 
-def _fingerprint(environ: Environ, body: bytes) -> bytes:
+def _keyed(environ: Environ, key: str, body: bytes) -> KeyedRequest:
     target: str = environ.get("REQUEST_URI") or environ.get("RAW_URI") or ""
     if not target.startswith("/"):
         path = (environ.get("SCRIPT_NAME", "") + environ.get("PATH_INFO", "")).encode("latin-1")
@@ -162,7 +159,8 @@ def _fingerprint(environ: Environ, body: bytes) -> bytes:
     query = environ.get("QUERY_STRING", "")
     target = f"{path_only}?{query}" if query else path_only
     content_type: str = environ.get("CONTENT_TYPE") or ""
-    return fingerprint(environ["REQUEST_METHOD"], target.encode("latin-1"), content_type.encode("latin-1"), body)
+    digest = fingerprint(environ["REQUEST_METHOD"], target.encode("latin-1"), content_type.encode("latin-1"), body)
+    return KeyedRequest(environ["REQUEST_METHOD"], key, target, digest)
 
 
 def _send(answer: Answer, reason: str, start_response: StartResponse) -> Iterable[bytes]:

@@ -2,112 +2,222 @@
 
 from __future__ import annotations
 
-import functools
+import contextlib
 import json
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any
 
-from .._errors import Fatal, Retryable, ending_of
-from .._results.plain import plain
-from .._results.types import restorer_of
-from .rows import Row, RowError, begin, now
+from .._errors import Fatal, NotRun, Outcome, Retryable, ending_of
+from .._results.codec import Codec, codec_of, warn_of
+from .._transport.runtime import checked_result
+from .commits import Commit, follow
+from .drivers import TransactionMisuse, begin, external_connection, is_django, now
+from .rows import Row, RowError
+from .turns import inside, turn_on
 
 _FAILED = "failed: "
 """Begins the result of an effect that has failed for good, in every language. No JSON begins so."""
+_EFFECT_TYPE = "effect-type"
+"""Metadata of a result from an unannotated function that has the return type of the surrounding effect."""
+_CONTROL_FLOW = {
+    *(f"{package}.HTTPException" for package in ("starlette", "werkzeug", "aiohttp", "litestar")),
+    *(f"django.{name}" for name in ("Http404", "PermissionDenied", "BadRequest", "SuspiciousOperation")),
+    "rest_framework.APIException",
+    "celery.TaskPredicate",
+    "onceward._Failure",
+}
+"""Exceptions that a framework turns into a response or a retry, and must therefore see unwrapped."""
+
+
+class RowResultGone(NotRun):
+    """The row exists, but its result cannot be restored."""
 
 
 class Transactions:
     """The transactions that one attempt has written rows in."""
 
-    def __init__(self) -> None:
-        self._noted: list[tuple[Any, str]] = []
+    def __init__(self, operation: str, repeatable: bool, codec: Codec) -> None:
+        self._operation = operation
+        self._repeatable = repeatable
+        self._codec = codec
+        self._used: list[tuple[Row, Commit | None]] = []
+        self._untyped: tuple[Any, str] | None = None
+        self.commits: dict[Commit, bool] = {}
+        """The application's transactions that the result depends on. True if a rollback means that it is wrong."""
         self.is_ambiguous = False
         """The effect has done more than its transaction, which no rollback undoes."""
 
-    def _undone(self, error: Exception) -> Exception:
-        """What an error means that has undone the transaction of the effect: nothing has happened, or the row says so;
-        unless the effect has done more than its transaction.
+    def depend_on(self, commit: Commit, required: bool = False) -> None:
+        """Delays storing the result until that commit."""
+        self._supersede(commit.row_id)
+        self.commits[commit] = required
+
+    def _supersede(self, row_id: str) -> None:
+        self.commits.update({earlier: False for earlier in self.commits if earlier.row_id == row_id})
+
+    def allow_rollback(self) -> None:
+        """For an error response, which stays true if its transaction is rolled back."""
+        self.commits.clear()
+
+    def undone(self, error: Exception) -> Exception:
+        """The error to raise after a rollback. The effect may have done more than its transaction, so it is only
+        `Retryable` if the effect is repeatable.
         """
-        if self.is_ambiguous or ending_of(error) is not None:
+        if not self._repeatable or self.is_ambiguous or ending_of(error) is not None:
+            return error
+        classes = {f"{kind.__module__.partition('.')[0]}.{kind.__name__}" for kind in type(error).__mro__}
+        if isinstance(error, (TransactionMisuse, RowResultGone)) or classes & _CONTROL_FLOW:
             return error
         retryable = Retryable(str(error) or type(error).__name__)
         retryable.__cause__ = error
         return retryable
 
-    async def _insert(self, row: Row, tx: Any, number: str) -> bool:
-        is_first = await row.insert()
-        if is_first:
-            self._noted.append((tx, number))
-        elif any(noted is tx and one == number for noted, one in self._noted):
-            raise RuntimeError(
-                "this attempt has noted the effect on this connection before: "
-                'name its parts, as in first_time(tx, "mail"), and ask once for each'
-            )
-        return is_first
+    async def _insert(self, row: Row) -> bool:
+        if await row.insert():
+            return True
+        for used, commit in self._used:
+            is_undone = commit is not None and commit.state == "rolled back"
+            if used.id == row.id and not is_undone and (used.is_new or used.identity == row.identity):
+                raise TransactionMisuse(
+                    "this attempt has already used the effect's row, so this transaction would be skipped: "
+                    'name its parts, as in first_time(tx, "mail") or in_tx(connection, credit, part="credit")'
+                )
+        return False
+
+    async def _follow(self, row: Row) -> None:
+        # A row that was found is followed too: an earlier attempt may have written it in this same transaction.
+        commit = await follow(row.tx, row.id)
+        self.depend_on(commit, required=row.is_new)
+        self._used.append((row, commit))
 
     async def first_time(self, tx: Any, number: str) -> bool:
         """Whether the effect of that id has not happened yet."""
+        row = Row(tx, number)
         try:
-            return await self._insert(Row(tx, number), tx, number)
+            await self._insert(row)
+            await self._follow(row)
         except RowError as error:
-            raise self._undone(error) from error.__cause__
+            raise self.undone(error) from error.__cause__
+        return row.is_new
 
     async def once_in(self, tx: Any, number: str, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         """Runs the effect if it has not happened yet, and returns what it returned then."""
-        restore = restorer_of(effect)
         row = Row(tx, number)
         try:
-            if not await self._insert(row, tx, number):
-                return _result_of(await row.read(), restore)
-            value = await now(effect(*args))
-            await row.save(json.dumps(plain(value), ensure_ascii=False, separators=(",", ":"), allow_nan=False))
-            return value
+            value = await self._run(row, codec_of(effect), effect, args)
+            await self._follow(row)
         except RowError as error:
-            raise self._undone(error) from error.__cause__
+            raise self.undone(error) from error.__cause__
+        return value
 
     async def in_tx(self, tx: Any, number: str, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         """The same in a transaction of its own."""
+        codec = codec_of(effect)
         try:
-            return await self._committed(tx, functools.partial(self.once_in, tx, number, effect, args))
+            return await self._committed(Row(tx, number), lambda row: self._run(row, codec, effect, args))
         except Fatal as error:
-            if ending_of(error) is None:
-                raise
-            await self._committed(tx, functools.partial(self._note_failure, tx, number, error))
+            if ending_of(error) is not None:
+                reason = str(error)
+                await self._committed(Row(tx, number), lambda row: self._note_failure(row, reason))
             raise
 
-    async def _committed(self, tx: Any, work: Callable[[], Any]) -> Any:
-        """Does the work in a transaction, and undoes it where that raises."""
+    async def _run(self, row: Row, codec: Codec, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+        if not await self._insert(row):
+            return await self._load(row, codec)
+        with inside(row.tx):
+            value = checked_result(await now(effect(*args)))
+        text, metadata, difference = codec.dumps(value)
+        if difference is not None and codec.hint is Any:
+            typed = self._codec.dumps(value)
+            if typed.difference is None or (typed.difference.fails and typed.difference.path != "$"):
+                metadata, difference = {**typed.metadata, _EFFECT_TYPE: "true"}, typed.difference
+        await row.save(text)
+        if metadata:
+            await row.save_metadata(json.dumps(metadata))
+        warn_of(self._operation, difference)
+        return value
+
+    async def _load(self, row: Row, codec: Codec) -> Any:
+        text = _result_of(await row.read())
+        metadata = json.loads(await row.read_metadata() or "{}")
         try:
-            transaction = await begin(tx)
-            try:
-                value = await work()
-                await now(transaction.commit())
-            except BaseException:
-                await _undo(transaction)
-                raise
+            value = (self._codec if codec.hint is Any and _EFFECT_TYPE in metadata else codec).loads(text, metadata)
+        except NotRun as error:
+            raise RowResultGone(Outcome.RESULT_GONE, reason=error.reason) from error.__cause__
+        if codec.hint is Any and not metadata:
+            self._untyped = value, text
+        return value
+
+    def typed(self, value: Any) -> Any:
+        """Gives the effect's return type to a result that it has passed on unchanged from a row without metadata."""
+        if self._untyped is not None and value is self._untyped[0] and value == json.loads(self._untyped[1]):
+            with contextlib.suppress(NotRun):
+                return self._codec.loads(self._untyped[1], {})
+        return value
+
+    async def _committed(self, row: Row, work: Callable[[Row], Awaitable[Any]]) -> Any:
+        """Does the work in a transaction, and undoes it where that raises."""
+        tx = row.tx
+        try:
+            async with turn_on(tx):
+                value = await _transact(row, work)
         except Exception as error:
-            outer = self._undone(error)
+            outer = self.undone(error)
             if outer is error:
                 raise
             raise outer from error
+        if (is_django(tx) and not tx.get_autocommit()) or external_connection(tx) is not None:
+            await self._follow(row)  # It was only a savepoint.
+        else:
+            self._supersede(row.id)
+            self._used.append((row, None))
         return value
 
-    async def _note_failure(self, tx: Any, number: str, error: Fatal) -> None:
+    async def _note_failure(self, row: Row, reason: str) -> None:
         """Writes the row without the effect, so that an earlier attempt that is only slow does not run it."""
-        row = Row(tx, number)
-        if await self._insert(row, tx, number):
-            await row.save(_FAILED + str(error).encode(errors="replace").decode().replace("\0", ""))
+        if await self._insert(row):
+            await row.save(_FAILED + reason.encode(errors="replace").decode().replace("\0", ""))
             return
-        _result_of(await row.read(), lambda value: value)
-        raise RuntimeError("the effect has failed, but had happened in another attempt")
+        _result_of(await row.read())
+        raise RuntimeError("the effect failed in this attempt, but succeeded in another attempt")
 
 
-def _result_of(kept: str | None, restore: Callable[[Any], Any]) -> Any:
+async def _transact(row: Row, work: Callable[[Row], Awaitable[Any]]) -> Any:
+    transaction = await begin(row.tx)
+    try:
+        value = await work(row)
+        await now(transaction.commit())
+    except BaseException as error:
+        await _undo(transaction)
+        if isinstance(error, Exception) and row.is_new and await _was_committed_early(row):
+            raise TransactionMisuse(
+                "the function committed inside in_tx and then failed, so the outcome is unknown: "
+                "do not commit inside in_tx (use flush() to get generated ids)"
+            ) from error
+        raise
+    return value
+
+
+async def _was_committed_early(row: Row) -> bool:
+    """Whether the row has survived the rollback without a result."""
+    with contextlib.suppress(Exception):  # A broken connection: the next attempt finds such a row.
+        transaction = await begin(row.tx)
+        try:
+            return await row.exists() and await row.read() is None
+        finally:
+            await _undo(transaction)
+    return False
+
+
+def _result_of(kept: str | None) -> str:
     if kept is None:
-        raise RuntimeError("the effect has happened, and kept no result: it was noted by first_time")
+        raise TransactionMisuse(
+            "the effect's row has no result: it was written by first_time, by a surrounding call without part=…, "
+            "or committed before its function returned"
+        )
     if kept.startswith(_FAILED):
         raise Fatal(kept[len(_FAILED) :])
-    return restore(json.loads(kept))
+    return kept
 
 
 async def _undo(transaction: Any) -> None:

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from email.message import Message
 from http import HTTPStatus
 from typing import Literal
+from uuid import UUID
 
 from .._errors import NotRun, Outcome, Retryable
 from .._results.values import Result
@@ -24,12 +25,10 @@ keeps the answer and repeats it; `retry` lets the next request run.
 Headers = list[tuple[bytes, bytes]]
 
 METHODS = ("POST", "PATCH")
-BODY_MAX = 10 << 20
-"""The longest request that is guarded, in bytes: it is read before the application runs."""
 ANSWER_MAX = 1 << 20
 """The longest answer that waits until it is stored. A longer one is sent while it is written, and not kept."""
 _KEY = re.compile("[ -~]{1,255}")
-_KEY_TEXT = "the Idempotency-Key has to be 1 to 255 printable characters of ASCII"
+_KEY_TEXT = "The Idempotency-Key must be 1 to 255 printable ASCII characters."
 _AT_ONCE = 0.001
 """The pause after an answer that asks for another request: when to send it is said there, if at all."""
 _NOT_STORED = {
@@ -62,23 +61,27 @@ class BadRequest(Exception):
         self.answer = problem(status, detail)
 
 
-def record_key(keys: list[bytes], scope: str) -> str:
+def record_key(keys: list[bytes], scope: object) -> str:
     """The key of the record: that of the request behind whose it is, which may be a credential. Raises BadRequest."""
     if len(keys) != 1:
-        raise BadRequest(HTTPStatus.BAD_REQUEST, "the request needs one Idempotency-Key")
+        raise missing_key()
     key = keys[0].decode("latin-1").strip(" \t")
     if len(key) > 1 and key[0] == key[-1] == '"':  # As the draft of the header has it; a bare one is the same.
         key = re.sub(r'\\(["\\])', r"\1", key[1:-1])
     if not _KEY.fullmatch(key):
         raise BadRequest(HTTPStatus.BAD_REQUEST, _KEY_TEXT)
+    if isinstance(scope, (int, UUID)) and not isinstance(scope, bool):
+        scope = str(scope)
     if not scope:
-        raise BadRequest(HTTPStatus.BAD_REQUEST, "the request does not say whose it is")
+        raise BadRequest(HTTPStatus.BAD_REQUEST, "A request with an Idempotency-Key must identify its caller.")
+    if not isinstance(scope, str):
+        raise TypeError(f"scope returned a {type(scope).__name__}: return an id as a string, an integer or a UUID")
     return f"{hashlib.sha256(scope.encode()).hexdigest()[:32]}:{key}"
 
 
-def too_long() -> BadRequest:
-    """For a request whose body is over the limit."""
-    return BadRequest(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"The body may have {BODY_MAX} bytes.")
+def missing_key() -> BadRequest:
+    """For a request with no key, or with several."""
+    return BadRequest(HTTPStatus.BAD_REQUEST, "Send exactly one Idempotency-Key header.")
 
 
 def fingerprint(method: str, target: bytes, content_type: bytes, body: bytes) -> bytes:
@@ -96,7 +99,7 @@ def fingerprint(method: str, target: bytes, content_type: bytes, body: bytes) ->
 def to_result(answer: Answer, ambiguous: Ambiguous) -> Result:
     """The answer as it is stored. Raises where the next request may run, or where nobody knows."""
     status = answer.status
-    failed = f"the application answered {status}"
+    failed = f"the application responded with {status}"
     if status in (401, 408, 425, 429) or (status >= 500 and ambiguous == "retry"):
         raise Retryable(failed, after=_AT_ONCE)
     if status >= 500 and ambiguous == "hold":
@@ -161,20 +164,20 @@ def complete(answer: Answer) -> Answer:
 def refusal(error: NotRun) -> Answer:
     """Says why there is no answer."""
     status, retry = HTTPStatus.CONFLICT, error.retry_after
-    detail = "The first request with this key has no answer that can be repeated."
+    detail = "The first request with this key has no response that can be replayed."
     if error.outcome in (Outcome.IN_PROGRESS, Outcome.BACKING_OFF):
-        detail, retry = "The first request with this key is still being worked on.", max(retry, 1)
+        detail, retry = "The first request with this key is still in progress. Retry later.", max(retry, 1)
     elif error.outcome == Outcome.UNRESOLVED:
-        detail = "Nobody knows whether the first request with this key has succeeded: ask the service's operator."
+        detail = "The outcome of the first request with this key is unknown. Contact the service's operator."
         retry = 0
     elif error.outcome == Outcome.RESULT_GONE:
-        detail = "The request was carried out before. Its answer was not kept."
+        detail = "The request was already executed, but its response was not stored."
     elif error.outcome == Outcome.MISMATCH:
         status, detail = HTTPStatus.UNPROCESSABLE_ENTITY, "The key was used for another request."
     elif error.outcome == Outcome.REFUSED:
-        status, detail = HTTPStatus.INTERNAL_SERVER_ERROR, "The request could not be guarded."
+        status, detail = HTTPStatus.INTERNAL_SERVER_ERROR, "The service's idempotency options are invalid."
     elif error.outcome == Outcome.NO_ANSWER:
-        status, detail = HTTPStatus.SERVICE_UNAVAILABLE, "The request was not carried out. Send it again."
+        status, detail = HTTPStatus.SERVICE_UNAVAILABLE, "The request was not executed. Retry with the same key."
         retry = max(retry, 1)
     answer = problem(status, detail)
     if retry > 0:

@@ -2,28 +2,76 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
+from collections import deque
+from collections.abc import Mapping
 from typing import Any
 
+from .models import dump_model, is_model, root_field, stored_names
 from .plain import plain
 
 
-def canonical(value: Any) -> bytes:
-    """Text and bytes as they are, anything else as RFC 8785 writes it, with integers in full."""
+def fingerprints_of(value: Any) -> tuple[bytes, bytes | None]:
+    """Text and bytes as they are, anything else as RFC 8785 writes it, with integers in full.
+
+    The second item is the fingerprint that earlier releases computed, if it is different.
+    """
     if isinstance(value, (bytes, bytearray, memoryview)):
-        return bytes(value)
-    simple = plain(value)
+        return bytes(value), None
+    has_changed = False
+
+    def dump(model: Any) -> Any:
+        nonlocal has_changed
+        dumped = dump_model(model)
+        stable = _stable(model, dumped)
+        has_changed |= stable != dumped
+        return stable
+
+    current = _canonical(plain(value, dump))
+    return current, _canonical(plain(value)) if has_changed else None
+
+
+def _stable(value: Any, dumped: Any) -> Any:
+    """Corrects pydantic's JSON form, which masks secrets and writes sets in an order that varies by process."""
+    if hasattr(value, "get_secret_value"):
+        secret = plain(value.get_secret_value())
+        text = secret if isinstance(secret, str) else json.dumps(secret, sort_keys=True)
+        return hashlib.sha256(text.encode(errors="surrogatepass")).hexdigest()
+    if is_model(type(value)) and (root := root_field(type(value))):
+        return _stable(getattr(value, root), dumped)
+    if isinstance(dumped, dict) and isinstance(value, Mapping):
+        return {key: _stable(item, dumped[key]) for key, item in zip(dumped, _values(value, dumped), strict=True)}
+    if isinstance(dumped, dict):
+        names = {stored: name for name, stored in stored_names(type(value)).items()}
+        return {key: _stable(getattr(value, names.get(key) or key, None), item) for key, item in dumped.items()}
+    if isinstance(dumped, list) and isinstance(value, (list, tuple, deque, set, frozenset)):
+        items = list(map(_stable, value, dumped)) if len(value) == len(dumped) else dumped
+        return sorted(items, key=repr) if isinstance(value, (set, frozenset)) else items
+    return dumped
+
+
+def _values(mapping: Mapping[Any, Any], dumped: dict[str, Any]) -> list[Any]:
+    """The values in the order of the JSON form, in which every key has become a string."""
+    if len(mapping) == len(dumped) and mapping.keys() != dumped.keys():
+        return list(mapping.values())
+    return [mapping.get(key) for key in dumped]
+
+
+def _canonical(simple: Any) -> bytes:
     try:
         return (simple if isinstance(simple, str) else _written(simple)).encode()
     except UnicodeEncodeError:
-        raise ValueError("the fingerprint holds text that is not UTF-8: use its hex or base64 form") from None
+        raise ValueError(
+            "the fingerprint contains a string that is not valid UTF-8: encode it as hex or base64"
+        ) from None
 
 
 def _written(value: Any) -> str:
     if isinstance(value, float):
         raise ValueError(
-            f"{value} is a fraction, which languages write differently: "
-            "leave it out of the fingerprint, or pass it as text or in the smallest unit"
+            f"{value} is a float, which languages format differently: "
+            "remove it from the fingerprint, or pass a string, a Decimal or an integer in the smallest unit"
         )
     if isinstance(value, dict):
         # By UTF-16, as JavaScript compares text.

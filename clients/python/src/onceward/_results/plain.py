@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import base64
 import dataclasses
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from typing import Any
 from uuid import UUID
 
+from .models import dump_model, is_model
 
-def plain(value: Any) -> Any:
+
+def plain(value: Any, dump: Callable[[Any], Any] = dump_model) -> Any:
     """The value made of text, numbers, booleans, None, lists and dicts. Raises TypeError where there is no such."""
     if isinstance(value, Enum):
         return plain(value.value)
@@ -27,16 +29,16 @@ def plain(value: Any) -> Any:
     if isinstance(value, (bytes, bytearray, memoryview)):
         return base64.b64encode(value).decode()
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return {member.name: plain(getattr(value, member.name)) for member in dataclasses.fields(value)}
-    if callable(dump := getattr(value, "model_dump", None)):  # pydantic
-        return dump(mode="json", by_alias=True, round_trip=True)
+        return {member.name: plain(getattr(value, member.name), dump) for member in dataclasses.fields(value)}
+    if is_model(type(value)):
+        return dump(value)
     if isinstance(value, Mapping):
-        return {_name(name): plain(member) for name, member in value.items()}
+        return {_name(name): plain(member, dump) for name, member in value.items()}
     if isinstance(value, (list, tuple)):
-        return [plain(item) for item in value]
+        return [plain(item, dump) for item in value]
     if isinstance(value, (set, frozenset)):
-        return sorted((plain(item) for item in value), key=repr)
-    raise TypeError(f"{type(value).__name__} is no JSON: use a dataclass, a pydantic model, or a dict")
+        return sorted((plain(item, dump) for item in value), key=repr)
+    raise TypeError(f"{type(value).__name__} is not JSON serializable: use a dataclass, a pydantic model or a dict")
 
 
 def _name(name: Any) -> str:
@@ -45,4 +47,4 @@ def _name(name: Any) -> str:
         return text
     if isinstance(text, int) and not isinstance(text, bool):
         return str(text)
-    raise TypeError(f"the key {name!r} of a dict is no text")
+    raise TypeError(f"the dict key {name!r} is not JSON serializable: use a string or an integer")

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import base64
 import collections.abc
+import contextlib
 import dataclasses
 import functools
-import json
 import types
 import typing
 from collections.abc import Callable
@@ -16,29 +16,25 @@ from enum import Enum
 from typing import Any
 from uuid import UUID
 
+from .models import is_model, model_restorer
+from .plain import plain
 from .values import Result
 
 Restore = Callable[[Any], Any]
 _LISTS = {list: list, set: set, frozenset: frozenset, collections.abc.Sequence: list, collections.abc.Iterable: list}
 _DICTS = (dict, collections.abc.Mapping, collections.abc.MutableMapping)
+_UNSUPPORTED = "cannot be restored from JSON: return a dataclass, a pydantic model, a dict or onceward.Result"
 _AWAITED = (collections.abc.Awaitable, collections.abc.Coroutine)
+MISFITS = (TypeError, ValueError, KeyError, ArithmeticError)
+"""What a restorer raises for JSON that does not match its type."""
 
 
-def restorer_of(effect: Callable[..., Any], returns: Any = None) -> Restore:
-    """What makes the effect's result of JSON. Raises TypeError where the effect's return type cannot be made of it.
-
-    Without an annotation a result comes back as JSON has it: a dataclass as a dict.
-    """
-    try:
-        return _restorer(returns if returns is not None else _returned(effect))
-    except NameError as error:
-        raise TypeError(
-            f"the return type of {_name(effect)} is not known when it runs ({error}): import it outside of "
-            "TYPE_CHECKING and define it at the top of a module, or pass returns=…"
-        ) from None
+class UnresolvedType(TypeError):
+    """A return annotation names something that is not defined, or not yet."""
 
 
-def _returned(effect: Callable[..., Any]) -> Any:
+def return_type_of(effect: Callable[..., Any]) -> Any:
+    """The effect's return annotation, or `Any`."""
     while isinstance(effect, functools.partial):
         effect = effect.func
     function: Any = effect if hasattr(effect, "__annotations__") else vars(type(effect)).get("__call__", effect)
@@ -51,12 +47,8 @@ def _returned(effect: Callable[..., Any]) -> Any:
     return typing.get_args(hint)[-1] if typing.get_origin(hint) in _AWAITED else hint
 
 
-def _name(effect: Callable[..., Any]) -> str:
-    return getattr(effect, "__qualname__", repr(effect))
-
-
-@functools.lru_cache(maxsize=1024)
-def _restorer(hint: Any) -> Restore:
+def restorer_of(hint: Any) -> Restore:
+    """A function that builds the type from JSON. Raises TypeError if the type is not supported."""
     return _build(hint, {})
 
 
@@ -78,16 +70,16 @@ def _build(hint: Any, outer: dict[Any, Restore]) -> Restore:
         return _of_generic(hint, origin, typing.get_args(hint), outer)
     if isinstance(hint, type):
         return _of_class(hint, outer)
-    raise TypeError(f"{hint!r} cannot be made of JSON")
+    raise TypeError(f"{hint!r} {_UNSUPPORTED}")
 
 
 def _of_generic(hint: Any, origin: Any, inner: tuple[Any, ...], outer: dict[Any, Restore]) -> Restore:
     if origin is typing.Literal:
-        return _same
+        return functools.partial(_literal, inner)
     if origin is typing.Annotated:
         return _build(inner[0], outer)
     if origin in (typing.Union, types.UnionType):
-        return _first_of(hint, [_build(choice, outer) for choice in inner])
+        return Choice(hint, {member: _build(member, outer) for member in inner})
     if origin is tuple:
         if inner[-1] is Ellipsis:
             item = _build(inner[0], outer)
@@ -100,23 +92,47 @@ def _of_generic(hint: Any, origin: Any, inner: tuple[Any, ...], outer: dict[Any,
     if origin in _DICTS:
         name, member = _name_restorer(inner[0], outer), _build(inner[1], outer)
         return lambda value: {name(key): member(inside) for key, inside in _checked(dict, value).items()}
-    raise TypeError(f"{hint!r} cannot be made of JSON")
+    raise TypeError(f"{hint!r} {_UNSUPPORTED}")
 
 
 def _name_restorer(hint: Any, outer: dict[Any, Restore]) -> Restore:
     return int if hint is int else _build(hint, outer)
 
 
-def _first_of(hint: Any, choices: list[Restore]) -> Restore:
-    def restore(value: Any) -> Any:
-        for choice in sorted(choices, key=lambda choice: choice is not _none):
-            try:
-                return choice(value)
-            except (TypeError, ValueError, KeyError, ArithmeticError):
-                continue
-        raise TypeError(f"{value!r} is no {hint}")
+def _literal(allowed: tuple[Any, ...], value: Any) -> Any:
+    for literal in allowed:
+        if plain(literal) == value:
+            return literal
+    raise TypeError(f"{value!r} is not one of {allowed}")
 
-    return restore
+
+class Choice:
+    """Restores a union: the named member, or else the first one that encodes back to the stored JSON."""
+
+    def __init__(self, hint: Any, members: dict[Any, Restore]) -> None:
+        self._hint = hint
+        self._is_optional = members.pop(type(None), None) is not None
+        self.members: dict[str, Restore] = {}
+        for member, restore in members.items():
+            name = str(member) if typing.get_origin(member) else getattr(member, "__name__", str(member))
+            self.members[str(member) if name in self.members else name] = restore
+
+    def __call__(self, value: Any, name: str = "") -> Any:
+        if value is None and self._is_optional:
+            return None
+        if name in self.members:
+            return self.members[name](value)
+        inexact = []
+        for restore in self.members.values():
+            with contextlib.suppress(*MISFITS):
+                restored = restore(value)
+                if len(self.members) == 1 or (encoded := plain(restored)) == value:
+                    return restored
+                dropped = value.keys() - encoded if isinstance(value, dict) and isinstance(encoded, dict) else ()
+                inexact.append((len(dropped), restored))
+        if not inexact:
+            raise TypeError(f"{value!r} does not match {self._hint}")
+        return min(inexact, key=lambda pair: pair[0])[1]  # The class has changed since the result was stored.
 
 
 def _of_class(kind: type[Any], outer: dict[Any, Restore]) -> Restore:
@@ -124,29 +140,36 @@ def _of_class(kind: type[Any], outer: dict[Any, Restore]) -> Restore:
         return _SIMPLE[kind]
     if issubclass(kind, Enum):
         return kind
-    if callable(validate := getattr(kind, "model_validate_json", None)):  # pydantic
-        return lambda value: validate(json.dumps(value))
+    if is_model(kind):
+        return model_restorer(kind)
     names: list[str] | None = None
     if dataclasses.is_dataclass(kind):
         names = [member.name for member in dataclasses.fields(kind) if member.init]
     elif typing.is_typeddict(kind) or (issubclass(kind, tuple) and hasattr(kind, "_fields")):
         names = list(typing.get_type_hints(kind))
     if names is None:
-        raise TypeError(
-            f"{kind.__name__} cannot be made of JSON: return a dataclass, a pydantic model, a dict or onceward.Result"
-        )
+        raise TypeError(f"{kind.__name__} {_UNSUPPORTED}")
     members: dict[str, Restore] = {}
+    fields = [member.name for member in dataclasses.fields(kind)] if dataclasses.is_dataclass(kind) else []
 
     def restore(value: Any) -> Any:
         if isinstance(value, list):  # What is kept of a NamedTuple.
             value = dict(zip(members, value, strict=True))
         given = _checked(dict, value)
-        return kind(**{name: member(given[name]) for name, member in members.items() if name in given})
+        restored = kind(**{name: member(given[name]) for name, member in members.items() if name in given})
+        for name in fields:  # The constructor may have generated or transformed a field.
+            if name in given and not _encodes_as(restored, name, given[name]):
+                object.__setattr__(restored, name, (members.get(name) or restorer_of(hints[name]))(given[name]))
+        return restored
 
     outer[kind] = restore
     hints = typing.get_type_hints(kind)
     members.update({name: _build(hints[name], outer) for name in names})
     return restore
+
+
+def _encodes_as(restored: Any, name: str, stored: Any) -> bool:
+    return hasattr(restored, name) and plain(getattr(restored, name)) == stored
 
 
 def _same(value: Any) -> Any:
@@ -160,7 +183,7 @@ def _none(value: Any) -> None:
 
 def _checked(kind: Any, value: Any) -> Any:
     if not isinstance(value, kind) or (isinstance(value, bool) and kind is not bool):
-        raise TypeError(f"{value!r} is no {getattr(kind, '__name__', kind)}")
+        raise TypeError(f"{value!r} is not of type {getattr(kind, '__name__', kind)}")
     return value
 
 

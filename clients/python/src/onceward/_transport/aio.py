@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import threading
 from collections.abc import Callable
 from types import TracebackType
 from typing import Any
@@ -15,10 +16,10 @@ from google.protobuf.message import Message
 from .._errors import LeaseLost
 from ..v1.idempotency_pb2 import SessionRequest, SessionResponse
 from ..v1.idempotency_pb2_grpc import IdempotencyServiceStub
-from .calls import call_alone, goes_alone, lease_method
+from .calls import call_alone, goes_alone, unary_method
 from .connection import open_async_channel
 from .mailbox import Call, Mailbox
-from .runtime import CLOSE_TIMEOUT, Connection, Handle, Stop, T, Work
+from .runtime import CLOSE_TIMEOUT, Connection, Handle, Stop, T, Work, checked_result
 from .status import CallError, closed_error, error_of_call
 
 _UNLIMITED = 1 << 30
@@ -32,6 +33,7 @@ class AioRuntime:
     def __init__(self, connection: Connection) -> None:
         self.connection = connection
         self._loop = asyncio.get_running_loop()
+        self._thread = threading.get_ident()
         self._tasks: set[asyncio.Task[Any]] = set()
 
     def start(self, work: Work[T]) -> asyncio.Task[T]:
@@ -45,7 +47,9 @@ class AioRuntime:
 
     async def perform(self, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         value = effect(*args)
-        return await value if inspect.isawaitable(value) else value  # What has run has run.
+        while inspect.isawaitable(value):
+            value = await value
+        return checked_result(value)
 
     def stoppable(self, reason: str) -> _Stoppable:
         return _Stoppable(reason)
@@ -81,6 +85,14 @@ class AioRuntime:
 
     def afterwards(self, work: Work[None]) -> None:
         self.start(work)
+
+    def from_hook(self, work: Work[None]) -> None:
+        if self._loop.is_closed():
+            work.close()  # The lease expires instead.
+        elif threading.get_ident() == self._thread:
+            self.start(work)
+        else:
+            self._loop.call_soon_threadsafe(self.start, work)
 
     def later(self, seconds: float, work: Callable[[], Work[None]]) -> Handle:
         return self._loop.call_later(seconds, lambda: self.start(work()))
@@ -161,10 +173,10 @@ class AioConnection:
         except grpc.RpcError as error:
             raise error_of_call(error) from None
 
-    async def ask_lease(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
+    async def call(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
         if self._is_closed:
             raise closed_error()
-        call, metadata = lease_method(self._channel, method, traceparent)
+        call, metadata = unary_method(self._channel, method, traceparent)
         try:
             return await call(request, timeout=timeout, metadata=metadata)
         except grpc.RpcError as error:
@@ -217,7 +229,7 @@ class _Stream:
             return  # The reader learns why, and tells everybody.
 
     async def _read(self) -> None:
-        ended = CallError(grpc.StatusCode.UNAVAILABLE, "the stream ended before the answer")
+        ended = CallError(grpc.StatusCode.UNAVAILABLE, "the stream closed before the response arrived")
         try:
             while (response := await self._session.read()) is not grpc.aio.EOF:
                 self.mailbox.deliver(response)
@@ -246,4 +258,4 @@ class _Expired(CallError):
 
 def _expire(answer: asyncio.Future[SessionResponse]) -> None:
     if not answer.done():
-        answer.set_exception(_Expired(grpc.StatusCode.DEADLINE_EXCEEDED, "the sidecar did not answer in time"))
+        answer.set_exception(_Expired(grpc.StatusCode.DEADLINE_EXCEEDED, "the sidecar did not respond in time"))

@@ -7,17 +7,18 @@ from typing import Any
 import grpc
 import grpc.aio
 
-from ..v1 import lease_pb2
+from ..v1 import lease_pb2, sequence_pb2
 from ..v1.idempotency_pb2 import SessionRequest
 from ..v1.idempotency_pb2_grpc import IdempotencyServiceStub
 from .mailbox import BYTES_MAX
 
 _Metadata = tuple[tuple[str, str], ...]
+_SAMPLED = frozenset("13579bdf")
 
 
 def goes_alone(size: int, traceparent: str) -> bool:
     """Whether a call of so many bytes is made by itself."""
-    return size > BYTES_MAX or traceparent[-1:] in set("13579bdf")
+    return size > BYTES_MAX or traceparent[-1:] in _SAMPLED
 
 
 def call_alone(
@@ -26,17 +27,19 @@ def call_alone(
     """The name of the answer, the method, its message and its metadata."""
     name = request.WhichOneof("call")
     if name is None:
-        raise ValueError("the request holds no call")
+        raise ValueError("the request contains no call")
     return name, getattr(stub, name.title()), getattr(request, name), _metadata(traceparent)
 
 
-def lease_method(channel: grpc.Channel | grpc.aio.Channel, method: str, traceparent: str) -> tuple[Any, _Metadata]:
-    """A method of LeaseService, and its metadata."""
-    kind = "" if method == "Acquire" else "LeaseService"
+def unary_method(channel: grpc.Channel | grpc.aio.Channel, method: str, traceparent: str) -> tuple[Any, _Metadata]:
+    """A method such as `LeaseService/Acquire`, and its metadata."""
+    service, name = method.split("/")
+    messages: Any = lease_pb2 if service == "LeaseService" else sequence_pb2
+    descriptor = messages.DESCRIPTOR.services_by_name[service].methods_by_name[name]
     call = channel.unary_unary(
-        f"/onceward.v1.LeaseService/{method}",
-        request_serializer=getattr(lease_pb2, f"{kind}{method}Request").SerializeToString,
-        response_deserializer=getattr(lease_pb2, f"{kind}{method}Response").FromString,
+        f"/onceward.v1.{method}",
+        request_serializer=getattr(messages, descriptor.input_type.name).SerializeToString,
+        response_deserializer=getattr(messages, descriptor.output_type.name).FromString,
     )
     return call, _metadata(traceparent)
 

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import functools
+import importlib
 import os
+import sys
+import weakref
 from typing import Any
 
 import grpc
@@ -22,33 +26,52 @@ def address_of(given: str | None) -> str:
     address = given or os.environ.get("ONCEWARD_ADDRESS") or DEFAULT_ADDRESS
     scheme, found, rest = address.partition("://")
     if found:
-        raise ValueError(f"the sidecar speaks gRPC: the address is {address!r}, and has to be {rest.rstrip('/')!r}")
+        raise ValueError(f"the sidecar address {address!r} must not have a scheme: use {rest.rstrip('/')!r}")
     if scheme != "unix" and not address.startswith("unix:") and not address.rpartition(":")[2].isdecimal():
-        raise ValueError(f"the address of the sidecar is {address!r}, and has to be host:port or unix:/path")
+        raise ValueError(f"the sidecar address {address!r} must be host:port or unix:/path")
     return address
 
 
-_processes: set[int] = set()
-"""The process that has opened a channel, and those that it was forked from."""
+_channels: dict[int, int] = {}
+"""The ids of the open blocking channels, each with the process that opened it."""
+_async_processes: set[int] = set()
+"""The processes that have started gRPC's asyncio poller, which closing a channel does not stop."""
 
 
-def _check_process() -> None:
+def check_process() -> None:
     """gRPC's threads do not come along in a fork: the child hangs or aborts, but not always."""
-    _processes.add(os.getpid())
-    if len(_processes) > 1:
+    if {*_channels.values(), *_async_processes} - {os.getpid()}:
         raise RuntimeError(
-            "onceward was called before this process was forked, and gRPC does not survive that: "
-            "make the first call after the fork, or start processes by spawn"
+            "this process was forked during an onceward call or after AsyncClient was used, which breaks gRPC: "
+            "make the first call after the fork, or use the spawn start method"
         )
+
+
+@functools.cache
+def _init_gevent() -> None:
+    importlib.import_module("grpc.experimental.gevent").init_gevent()
 
 
 def open_channel(address: str) -> grpc.Channel:
     """A channel for threads."""
-    _check_process()
-    return grpc.insecure_channel(address, options=_OPTIONS)
+    monkey = sys.modules.get("gevent.monkey")
+    if monkey is not None and monkey.is_module_patched("threading"):
+        _init_gevent()  # Otherwise gRPC blocks every greenlet of the process.
+    check_process()
+    channel = grpc.insecure_channel(address, options=_OPTIONS)
+    _channels[id(channel)] = os.getpid()
+    weakref.finalize(channel, _channels.pop, id(channel), None)
+    return channel
+
+
+def close_channel(channel: grpc.Channel) -> None:
+    """Closes a channel from `open_channel`."""
+    channel.close()
+    _channels.pop(id(channel), None)
 
 
 def open_async_channel(address: str) -> grpc.aio.Channel:
     """A channel for the running event loop."""
-    _check_process()
+    check_process()
+    _async_processes.add(os.getpid())
     return grpc.aio.insecure_channel(address, options=_OPTIONS)

@@ -173,5 +173,5 @@ def _answers_of(response: SessionResponse, calls: list[Call]) -> list[SessionRes
         answers = [error_of(i.error) if i.HasField("error") else SessionResponse(complete=i.response) for i in ends]
     if len(answers) == len(calls):
         return answers
-    unreadable = CallError(grpc.StatusCode.DATA_LOSS, "the sidecar gave another number of answers than it was asked")
+    unreadable = CallError(grpc.StatusCode.DATA_LOSS, "the sidecar returned the wrong number of items for a batch")
     return [unreadable] * len(calls)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractContextManager
+from types import AsyncGeneratorType, GeneratorType
 from typing import Any, Protocol, TypeVar
 
 from google.protobuf.message import Message
@@ -31,8 +32,8 @@ class Connection(Protocol):
         """Makes one try at a call of IdempotencyService, for at most so many seconds."""
         ...
 
-    async def ask_lease(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
-        """Makes one try at a call of LeaseService."""
+    async def call(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
+        """Makes one try at a call of LeaseService or SequenceService."""
         ...
 
     async def close(self) -> None:
@@ -77,11 +78,22 @@ class Runtime(Protocol):
         """Does something in the background. Closing waits for it."""
         ...
 
+    def from_hook(self, work: Work[None]) -> None:
+        """Starts work from a plain function in any thread. The blocking client finishes it before returning."""
+        ...
+
     def later(self, seconds: float, work: Callable[[], Work[None]]) -> Handle:
         """Does something in the background, after a while."""
         ...
 
     async def close(self) -> None: ...
+
+
+def checked_result(value: T) -> T:
+    """Rejects a generator, whose body has not run when the effect returns."""
+    if isinstance(value, (GeneratorType, AsyncGeneratorType)):
+        raise TypeError("the effect returned a generator, which has not run: return a list instead")
+    return value
 
 
 def run_blocking(work: Work[T]) -> T:
@@ -92,4 +104,4 @@ def run_blocking(work: Work[T]) -> T:
         result: T = end.value
         return result
     work.close()
-    raise RuntimeError("the blocking client was given something to await: use AsyncClient for async functions")
+    raise RuntimeError("the blocking client cannot await: use AsyncClient for async functions")

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Awaitable, Callable
 from random import random
 from time import monotonic
+from typing import TYPE_CHECKING, Any
+from weakref import WeakValueDictionary
 
 from ..v1.idempotency_pb2 import BeginRequest, BeginResponse, ReleaseRequest, SessionRequest, SessionResponse
-from .runtime import Runtime
+from .runtime import Runtime, T, Work
 from .status import CallError
+
+if TYPE_CHECKING:
+    from .._pending import Pending
 
 CALL_TIMEOUT = 5.0
 """How long a call is repeated, besides what it waits, in seconds."""
@@ -23,10 +29,23 @@ class Sidecar:
     def __init__(self, runtime: Runtime) -> None:
         self.runtime = runtime
         self._has_answered = False
+        self.pending: WeakValueDictionary[bytes, Pending] = WeakValueDictionary()
+        """Results that wait for a commit, by serialized address."""
 
-    async def ask(
+    def ask(
         self, request: SessionRequest, traceparent: str, within: float = CALL_TIMEOUT, one_try: float | None = None
-    ) -> SessionResponse:
+    ) -> Work[SessionResponse]:
+        """Calls IdempotencyService, with retries."""
+        return self.retry(self.runtime.connection.ask, request, traceparent, within, one_try)
+
+    async def retry(
+        self,
+        send: Callable[[Any, float, str], Awaitable[T]],
+        request: Any,
+        traceparent: str,
+        within: float = CALL_TIMEOUT,
+        one_try: float | None = None,
+    ) -> T:
         """Sends a call until it is answered, refused for good, or the time is over. A try may be shorter than that."""
         end = monotonic() + within
         ceiling = _PAUSE_FIRST
@@ -34,7 +53,7 @@ class Sidecar:
         while True:
             left = end - monotonic()
             try:
-                response = await self.runtime.connection.ask(request, min(left, one_try or left), traceparent)
+                response = await send(request, min(left, one_try or left), traceparent)
             except CallError as error:
                 if not error.is_passing:
                     self._has_answered = True

@@ -52,7 +52,7 @@ class CallError(Exception):
         if self.problems:
             return "; ".join(self.problems)
         if self.code is grpc.StatusCode.UNAVAILABLE and self.info is None:
-            return f"no sidecar answers at {address}: start one with `onceward serve`, or set ONCEWARD_ADDRESS ({self})"
+            return f"cannot reach a sidecar at {address}: run `onceward serve`, or set ONCEWARD_ADDRESS ({self})"
         return str(self)
 
 
@@ -66,7 +66,7 @@ def _find(kind: type[_Detail], details: Iterable[AnyMessage]) -> _Detail | None:
 
 def closed_error() -> CallError:
     """For a call of a client that is closed."""
-    return CallError(grpc.StatusCode.FAILED_PRECONDITION, "the client was closed before its effects had ended")
+    return CallError(grpc.StatusCode.FAILED_PRECONDITION, "the client was closed before its effects finished")
 
 
 def error_of(status: status_pb2.Status) -> CallError:

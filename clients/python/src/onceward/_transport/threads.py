@@ -7,24 +7,13 @@ import inspect
 import itertools
 import threading
 import time
-from collections.abc import Awaitable, Callable, Generator, Iterator
+from collections.abc import Awaitable, Callable, Generator
 from concurrent.futures import Future
-from concurrent.futures import TimeoutError as FutureTimeoutError
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
-import grpc
-from google.protobuf.message import Message
-
-from ..v1.idempotency_pb2 import SessionRequest, SessionResponse
-from ..v1.idempotency_pb2_grpc import IdempotencyServiceStub
-from .calls import call_alone, goes_alone, lease_method
-from .connection import open_channel
-from .mailbox import Call, Mailbox
-from .runtime import CLOSE_TIMEOUT, Connection, Handle, Stop, T, Work, run_blocking
-from .status import CallError, closed_error, error_of_call
-
-_UNDER_WAY_MAX = 2
+from .runtime import CLOSE_TIMEOUT, Connection, Handle, Stop, T, Work, checked_result, run_blocking
+from .status import CallError
 
 
 class ThreadRuntime:
@@ -41,10 +30,13 @@ class ThreadRuntime:
 
     async def perform(self, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         value = effect(*args)
-        if inspect.iscoroutine(value):
-            value.close()
-            raise TypeError("the effect of a blocking client returned a coroutine: use AsyncClient for async functions")
-        return value
+        if isinstance(value, Future):
+            value = value.result()
+        if hasattr(type(value), "__await__") and not isinstance(value, _Done):
+            if inspect.iscoroutine(value):
+                value.close()
+            raise TypeError("the effect of a blocking client returned an awaitable: use AsyncClient")
+        return checked_result(value)
 
     def stoppable(self, reason: str) -> AbstractContextManager[Stop]:
         return nullcontext(lambda: None)  # A thread cannot be stopped: whoever runs in it asks whether it has lost.
@@ -81,6 +73,9 @@ class ThreadRuntime:
             threading.Thread(target=run, name="onceward", daemon=True).start()
         except RuntimeError:  # The process may start no more threads: better late than never.
             run()
+
+    def from_hook(self, work: Work[None]) -> None:
+        run_blocking(work)
 
     def later(self, seconds: float, work: Callable[[], Work[None]]) -> Handle:
         return self._timer.at(time.monotonic() + seconds, lambda: self.afterwards(work()))
@@ -163,112 +158,4 @@ class _Timer:
     def close(self) -> None:
         with self._changed:
             self._closed = True
-            self._changed.notify()
-
-
-class ThreadConnection:
-    """A channel with one Session on it, which all threads share."""
-
-    def __init__(self, address: str) -> None:
-        self.address = address
-        self._channel = open_channel(address)
-        self._stub = IdempotencyServiceStub(self._channel)
-        self._lock = threading.Lock()
-        self._stream: _Stream | None = None
-        self._is_closed = False
-
-    async def ask(self, request: SessionRequest, timeout: float, traceparent: str) -> SessionResponse:
-        if self._is_closed:
-            raise closed_error()
-        size = request.ByteSize()
-        if goes_alone(size, traceparent):
-            return self._ask_alone(request, timeout, traceparent)
-        answer: Future[SessionResponse] = Future()
-        stream = self._add(Call(request, size, answer))
-        try:
-            return answer.result(timeout)
-        except CallError as error:
-            if error.info is None or error.info.reason != "RESPONSE_TOO_LARGE":
-                raise
-        except FutureTimeoutError:
-            raise CallError(grpc.StatusCode.DEADLINE_EXCEEDED, "the sidecar did not answer in time") from None
-        finally:
-            if not answer.done():
-                stream.abandon(answer)
-        return self._ask_alone(request, timeout, traceparent)
-
-    def _add(self, call: Call) -> _Stream:
-        with self._lock:
-            if self._stream is None or not self._stream.add(call):
-                self._stream = _Stream(self._stub, call)
-            return self._stream
-
-    def _ask_alone(self, request: SessionRequest, timeout: float, traceparent: str) -> SessionResponse:
-        name, method, message, metadata = call_alone(self._stub, request, traceparent)
-        try:
-            return SessionResponse(**{name: method(message, timeout=timeout, metadata=metadata)})
-        except grpc.RpcError as error:
-            raise error_of_call(error) from None
-
-    async def ask_lease(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
-        if self._is_closed:
-            raise closed_error()
-        call, metadata = lease_method(self._channel, method, traceparent)
-        try:
-            return call(request, timeout=timeout, metadata=metadata)
-        except grpc.RpcError as error:
-            raise error_of_call(error) from None
-
-    async def close(self) -> None:
-        self._is_closed = True
-        self._channel.close()
-
-
-class _Stream:
-    """One Session: gRPC takes its messages in a thread of its own, and another one reads."""
-
-    def __init__(self, stub: IdempotencyServiceStub, first: Call) -> None:
-        self._mailbox = Mailbox(_UNDER_WAY_MAX)
-        self._mailbox.add(first)  # Before anything can end the stream.
-        self._changed = threading.Condition()
-        self._responses: Any = stub.Session(self._messages())
-        threading.Thread(target=self._read, name="onceward-reader", daemon=True).start()
-
-    def add(self, call: Call) -> bool:
-        """Queues a call; False where the stream takes no more."""
-        with self._changed:
-            self._changed.notify()
-            if self._mailbox.retired:
-                return False
-            self._mailbox.add(call)
-            return True
-
-    def abandon(self, answer: Future[SessionResponse]) -> None:
-        """Forgets a call that was not answered in time."""
-        with self._changed:
-            answer.cancel()
-            self._mailbox.retire()
-            self._changed.notify()
-
-    def _messages(self) -> Iterator[SessionRequest]:
-        while True:
-            with self._changed:
-                while (message := self._mailbox.next()) is None:
-                    if self._mailbox.ended:
-                        return
-                    self._changed.wait()
-            yield message
-
-    def _read(self) -> None:
-        ended = CallError(grpc.StatusCode.UNAVAILABLE, "the stream ended before the answer")
-        try:
-            for response in self._responses:
-                with self._changed:
-                    self._mailbox.deliver(response)
-                    if not self._mailbox.is_idle:  # Waking the other thread takes more than all else here.
-                        self._changed.notify()
-        except grpc.RpcError as error:
-            ended = error_of_call(error)
-        with self._changed:
-            self._mailbox.fail(ended)
             self._changed.notify()

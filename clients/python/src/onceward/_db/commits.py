@@ -1,0 +1,190 @@
+"""Follows a transaction that the application owns, so that success is never stored before its commit."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import sys
+import weakref
+from collections.abc import Callable
+from typing import Any, Literal
+
+from .._transport.runtime import run_blocking
+from .drivers import external_connection, is_async, is_django, is_idle, is_session, now, packages_of
+from .rows import Row, RowError
+
+State = Literal["open", "committed", "rolled back"]
+_TRANSACTION_START = "SELECT EXTRACT(EPOCH FROM now())::text"
+"""Distinguishes the PostgreSQL transactions of one connection."""
+_IDLE, _IN_TRANSACTION, _IN_ERROR = 0, 2, 3
+"""Values of libpq's transaction status."""
+
+
+class Commit:
+    """The commit that an effect's writes depend on."""
+
+    has_hook = True
+    """Whether `listeners` are called when the transaction ends."""
+
+    def __init__(self, row_id: str) -> None:
+        self.row_id = row_id
+        self.state: State = "open"
+        self.listeners: list[Callable[[], None]] = []
+
+    def _end(self, committed: bool) -> None:
+        if self.state == "open":
+            self.state = "committed" if committed else "rolled back"
+            while self.listeners:
+                self.listeners.pop(0)()
+
+    async def refresh(self) -> None:
+        """Updates `state` for a driver without a hook."""
+
+    def is_current(self) -> bool:
+        """Whether the caller is certain to be inside this transaction."""
+        return False
+
+
+async def follow(tx: Any, row_id: str) -> Commit:
+    """Starts to follow the open transaction of a connection."""
+    if is_django(tx) and tx.in_atomic_block:
+        return DjangoCommit(tx, row_id)
+    if is_session(tx):
+        if (outer := external_connection(tx)) is None:
+            return _SessionCommit(getattr(tx, "sync_session", tx), row_id)
+        tx = outer
+    commit = _PolledCommit(tx.connection if is_django(tx) else tx, row_id)
+    await commit.start()
+    return commit
+
+
+class DjangoCommit(Commit):
+    """Django has no rollback hook, but it drops the commit hooks of a transaction or savepoint that it rolls back."""
+
+    def __init__(self, connection: Any, row_id: str = "") -> None:
+        super().__init__(row_id)
+        self._connection = connection
+
+        def on_commit() -> None:
+            # After a caught SQL error PostgreSQL turns COMMIT into ROLLBACK, and Django still runs its hooks.
+            committed = True
+            with contextlib.suppress(RowError):
+                committed = not row_id or run_blocking(Row(connection, row_id).exists())
+            self._end(committed)
+
+        weakref.finalize(on_commit, self._end, False).atexit = False
+        connection.on_commit(on_commit)
+
+    def is_current(self) -> bool:
+        current = sys.modules["django.db"].connections[self._connection.alias]
+        return self.state == "open" and current is self._connection and current.in_atomic_block
+
+
+class _SessionCommit(Commit):
+    """Uses the events of a SQLAlchemy session."""
+
+    def __init__(self, session: Any, row_id: str) -> None:
+        from sqlalchemy import event  # noqa: PLC0415  # An optional dependency.
+
+        super().__init__(row_id)
+        self._has_row = False
+        if _SessionCommit not in session.info:
+            event.listen(session, "before_commit", self._before_commit)
+            event.listen(session, "after_commit", self._after_commit)
+            event.listen(session, "after_transaction_end", self._after_end)
+        session.info.setdefault(_SessionCommit, []).append(self)
+
+    @staticmethod
+    def _before_commit(session: Any) -> None:
+        # A rolled back savepoint may have removed the row. In an aborted transaction this query fails the commit.
+        if not session.in_nested_transaction():
+            for commit in session.info[_SessionCommit]:
+                commit._has_row = run_blocking(Row(session, commit.row_id).exists())
+
+    @staticmethod
+    def _after_commit(session: Any) -> None:
+        if not session.in_nested_transaction():
+            for commit in session.info[_SessionCommit]:
+                commit._end(commit._has_row)
+
+    @staticmethod
+    def _after_end(session: Any, transaction: Any) -> None:
+        while transaction.parent is None and session.info[_SessionCommit]:
+            session.info[_SessionCommit].pop()._end(False)
+
+
+class _PolledCommit(Commit):
+    """Inspects the connection when the effect returns.
+
+    By then a pool may have lent the connection to another caller, so nothing here may end a driver's transaction. An
+    ended transaction counts as committed unless its row can be read back safely and is missing.
+    """
+
+    has_hook = False
+
+    def __init__(self, tx: Any, row_id: str) -> None:
+        super().__init__(row_id)
+        self._tx = tx
+        self._row = Row(tx, row_id)
+        self._packages = set(packages_of(tx))
+        self._transaction: object = None
+
+    async def start(self) -> None:
+        if "sqlalchemy" in self._packages:
+            self._transaction = getattr(self._tx, "sync_connection", self._tx).get_transaction()
+        elif self._packages & {"psycopg", "psycopg2"}:
+            self._transaction = await self._row.value_of(_TRANSACTION_START)
+
+    async def refresh(self) -> None:
+        try:
+            if await self._is_open():
+                return
+        except RowError:  # The connection broke inside a transaction.
+            return
+        committed = True
+        with contextlib.suppress(Exception):  # Each driver has its own error for a closed or released connection.
+            committed = not await self._is_missing()
+        self._end(committed)
+
+    async def _is_open(self) -> bool:
+        tx = self._tx
+        if "sqlalchemy" in self._packages:
+            return getattr(tx, "sync_connection", tx).get_transaction() is self._transaction
+        if self._transaction is not None:
+            status = tx.info.transaction_status
+            if status != _IN_TRANSACTION:
+                return bool(status == _IN_ERROR)
+            query = self._query_libpq if "psycopg" in self._packages else self._row.value_of
+            return await query(_TRANSACTION_START) == self._transaction
+        try:
+            # With autocommit=False, sqlite3 always reports an open transaction.
+            always_open = "sqlite3" in self._packages and getattr(tx, "autocommit", None) is False
+            return is_idle(tx) is False and not always_open
+        except Exception:  # Closed or released.
+            return False
+
+    async def _is_missing(self) -> bool:
+        tx = self._tx
+        if "psycopg" in self._packages:
+            if "psycopg_pool" in sys.modules or tx.info.transaction_status not in (_IDLE, _IN_TRANSACTION):
+                return False
+            return await self._query_libpq(self._row.count_query) == "0"
+        if "sqlalchemy" in self._packages and not tx.in_transaction():
+            try:
+                return not await self._row.exists()
+            finally:
+                await now(tx.rollback())
+        return bool(self._packages & {"sqlalchemy", "asyncpg", "sqlite3", "aiosqlite"}) and not await self._row.exists()
+
+    async def _query_libpq(self, sql: str) -> str:
+        """Unlike a psycopg cursor, libpq does not begin a transaction."""
+        tx = self._tx
+        if is_async(tx):
+            async with tx.lock:
+                result = await asyncio.to_thread(tx.pgconn.exec_, sql.encode())
+        else:
+            with tx.lock:
+                result = tx.pgconn.exec_(sql.encode())
+        if not result.ntuples:
+            raise RowError(result.error_message.decode(errors="replace"))
+        return str(result.get_value(0, 0), "ascii")

@@ -1,0 +1,103 @@
+"""Decides whether a request runs, and what is stored of its response."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
+from urllib.parse import unquote, urljoin, urlsplit
+
+from .._attempt import Attempt, attempt
+from .._client import AsyncClient, Client
+from .._errors import NotRun, Outcome, ending_of
+from .._once import run_attempt, start
+from .._options import Settings, settings_of
+from .._pending import is_rolled_back
+from .._results.codec import codec_for
+from .._results.values import Result
+from .._transport.sidecar import Sidecar
+from .._transport.status import CallError
+from ..v1.idempotency_pb2 import GetRequest, SessionRequest
+from .answers import Ambiguous, Answer, of_result, refusal, to_result
+
+GUARDED = "onceward.guarded"
+"""Set in the WSGI environ or ASGI scope, so that a second middleware lets the request pass."""
+_HOPS_MAX = 5
+_FINAL = (Outcome.MISMATCH, Outcome.FAILED, Outcome.RESULT_GONE, Outcome.STALE)
+
+
+class KeyedRequest(NamedTuple):
+    """What identifies a request."""
+
+    method: str
+    key: str
+    target: str
+    fingerprint: bytes
+
+
+async def admit(client: Client | AsyncClient, request: KeyedRequest, options: Mapping[str, Any]) -> Attempt | Answer:
+    """Starts an attempt, or returns the replay or rejection to send instead.
+
+    A client follows a 307 or 308 with the same key, so each hop of a stored redirect has its own record.
+    """
+    sidecar, codec = client._sidecar(), codec_for(Result)
+    layers = (client._defaults, {"detached": True, "fingerprint": request.fingerprint}, options)
+    is_this_request = True
+    try:
+        for hop in range(_HOPS_MAX + 1):
+            key = request.key.replace(":", f".{hop}:", 1) if hop else request.key
+            settings = settings_of(request.method, key, *layers)
+            try:
+                if is_this_request:
+                    started = await start(sidecar, settings, codec, ())
+                    return started if isinstance(started, Attempt) else of_result(codec.decode(started))
+            except NotRun as error:
+                if error.outcome is not Outcome.MISMATCH:
+                    raise
+            if hop == _HOPS_MAX or not (location := await _stored_redirect(sidecar, settings)):
+                break
+            is_this_request = _leads_to(location, request.target)
+    except NotRun as error:
+        return refusal(error)
+    return refusal(NotRun(Outcome.MISMATCH))
+
+
+async def _stored_redirect(sidecar: Sidecar, settings: Settings) -> str | None:
+    request = SessionRequest(get=GetRequest(address=settings.begin.address))
+    try:
+        metadata = (await sidecar.ask(request, settings.traceparent)).get.record.result.metadata
+    except CallError as error:
+        raise NotRun(Outcome.NO_ANSWER, error.retry_delay) from None
+    return metadata.get("header:location") if metadata.get("status") in ("307", "308") else None
+
+
+def _leads_to(location: str, target: str) -> bool:
+    try:
+        url = urlsplit(urljoin(f"http://host{target}", location))
+    except ValueError:
+        return False
+    path, _, query = target.partition("?")
+    return (unquote(url.path or "/"), unquote(url.query)) == (unquote(path), unquote(query))
+
+
+async def run_handler(started: Attempt, handler: Callable[[], Any]) -> None:
+    """Runs the handler and stores its result. Raises only if its response must not be sent.
+
+    The response is true whether or not it could be stored, unless its transaction was rolled back.
+    """
+    try:
+        await run_attempt(started, handler)
+    except Exception as error:
+        if is_rolled_back(error):
+            raise
+
+
+def result_of(answer: Answer | None, error: BaseException | None, ambiguous: Ambiguous) -> Result:
+    """What to store for a handler's response and the exception that led to it. Raises if nothing is stored."""
+    if error is not None and (ending_of(error) or (answer is None and ambiguous == "hold")):
+        raise error
+    if isinstance(error, NotRun) and error.outcome not in _FINAL and answer is not None and answer.status < 500:
+        answer = None  # The 409 of an inner once must not become this request's permanent response.
+    answer = answer or Answer(500)
+    if answer.status >= 400:
+        attempt()._transactions.allow_rollback()
+    return to_result(answer, ambiguous)

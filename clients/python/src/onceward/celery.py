@@ -1,0 +1,50 @@
+"""A Celery task class that retries until its effect has an outcome."""
+
+from __future__ import annotations
+
+import traceback
+from typing import Any
+
+import celery
+from celery.exceptions import Reject, Retry, TaskPredicate
+
+from ._errors import NotRun, OncewardError, Outcome
+from ._handle import Action, verdict_of
+from ._once import run_attempt
+
+
+class Task(celery.Task):  # type: ignore[misc]  # Celery has no type annotations.
+    """Use as `@app.task(base=onceward.celery.Task)` on a task that calls `once`.
+
+    Whatever `handle` would report as `later` is retried without counting towards `max_retries`. Limit the runs of the
+    effect with `max_attempts`.
+    """
+
+    acks_late = True
+    reject_on_worker_lost = True
+
+    def __call__(self, *args: Any, **named: Any) -> Any:
+        request: Any = self.request
+        if request.called_directly:
+            return super().__call__(*args, **named)
+        try:
+            return self.run(*args, **named)
+        except Exception as error:
+            verdict = verdict_of(error)
+            if request.is_eager or verdict.action is not Action.LATER or not _may_retry(error):
+                raise
+            again: Any = self.signature_from_request(request, countdown=verdict.delay, retries=request.retries)
+            try:
+                again.apply_async()
+            except Exception as failure:
+                raise Reject(failure, requeue=True) from error
+            raise Retry(exc=error, when=verdict.delay, sig=again) from error
+
+
+def _may_retry(error: Exception) -> bool:
+    """False for errors outside `once`, and for Celery's own retries, including exhausted ones."""
+    if isinstance(error, OncewardError):
+        return not (isinstance(error, NotRun) and error.outcome is Outcome.RESULT_GONE)
+    passed = {frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__)}
+    is_celerys = isinstance(error, TaskPredicate) or celery.Task.retry.__code__ in passed
+    return run_attempt.__code__ in passed and not is_celerys

@@ -1,0 +1,81 @@
+"""Helpers that several test files share."""
+
+import asyncio
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import grpc
+import httpx
+import uvicorn
+
+from onceward.v1.idempotency_pb2 import GetRequest
+from onceward.v1.idempotency_pb2_grpc import IdempotencyServiceStub
+from onceward.v1.types_pb2 import Record
+
+LONG_LEASE = {"repeatable": True, "lease_time": 300, "wait": 60}
+"""With these options, a retry succeeds only if the failed attempt has ended its lease."""
+
+
+def until(holds: Callable[[], bool]) -> None:
+    """Waits for something that happens soon."""
+    end = time.monotonic() + 120
+    while not holds():
+        assert time.monotonic() < end
+        time.sleep(0.01)
+
+
+@contextlib.asynccontextmanager
+async def serving(app):
+    """Serves an application on ASGI, and gives a client for it."""
+    server = uvicorn.Server(uvicorn.Config(app, port=0, log_level="critical"))
+    running = asyncio.create_task(server.serve())
+    while not server.started:  # noqa: ASYNC110
+        await asyncio.sleep(0.01)
+    port = server.servers[0].sockets[0].getsockname()[1]
+    async with httpx.AsyncClient(
+        base_url=f"http://127.0.0.1:{port}",
+        headers={"user": "alice"},
+        timeout=60,
+        limits=httpx.Limits(max_keepalive_connections=0),
+    ) as http:
+        yield http
+    server.should_exit = True
+    await running
+
+
+def record_of(operation: str, key: str) -> Record:
+    with grpc.insecure_channel(os.environ["ONCEWARD_ADDRESS"]) as channel:
+        request = GetRequest(address={"operation": operation, "key": key})
+        return IdempotencyServiceStub(channel).Get(request, timeout=60).record
+
+
+def insert(ref: str) -> str:
+    return f"INSERT INTO payments (ref, cents) VALUES ('{ref}', 100)"
+
+
+def postgres_url(driver: str = "psycopg") -> str:
+    encoding = "&client_encoding=utf8" if driver == "psycopg" else ""
+    return f"postgresql+{driver}://test@/postgres?host={os.environ['TEST_POSTGRES']}{encoding}"
+
+
+def example(name: str) -> str:
+    """A code block of frameworks.md."""
+    page = (Path(__file__).parents[3] / "clients/python/frameworks.md").read_text()
+    return page.split(f"<!-- tried: {name} -->\n```python\n")[1].split("```")[0]
+
+
+@contextlib.contextmanager
+def running(*module: str, **options) -> Iterator[subprocess.Popen]:
+    """Runs `python -m` in its own process group, and kills that group afterwards."""
+    command = [sys.executable, "-m", *module]
+    with subprocess.Popen(command, cwd=Path(__file__).parent, start_new_session=True, **options) as process:
+        try:
+            yield process
+        finally:
+            os.killpg(process.pid, signal.SIGKILL)

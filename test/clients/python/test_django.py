@@ -1,0 +1,183 @@
+"""Django and Django REST framework on PostgreSQL, under ATOMIC_REQUESTS."""
+
+import base64
+import contextlib
+import io
+import time
+
+import pytest
+from django.contrib.auth import get_user_model
+from django.core.asgi import get_asgi_application
+from django.core.exceptions import ImproperlyConfigured
+from django.db import DatabaseError, connection, transaction
+from django.http import Http404, JsonResponse
+from django.middleware.csrf import get_token
+from django.test import Client, RequestFactory, override_settings
+from django.urls import path
+from django_project import Payment, documented_view, urlpatterns
+from rest_framework.decorators import api_view
+from rest_framework.response import Response
+from support import LONG_LEASE, record_of, serving
+
+import onceward.django
+from onceward.v1.types_pb2 import Record
+
+CSRF = "a" * 32
+pytestmark = pytest.mark.usefixtures("places")
+
+
+def create(ref: str) -> int:
+    return Payment.objects.create(ref=ref).pk
+
+
+charge = onceward.django.once("charge", key=lambda ref: ref, **LONG_LEASE)(create)
+
+
+@pytest.fixture
+def user(key):
+    return get_user_model().objects.create_user(key, password="test")
+
+
+@pytest.fixture
+def browser(user):
+    browser = Client(enforce_csrf_checks=True, raise_request_exception=False)
+    browser.force_login(user)
+    browser.cookies["csrftoken"] = CSRF
+    return browser
+
+
+@pytest.fixture
+def serve(browser, key):
+    """Adds a view, and returns a function that posts to it."""
+
+    def post(**given):
+        headers = {"idempotency_key": key, "x_csrftoken": CSRF, **given}
+        headers = {name: value for name, value in headers.items() if value}
+        return browser.post(f"/{key}", {"ref": key}, content_type="application/json", headers=headers)
+
+    return lambda view: urlpatterns.append(path(key, view)) or post
+
+
+def test_the_documented_view_is_scoped_by_user_and_runs_after_csrf(serve, browser, user, key, rows):
+    post = serve(documented_view(lambda order: create(order["ref"])))
+    assert [post(x_csrftoken=None).status_code, post(idempotency_key=None).status_code] == [403, 400]
+    first = post()
+    browser.session.delete()
+    assert (first.status_code, post().status_code) == (201, 400)
+    browser.force_login(user)
+    replay = post()
+    assert (replay.json(), replay["idempotent-replayed"], rows()) == (first.json(), "true", 1)
+    browser.force_login(get_user_model().objects.create_user(f"other-{key}"))
+    assert (post().status_code, rows()) == (201, 2)
+
+
+def test_rest_framework_authenticates_before_the_replay(serve, browser, key, rows):
+    post = serve(api_view(["POST"])(lambda request: Response({"id": create(request.data["ref"])})))
+    assert post(x_csrftoken=None).status_code == 403
+    browser.logout()
+    right, wrong = ("Basic " + base64.b64encode(f"{key}:{word}".encode()).decode() for word in ("test", "wrong"))
+    assert post(authorization=right).json() == post(authorization=right).json()
+    assert (post(authorization=wrong).status_code, rows()) == (403, 1)
+
+
+def test_a_form_is_compared_without_its_csrf_token(serve, browser, key, rows):
+    serve(lambda request: JsonResponse({"id": create(key), "file": request.FILES["file"].read().decode()}))
+
+    def post(cents, content):
+        token = get_token(RequestFactory().get("/", CSRF_COOKIE=CSRF))
+        form = {"cents": cents, "file": io.BytesIO(content), "csrfmiddlewaretoken": token}
+        return browser.post(f"/{key}", form, headers={"idempotency-key": key})
+
+    assert [post(1, b"a").json()["file"] for _ in range(2)] == ["a", "a"]
+    assert (post(999, b"a").status_code, post(1, b"b").status_code, rows()) == (422, 422, 1)
+
+
+def test_an_incomplete_body_does_not_use_the_key(serve, browser, key):
+    post = serve(lambda request: JsonResponse({}))
+    cut = {"wsgi.input": io.BytesIO(b"{"), "HTTP_IDEMPOTENCY_KEY": key, "HTTP_X_CSRFTOKEN": CSRF}
+    assert browser.post(f"/{key}", "{}", content_type="application/json", **cut).status_code == 400
+    assert post().status_code == 200
+
+
+def test_a_retryable_view_runs_again_and_http404_passes_in_tx(serve):
+    def missing():
+        raise Http404
+
+    def view(request):
+        if onceward.attempt().number == 1:
+            raise onceward.Retryable(after=0)
+        charge_missing = onceward.django.once("missing", key=lambda: request.path)(missing)
+        return charge_missing()
+
+    post = serve(view)
+    assert post().status_code == 500
+    time.sleep(0.01)  # Outlasts the backoff of 1 ms.
+    assert [post().status_code for _ in range(2)] == [404, 404]
+
+
+def test_the_409_of_an_inner_once_is_not_stored(serve, client, key, rows):
+    def view(request):
+        return JsonResponse({"id": client.once("inner", key, lambda: 1, wait=0)})
+
+    post = serve(onceward.django.idempotent(**LONG_LEASE)(view))
+    assert client.once("inner", key, lambda: post().status_code) == 409
+    assert post().json() == {"id": 409}
+
+
+def test_a_response_is_withheld_if_its_commit_silently_rolled_back(serve, key, rows):
+    def view(request):
+        payment = charge(key)
+        if onceward.attempt().number == 1:
+            with contextlib.suppress(DatabaseError):
+                connection.cursor().execute("SELECT nonsense")
+        return JsonResponse({"id": payment})
+
+    post = serve(onceward.django.idempotent(**LONG_LEASE)(view))
+    assert (post().status_code, rows()) == (500, 0)
+    assert (post().status_code, rows()) == (200, 1)
+
+
+def test_once_completes_after_the_outermost_commit(key, rows):
+    with transaction.atomic():
+        with contextlib.suppress(ConnectionError), transaction.atomic():
+            undone = charge(key)
+            raise ConnectionError
+        payment = charge(key)
+        assert undone != payment == charge(key)
+        assert record_of("charge", key).state == Record.IN_PROGRESS
+    assert (record_of("charge", key).state, charge(key), rows()) == (Record.SUCCEEDED, payment, 1)
+
+
+def test_a_plain_once_depends_on_the_transaction_only_if_it_writes(client, key):
+    with contextlib.suppress(ConnectionError), transaction.atomic():
+        client.once("writes", key, create, key)
+        client.once("reads", key, Payment.objects.count)
+        raise ConnectionError
+    assert [record_of(name, key).state for name in ("writes", "reads")] == [Record.IN_PROGRESS, Record.SUCCEEDED]
+
+
+def test_requests_are_replayed_inside_the_transaction_of_a_test_case(serve, key):
+    post = serve(documented_view(lambda order: create(key)))
+    with override_settings(ONCEWARD={"CLIENT": onceward.testing.client()}), transaction.atomic():
+        assert post().json()["id"] == post().json()["id"]
+
+
+async def test_the_middleware_works_under_asgi(serve, browser, key, rows):
+    serve(documented_view(lambda order: create(key)))
+    cookie = f"csrftoken={CSRF}; sessionid={browser.cookies['sessionid'].value}"
+    headers = {"idempotency-key": key, "x-csrftoken": CSRF, "cookie": cookie}
+    async with serving(get_asgi_application()) as http:
+        statuses = [(await http.post(f"/{key}", json={}, headers=headers)).status_code for _ in range(2)]
+    assert (statuses, rows()) == ([201, 201], 1)
+
+
+@pytest.mark.parametrize(
+    "wrong",
+    [
+        {"ONCEWARD": {"scope": None}},
+        {"MIDDLEWARE": ["onceward.django.IdempotencyKey", "django.middleware.csrf.CsrfViewMiddleware"]},
+    ],
+)
+def test_wrong_settings_fail_at_startup(wrong):
+    with override_settings(**wrong), pytest.raises(ImproperlyConfigured):
+        get_asgi_application()

@@ -1,0 +1,247 @@
+"""Success is stored only for committed rows, and a failure never causes a second charge."""
+
+import asyncio
+import contextlib
+import sqlite3
+from concurrent.futures import ThreadPoolExecutor
+
+import grpc
+import pytest
+from connections import ASYNC, BLOCKING, ask, ask_async
+from sqlalchemy import create_engine
+from sqlalchemy.exc import ProgrammingError
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session, scoped_session, sessionmaker
+from support import LONG_LEASE, insert, postgres_url, record_of
+
+import onceward
+from onceward import attempt
+from onceward.v1.types_pb2 import Record
+
+pytestmark = pytest.mark.filterwarnings("error::onceward.OpenTransaction")
+WITHOUT_HOOK = ["sqlite3", "psycopg", "psycopg2", "PyMySQL", "a connection of SQLAlchemy"]
+
+
+@pytest.fixture
+def session(places):
+    with Session(create_engine(postgres_url())) as session:
+        yield session
+
+
+@pytest.fixture
+def once(client, key):
+    return lambda effect, *args, **options: client.once(key, key, effect, *args, **{**LONG_LEASE, **options})
+
+
+def pay_in(tx, key):
+    return attempt().once_in(tx, ask, tx, insert(key))
+
+
+def is_stored(key):
+    return record_of(key, key).state == Record.SUCCEEDED
+
+
+@pytest.mark.parametrize("scoped", [False, True])
+@pytest.mark.parametrize("ending", ["rollback", "close", "savepoint", "aborted"])
+def test_a_session_completes_after_its_commit(once, key, rows, ending, scoped):
+    sessions = sessionmaker(create_engine(postgres_url()))
+    session = scoped_session(sessions) if scoped else sessions()
+    savepoint = session.begin_nested()
+    once(pay_in, session, key)
+    savepoint.rollback() if ending == "savepoint" else savepoint.commit()
+    if ending == "aborted":
+        with pytest.raises(ProgrammingError):
+            ask(session, "SELECT nonsense")
+        with pytest.raises(onceward.OncewardError, match="aborted"):
+            session.commit()
+    {"close": session.close, "savepoint": session.commit}.get(ending, session.rollback)()
+    assert (rows(), is_stored(key)) == (0, False)
+    for _ in range(2):  # The second call must not wait for the first one's commit.
+        once(pay_in, session, key)
+    assert not is_stored(key)
+    session.commit()
+    assert (rows(), is_stored(key)) == (1, True)
+
+
+def test_an_outer_effect_waits_for_the_commit_of_an_inner_one(client, once, session, key):
+    once(lambda: client.once("inner", key, pay_in, session, key))
+    assert not is_stored(key)
+    session.commit()
+    assert is_stored(key)
+
+
+@pytest.mark.parametrize("driver", WITHOUT_HOOK)
+def test_without_a_commit_hook_the_outcome_stays_unknown(once, places, key, rows, driver):
+    with BLOCKING[driver](places) as tx:
+        with pytest.warns(onceward.OpenTransaction, match="inside once"):
+            once(pay_in, tx, key)
+        once(pay_in, tx, key)  # It finds the uncommitted row, and does not warn again.
+        tx.rollback()
+        assert not is_stored(key)
+        for _ in range(2):
+            once(pay_in, tx, key)
+            tx.commit()
+    assert rows(driver) == 1
+
+
+@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+async def test_an_async_transaction_belongs_inside_once(aclient, places, key, rows, driver):
+    async with ASYNC[driver](places) as tx:
+
+        async def pay():
+            async with tx.transaction():
+                await attempt().once_in(tx, ask_async, tx, insert(key))
+
+        with pytest.warns(onceward.OpenTransaction), contextlib.suppress(ConnectionError):
+            async with tx.transaction():
+                await aclient.once(key, key, pay, **LONG_LEASE)
+                raise ConnectionError
+        await aclient.once(key, key, pay, **LONG_LEASE)
+    assert (rows(), is_stored(key)) == (1, True)
+
+
+def test_an_ordered_call_warns_and_completes(client, once, places, key):
+    with BLOCKING["psycopg"](places) as tx, pytest.warns(onceward.OpenTransaction):
+        once(pay_in, tx, key, stream=key, place=1)
+    assert client.sequences.get(key).last == 1
+
+
+@pytest.mark.parametrize("driver", WITHOUT_HOOK)
+def test_a_read_after_the_commit_is_not_the_rows_transaction(once, places, key, driver):
+    with BLOCKING[driver](places) as tx:
+        once(lambda: [pay_in(tx, key), tx.commit(), ask(tx, "SELECT COUNT(*) FROM payments")])
+    assert is_stored(key)
+
+
+@pytest.mark.parametrize("driver", ["sqlite3", "psycopg", "a session of SQLAlchemy"])
+def test_a_second_transaction_needs_a_part(once, places, key, rows, driver):
+    def transfer(part):
+        for name in ("", part):
+            with BLOCKING[driver](places) as tx:
+                attempt().in_tx(tx, ask, tx, insert(key), part=name)
+
+    for _ in range(2):  # The first attempt writes the row, the second finds it.
+        with pytest.raises(RuntimeError, match="name its parts"):
+            once(transfer, "")
+    once(transfer, "credit")
+    assert rows(driver) == 2
+
+
+def test_two_databases_need_no_parts_even_in_a_retry(once, tmp_path):
+    databases = [sqlite3.connect(tmp_path / name) for name in "ab"]
+
+    def write():
+        for tx in databases:
+            tx.execute(onceward.SCHEMA)
+        numbers = [attempt().in_tx(tx, lambda: attempt().number) for tx in databases]
+        return numbers if attempt().number > 1 else 1 / 0
+
+    with pytest.raises(ZeroDivisionError):
+        once(write)
+    assert once(write) == [1, 1]
+
+
+async def test_an_autocommit_engine_is_rejected_before_the_row_is_written(aclient, once, session, key):
+    engine = create_engine(postgres_url(), isolation_level="AUTOCOMMIT")
+    for opened in (Session(engine), engine.connect()):
+        with opened, pytest.raises(RuntimeError, match="AUTOCOMMIT"):
+            once(lambda tx: attempt().first_time(tx), opened)
+    async with AsyncSession(create_async_engine(postgres_url("asyncpg"), isolation_level="AUTOCOMMIT")) as tx:
+        with pytest.raises(RuntimeError, match="AUTOCOMMIT"):
+            await aclient.once(key, key, lambda: attempt().first_time(tx), **LONG_LEASE)
+    await tx.bind.dispose()
+    assert once(lambda: attempt().first_time(session))
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "a connection of SQLAlchemy"])
+def test_a_commit_that_silently_rolls_back_is_not_a_success(once, places, key, rows, driver):
+    def pay(tx, query):
+        if attempt().first_time(tx):
+            ask(tx, insert(key))
+            with contextlib.suppress(Exception):
+                ask(tx, query)
+        tx.commit()
+
+    with BLOCKING[driver](places) as tx, pytest.raises(onceward.Retryable, match="was rolled back"):
+        once(pay, tx, "SELECT nonsense")
+    assert (rows(), is_stored(key)) == (0, False)
+
+
+@pytest.mark.parametrize("declines", [False, True])
+def test_after_a_rollback_a_grpc_handler_may_decline_but_not_succeed(client, session, key, declines):
+    runs = []
+
+    def pay(request, context):
+        runs.append(pay_in(session, key))
+        session.rollback()
+        return context.abort(grpc.StatusCode.NOT_FOUND, "no card") if declines else b"receipt"
+
+    guard = onceward.grpc.Once(client, {"/Pay/Charge": bytes.decode}, lambda context: "alice", wait=0)
+    handler = grpc.method_handlers_generic_handler("Pay", {"Charge": grpc.unary_unary_rpc_method_handler(pay)})
+    server = grpc.server(ThreadPoolExecutor(1), [handler], [guard])
+    port = server.add_insecure_port("127.0.0.1:0")
+    server.start()
+    with grpc.insecure_channel(f"127.0.0.1:{port}") as channel:
+        codes = [channel.unary_unary("/Pay/Charge").future(key.encode()).code().name for _ in range(2)]
+    server.stop(None)
+    assert (codes, len(runs)) == (["NOT_FOUND"] * 2 if declines else ["UNKNOWN", "ABORTED"], 1)
+
+
+def test_a_rollback_inside_in_tx_commits_nothing(once, session, key, rows):
+    with pytest.raises(RuntimeError, match="do not roll back"):
+        once(lambda: attempt().in_tx(session, lambda: [session.rollback(), ask(session, insert(key))]))
+    assert rows() == 0
+
+
+def test_an_error_after_a_commit_inside_in_tx_is_not_retryable(once, session, key, rows):
+    for message in ("do not commit", "has no result"):
+        with pytest.raises(RuntimeError, match=message):
+            once(lambda: attempt().in_tx(session, lambda: [ask(session, insert(key)), session.commit(), 1 / 0]))
+    assert rows() == 1
+
+
+def test_a_failed_transaction_does_not_repeat_the_provider_call(client, session, key):
+    charges = []
+    for error in (ZeroDivisionError, onceward.NotRun):
+        with pytest.raises(error):
+            client.once(key, key, lambda: [charges.append(1), attempt().in_tx(session, lambda: 1 / 0)], wait=0)
+    assert (charges, record_of(key, key).state) == ([1], Record.IN_PROGRESS)
+
+
+def test_in_tx_adopts_only_an_autobegun_transaction(once, session, key, rows):
+    def pay():
+        attempt().in_tx(session, ask, session, insert(key))
+
+    with session.begin(), pytest.raises(RuntimeError, match="once_in"):
+        once(pay)
+    with pytest.raises(RuntimeError, match="nested"):
+        once(lambda: attempt().in_tx(session, pay))
+    ask(session, insert(key))
+    once(pay)
+    assert rows() == 2
+
+
+def test_threads_take_turns_on_one_connection(client, places, key, rows):
+    def pay(number):
+        return attempt().in_tx(tx, lambda: [ask(tx, insert(key)), 1 // (number % 2)])
+
+    with BLOCKING["psycopg"](places) as tx, ThreadPoolExecutor(8) as pool:
+        verdicts = list(pool.map(lambda number: client.handle(key, number, pay, number), range(8)))
+    assert ([verdict.action for verdict in verdicts], rows()) == (["later", "ack"] * 4, 4)
+
+
+async def test_tasks_take_turns_on_one_session(aclient, places, key, rows):
+    async def write(number):
+        return [await ask_async(tx, insert(key)), 1 // (number % 2)]
+
+    async with ASYNC["a session of SQLAlchemy"](places) as tx:
+        calls = (aclient.handle(key, n, lambda n: attempt().in_tx(tx, write, n), n) for n in range(8))
+        verdicts = await asyncio.gather(*calls)
+    assert ([verdict.action for verdict in verdicts], rows()) == (["later", "ack"] * 4, 4)
+
+
+def test_an_unknown_row_count_does_not_mean_already_happened(once, places):
+    with BLOCKING["psycopg"](places) as tx, tx.pipeline(), BLOCKING["psycopg"](places) as other:
+        other.execute("LOCK TABLE onceward_effects")  # Keeps the result of the pipelined insert pending.
+        with pytest.raises(TypeError, match="row count of -1"):
+            once(lambda: attempt().first_time(tx))

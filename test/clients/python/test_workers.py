@@ -1,0 +1,82 @@
+"""The client in real gunicorn and Celery worker processes."""
+
+import socket
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import httpx
+import pytest
+import worker_celery
+from support import running
+
+
+@pytest.mark.parametrize(
+    "flags", ["--preload", "-k gevent", "--preload -k gevent", "--preload -k gevent -c worker_patch.py"]
+)
+def test_gunicorn_replays_after_an_incomplete_body(key, flags):
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        fd, (host, port) = listener.fileno(), listener.getsockname()
+        options = f"--no-control-socket -w 2 -t 300 -b fd://{fd} {flags}".split()
+        with running("gunicorn", *options, "worker_flask:app", pass_fds=[fd]):
+            with socket.create_connection((host, port), timeout=120) as cut:
+                cut.sendall(
+                    f"POST /pay HTTP/1.1\r\nhost: x\r\nidempotency-key: {key}\r\ncontent-length: 2\r\n\r\n{{".encode()
+                )
+                cut.shutdown(socket.SHUT_WR)
+                assert b" 400 " in cut.recv(1024)
+            with httpx.Client(headers={"idempotency-key": key}, timeout=60) as http, ThreadPoolExecutor(8) as pool:
+                ids = set(pool.map(lambda _: http.post(f"http://{host}:{port}/pay", json={}).json()["id"], range(8)))
+    assert len(ids) == 1
+
+
+FORKS = """
+import multiprocessing, onceward, os, sys, threading, time
+client, key = onceward.Client(wait=300), sys.argv[1]
+
+def charge():
+    return client.once("charge", key, os.getpid)
+
+def in_child():
+    with multiprocessing.get_context("fork").Pool(1) as pool:
+        return pool.apply(charge)
+
+for _ in range(3):
+    assert charge() == in_child() == os.getpid()
+
+client.handle("busy", key, lambda: 1 / 0, lease_time=300)
+threading.Thread(target=client.once, args=("busy", key, print), daemon=True).start()
+try:
+    while in_child():
+        time.sleep(0.1)
+except RuntimeError as error:
+    print(error, flush=True)
+os._exit(0)
+"""
+
+
+def test_a_fork_works_between_calls_and_is_rejected_during_one(key):
+    output = subprocess.check_output([sys.executable, "-c", FORKS, key], timeout=120, text=True)
+    assert "make the first call after the fork" in output
+
+
+@pytest.fixture(scope="module")
+def tasks():
+    with running("celery", "-A", "worker_celery", "worker", "-c", "1", "--without-mingle", "--without-gossip"):
+        yield worker_celery
+
+
+def test_the_documented_task_survives_a_killed_worker_without_max_retries(tasks, key):
+    assert [tasks.charge.delay(key).get(timeout=120) for _ in range(2)] == ["receipt"] * 2
+    keys = tasks.calls.lrange(key, 0, -1)
+    assert keys == [keys[0]] * 3
+
+
+def test_celerys_own_retry_does_not_wait_for_the_lease(tasks, key):
+    assert tasks.retries_itself.delay(key).get(timeout=120) == "receipt"
+
+
+@pytest.mark.parametrize(("how", "runs"), [("fatal", 1), ("exhausted", 2), ("outside once", 1)])
+def test_a_permanent_error_fails_the_task(tasks, key, how, runs):
+    error = tasks.fails.delay(key, how).get(timeout=120, propagate=False)
+    assert (str(error), tasks.calls.llen(key)) == (how, runs)

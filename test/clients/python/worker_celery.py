@@ -1,0 +1,51 @@
+"""Celery tasks, and a provider that kills the worker process during its first call."""
+
+import os
+import signal
+from types import SimpleNamespace
+
+import redis
+from celery import Celery
+from support import LONG_LEASE, example
+
+import onceward
+
+url = f"redis+socket://{os.environ['TEST_REDIS']}"
+app = Celery("worker_celery", broker=url, backend=url)
+app.conf.task_annotations = {"worker_celery.charge": {"max_retries": 0}}
+calls = redis.Redis(unix_socket_path=os.environ["TEST_REDIS"])
+client = onceward.Client(lease_time=3, wait=0)
+
+
+def unreliable(order, key):
+    count = calls.rpush(order, key)
+    if count == 1:
+        os.kill(os.getpid(), signal.SIGKILL)
+    if count == 2:
+        raise ConnectionError
+    return "receipt"
+
+
+provider = SimpleNamespace(charge=unreliable)
+exec(example("celery"))
+
+
+@app.task(bind=True, acks_late=True)
+@client.once("charge", key=lambda self, order: order, **LONG_LEASE)
+def retries_itself(self, order):
+    if not self.request.retries:
+        raise self.retry(countdown=0)
+    return "receipt"
+
+
+@app.task(bind=True, base=onceward.celery.Task, max_retries=1)
+def fails(self, order, how):
+    def effect():
+        calls.rpush(order, self.request.retries)
+        if how == "fatal":
+            raise onceward.Fatal(how)
+        if how == "exhausted":
+            raise self.retry(exc=ConnectionError(how), countdown=0)
+
+    client.once("charge", order, effect, **LONG_LEASE)
+    raise ValueError(how)
