@@ -17,7 +17,7 @@ from django.urls import path
 from django_project import Payment, documented_view, urlpatterns
 from rest_framework.decorators import api_view
 from rest_framework.response import Response
-from support import LONG_LEASE, record_of, serving
+from support import LONG_LEASE, record_of, serving, until
 
 import onceward.django
 from onceward.v1.types_pb2 import Record
@@ -134,6 +134,7 @@ def test_a_response_is_withheld_if_its_commit_silently_rolled_back(serve, key, r
 
     post = serve(onceward.django.idempotent(**LONG_LEASE)(view))
     assert (post().status_code, rows()) == (500, 0)
+    until(lambda: post().status_code != 409)  # The backoff after a Retryable.
     assert (post().status_code, rows()) == (200, 1)
 
 
