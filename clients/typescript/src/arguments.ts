@@ -99,9 +99,11 @@ export interface RenewOptions extends CallOptions {
   readonly token: bigint;
   /** Left out = the length given at Begin. */
   readonly leaseMs?: number | undefined;
+  /** Ends the lease now, with an unknown outcome. Also pass `leaseMs: 100`, so an older sidecar does not extend it. */
+  readonly endLease?: boolean | undefined;
 }
 
-export interface CheckpointOptions extends RenewOptions {
+export interface CheckpointOptions extends Omit<RenewOptions, "endLease"> {
   readonly name: string;
   readonly data?: Uint8Array | string | undefined;
   /** Rising over all attempts of the record; left out = the last to arrive wins. */

@@ -1,12 +1,14 @@
 /** Settles by the target what nobody else knows. */
 import type { Address, BeginOptions } from "./arguments.ts";
+import { completed } from "./complete.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
+import { force } from "./lazy.ts";
 import type { Maybe } from "./maybe.ts";
 import { type OnceAttempt, onceAttempt } from "./once-attempt.ts";
 import { NotRun, notRun } from "./once-errors.ts";
-import { toJson } from "./once-json.ts";
+import { type Encoding, toJson } from "./once-json.ts";
 import type { BeginOutcome } from "./outcomes.ts";
-import { completed, type RunError } from "./run.ts";
+import type { RunError } from "./run.ts";
 
 /** What a target knows of an effect. */
 export type Fate<Result> =
@@ -24,6 +26,7 @@ export type Ask<Result> = (attempt: OnceAttempt) => Maybe<Fate<Result> | undefin
 interface Asking {
   readonly client: IdempotencyCalls;
   readonly address: Address;
+  readonly encoding: Encoding;
   readonly options: BeginOptions & { readonly tombstoneRetentionMs?: number | undefined };
 }
 
@@ -34,7 +37,7 @@ const RUNS_AFTER_MS = 1;
  * Completes an attempt of unknown fate by what the target says. False where that is not what a run has ended with, or
  * the sidecar does not say which attempt it is.
  */
-export async function isSettled({ client, address, options }: Asking, error: RunError, ask: Ask<unknown>) {
+export async function isSettled({ client, address, options, encoding }: Asking, error: RunError, ask: Ask<unknown>) {
   const outcome = error.outcome as BeginOutcome | undefined;
   if (outcome?.kind !== "unresolved" || outcome.token === 0n) return false;
   const { record, token } = outcome;
@@ -51,7 +54,8 @@ export async function isSettled({ client, address, options }: Asking, error: Run
   };
   const { signal = new AbortController().signal, tombstoneRetentionMs } = options;
   const checkpoint = (name: string) => client.checkpoint(address, { token, name });
-  const fate = await fateOf(ask, onceAttempt(address, { token, attempt, signal, checkpoint }));
+  const scope = { ...encoding, canRetry: false, ledger: undefined };
+  const fate = await fateOf(ask, onceAttempt(address, { token, attempt, signal, checkpoint }, scope), encoding);
   const ending = { client, address, attempt, tombstoneRetentionMs };
   await completed(ending, { ...fate, token }).catch((error: unknown) => {
     throw notRun(error);
@@ -60,11 +64,12 @@ export async function isSettled({ client, address, options }: Asking, error: Run
   return true;
 }
 
-async function fateOf(ask: Ask<unknown>, attempt: OnceAttempt) {
+async function fateOf(ask: Ask<unknown>, attempt: OnceAttempt, encoding: Encoding) {
   try {
-    const fate = await ask(attempt);
+    const fate = await force(ask(attempt));
     if (fate?.happened === true) {
-      return { kind: "succeeded", result: { body: toJson(fate.result), contentType: "application/json" } } as const;
+      const body = toJson(await force(fate.result), encoding);
+      return { kind: "succeeded", result: { body, contentType: "application/json" } } as const;
     }
     if (fate?.happened === false) {
       const error = "the target says that it has not happened";

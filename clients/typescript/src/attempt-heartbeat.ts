@@ -3,6 +3,9 @@ import { Heartbeat, type Renewal } from "./heartbeat.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import type { Attempt, CheckpointOutcome, RenewOutcome } from "./outcomes.ts";
 
+/** The shortest lease, ms. A sidecar that does not know `endLease` extends nothing with it. */
+const LEASE_MS_MIN = 100;
+
 interface HeldAttempt {
   readonly client: IdempotencyCalls;
   readonly address: Address;
@@ -19,6 +22,9 @@ export class AttemptHeartbeat {
   readonly #held: HeldAttempt;
   readonly #heartbeat: Heartbeat;
   #step: bigint;
+  /** Resolves when every Renew and Checkpoint sent so far has ended. */
+  #inFlight: Promise<void> | undefined;
+  #isEnding = false;
   /** Aborted when the attempt is somebody else's or over; its reason says which. And with the caller's. */
   readonly signal: AbortSignal;
 
@@ -30,7 +36,10 @@ export class AttemptHeartbeat {
     this.#heartbeat = new Heartbeat({
       lengthMs: Math.max(attempt.leaseMs, 1),
       validUntil: Number.POSITIVE_INFINITY,
-      renew: async (timeoutMs, ended) => renewalOf(await client.renew(address, { token, timeoutMs, signal: ended })),
+      renew: async (timeoutMs, ended) => {
+        if (this.#isEnding) return renewalOf({ kind: "unknown" });
+        return renewalOf(await this.#track(client.renew(address, { token, timeoutMs, signal: ended })));
+      },
     });
     const lost = this.#heartbeat.signal;
     this.signal = signal === undefined ? lost : AbortSignal.any([signal, lost]);
@@ -41,9 +50,25 @@ export class AttemptHeartbeat {
     const { client, address, attempt } = this.#held;
     this.#step++;
     const sentAt = performance.now();
-    const outcome = await client.checkpoint(address, { token: attempt.token, name, data, step: this.#step });
+    const saving = client.checkpoint(address, { token: attempt.token, name, data, step: this.#step });
+    const outcome = await this.#track(saving);
     this.#heartbeat.heed(renewalOf(outcome), sentAt);
     return outcome;
+  }
+
+  #track<T>(call: Promise<T>): Promise<T> {
+    this.#inFlight = Promise.allSettled([this.#inFlight, call]).then(() => {});
+    return call;
+  }
+
+  /** Lets the next attempt take over immediately. If the call fails, the lease expires as usual. */
+  async endLease(): Promise<void> {
+    const { client, address, attempt } = this.#held;
+    this.#isEnding = true;
+    await this.#inFlight; // a renewal that arrived later would revive the lease
+    this.stop();
+    if (attempt.unguarded || this.#heartbeat.signal.aborted) return;
+    await client.renew(address, { token: attempt.token, leaseMs: LEASE_MS_MIN, endLease: true }).catch(() => {});
   }
 
   stop(): void {

@@ -1,5 +1,7 @@
 /** What an effect throws that knows more of its end than that something went wrong. */
+
 import type { ResultInput } from "./arguments.ts";
+import { brand } from "./shared.ts";
 
 /** Thrown by an effect that did **not** happen, or is idempotent: it may be tried again. Never after a time-out. */
 export class Retryable extends Error {
@@ -11,6 +13,7 @@ export class Retryable extends Error {
     this.retryAfterMs = options.retryAfterMs;
   }
 }
+brand(Retryable, "Retryable");
 
 /** Thrown by an effect that failed for good: later callers are told so, and it does not run again. */
 export class Fatal extends Error {
@@ -22,6 +25,7 @@ export class Fatal extends Error {
     this.result = options.result;
   }
 }
+brand(Fatal, "Fatal");
 
 const unrecorded = new WeakSet<Fatal>();
 

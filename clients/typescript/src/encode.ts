@@ -146,13 +146,15 @@ export function encodeGet({ checks, writer }: RequestBuilder, address: Address, 
 export function encodeRenew(
   { checks, writer }: RequestBuilder,
   address: Address,
-  { token, leaseMs, ...rest }: RenewOptions,
+  { token, leaseMs, endLease = false, ...rest }: RenewOptions,
 ): void {
   checks.members("", rest, CALL_MEMBERS);
+  if (typeof endLease !== "boolean") checks.refuse("endLease", "must be a boolean");
   messages.writeRenewRequest(writer, {
     address: addressOf(checks, address),
     fencingToken: checks.uint64("token", token),
     leaseMs: checks.duration("leaseMs", leaseMs, LEASE),
+    endLease,
   });
 }
 

@@ -1,4 +1,5 @@
 import { status } from "@grpc/grpc-js";
+import { brand } from "./shared.ts";
 
 /** Name of a gRPC status. */
 export type Code = keyof typeof status;
@@ -63,6 +64,7 @@ export class OncewardError extends Error {
     this.outcomeUnknown = details.outcomeUnknown ?? mayHaveHappened(code, details.reason);
   }
 }
+brand(OncewardError, "OncewardError");
 
 function mayHaveHappened(code: Code, reason: string | undefined): boolean {
   return !REFUSALS.has(code) && !(reason !== undefined && NOTHING_DONE.has(reason));
@@ -77,4 +79,8 @@ export function withUnknownOutcome(error: OncewardError): OncewardError {
 export function codeOf(number: number): Code {
   const name: unknown = status[number];
   return typeof name === "string" ? (name as Code) : "UNKNOWN";
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

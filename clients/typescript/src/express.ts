@@ -1,7 +1,8 @@
 /** A middleware for Express, connect and `node:http`. */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { attemptAt, checkGuard, type IdempotencyOptions, isGuarded, type ScopeOf, serveOnce } from "./http/guard.ts";
-import { digestOf } from "./http/request.ts";
+import { attempts, checkGuard, type IdempotencyOptions, type ScopeOf } from "./http/guard.ts";
+import { isGuarded, reportError, send, serveNode } from "./http/node.ts";
+import { digestRequest } from "./http/node-request.ts";
 import type { Answer } from "./http/stored-answer.ts";
 import type { OnceAttempt } from "./once-attempt.ts";
 import type { Onceward } from "./onceward.ts";
@@ -18,7 +19,7 @@ export function idempotencyKey<Request extends IncomingMessage>(
   scope: ScopeOf<Request>,
   options: IdempotencyOptions<Request> = {},
 ) {
-  checkGuard({ onceward, scope });
+  checkGuard({ onceward, scope, options });
   return async (request: Request, response: ServerResponse, next: (error?: unknown) => unknown): Promise<void> => {
     if (!isGuarded(request, options)) {
       await next();
@@ -29,20 +30,16 @@ export function idempotencyKey<Request extends IncomingMessage>(
       asked: request,
       request,
       response,
-      digest: () => digestOf(request),
+      digest: () => digestRequest(request, response, options),
       headers: () => response.getHeaders(),
-      send({ status, headers, body }: Answer) {
-        for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
-        response.statusCode = status;
-        response.end(body);
-      },
+      send: (answer: Answer) => send(response, answer),
       proceed() {
         isHandled = true;
         return next();
       },
     };
     try {
-      await serveOnce({ onceward, scope, options }, exchange);
+      await serveNode({ onceward, scope, options }, exchange);
     } catch (error) {
       // A handler in place of `next` takes no error, and would run unguarded.
       if (isHandled || next.length === 0) throw error;
@@ -55,7 +52,21 @@ export function idempotencyKey<Request extends IncomingMessage>(
  * The attempt that a handler runs for, with `firstTime`, `inTx` and `downstreamKey`. Undefined where there is no key.
  */
 export function attemptOf(request: IncomingMessage): OnceAttempt | undefined {
-  return attemptAt(request);
+  return attempts.get(request);
+}
+
+/**
+ * An Express error handler that lets `idempotencyKey` see a thrown `Retryable` or `Fatal`, and passes the error on. Add
+ * it after the routes and before your own error handlers: `app.use(idempotencyErrors)`.
+ */
+export function idempotencyErrors(
+  error: unknown,
+  request: IncomingMessage,
+  _response: ServerResponse,
+  next: (error: unknown) => void,
+): void {
+  reportError(request, error);
+  next(error);
 }
 
 /** Keeps the bytes of a body that is parsed before it is guarded: `express.json({ verify: keepBody })`. */

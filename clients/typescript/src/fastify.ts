@@ -1,7 +1,8 @@
 /** A plugin for Fastify. */
-import type { FastifyPluginCallback, FastifyReply, FastifyRequest } from "fastify";
-import { attemptAt, checkGuard, type IdempotencyOptions, isGuarded, type ScopeOf, serveOnce } from "./http/guard.ts";
-import { digestOf } from "./http/request.ts";
+import type { FastifyPluginCallback, FastifyRequest } from "fastify";
+import { attempts, checkGuard, type IdempotencyOptions, type ScopeOf } from "./http/guard.ts";
+import { isGuarded, reportError, sendReply, serveNode } from "./http/node.ts";
+import { digestRequest } from "./http/node-request.ts";
 import type { Answer } from "./http/stored-answer.ts";
 import type { OnceAttempt } from "./once-attempt.ts";
 import type { Onceward } from "./onceward.ts";
@@ -21,14 +22,11 @@ export function idempotencyKey(
 ): FastifyPluginCallback {
   const guard = { onceward, scope, options };
   checkGuard(guard);
-  const digests = new WeakMap<object, Promise<Uint8Array>>();
   const plugin: FastifyPluginCallback = (app, _options, done) => {
-    app.addHook("preParsing", async ({ raw }) => {
-      if (!isGuarded(raw, options) || options.fingerprint !== undefined) return;
-      const digest = digestOf(raw);
-      digests.set(raw, digest);
-      await digest;
+    app.addHook("preParsing", async ({ raw }, reply) => {
+      if (isGuarded(raw, options) && options.fingerprint === undefined) await digestRequest(raw, reply.raw, options);
     });
+    app.addHook("onError", async ({ raw }, _reply, error) => reportError(raw, error));
     app.addHook("preHandler", (request, reply, next) => {
       if (!isGuarded(request.raw, options)) {
         next();
@@ -38,12 +36,12 @@ export function idempotencyKey(
         asked: request,
         request: request.raw,
         response: reply.raw,
-        digest: () => digests.get(request.raw) ?? digestOf(request.raw),
+        digest: () => digestRequest(request.raw, reply.raw, options),
         headers: () => reply.getHeaders(),
-        send: (answer: Answer) => send(reply, answer),
+        send: (answer: Answer) => sendReply(reply, answer),
         proceed: () => next(),
       };
-      serveOnce(guard, exchange).catch(next);
+      serveNode(guard, exchange).catch(next);
     });
     done();
   };
@@ -53,14 +51,9 @@ export function idempotencyKey(
 /** Fastify keeps the hooks of a plugin to its own routes unless it says this. */
 const FOR_ALL_ROUTES = { [Symbol.for("skip-override")]: true, [Symbol.for("fastify.display-name")]: "onceward" };
 
-function send(reply: FastifyReply, { status, headers, body }: Answer): void {
-  reply.code(status).headers(headers);
-  reply.send(body.length === 0 ? undefined : body);
-}
-
 /**
  * The attempt that a handler runs for, with `firstTime`, `inTx` and `downstreamKey`. Undefined where there is no key.
  */
 export function attemptOf(request: FastifyRequest): OnceAttempt | undefined {
-  return attemptAt(request.raw);
+  return attempts.get(request.raw);
 }

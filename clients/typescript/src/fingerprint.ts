@@ -1,36 +1,86 @@
 /** The bytes that a value's fingerprint is made of. They are the same in every language that has a client. */
 import type { Fingerprint } from "./arguments.ts";
+import { inheritedFields, isPlain, kindOf } from "./objects.ts";
+
+export interface Fingerprints {
+  readonly current?: Fingerprint;
+  /** What earlier releases sent for the value, if that differs: they ignored getters and inherited fields. */
+  readonly released?: Fingerprint | undefined;
+  /** The path of an object whose content cannot be read, so that different requests look the same. */
+  readonly opaque?: string | undefined;
+}
+
+/** The state of one pass over a value. */
+interface Pass {
+  readonly readsGetters: boolean;
+  /** How many objects on the current path are read through getters. */
+  depth: number;
+  hasGetters?: boolean;
+  opaque?: string;
+}
+
+/** A getter may return a new object of its own class, without end. */
+const GETTER_DEPTH_MAX = 8;
 
 /**
  * Text and bytes count as they are. Any other value is written as RFC 8785 orders and escapes JSON, with integers in
  * full. @throws {TypeError} where languages would not agree, such as about a fraction.
  */
-export function fingerprintOf(value: unknown): Fingerprint {
-  return { payload: value instanceof Uint8Array || typeof value === "string" ? value : canonical(value, "the value") };
+export function fingerprintsOf(value: unknown): Fingerprints {
+  if (value instanceof Uint8Array || typeof value === "string") return { current: { payload: value } };
+  const pass: Pass = { readsGetters: true, depth: 0 };
+  const current = { payload: canonical(value, "$", pass) };
+  const released = pass.hasGetters ? { payload: canonical(value, "$", { readsGetters: false, depth: 0 }) } : undefined;
+  return { current, released, opaque: pass.opaque };
 }
 
-/** `where` says which part of the whole it is, for people. */
-function canonical(given: unknown, where: string): string {
+function canonical(given: unknown, path: string, pass: Pass): string {
   const value = plain(given);
   if (value === null || typeof value === "boolean" || typeof value === "bigint") return String(value);
   if (typeof value === "string") return JSON.stringify(value.toWellFormed());
-  if (Number.isSafeInteger(value)) return String(value);
   if (typeof value === "number") {
+    // Earlier releases accepted an object with a fractional getter, so it must not be rejected now.
+    if (Number.isSafeInteger(value) || pass.depth > 0) return String(value);
     throw new TypeError(
-      `the fingerprint is made of whole numbers, and ${where} is ${value}: leave it out, or pass it as text, as a ` +
+      `numbers in a fingerprint must be integers, but ${path} is ${value}: omit it, or pass it as a string, as a ` +
         "bigint or in the smallest unit",
     );
   }
   if (Array.isArray(value)) {
-    return `[${Array.from(value, (item, index) => canonical(item, `${where}[${index}]`)).join()}]`;
+    return `[${Array.from(value, (item, index) => canonical(item, `${path}[${index}]`, pass)).join()}]`;
   }
-  const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
-  if (kind !== "Object") throw new TypeError(`the fingerprint is made of JSON, and ${where} is a ${kind}`);
-  const members = Object.entries(value as object).filter(([, member]) => member !== undefined);
-  // Text is compared by its UTF-16 units, as the standard wants it.
-  members.sort(([a], [b]) => (a < b ? -1 : 1));
-  const written = members.map(([name, member]) => `${canonical(name, "a name")}:${canonical(member, name)}`);
+  const kind = kindOf(value);
+  if (kind !== "Object") throw new TypeError(`a fingerprint must be JSON data, but ${path} is a ${kind}`);
+  const fields = Object.entries(value as object);
+  if (fields.length > 0 || !pass.readsGetters || isPlain(value as object)) return ofFields(fields, path, pass);
+  return ofGetters(value as object, path, pass);
+}
+
+function ofFields(fields: readonly (readonly [string, unknown])[], path: string, pass: Pass): string {
+  const written = fields
+    .filter(([, field]) => field !== undefined)
+    // Text is compared by its UTF-16 units, as the standard wants it.
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, field]) => `${canonical(name, path, pass)}:${canonical(field, `${path}.${name}`, pass)}`);
   return `{${written.join()}}`;
+}
+
+/** For an instance without own fields, such as one that keeps its state in `#private` fields. */
+function ofGetters(value: object, path: string, pass: Pass): string {
+  pass.depth++;
+  try {
+    if (pass.depth > GETTER_DEPTH_MAX) throw new RangeError("getters are nested too deeply");
+    const fields = inheritedFields(value).map((name) => [name, Reflect.get(value, name)] as const);
+    if (fields.length === 0) pass.opaque ??= path;
+    else pass.hasGetters = true;
+    return ofFields(fields, path, pass);
+  } catch (error) {
+    if (pass.depth > 1) throw error;
+    pass.opaque ??= path;
+    return "{}";
+  } finally {
+    pass.depth--;
+  }
 }
 
 /** What has a way of its own to become JSON goes it, as dates do; bytes would become a list of numbers. */

@@ -1,7 +1,9 @@
 /** What becomes of a message of a queue once its effect was asked for. */
+
 import { Fatal, isRecorded, Retryable } from "./effect-errors.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { isOfInnerRun } from "./inner-runs.ts";
+import { force } from "./lazy.ts";
 import { type OnceCall, once } from "./once.ts";
 import { NotRun, NotStored } from "./once-errors.ts";
 
@@ -23,7 +25,7 @@ export async function handle(client: IdempotencyCalls, call: OnceCall<unknown>):
   let thrown: { readonly error: unknown; readonly isInner: boolean } | undefined;
   const effect: OnceCall<void>["effect"] = async (attempt) => {
     try {
-      await call.effect(attempt);
+      await force(call.effect(attempt));
     } catch (error) {
       thrown = { error, isInner: isOfInnerRun(error) };
       throw error;

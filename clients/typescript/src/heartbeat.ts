@@ -1,4 +1,5 @@
 import { OncewardError } from "./errors.ts";
+import { brand } from "./shared.ts";
 
 /** A lease is renewed when this share of what was told of it is over. */
 const RENEW_SHARE = 1 / 3;
@@ -28,6 +29,7 @@ export class LeaseLost extends Error {
     this.name = "LeaseLost";
   }
 }
+brand(LeaseLost, "LeaseLost");
 
 export interface HeartbeatOptions {
   /** Length of the lease, ms. */

@@ -25,7 +25,6 @@ export type {
 export type { Ask, Fate } from "./ask.ts";
 export { type OpenOptions, openOnceward } from "./client.ts";
 export { Fatal, Retryable } from "./effect-errors.ts";
-export { SCHEMA, type SyncTx, type Tx } from "./effect-row.ts";
 export { type Code, OncewardError, type Violation } from "./errors.ts";
 export type { Messages } from "./gen/messages.ts";
 export type { Verdict } from "./handle.ts";
@@ -36,6 +35,7 @@ export type { ListedRecord } from "./listed-record.ts";
 export type { OnceOptions } from "./once.ts";
 export type { OnceAttempt } from "./once-attempt.ts";
 export { NotRun, type NotRunOutcome, NotStored, type NotStoredOutcome } from "./once-errors.ts";
+export type { Codec } from "./once-json.ts";
 export type { Health, HealthOptions, Onceward } from "./onceward.ts";
 export type {
   Attempt,
@@ -66,5 +66,7 @@ export type {
   StreamName,
   StreamPosition,
 } from "./sequences.ts";
+export type { Database, OrmTx, SyncTx, TransactionOf, Tx } from "./sql/databases.ts";
+export { SCHEMA } from "./sql/effect-row.ts";
 export type { Traceparent } from "./trace.ts";
 export type { Workflow } from "./workflow.ts";

@@ -2,9 +2,12 @@
  * The errors that runs within an effect have thrown. What they say holds for the inner effect alone: the one around it
  * may have done something before, and has to say itself whether it may run again.
  */
-import { AsyncLocalStorage } from "node:async_hooks";
 
-const thrown = new AsyncLocalStorage<Set<unknown>>();
+import { AsyncLocalStorage } from "node:async_hooks";
+import { shared } from "./shared.ts";
+
+const thrown = shared("innerErrors", () => new AsyncLocalStorage<Set<unknown>>());
+const thrownAnywhere = shared("runErrors", () => new WeakSet<object>());
 
 /** Runs an effect, and notes from then on what runs within it throw. */
 export function noteInnerRuns<T>(effect: () => T): T {
@@ -14,6 +17,12 @@ export function noteInnerRuns<T>(effect: () => T): T {
 /** Notes what a run throws, for the effect around it. */
 export function noteThrown(error: unknown): void {
   thrown.getStore()?.add(error);
+  thrownAnywhere.add(Object(error));
+}
+
+/** Whether any run has thrown the error. This works even behind middleware that loses the async context. */
+export function isOfAnyRun(error: object): boolean {
+  return thrownAnywhere.has(error);
 }
 
 /** Whether an error of the effect that runs was thrown by a run within it. */

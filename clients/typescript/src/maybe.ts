@@ -14,3 +14,10 @@ export function orElse<T>(ask: () => Maybe<T>, instead: (error: unknown) => Mayb
     return instead(error);
   }
 }
+
+/** Resolves to `fallback` if the value takes longer than `timeoutMs`. The work itself is not cancelled. */
+export function within<T, Fallback>(value: Maybe<T>, timeoutMs: number, fallback: Fallback): Promise<T | Fallback> {
+  const late = Promise.withResolvers<Fallback>();
+  const timer = setTimeout(() => late.resolve(fallback), timeoutMs);
+  return Promise.race([value, late.promise]).finally(() => clearTimeout(timer));
+}

@@ -4,7 +4,7 @@ import type { Address, CheckpointOptions } from "./arguments.ts";
 import { LeaseLost } from "./heartbeat.ts";
 import type { Checkpoint } from "./outcomes.ts";
 import type { EffectContext } from "./run.ts";
-import { openTransactions, type Transactions } from "./transactions.ts";
+import { openTransactions, type TransactionScope, type Transactions } from "./sql/transactions.ts";
 
 /** One try at an effect. */
 export interface OnceAttempt extends Transactions {
@@ -28,9 +28,10 @@ export interface OnceAttempt extends Transactions {
   checkpoint(name: string, data?: CheckpointOptions["data"]): Promise<void>;
 }
 
-export function onceAttempt(address: Address, { token, attempt, signal, checkpoint }: EffectContext): OnceAttempt {
+export function onceAttempt(address: Address, context: EffectContext, scope: TransactionScope): OnceAttempt {
+  const { token, attempt, signal, checkpoint } = context;
   return {
-    ...openTransactions((part) => keyOf(address, part)),
+    ...openTransactions(scope, (part) => keyOf(address, part)),
     number: attempt.number,
     token,
     maybeExecuted: attempt.maybeExecuted || attempt.takeover,

@@ -1,8 +1,10 @@
 /** What `once` throws besides the effect's own error. */
+
 import { OncewardError } from "./errors.ts";
 import type { BeginOutcome, CompleteOutcome } from "./outcomes.ts";
 import { isPassing } from "./retry.ts";
 import { RunError } from "./run.ts";
+import { brand } from "./shared.ts";
 
 /** Why an effect did not run, and has no result to give. */
 export type NotRunOutcome =
@@ -78,6 +80,7 @@ export class NotRun extends Error {
     this.retryAfterMs = retryAfterMs || undefined;
   }
 }
+brand(NotRun, "NotRun");
 
 /** The effect ran, and its result is not what later callers get. */
 export class NotStored extends Error {
@@ -93,6 +96,7 @@ export class NotStored extends Error {
     this.result = result;
   }
 }
+brand(NotStored, "NotStored");
 
 function causeOf(cause: unknown): ErrorOptions | undefined {
   return cause === undefined ? undefined : { cause };

@@ -1,12 +1,17 @@
 import { hostname } from "node:os";
 import type { Address, Fingerprint, ResultInput } from "./arguments.ts";
 import { type Ask, isSettled } from "./ask.ts";
-import { fingerprintOf } from "./fingerprint.ts";
+import { type Fingerprints, fingerprintsOf } from "./fingerprint.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
+import { force, hasMethod, isObservable } from "./lazy.ts";
+import { StillRunning } from "./leaving.ts";
 import { type OnceAttempt, onceAttempt } from "./once-attempt.ts";
 import { NotRun, NotStored, notRun, notStored } from "./once-errors.ts";
-import { fromJson, toJson } from "./once-json.ts";
-import { RunError, type RunOptions, type RunResult, run } from "./run.ts";
+import { type Codec, type Encoding, fromJson, toJson } from "./once-json.ts";
+import { type Effect, RunError, type RunHooks, type RunOptions, type RunResult, run } from "./run.ts";
+import { type Ledger, RolledBack } from "./sql/ledger.ts";
+import type { TransactionScope } from "./sql/transactions.ts";
+import { warnOnce } from "./warnings.ts";
 
 export interface OnceOptions<Result = unknown> extends Omit<RunOptions, "fingerprint" | "attemptId" | "lapsePolicy"> {
   /** The team, service or tenant that the key belongs to; left out = `default`. */
@@ -29,6 +34,11 @@ export interface OnceOptions<Result = unknown> extends Omit<RunOptions, "fingerp
    * by the attempt's `downstreamKey`. What it says is stored. Where it says nothing, or throws, the effect stays held.
    */
   readonly ask?: Ask<Result> | undefined;
+  /**
+   * Converts the result to and from JSON text, for example to restore a `Date`. It also applies to the result of an
+   * `inTx` or `onceIn` that names no part.
+   */
+  readonly codec?: Codec<Result> | undefined;
 }
 
 /** One call of `once`. */
@@ -39,44 +49,125 @@ export interface OnceCall<T> {
   readonly options: OnceOptions;
 }
 
+interface StoredCall extends OnceCall<ResultInput> {
+  /** Whether a result is an error response, which may be stored even though the transaction was rolled back. */
+  readonly isFailure?: (result: ResultInput) => boolean;
+}
+
+/** The metadata entry, in every language, that names a field which makes a result unsafe to replay. */
+const REPLAY_DIFFERS = "replay-differs";
+const PATH_BYTES_MAX = 256;
+
 /** `once` for an effect that says itself how its result is stored. Rejects as `run` does. */
-export async function onceStored(client: IdempotencyCalls, call: OnceCall<ResultInput>): Promise<RunResult> {
-  const { namespace, stream, fingerprint, repeatable, ask, ...options } = call.options;
-  const address: Address = { namespace, stream, operation: call.operation, key: call.key };
-  const lapsePolicy = repeatable ? "takeOver" : "hold";
-  const always = { lapsePolicy, fingerprint: asked(fingerprint), attemptId: undefined } as const;
-  const start = () =>
-    run(client, address, { owner: hostname(), ...options, ...always }, (context) =>
-      call.effect(onceAttempt(address, context)),
-    );
-  if (ask === undefined) return start();
-  try {
-    return await start();
-  } catch (error) {
-    if (!(error instanceof RunError) || !(await isSettled({ client, address, options }, error, ask))) throw error;
-    return start(); // what the record says holds, whoever has settled it
+export async function onceStored(client: IdempotencyCalls, call: StoredCall): Promise<RunResult> {
+  const { operation } = call;
+  const { namespace, stream, fingerprint, repeatable, ask, codec, ...options } = call.options;
+  if (codec !== undefined && !hasMethod(codec, "parse")) {
+    throw new NotRun("refused", { cause: "codec must have a parse(text) method, and may have stringify(result)" });
   }
+  const address: Address = { namespace, stream, operation, key: idText(call.key) };
+  const lapsePolicy = repeatable ? "takeOver" : "hold";
+  const { current, released, opaque } = asked(fingerprint);
+  const scope: TransactionScope = { operation, codec, canRetry: Boolean(repeatable), ledger: undefined };
+  const hooks: RunHooks = {
+    // With `ask`, a request that timed out needs the rest of the lease to arrive before the provider is queried.
+    endsLease: (error) => scope.canRetry && ask === undefined && !(error instanceof StillRunning),
+    defer: undefined,
+  };
+  let hasRun = false;
+  const effect: Effect = async (context) => {
+    hasRun = true;
+    const result = await call.effect(onceAttempt(address, context, scope));
+    if (scope.ledger !== undefined) hooks.defer = await deferral(call, scope.ledger, result);
+    return opaque === undefined ? result : unreplayable(call, result, opaque);
+  };
+  const start = (fingerprint: Fingerprint | undefined) =>
+    run(
+      client,
+      address,
+      { owner: hostname(), ...options, lapsePolicy, fingerprint, attemptId: undefined },
+      effect,
+      hooks,
+    );
+  const startOrAsk = (fingerprint: Fingerprint | undefined) => {
+    if (ask === undefined) return start(fingerprint);
+    return start(fingerprint).catch(async (error: unknown) => {
+      const asking = { client, address, options, encoding: scope };
+      if (hasRun || !(error instanceof RunError) || !(await isSettled(asking, error, ask))) throw error;
+      return start(fingerprint); // what the record says holds, whoever has settled it
+    });
+  };
+  try {
+    return replayable(await startOrAsk(current));
+  } catch (error) {
+    if (hasRun || released === undefined || !isMismatch(error)) throw error;
+    return replayable(await startOrAsk(released));
+  }
+}
+
+export function isMismatch(error: unknown): boolean {
+  return error instanceof RunError && error.outcome?.kind === "mismatch";
+}
+
+/** Converts an integer id to a string. Any other type is left for the argument checks to reject. */
+export function idText(id: string | number | bigint): string {
+  return typeof id === "bigint" || Number.isSafeInteger(id) ? String(id) : (id as string);
+}
+
+/** Decides when success may be stored. Undefined means now. @throws {RolledBack} */
+async function deferral(call: StoredCall, ledger: Ledger, result: ResultInput): Promise<RunHooks["defer"]> {
+  const { open, isRolledBack } = await ledger.review();
+  if (isRolledBack && !call.isFailure?.(result)) throw new RolledBack();
+  if (open.length === 0) return undefined;
+  if (open.every(({ onCommit }) => onCommit !== undefined)) {
+    let left = open.length;
+    return (complete) => {
+      for (const { onCommit } of open) onCommit?.(async () => (--left === 0 ? complete() : undefined));
+    };
+  }
+  // An unknown outcome would block the stream.
+  const isOrdered = call.options.ordering !== undefined;
+  const consequence = isOrdered ? "a rollback now would lose the effect" : "the outcome is left unknown";
+  const fix = "Begin and commit the transaction inside once, for example with attempt.inTx.";
+  warnOnce(call.operation, "transaction", `the effect returned before its commit, so ${consequence}. ${fix}`);
+  return isOrdered ? undefined : () => {};
+}
+
+/** Marks a result whose fingerprint cannot tell a retry from a different request. */
+function unreplayable({ operation }: StoredCall, result: ResultInput, path: string): ResultInput {
+  const fix = "Pass plain data, or add getters or a toJSON method.";
+  warnOnce(operation, "fingerprint", `${path} in the fingerprint has no readable fields, so replays fail. ${fix}`);
+  const { read } = new TextEncoder().encodeInto(path, new Uint8Array(PATH_BYTES_MAX));
+  return { ...result, metadata: { ...result.metadata, [REPLAY_DIFFERS]: path.slice(0, read) } };
+}
+
+function replayable(ended: RunResult): RunResult {
+  const path = ended.replayed ? ended.result.metadata[REPLAY_DIFFERS] : undefined;
+  if (path === undefined) return ended;
+  throw new NotRun("resultGone", { cause: `the first call could not record ${path}, so a replay could be wrong` });
 }
 
 /** `run` for an effect's own value rather than a stored result, and with errors that say what has become of it. */
 export async function once<T>(client: IdempotencyCalls, call: OnceCall<T>): Promise<T> {
   const course: Course<T> = {};
+  const encoding = { operation: call.operation, codec: call.options?.codec };
   const effect: OnceCall<ResultInput>["effect"] = async (attempt) => {
     try {
-      course.returned = { value: await call.effect(attempt) };
+      const value = await call.effect(attempt);
+      course.returned = { value: isObservable(value) ? await force<T>(value) : value };
     } catch (error) {
       course.hasThrown = true;
       throw error;
     }
-    return resultOf(course, course.returned.value);
+    return resultOf(course, course.returned.value, encoding);
   };
   const ended = await onceStored(client, { ...call, effect }).catch((error: unknown) => {
-    if (course.hasThrown) throw error;
+    if (course.hasThrown || error instanceof RolledBack) throw error;
     if (course.returned === undefined) throw notRun(error);
     throw notStored(course.noJson ?? error, course.returned.value);
   });
-  if (course.returned === undefined) return replayed(ended);
-  if (course.noJson === undefined) return fromJson(ended.result.body.toString());
+  if (course.returned === undefined) return replayed(ended, encoding);
+  if (course.noJson === undefined) return course.decoded as T;
   throw new NotStored("refused", { cause: course.noJson, result: course.returned.value });
 }
 
@@ -84,32 +175,36 @@ export async function once<T>(client: IdempotencyCalls, call: OnceCall<T>): Prom
 interface Course<T> {
   hasThrown?: boolean;
   returned?: { readonly value: T };
+  /** The value as later callers get it. */
+  decoded?: T;
   /** Why its value cannot be kept. */
   noJson?: unknown;
 }
 
-function asked(fingerprint: unknown): Fingerprint | undefined {
+function asked(fingerprint: unknown): Fingerprints {
   try {
-    return fingerprint === undefined ? undefined : fingerprintOf(fingerprint);
+    return fingerprint === undefined ? {} : fingerprintsOf(fingerprint);
   } catch (cause) {
     throw new NotRun("refused", { cause });
   }
 }
 
 /** The effect has run, so nobody may run it again: that there is a result which is not kept is said by its length. */
-function resultOf(course: Course<unknown>, value: unknown): ResultInput {
+function resultOf(course: Course<unknown>, value: unknown, encoding: Encoding): ResultInput {
   try {
-    return { body: toJson(value), contentType: "application/json" };
+    const body = toJson(value, encoding);
+    course.decoded = fromJson(body, encoding);
+    return { body, contentType: "application/json" };
   } catch (error) {
     course.noJson = error;
     return { bodySize: 1 };
   }
 }
 
-function replayed<T>({ result, resultOmitted }: RunResult): T {
+function replayed<T>({ result, resultOmitted }: RunResult, encoding: Encoding): T {
   if (resultOmitted) throw new NotRun("resultGone");
   try {
-    return fromJson(result.body.toString());
+    return fromJson(result.body.toString(), encoding);
   } catch (cause) {
     throw new NotRun("resultGone", { cause });
   }

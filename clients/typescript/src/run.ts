@@ -1,14 +1,17 @@
 /** The whole course of one effect: Begin, the effect with its heartbeat, Complete. */
+
 import { randomUUID } from "node:crypto";
-import type { Address, BeginOptions, CheckpointOptions, CompleteOptions, ResultInput } from "./arguments.ts";
+import type { Address, BeginOptions, CheckpointOptions, ResultInput } from "./arguments.ts";
 import { AttemptHeartbeat } from "./attempt-heartbeat.ts";
+import { completed, type Ending } from "./complete.ts";
 import { Fatal, noteUnrecorded, Retryable } from "./effect-errors.ts";
 import { OncewardError } from "./errors.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { isOfInnerRun, noteInnerRuns, noteThrown } from "./inner-runs.ts";
+import { force, isObservable } from "./lazy.ts";
 import type { Attempt, BeginOutcome, CheckpointOutcome, CompleteOutcome, OncewardRecord, Result } from "./outcomes.ts";
 import { resultOf } from "./result.ts";
-import { isPassing } from "./retry.ts";
+import { brand } from "./shared.ts";
 
 export interface RunOptions extends BeginOptions {
   /** `hold` unless said otherwise: after a crash an operator decides, rather than the effect running twice. */
@@ -45,6 +48,14 @@ export interface RunResult {
   readonly completion: CompleteOutcome | undefined;
 }
 
+/** How `once` changes the end of a run. Both fields are read after the effect has ended. */
+export interface RunHooks {
+  /** Whether an unknown outcome ends the lease instead of letting it expire. */
+  endsLease(error?: unknown): boolean;
+  /** Set if success must not be stored yet. It receives the function that stores it. */
+  defer: ((complete: () => Promise<void>) => void) | undefined;
+}
+
 /** A run without a result that counts: `outcome` says why. */
 export class RunError extends Error {
   /** Of Begin when the effect did not run, of Complete when it did; undefined = no answer to Complete, see `cause`. */
@@ -63,11 +74,8 @@ export class RunError extends Error {
     return this.result !== undefined;
   }
 }
+brand(RunError, "RunError");
 
-/** How long Complete is repeated until it is answered, ms: the effect has run. */
-const COMPLETE_MS_MAX = 30_000;
-/** Between two tries of it that were answered at once, ms. */
-const AGAIN_MS = 100;
 /** Longest wait for another live attempt that the caller did not set, ms. */
 const WAIT_MS = 10_000;
 
@@ -89,9 +97,10 @@ export async function run(
   address: Address,
   given: RunOptions,
   effect: Effect,
+  hooks?: RunHooks,
 ): Promise<RunResult> {
   try {
-    return await runOnce(client, address, given, effect);
+    return await runOnce(client, address, given, effect, hooks);
   } catch (error) {
     noteThrown(error);
     throw error;
@@ -103,6 +112,7 @@ async function runOnce(
   address: Address,
   given: RunOptions,
   effect: Effect,
+  hooks?: RunHooks,
 ): Promise<RunResult> {
   const { tombstoneRetentionMs, ...options } = given;
   const { signal } = options;
@@ -126,22 +136,16 @@ async function runOnce(
   }
   const heartbeat = new AttemptHeartbeat({ client, address, attempt, signal });
   try {
-    return await noteInnerRuns(() => perform({ client, address, attempt, heartbeat, tombstoneRetentionMs }, effect));
+    const running = { client, address, attempt, heartbeat, tombstoneRetentionMs, hooks };
+    return await noteInnerRuns(() => perform(running, effect));
   } finally {
     heartbeat.stop();
   }
 }
 
-/** An attempt that ends. */
-interface Ending {
-  readonly client: IdempotencyCalls;
-  readonly address: Address;
-  readonly attempt: Attempt;
-  readonly tombstoneRetentionMs: number | undefined;
-}
-
 interface Running extends Ending {
   readonly heartbeat: AttemptHeartbeat;
+  readonly hooks: RunHooks | undefined;
 }
 
 /**
@@ -186,6 +190,12 @@ async function perform(running: Running, effect: Effect): Promise<RunResult> {
   const given = await performed(running, effect);
   const result = resultOf(given);
   const succeeded = { kind: "succeeded", token: running.attempt.token, result } as const;
+  const { hooks, heartbeat } = running;
+  if (hooks?.defer !== undefined) {
+    hooks.defer(() => completed(running, succeeded).then(ignore, ignore));
+    if (hooks.endsLease()) await heartbeat.endLease();
+    return { result, replayed: false, resultOmitted: false, completion: undefined };
+  }
   const completion = await completed(running, succeeded).catch((cause: unknown) => {
     throw new RunError("the effect has run, but there is no answer to its completion", { cause, result });
   });
@@ -218,55 +228,27 @@ async function performed(running: Running, effect: Effect): Promise<ResultInput 
   const { token } = attempt;
   try {
     const { signal } = heartbeat;
-    return await effect({ token, attempt, signal, checkpoint: (name, data) => heartbeat.checkpoint(name, data) });
+    const given = await effect({
+      token,
+      attempt,
+      signal,
+      checkpoint: (name, data) => heartbeat.checkpoint(name, data),
+    });
+    return isObservable(given) ? await force(given) : given;
   } catch (error) {
     // The caller gets what the effect threw. If this is not recorded, the lease lapses: still the safe side.
-    if (isOfInnerRun(error)) throw error;
-    if (error instanceof Retryable) {
+    const isOwn = !isOfInnerRun(error);
+    if (isOwn && error instanceof Retryable) {
       const { message, retryAfterMs } = error;
       await completed(running, { kind: "retryable", token, error: message, retryAfterMs }).catch(ignore);
-    } else if (error instanceof Fatal) {
+    } else if (isOwn && error instanceof Fatal) {
       const { message, result } = error;
       await completed(running, { kind: "failed", token, error: message, result }).catch(() => noteUnrecorded(error));
+    } else if (running.hooks?.endsLease(error)) {
+      await heartbeat.endLease();
     }
     throw error;
   }
-}
-
-/** Completes, again and again until it is answered; undefined when there is nothing to complete. */
-export async function completed(ending: Ending, options: CompleteOptions): Promise<CompleteOutcome | undefined> {
-  const { client, address, attempt, tombstoneRetentionMs } = ending;
-  if (attempt.unguarded) return undefined;
-  const until = performance.now() + COMPLETE_MS_MAX;
-  let asked: CompleteOptions = options.kind === "retryable" ? options : { ...options, tombstoneRetentionMs };
-  for (;;) {
-    try {
-      return await client.complete(address, asked);
-    } catch (error) {
-      if (!(error instanceof OncewardError)) throw error;
-      const passing = isWorthAnother(error);
-      const next = passing ? asked : withLess(asked);
-      if (next === undefined || (passing && performance.now() > until)) throw error;
-      if (passing) await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
-      asked = next;
-    }
-  }
-}
-
-/** The effect has run: what ended the call, or never let it leave, is worth another. */
-function isWorthAnother(error: OncewardError): boolean {
-  return isPassing(error) || error.code === "DEADLINE_EXCEEDED" || error.reason === "CLIENT_OVERLOADED";
-}
-
-/**
- * The same with less of its result, after a refusal for good: a message may be too long for a proxy, whatever it calls
- * that, and a sidecar of an earlier version refuses what is too long. That nobody runs the effect again matters more.
- * Undefined = nothing is left to leave out.
- */
-function withLess(options: CompleteOptions): CompleteOptions | undefined {
-  if (options.kind === "retryable" || options.result === undefined) return undefined;
-  const { body, ...rest } = resultOf(options.result);
-  return { ...options, result: body.length > 0 ? rest : undefined };
 }
 
 /** The effect's own error, or the lapse of the lease, says more. */

@@ -11,7 +11,7 @@ interface Place {
 
 /** Charges an order once; `at` is told each step that it passes. */
 export async function chargeOrder(order: string, { onceward, path }: Place, at = (_step: string) => {}): Promise<void> {
-  const database = connectServer({ kind: "postgres", path });
+  const database = await connectServer({ kind: "postgres", path });
   const options = { repeatable: true, leaseMs: 300, waitMs: 30_000 };
   await onceward.once(
     "drill",
@@ -30,7 +30,7 @@ export async function chargeOrder(order: string, { onceward, path }: Place, at =
     options,
   );
   at("completed");
-  database.close();
+  await database.close();
 }
 
 if (import.meta.main) {

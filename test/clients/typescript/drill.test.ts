@@ -1,4 +1,5 @@
 /** Kills workers in the middle of charges: 25 times at each step, or as often as `DRILL_KILLS` says. */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
@@ -8,6 +9,7 @@ import { type Onceward, openOnceward, SCHEMA } from "../../../clients/typescript
 import { type RunningDatabase, startDatabase } from "../../support/database.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
 import { openSql } from "../../support/sql.ts";
+import { hasTool } from "../../support/tools.ts";
 import { chargeOrder } from "./drill-worker.ts";
 
 const STEPS = ["begun", "in the transaction", "row written", "charged", "committed", "completed"];
@@ -46,7 +48,7 @@ async function runWorker(order: string, step: string) {
   return { ended: signal ?? code, passed };
 }
 
-describe("workers in TypeScript that are killed", () => {
+describe.skipIf(!hasTool("postgres"))("workers in TypeScript that are killed", () => {
   it("leave an exact balance, wherever they were", { timeout: TEST_MS_MAX }, async () => {
     const sql = openSql(database.place);
     await sql.run("CREATE TABLE accounts (id INT PRIMARY KEY, balance BIGINT NOT NULL);");

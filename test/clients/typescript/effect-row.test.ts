@@ -1,12 +1,12 @@
 import { DatabaseSync } from "node:sqlite";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { Fatal, type OnceAttempt, openOnceward, Retryable, SCHEMA } from "../../../clients/typescript/src/index.ts";
 import { SECOND } from "../../support/commands.ts";
 import type { DatabaseKind } from "../../support/database.ts";
+import { hasTool } from "../../support/tools.ts";
 import { openBank } from "./bank.ts";
 import { type Lab, openLab } from "./lab.ts";
 
-const DATABASES: readonly DatabaseKind[] = ["sqlite", "postgres", "mariadb"];
 const REPEATABLE = { repeatable: true, leaseMs: 30 * SECOND };
 
 let lab: Lab;
@@ -15,7 +15,7 @@ beforeAll(async () => {
 });
 afterAll(() => lab.stop());
 
-describe.each(DATABASES)("an effect with its row in %s is charged once", (kind) => {
+const chargedOnce = (kind: DatabaseKind) => () => {
   let bank: Awaited<ReturnType<typeof openBank>>;
   /** What was there before a test. */
   let before = 1000;
@@ -85,8 +85,11 @@ describe.each(DATABASES)("an effect with its row in %s is charged once", (kind) 
     async (Ending) => {
       const key = `${kind}-inner-${Ending.name}`;
       const inner = () => lab.client.once("mail", key, () => Promise.reject(new Ending("the mail was not sent")));
-      const first = lab.client.once("charge", key, (attempt) =>
-        bank.lend(({ tx, charge }) => attempt.inTx(tx, () => charge().then(inner))),
+      const first = lab.client.once(
+        "charge",
+        key,
+        (attempt) => bank.lend(({ tx, charge }) => attempt.inTx(tx, () => charge().then(inner))),
+        REPEATABLE,
       );
       await expect(first).rejects.toMatchObject({ name: "Retryable", message: "the mail was not sent" });
       await lab.advance(300 * SECOND);
@@ -95,18 +98,48 @@ describe.each(DATABASES)("an effect with its row in %s is charged once", (kind) 
     },
   );
 
+  it("after its row was rejected outside a transaction", async () => {
+    const key = `${kind}-outside`;
+    const outside = (attempt: OnceAttempt) => bank.lend(async ({ tx }) => attempt.firstTime(tx));
+    await expect(lab.client.once("charge", key, outside, REPEATABLE)).rejects.toThrow("need an open transaction");
+    expect(await lab.client.once("charge", key, charge, REPEATABLE)).toEqual({ left: before - 100 });
+    await expectOneCharge();
+  });
+
+  it("and is stored when the effect commits and closes its own connection", async () => {
+    const key = `${kind}-closed`;
+    const effect = (attempt: OnceAttempt) =>
+      bank.lend(async ({ tx, charge }) => {
+        const run = (sql: string) => (tx instanceof DatabaseSync ? tx.exec(sql) : tx.query(sql));
+        await run("BEGIN");
+        const left = await attempt.onceIn(tx, charge);
+        await run("COMMIT");
+        return left;
+      });
+    const first = await lab.client.once("charge", key, effect);
+    expect(await lab.client.once("charge", key, effect, { waitMs: 0 })).toBe(first);
+    await expectOneCharge();
+  });
+
   it("when its transaction is rolled back and it is tried again", async () => {
     const key = `${kind}-rollback`;
     const fail = () => Promise.reject(new Error("the customer's limit cannot be read"));
-    const first = lab.client.once("charge", key, (attempt) =>
-      bank.lend(({ tx, charge }) => attempt.inTx(tx, () => charge().then(fail))),
+    const first = lab.client.once(
+      "charge",
+      key,
+      (attempt) => bank.lend(({ tx, charge }) => attempt.inTx(tx, () => charge().then(fail))),
+      REPEATABLE,
     );
     await expect(first).rejects.toThrow(Retryable);
     await lab.advance(300 * SECOND);
     expect(await lab.client.once("charge", key, charge)).toEqual({ left: before - 100 });
     await expectOneCharge();
   });
-});
+};
+
+describe("an effect with its row in sqlite is charged once", chargedOnce("sqlite"));
+describe.skipIf(!hasTool("postgres"))("an effect with its row in postgres is charged once", chargedOnce("postgres"));
+describe.skipIf(!hasTool("mariadbd"))("an effect with its row in mariadb is charged once", chargedOnce("mariadb"));
 
 describe("an effect that charges at a provider, too, and says so", () => {
   const database = new DatabaseSync(":memory:");
@@ -170,11 +203,15 @@ describe("a transaction of the client's", () => {
     const database = new DatabaseSync(":memory:");
     database.exec(`${SCHEMA}; CREATE TABLE mails (id INT)`);
     const thrown = [new Error("no connection"), new Fatal("card declined")].map((error, index) =>
-      lab.client.once("charge", `undone-${index}`, (attempt) =>
-        attempt.inTx(database, () => {
-          database.exec("INSERT INTO mails VALUES (1)");
-          throw error;
-        }),
+      lab.client.once(
+        "charge",
+        `undone-${index}`,
+        (attempt) =>
+          attempt.inTx(database, () => {
+            database.exec("INSERT INTO mails VALUES (1)");
+            throw error;
+          }),
+        REPEATABLE,
       ),
     );
     await expect(thrown[0]).rejects.toMatchObject({ name: "Retryable", message: "no connection" });
@@ -183,10 +220,13 @@ describe("a transaction of the client's", () => {
     database.close();
   });
 
-  it("is refused on a pool, where each statement may have another connection", async () => {
-    const pool = { query: async () => ({}), totalCount: 1 };
-    const charge = lab.client.once("charge", "pool", (attempt) => attempt.inTx(pool, () => 1));
-    await expect(charge).rejects.toThrow("take one from the pool");
+  it("rejects an unknown driver before it writes, and an unknown row count", async () => {
+    const query = vi.fn(async () => []);
+    const unknown = lab.client.once("charge", "driver", (attempt) => attempt.inTx({ query }, () => 1), REPEATABLE);
+    await expect(unknown).rejects.toThrow(TypeError);
+    expect(query.mock.calls).toEqual([["SELECT 1"]]);
+    const tx = { query: async () => ({ rowCount: null }) };
+    await expect(lab.client.once("charge", "count", (attempt) => attempt.firstTime(tx))).rejects.toThrow("Use pg");
   });
 });
 
@@ -196,27 +236,12 @@ describe("the row of an effect", () => {
 
   it("is refused outside of a transaction, and cannot be written without its table", async () => {
     const outside = lab.client.once("charge", "outside", (attempt) => attempt.firstTime(database));
-    await expect(outside).rejects.toThrow("belongs into the transaction of the effect");
+    await expect(outside).rejects.toThrow("need an open transaction");
     database.exec("BEGIN");
-    const early = lab.client.once("charge", "early", (attempt) => attempt.firstTime(database));
+    const early = lab.client.once("charge", "early", (attempt) => attempt.firstTime(database), REPEATABLE);
     await expect(early).rejects.toThrow(Retryable);
     database.exec("ROLLBACK");
     database.exec(SCHEMA);
-  });
-
-  it("is taken back where MySQL has committed it by itself, and not written where PostgreSQL would", async () => {
-    const asked: string[] = [];
-    const query = async (statement: string) => {
-      asked.push(statement.split(" ", 2).join(" "));
-      if (statement.includes("ON CONFLICT")) throw Object.assign(new Error("syntax"), { errno: 1064 });
-      return [{ affectedRows: 1, serverStatus: 2 }];
-    };
-    const connections = { postgres: { query, getTransactionStatus: () => "I" }, mysql: { query } };
-    for (const [key, tx] of Object.entries(connections)) {
-      const outside = lab.client.once("charge", key, (attempt) => attempt.firstTime(tx));
-      await expect(outside).rejects.toThrow("belongs into the transaction of the effect");
-    }
-    expect(asked).toEqual(["INSERT INTO", "INSERT IGNORE", "DELETE FROM"]);
   });
 
   it("needs no waiting in SQLite, and is one for each part", async () => {

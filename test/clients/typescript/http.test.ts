@@ -149,6 +149,6 @@ describe("a handler of node:http", () => {
     const { begin, errors } = await serve(() => expect.unreachable(), wrong);
     await expect(answerTo(begin("misspelt").end())).rejects.toThrow();
     expect(errors).toEqual([expect.stringContaining("repeatible is not known")]);
-    expect(() => idempotencyKey(lab.client, undefined as never)).toThrow("says whose a key is");
+    expect(() => idempotencyKey(lab.client, undefined as never)).toThrow("needs a scope function");
   });
 });

@@ -53,3 +53,8 @@ export async function errorOf(call: Promise<unknown>): Promise<OncewardError> {
   if ("error" in settled && settled.error instanceof OncewardError) return settled.error;
   throw new Error("expected an OncewardError", { cause: settled });
 }
+
+export async function stateOf(client: Onceward, address: Address): Promise<string> {
+  const outcome = await client.get(address);
+  return outcome.kind === "found" ? outcome.record.state : outcome.kind;
+}

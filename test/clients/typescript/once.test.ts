@@ -54,7 +54,9 @@ describe("once", () => {
 
   it("runs no effect again whose result is no JSON, and gives that to its caller", async () => {
     const key = aKey();
-    const error = await thrownBy(lab.client.once("charge", key, () => ({ cents: 100n })));
+    const circular = { cents: 100n, self: {} };
+    circular.self = circular;
+    const error = await thrownBy(lab.client.once("charge", key, () => circular));
     expect(error).toBeInstanceOf(NotStored);
     expect(error).toMatchObject({ outcome: "refused", result: { cents: 100n } });
     expect(await thrownBy(lab.client.once("charge", key, never))).toMatchObject({ outcome: "resultGone" });
@@ -104,7 +106,7 @@ describe("once", () => {
   it.each([
     ["a fraction", { cents: 1.5 }, "cents is 1.5"],
     ["a promise that was not awaited", { order: Promise.resolve(1) }, "order is a Promise"],
-    ["what JSON leaves out", [new Map([["a", 1]])], "the value[0] is a Map"],
+    ["what JSON leaves out", [new Map([["a", 1]])], "$[0] is a Map"],
   ])("refuses a fingerprint of %s", async (_what, fingerprint, why) => {
     const error = await thrownBy(lab.client.once("charge", aKey(), never, { fingerprint }));
     expect(error).toMatchObject({ outcome: "refused", message: expect.stringContaining(why) });

@@ -1,5 +1,8 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { type ContextManager, context, propagation, ROOT_CONTEXT, trace } from "@opentelemetry/api";
+import { context, propagation, trace } from "@opentelemetry/api";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import { W3CTraceContextPropagator } from "@opentelemetry/core";
+import { TracerProvider } from "@opentelemetry/sdk-trace";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
 import { type Lab, openLab } from "./lab.ts";
@@ -50,26 +53,11 @@ it("makes its calls all the same where the trace is wrong, or cannot be told", a
 });
 
 it("finds the active span where the process uses OpenTelemetry", async () => {
-  const active = new AsyncLocalStorage<typeof ROOT_CONTEXT>();
-  const manager = {
-    active: () => active.getStore() ?? ROOT_CONTEXT,
-    with: (given, work, self, ...rest) => active.run(given, () => work.call(self, ...rest)),
-    bind: (_, target) => target,
-    enable: () => manager,
-    disable: () => manager,
-  } satisfies ContextManager as ContextManager;
-  context.setGlobalContextManager(manager);
-  // As OpenTelemetry's own packages write it.
-  propagation.setGlobalPropagator({
-    inject(given, carrier, { set }) {
-      const { traceId, spanId, traceFlags } = trace.getSpanContext(given) ?? { traceFlags: 0 };
-      set(carrier, "traceparent", `00-${traceId}-${spanId}-0${traceFlags}`);
-    },
-    extract: (given) => given,
-    fields: () => ["traceparent"],
-  });
-  const span = trace.wrapSpanContext({ traceId: TRACE_ID, spanId: "b7ad6b7169203331", traceFlags: 1 });
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+  propagation.setGlobalPropagator(new W3CTraceContextPropagator());
+  const span = new TracerProvider().getTracer("shop").startSpan("checkout");
+  const { traceId, spanId } = span.spanContext();
   const client = open();
   await context.with(trace.setSpan(context.active(), span), () => client.once("charge", "span", () => 1));
-  expect(await traceOf("span")).toBe(FIRST);
+  expect(await traceOf("span")).toMatch(new RegExp(`^00-${traceId}-${spanId}-0[13]$`));
 });

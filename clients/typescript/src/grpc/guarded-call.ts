@@ -11,7 +11,9 @@ import { onceStored } from "../once.ts";
 import type { OnceAttempt } from "../once-attempt.ts";
 import { notRun } from "../once-errors.ts";
 import type { Onceward } from "../onceward.ts";
-import { type Answer, BadCall, type GuardedMethod, judged, onceOf, repeated } from "./method.ts";
+import { shared } from "../shared.ts";
+import { RolledBack } from "../sql/ledger.ts";
+import { type Answer, BadCall, type GuardedMethod, isFailure, judged, onceOf, repeated } from "./method.ts";
 import { refusalOf, type Status } from "./status.ts";
 
 /**
@@ -26,7 +28,7 @@ export interface Guard {
   readonly scope: ScopeOf;
 }
 
-const attempts = new WeakMap<Metadata, OnceAttempt>();
+const attempts = shared("grpcAttempts", () => new WeakMap<Metadata, OnceAttempt>());
 
 /** The attempt that the handler of a call with this metadata belongs to. */
 export function attemptAt(metadata: Metadata): OnceAttempt | undefined {
@@ -104,8 +106,9 @@ export class GuardedCall {
   async #run(): Promise<void> {
     const refusal = await this.#runOnce().catch((error: unknown) => error);
     this.#isReleased = true;
+    if (refusal instanceof RolledBack) this.#call.sendStatus({ code: status.INTERNAL, details: refusal.message });
     // Whether or not it was stored: the handler has done what it says.
-    if (this.#send !== undefined) this.#send();
+    else if (this.#send !== undefined) this.#send();
     else if (refusal instanceof BadCall) this.#call.sendStatus(refusal.status);
     else if (refusal !== undefined) this.#call.sendStatus(refusalOf(notRun(refusal)));
   }
@@ -119,7 +122,7 @@ export class GuardedCall {
       this.#deliver();
       return judged(this.#method, await this.#answer.promise);
     };
-    const ended = await onceStored(this.#guard.onceward, { ...once, options, effect });
+    const ended = await onceStored(this.#guard.onceward, { ...once, options, effect, isFailure });
     if (ended.replayed) this.#repeat(repeated(this.#method, ended));
   }
 

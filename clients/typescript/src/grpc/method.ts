@@ -113,6 +113,10 @@ export function judged({ definition, options }: GuardedMethod, answer: Answer): 
   return { body: toStatusBytes(answer.failure), contentType: CONTENT_TYPE, metadata: { [TYPE]: STATUS_TYPE } };
 }
 
+export function isFailure({ metadata }: ResultInput): boolean {
+  return metadata?.[TYPE] === STATUS_TYPE;
+}
+
 /** What a handler answered before. @throws {NotRun} where that was not kept, or is of another type. */
 export function repeated(
   { definition, options }: GuardedMethod,

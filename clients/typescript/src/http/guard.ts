@@ -1,26 +1,29 @@
 /** Runs the handler of a request once for each key, and gives later requests its answer. */
 import { createHash } from "node:crypto";
-import type { IncomingMessage, ServerResponse } from "node:http";
 import type { ResultInput } from "../arguments.ts";
-import { Retryable } from "../effect-errors.ts";
+import { Fatal, Retryable } from "../effect-errors.ts";
+import { isOfAnyRun } from "../inner-runs.ts";
 import type { Maybe } from "../maybe.ts";
-import { type OnceOptions, onceStored } from "../once.ts";
+import { idText, isMismatch, type OnceOptions, onceStored } from "../once.ts";
 import type { OnceAttempt } from "../once-attempt.ts";
-import { type NotRun, notRun } from "../once-errors.ts";
+import { notRun } from "../once-errors.ts";
 import type { Onceward } from "../onceward.ts";
-import { isOwn } from "../transactions.ts";
-import { HeldAnswer } from "./held-answer.ts";
-import { BadRequest, keyOf } from "./request.ts";
+import { shared } from "../shared.ts";
+import { RolledBack } from "../sql/ledger.ts";
+import { isOwn } from "../sql/transactions.ts";
+import type { BodyLimits } from "./body.ts";
+import { hopKeys } from "./redirects.ts";
+import { BadRequest, keyOf, type RequestHead } from "./request.ts";
 import { type Answer, fromStored, type HandledAnswer, problem, refusalOf, toStored } from "./stored-answer.ts";
 
 /**
  * Says whose key it is, such as the id of the user or the tenant: without it one customer would read the answer of
  * another. A request for which it says nothing is refused.
  */
-export type ScopeOf<Request> = (request: Request) => Maybe<string | undefined>;
+export type ScopeOf<Request> = (request: Request) => Maybe<string | number | bigint | null | undefined>;
 
 /** Besides these, the options of `once` hold for every request. */
-export interface IdempotencyOptions<Request> extends Omit<OnceOptions, "ask" | "fingerprint" | "signal"> {
+export interface IdempotencyOptions<Request> extends Omit<OnceOptions, "ask" | "fingerprint" | "signal">, BodyLimits {
   /** Refuses requests without a key. Left out = they pass. */
   readonly required?: boolean | undefined;
   /**
@@ -33,19 +36,25 @@ export interface IdempotencyOptions<Request> extends Omit<OnceOptions, "ask" | "
   readonly fingerprint?: ((request: Request) => unknown) | undefined;
 }
 
+/** How a handler ended. */
+export interface Handled {
+  readonly answer: HandledAnswer;
+  /** The error that the framework turned into this response, if any. */
+  readonly error?: unknown;
+  /** The outcome is unknown although the status is below 500. */
+  readonly isAmbiguous?: boolean;
+}
+
 /** One request, as its framework sees it. */
 export interface Exchange<Request> {
   /** What the functions of the service are given. */
   readonly asked: Request;
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
+  readonly head: RequestHead;
+  /** Aborted when the client disconnects. That stops the wait for a duplicate, but never the handler. */
+  readonly signal: AbortSignal;
   digest(): Promise<Uint8Array>;
-  /** What the answer has got before the handler runs. */
-  headers(): Readonly<Record<string, unknown>>;
-  /** Answers in place of the handler. */
-  send(answer: Answer): void;
-  /** Lets the handler run. It may end later than this returns; an error is that of the handler. */
-  proceed(): unknown;
+  /** Runs the handler, and holds back its response. Rejects if the handler fails without a response. */
+  handle(attempt: OnceAttempt): Promise<Handled>;
 }
 
 /** What a service gives to its middleware. */
@@ -56,96 +65,104 @@ export interface Guard<Request> {
 }
 
 /** @throws {TypeError} where something is missing, which the compiler does not say to everybody. */
-export function checkGuard({ onceward, scope }: { readonly onceward: unknown; readonly scope: unknown }): void {
-  if (typeof onceward !== "object") throw new TypeError("idempotencyKey takes the client that openOnceward returns");
+export function checkGuard<Request>({ onceward, scope, options }: Guard<Request>): void {
+  if (typeof onceward !== "object") {
+    throw new TypeError("the first argument of idempotencyKey must be the client that openOnceward returns");
+  }
   if (typeof scope !== "function") {
-    throw new TypeError("idempotencyKey takes a function that says whose a key is, such as the user's id");
+    throw new TypeError("idempotencyKey needs a scope function that returns the key's owner, such as the user id");
+  }
+  for (const name of ["bodyMemoryBytes", "bodyTimeoutMs"] as const) {
+    const value = options[name] ?? 1;
+    if (Number.isInteger(value) && value > 0 && value < 2 ** 31) continue;
+    throw new TypeError(`${name} must be an integer from 1 to ${2 ** 31 - 1}, but is ${value}`);
   }
 }
 
-const attempts = new WeakMap<IncomingMessage, OnceAttempt>();
+/** The attempt of each request whose handler has started. */
+export const attempts = shared("httpAttempts", () => new WeakMap<object, OnceAttempt>());
 
-/** The attempt that the handler of a request belongs to. */
-export function attemptAt(request: IncomingMessage): OnceAttempt | undefined {
-  return attempts.get(request);
-}
-
-export function isGuarded(
-  { method, headers }: IncomingMessage,
-  { required }: { readonly required?: unknown },
-): boolean {
-  return (method === "POST" || method === "PATCH") && (Boolean(required) || headers["idempotency-key"] !== undefined);
+export function needsGuard(method: string | undefined, hasKey: boolean, required: boolean | undefined): boolean {
+  return (method === "POST" || method === "PATCH") && (Boolean(required) || hasKey);
 }
 
 /**
- * Lets the handler run, or answers in its place. Rejects with an error that the handler has thrown after `proceed`, or
- * before it where the guard is used in a wrong way.
+ * Resolves to the response to send instead of running the handler, or to undefined once the handler has run. Rejects
+ * if the guard is misconfigured, and with `RolledBack` if the handler's response must not be sent.
  */
-export async function serveOnce<Request>(guard: Guard<Request>, exchange: Exchange<Request>): Promise<void> {
-  const { request, send } = exchange;
+export async function serveOnce<Request>(
+  guard: Guard<Request>,
+  exchange: Exchange<Request>,
+): Promise<Answer | undefined> {
   try {
-    const key = keyOf(request);
-    const scope = await guard.scope(exchange.asked);
-    if (!scope) throw new BadRequest(400, "the request does not say whose it is");
+    const key = keyOf(exchange.head);
+    const scope = idText((await guard.scope(exchange.asked)) ?? "");
+    if (!scope) throw new BadRequest(400, "The request does not identify the client that owns the Idempotency-Key.");
     const owner = createHash("sha256").update(scope).digest("hex").slice(0, 32); // it may be a credential
     const { fingerprint } = guard.options;
-    const asked = fingerprint === undefined ? await exchange.digest() : fingerprint(exchange.asked);
-    await runOnce(guard, exchange, { key: `${owner}:${key}`, fingerprint: asked });
+    const asked = await (fingerprint === undefined ? exchange.digest() : fingerprint(exchange.asked));
+    return await runOnce(guard, exchange, { owner, key, fingerprint: asked });
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
-    send(problem(error.statusCode, error.message));
+    const answer = problem(error.statusCode, error.message);
+    return { ...answer, headers: { ...answer.headers, ...error.headers } };
   }
 }
 
 interface Keyed {
+  readonly owner: string;
   readonly key: string;
   readonly fingerprint: unknown;
 }
 
-async function runOnce<Request>(guard: Guard<Request>, exchange: Exchange<Request>, keyed: Keyed): Promise<void> {
-  const { required: _, ambiguous = "hold", ...options } = guard.options;
-  const { request, response, send } = exchange;
+async function runOnce<Request>(
+  guard: Guard<Request>,
+  exchange: Exchange<Request>,
+  keyed: Keyed,
+): Promise<Answer | undefined> {
+  const { required: _, bodyMemoryBytes: __, bodyTimeoutMs: ___, ambiguous = "hold", ...given } = guard.options;
+  const { head, signal } = exchange;
   const left = new AbortController();
-  const leave = () => left.abort(new Error("the caller has left"));
-  response.once("close", leave);
-  if (response.destroyed) leave();
-  let held: HeldAnswer | undefined;
-  let running: Promise<unknown> | undefined;
+  let hasRun = false;
+  const leave = () => hasRun || left.abort(new Error("the client disconnected"));
+  signal.addEventListener("abort", leave);
+  if (signal.aborted) leave();
   const effect = async (attempt: OnceAttempt): Promise<ResultInput> => {
-    response.off("close", leave);
-    attempts.set(request, attempt);
-    held = new HeldAnswer(response, exchange.headers());
-    running = (async () => exchange.proceed())();
-    const failure = await Promise.race([held.ended, errorOf(running)]);
-    if (failure === undefined) return judged(held.answer, ambiguous);
-    if (ambiguous === "hold" || isOwn(failure.error)) throw failure.error;
-    return judged(BROKEN_OFF, ambiguous);
+    hasRun = true;
+    const handled = await exchange.handle(attempt).catch((error: unknown) => {
+      if (error instanceof Retryable && !isOfAnyRun(error)) return { answer: BROKEN_OFF, error };
+      if (ambiguous === "hold" || isOwn(error)) throw error;
+      return { answer: BROKEN_OFF };
+    });
+    return judged(handled, ambiguous);
   };
-  // The path is in the fingerprint. What a router calls it would change with the place of the middleware.
-  const call = { operation: request.method ?? "", key: keyed.key, effect };
-  const once = { ...options, fingerprint: keyed.fingerprint, signal: left.signal };
-  const ended = await onceStored(guard.onceward, { ...call, options: once }).catch((error: unknown) => ({ error }));
-  // Whether or not it was stored: the handler has done what it says.
-  if (held !== undefined) held.release();
-  else if ("error" in ended) refuse(notRun(ended.error), send);
-  else send(fromStored(ended) ?? refusalOf({ outcome: "resultGone", retryAfterMs: undefined }));
-  await running;
-}
-
-/** What is wrong with a call is for the developer to see. */
-function refuse(why: NotRun, send: (answer: Answer) => void): void {
-  if (why.outcome === "refused") throw why;
-  send(refusalOf(why));
-}
-
-/** What the handler has thrown. Never settles where it has thrown nothing. */
-async function errorOf(running: Promise<unknown>): Promise<{ readonly error: unknown }> {
+  const options = { ...given, fingerprint: keyed.fingerprint, signal: left.signal };
   try {
-    await running;
+    for await (const key of hopKeys(guard.onceward, head, keyed, options)) {
+      // The path is in the fingerprint. What a router calls it would change with the place of the middleware.
+      const call = { operation: head.method, key, effect, options, isFailure };
+      const ended = await onceStored(guard.onceward, call).catch((error: unknown) => {
+        if (hasRun || !isMismatch(error)) throw error;
+      });
+      if (hasRun) return undefined;
+      if (ended) return fromStored(ended) ?? refusalOf({ outcome: "resultGone", retryAfterMs: undefined });
+    }
+    return refusalOf({ outcome: "mismatch", retryAfterMs: undefined });
   } catch (error) {
-    return { error };
+    if (error instanceof RolledBack) throw error;
+    // Whether or not it was stored: the handler has done what it says.
+    if (hasRun) return undefined;
+    const why = notRun(error);
+    // What is wrong with a call is for the developer to see.
+    if (why.outcome === "refused") throw why;
+    return refusalOf(why);
+  } finally {
+    signal.removeEventListener("abort", leave);
   }
-  return new Promise(() => {});
+}
+
+function isFailure({ metadata }: ResultInput): boolean {
+  return Number(metadata?.status) >= 400;
 }
 
 const BROKEN_OFF: HandledAnswer = { status: 500, headers: {}, body: Buffer.alloc(0), isTooLong: false };
@@ -153,10 +170,16 @@ const BROKEN_OFF: HandledAnswer = { status: 500, headers: {}, body: Buffer.alloc
 /** After these the next request runs the handler: whoever answers so says that nothing has happened. */
 const NOTHING_HAPPENED = new Set([401, 408, 425, 429]);
 
-function judged(answer: HandledAnswer, ambiguous: "hold" | "store" | "retry"): ResultInput {
-  const isUnknown = answer.status >= 500;
-  const failed = `the handler answered ${answer.status}`;
-  if (NOTHING_HAPPENED.has(answer.status) || (isUnknown && ambiguous === "retry")) {
+function judged({ answer, error, isAmbiguous }: Handled, ambiguous: "hold" | "store" | "retry"): ResultInput {
+  const isUnknown = answer.status >= 500 || isAmbiguous === true;
+  if (error instanceof Retryable && !isOfAnyRun(error)) {
+    throw new Retryable(error.message, { retryAfterMs: error.retryAfterMs ?? 1 });
+  }
+  // A `Fatal` that the application has mapped to a response such as 402 is stored as that response.
+  if (error instanceof Fatal && !isOfAnyRun(error) && isUnknown && ambiguous !== "store")
+    throw new Fatal(error.message);
+  const failed = `the handler responded with ${answer.status}`;
+  if (isUnknown ? ambiguous === "retry" : NOTHING_HAPPENED.has(answer.status)) {
     throw new Retryable(failed, { retryAfterMs: 1 }); // when to come is said in the answer, if at all
   }
   if (isUnknown && ambiguous === "hold") throw new Error(failed);

@@ -1,9 +1,6 @@
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { giveUpLater } from "../leaving.ts";
-import type { HandledAnswer } from "./stored-answer.ts";
-
-/** Longest answer that is kept, bytes. */
-const ANSWER_BYTES_MAX = 1024 * 1024;
+import { ANSWER_BYTES_MAX, type HandledAnswer } from "./stored-answer.ts";
 
 type Headers = Readonly<Record<string, unknown>>;
 
@@ -41,6 +38,10 @@ export class HeldAnswer {
     const { status, headers } = this.#head ?? { status: 200, headers: {} };
     const isTooLong = this.#length > ANSWER_BYTES_MAX;
     return { status, headers, body: Buffer.concat(isTooLong ? [] : this.#chunks), isTooLong };
+  }
+
+  get hasEnded(): boolean {
+    return this.#sendEnd !== undefined;
   }
 
   /** Sends the end, and from then on whatever comes. */

@@ -4,6 +4,9 @@ import type { ResultInput } from "../arguments.ts";
 import type { NotRun } from "../once-errors.ts";
 import type { RunResult } from "../run.ts";
 
+/** Longest answer that is kept, bytes. */
+export const ANSWER_BYTES_MAX = 1024 * 1024;
+
 export interface Answer {
   readonly status: number;
   /** By their names in lower case. */

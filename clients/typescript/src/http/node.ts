@@ -1,0 +1,96 @@
+/** Connects the guard to frameworks that write to a `node:http` response. */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { OnceAttempt } from "../once-attempt.ts";
+import { shared } from "../shared.ts";
+import { RolledBack } from "../sql/ledger.ts";
+import { attempts, type Exchange, type Guard, type Handled, needsGuard, serveOnce } from "./guard.ts";
+import { HeldAnswer } from "./held-answer.ts";
+import { headOf } from "./node-request.ts";
+import type { Answer } from "./stored-answer.ts";
+
+export interface NodeExchange<Request> extends Pick<Exchange<Request>, "asked" | "digest"> {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  /** A status below 500 that the framework may send while the handler is still running. */
+  readonly timeoutStatus?: number;
+  /** What the answer has got before the handler runs. */
+  headers(): Readonly<Record<string, unknown>>;
+  /** Answers in place of the handler. */
+  send(answer: Answer): void;
+  /** Lets the handler run. It may end later than this returns; an error is that of the handler. */
+  proceed(): unknown;
+}
+
+/** False for a request that an outer `idempotencyKey` already guards. */
+export function isGuarded(
+  request: IncomingMessage,
+  { required }: { readonly required?: boolean | undefined },
+): boolean {
+  const hasKey = request.headers["idempotency-key"] !== undefined;
+  return needsGuard(request.method, hasKey, required) && !attempts.has(request);
+}
+
+const errorListeners = shared("httpErrorListeners", () => new WeakMap<object, (error: unknown) => void>());
+
+/** Shows the guard a handler's error before the framework turns it into a response. */
+export function reportError(request: IncomingMessage, error: unknown): void {
+  errorListeners.get(request)?.(error);
+}
+
+/**
+ * Lets the handler run, or answers in its place. Rejects with an error that the handler has thrown after `proceed`, or
+ * before it where the guard is used in a wrong way.
+ */
+export async function serveNode<Request>(guard: Guard<Request>, exchange: NodeExchange<Request>): Promise<void> {
+  const { asked, digest, request, response } = exchange;
+  const left = new AbortController();
+  const leave = () => left.abort();
+  response.once("close", leave);
+  if (response.destroyed) leave();
+  let held: HeldAnswer | undefined;
+  let running: Promise<unknown> | undefined;
+  const handle = async (attempt: OnceAttempt): Promise<Handled> => {
+    response.off("close", leave);
+    attempts.set(request, attempt);
+    let error: unknown;
+    errorListeners.set(request, (reported) => {
+      if (!held?.hasEnded) error = reported; // a later error does not undo the response
+    });
+    held = new HeldAnswer(response, exchange.headers());
+    const { ended } = held;
+    running = (async () => exchange.proceed())();
+    await Promise.race([ended, running.then(() => ended)]);
+    const { answer } = held;
+    return { answer, error, isAmbiguous: answer.status === exchange.timeoutStatus };
+  };
+  try {
+    const answer = await serveOnce(guard, { asked, digest, head: headOf(request), signal: left.signal, handle });
+    if (answer !== undefined) exchange.send(answer);
+  } catch (error) {
+    if (held === undefined || !(error instanceof RolledBack)) throw error;
+    // The status can no longer be changed. A broken connection makes the client retry.
+    response.destroy();
+    process.emitWarning(error);
+  }
+  held?.release();
+  await running;
+}
+
+export function send(response: ServerResponse, { status, headers, body }: Answer): void {
+  for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
+  response.statusCode = status;
+  response.end(body);
+}
+
+/** The parts of Fastify's reply that the guard uses. */
+export interface Reply {
+  readonly raw: ServerResponse;
+  code(status: number): { headers(headers: Answer["headers"]): unknown };
+  getHeaders(): Readonly<Record<string, unknown>>;
+  send(body?: Buffer): unknown;
+}
+
+export function sendReply(reply: Reply, { status, headers, body }: Answer): void {
+  reply.code(status).headers(headers);
+  reply.send(body.length === 0 ? undefined : body);
+}

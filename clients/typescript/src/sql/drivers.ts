@@ -1,0 +1,161 @@
+/** Recognizes drivers and ORMs by their public methods. */
+import { hasMethod } from "../lazy.ts";
+import type { Maybe } from "../maybe.ts";
+import type { SyncTx, Tx } from "./databases.ts";
+import { mysqlSession } from "./mysql.ts";
+import { isPgOpen, type PgClient, transactionId, watchByQuery, watchPg } from "./postgres.ts";
+import {
+  type Dialect,
+  dialectNamed,
+  idOf,
+  type Run,
+  replyOf,
+  type Session,
+  unsupported,
+  withPlaceholder,
+} from "./session.ts";
+import { managerOf, typeormSession } from "./typeorm.ts";
+
+export interface Orm {
+  transaction(work: (tx: object) => Promise<unknown>): Promise<unknown>;
+}
+
+interface Knex extends Orm {
+  readonly client: { readonly dialect: string; acquireConnection(): Promise<PgClient> };
+  readonly isTransaction?: boolean;
+  readonly parentTransaction?: Knex;
+  isCompleted(): boolean;
+  raw(sql: string, values: string[]): PromiseLike<unknown>;
+}
+
+interface Drizzle extends Orm {
+  readonly $client?: object;
+  execute(sql: string): PromiseLike<unknown>;
+}
+
+/** `isTransaction` is from node:sqlite, `inTransaction` from better-sqlite3. */
+type Sqlite = SyncTx & { readonly isTransaction?: boolean; readonly inTransaction?: boolean };
+
+const isKnex = (value: object): value is Knex => hasMethod(value, "raw") && hasMethod(value, "queryBuilder");
+const isDrizzle = (value: object): value is Drizzle => hasMethod(value, "execute") && hasMethod(value, "$with");
+export const isSqlite = (value: object): value is Sqlite => hasMethod(value, "prepare") && !("query" in value);
+
+/** Whether each statement may go to another connection. */
+export function isPool(value: object): boolean {
+  return "totalCount" in value || "getConnection" in value; // of pg, of mysql2
+}
+
+export function ormOf(value: object): Orm | undefined {
+  return isKnex(value) || isDrizzle(value) ? value : managerOf(value);
+}
+
+/** The single connection that an ORM is bound to, if there is one; otherwise the value itself. */
+export function connectionOf(value: object): object {
+  if (Object(value) !== value) throw unsupported(`the database is ${value}`);
+  const client = isDrizzle(value) ? value.$client : undefined;
+  if (client === undefined || !hasMethod(client, "query") || isPool(client)) return managerOf(value) ?? value;
+  return hasMethod(client, "promise") ? promised(client) : client;
+}
+
+const wrappers = new WeakMap<object, object>();
+
+/** The promise API of a callback connection of `mysql2`. */
+function promised(connection: object): object {
+  const wrapper = wrappers.get(connection) ?? (connection as { promise(): object }).promise();
+  wrappers.set(connection, wrapper);
+  return wrapper;
+}
+
+/** Undefined for a pool or an ORM outside a transaction. @throws {TypeError} for an unknown driver. */
+export function sessionOf(value: object): Maybe<Session | undefined> {
+  if (Object(value) !== value) throw unsupported(`the transaction is ${value}`);
+  if (isKnex(value)) return value.isTransaction ? knexSession(value) : undefined;
+  if (isDrizzle(value)) return hasMethod(value, "rollback") ? drizzleSession(value) : undefined;
+  const manager = managerOf(value);
+  if (manager !== undefined) return typeormSession(manager);
+  if (hasMethod(value, "promise")) throw unsupported("the callback API of mysql2 is not supported");
+  if (isPool(value)) return undefined;
+  if (isSqlite(value)) return sqliteSession(value);
+  if (hasMethod(value, "query")) return connectionSession(value as Tx);
+  throw unsupported("the database driver is not supported");
+}
+
+function sqliteSession(database: Sqlite): Session {
+  const isOpen = () => database.isTransaction ?? database.inTransaction;
+  return {
+    dialect: "sqlite",
+    run(sql, text) {
+      const statement = database.prepare(sql);
+      if (!sql.startsWith("SELECT")) return { count: Number(statement.run(...valuesOf(text)).changes) };
+      const row = statement.get() as Record<string, unknown> | undefined;
+      // An in-memory database has no file name to identify it.
+      return { rows: row ? [{ ...row, origin: row.origin || idOf(database) }] : [] };
+    },
+    isOpen,
+    watch: () => ({ id: idOf(database), state: () => (unlessClosed(isOpen) ? "open" : "ended") }),
+  };
+}
+
+/** node:sqlite throws if the effect has closed the database. */
+function unlessClosed(isOpen: () => boolean | undefined): boolean | undefined {
+  try {
+    return isOpen();
+  } catch {
+    return false;
+  }
+}
+
+async function connectionSession(connection: Tx & PgClient): Promise<Session> {
+  const dialect = await dialectOf(connection);
+  const run: Run = async (sql, text) =>
+    replyOf(await connection.query(withPlaceholder(sql, dialect), text === undefined ? text : [text]), dialect);
+  if (dialect === "mysql") return mysqlSession(run);
+  return { dialect, run, isOpen: () => isPgOpen(connection), watch: () => watchPg(connection) };
+}
+
+/** Tests an unknown driver with a read, so that an unsupported one is rejected before it writes anything. */
+async function dialectOf(connection: Tx): Promise<Dialect> {
+  if (hasMethod(connection, "getTransactionStatus") || hasMethod(connection, "escapeIdentifier")) return "postgres";
+  if (hasMethod(connection, "escapeId")) return "mysql";
+  const response = Object(await connection.query("SELECT 1"));
+  if ("rowCount" in response) return "postgres";
+  if (Array.isArray(response) && response.length > 0 && response.every(Array.isArray)) return "mysql";
+  throw unsupported("the driver's response has no row count");
+}
+
+function knexSession(trx: Knex): Session {
+  const dialect = dialectNamed(trx.client.dialect);
+  return {
+    dialect,
+    run: async (sql, text) => replyOf(await trx.raw(sql, valuesOf(text)), dialect),
+    isOpen: () => !trx.isCompleted(),
+    async watch() {
+      let outermost = trx;
+      while (outermost.parentTransaction !== undefined) outermost = outermost.parentTransaction;
+      const state = () => (outermost.isCompleted() ? "ended" : "open");
+      // A transaction's client returns the connection that it already holds.
+      return watchPg(await trx.client.acquireConnection()) ?? { id: idOf(outermost), state };
+    },
+  };
+}
+
+function drizzleSession(tx: Drizzle): Session {
+  const dialect = hasMethod(tx, "selectDistinctOn") ? "postgres" : "mysql";
+  // Parameters need Drizzle's own `sql` tag. A hex literal needs no import, and no escaping.
+  const run: Run = async (sql, text = "") => {
+    const hex = Buffer.from(text).toString("hex");
+    const literal =
+      dialect === "mysql" ? `CONVERT(X'${hex}' USING utf8mb4)` : `convert_from(decode('${hex}', 'hex'), 'UTF8')`;
+    return replyOf(await tx.execute(sql.replace("?", literal)), dialect);
+  };
+  if (dialect === "mysql") return mysqlSession(run);
+  const isOpen = async () => {
+    const first = await transactionId(run);
+    return first === (await transactionId(run));
+  };
+  return { dialect, run, isOpen, watch: () => watchByQuery(run) };
+}
+
+function valuesOf(text: string | undefined): string[] {
+  return text === undefined ? [] : [text];
+}

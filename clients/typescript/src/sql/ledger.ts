@@ -1,0 +1,123 @@
+/** Tracks the rows of one attempt, so that success is stored only after they are committed. */
+import { andThen, type Maybe, orElse, within } from "../maybe.ts";
+import { shared } from "../shared.ts";
+import type { EffectRow, StoredRow } from "./effect-row.ts";
+import { type Session, type TransactionState, UsageError, type Watch } from "./session.ts";
+
+/** One use of a row by the attempt. */
+export interface Entry {
+  readonly id: string;
+  /** The existing row. Undefined if this attempt inserted it. */
+  readonly found: StoredRow | undefined;
+  /** The caller's transaction, if the row is not committed yet. */
+  watch?: Watch | undefined;
+  /** The effect has seen an error for this use, so it expects a rollback and may try again. */
+  isAbandoned?: boolean;
+}
+
+/** The effect returned normally although its transaction was rolled back. */
+export class RolledBack extends Error {
+  constructor() {
+    super(
+      "the effect returned a result, but its transaction was rolled back, so the result was not stored: let SQL " +
+        "errors propagate, await inTx, and throw Fatal or Retryable to report a failure",
+    );
+    this.name = "RolledBack";
+  }
+}
+
+const TWICE =
+  "this attempt has already used its row in onceward_effects. If the effect has several transactions, name its " +
+  'parts, as in inTx(db, effect, "credit") or firstTime(tx, "credit")';
+
+/** Longest wait for an `inTx` that is still running, ms. It may itself be waiting for the response to be sent. */
+const RUNNING_MS_MAX = 1000;
+/** Longest wait for a query about a transaction's state, ms. The connection may be serving another request. */
+const STATE_MS_MAX = 10_000;
+
+/** Rows that earlier attempts left uncommitted. A later attempt in the same transaction sees them all the same. */
+const leftOpen = shared("rowsLeftOpen", () => new Map<string, string>());
+/** About 10 MB. The oldest entries are dropped first. */
+const LEFT_OPEN_MAX = 50_000;
+
+export class Ledger {
+  readonly #entries = new Map<string, Entry[]>();
+  readonly #running = new Set<Promise<TransactionState>>();
+
+  /** Inserts the row or finds it. `callers` is the session, if the caller owns the transaction. */
+  claim(row: EffectRow, callers?: Session): Maybe<Entry> {
+    const { id } = row;
+    const claimed = andThen(row.insert(), (isFirst) => {
+      if (isFirst) return this.#add({ id, found: undefined });
+      const read = andThen(this.#abandonRolledBack(id), row.read);
+      return andThen(read, (found = { result: undefined, origin: "" }) => this.#add({ id, found }));
+    });
+    return andThen(claimed, (entry) => {
+      if (callers === undefined || (entry.found !== undefined && !leftOpen.has(id))) return entry;
+      return andThen(callers.watch(row.isIntact), (watch) => {
+        if (entry.found === undefined || leftOpen.get(id) === watch?.id) entry.watch = watch;
+        return entry;
+      });
+    });
+  }
+
+  #add(entry: Entry): Entry {
+    const { id, found } = entry;
+    const earlier = this.#entries.get(id) ?? [];
+    const isSameRow = (other: Entry) => other.found === undefined || other.found.origin === found?.origin;
+    if (found !== undefined && earlier.some((other) => !other.isAbandoned && isSameRow(other))) {
+      throw new UsageError(TWICE);
+    }
+    this.#entries.set(id, [...earlier, entry]);
+    return entry;
+  }
+
+  /** After a rollback, the row that this attempt finds was written by another attempt. */
+  #abandonRolledBack(id: string): Maybe<void> {
+    const last = this.#entries.get(id)?.at(-1);
+    if (last?.watch === undefined) return undefined;
+    return andThen(stateOf(last.watch), (state) => {
+      if (state === "rolledBack") last.isAbandoned = true;
+    });
+  }
+
+  /** Tracks an `inTx` call until it ends. A handler may send its response from inside the transaction. */
+  track(transaction: Promise<unknown>): void {
+    const end = (state: TransactionState) => () => {
+      this.#running.delete(ended);
+      return state;
+    };
+    const ended: Promise<TransactionState> = transaction.then(end("ended"), end("rolledBack"));
+    this.#running.add(ended);
+  }
+
+  /** Call when the effect has returned. Lists the transactions that are not committed yet. */
+  async review(): Promise<{ readonly open: Pick<Watch, "onCommit">[]; readonly isRolledBack: boolean }> {
+    const open: Pick<Watch, "onCommit">[] = [];
+    let isRolledBack = false;
+    for (const ended of [...this.#running]) {
+      const state = await within(ended, RUNNING_MS_MAX, "open");
+      isRolledBack ||= state === "rolledBack";
+      if (state !== "open") continue;
+      open.push({ onCommit: (listener) => void ended.then((state) => (state === "ended" ? listener() : undefined)) });
+    }
+    for (const [id, entries] of this.#entries) {
+      for (const entry of entries) {
+        if (entry.watch === undefined) continue;
+        const state = await stateOf(entry.watch);
+        isRolledBack ||= state === "rolledBack" && !entry.isAbandoned && entry === entries.at(-1);
+        if (state !== "open") continue;
+        open.push(entry.watch);
+        leftOpen.set(id, entry.watch.id);
+        if (leftOpen.size > LEFT_OPEN_MAX) leftOpen.delete(leftOpen.keys().next().value ?? "");
+      }
+    }
+    return { open, isRolledBack };
+  }
+}
+
+/** A transaction whose state cannot be read counts as open, which leaves the outcome unknown. */
+function stateOf(watch: Watch): Maybe<TransactionState> {
+  const state = orElse(watch.state, (): TransactionState => "open");
+  return state instanceof Promise ? within(state, STATE_MS_MAX, "open" as const) : state;
+}

@@ -1,0 +1,204 @@
+/** Lets an effect in a database happen once, whatever crashes: its transaction has a row that says that it has. */
+import { Fatal, Retryable } from "../effect-errors.ts";
+import { messageOf } from "../errors.ts";
+import { isOfInnerRun } from "../inner-runs.ts";
+import { force, hasMethod } from "../lazy.ts";
+import { andThen, type Maybe, orElse } from "../maybe.ts";
+import { kindOf } from "../objects.ts";
+import { type Encoding, fromJson, toJson } from "../once-json.ts";
+import { transaction, type Work } from "./begin.ts";
+import type { Database, OrmTx, SyncTx, TransactionOf, Tx } from "./databases.ts";
+import { sessionOf } from "./drivers.ts";
+import { type EffectRow, ENDED_EARLY, effectRow, type StoredRow } from "./effect-row.ts";
+import { type Entry, Ledger } from "./ledger.ts";
+import { type Session, UsageError } from "./session.ts";
+
+/** What SQLite answers is there at once: its transaction can end before anything else runs on the connection. */
+export interface Transactions {
+  /**
+   * Runs the effect in a new transaction unless an earlier attempt has committed it, and returns the stored result.
+   * Given a pool or an ORM, it passes the transaction to the effect: run every query on that argument.
+   *
+   * Any error rolls the transaction back. Under `repeatable` the error is rethrown as `Retryable` (but see
+   * `ambiguousFromHere`); otherwise the outcome is unknown. After `Fatal`, no attempt runs the effect again. If an
+   * effect has several transactions, give each its own `part`.
+   */
+  inTx<Source extends Database, T>(
+    database: Source,
+    effect: (tx: TransactionOf<Source>) => PromiseLike<T> | T,
+    part?: string,
+  ): Promise<T>;
+  inTx<T>(connection: SyncTx, effect: () => T, part?: string): T;
+  inTx<T>(connection: Tx, effect: () => PromiseLike<T> | T, part?: string): Promise<T>;
+  /** The same in a transaction of the caller's, which has to be rolled back where this throws. */
+  onceIn<T>(tx: SyncTx, effect: () => T, part?: string): T;
+  onceIn<T>(tx: Tx | OrmTx, effect: () => PromiseLike<T> | T, part?: string): Promise<T>;
+  /**
+   * Whether the effect has not happened yet. Notes in the transaction that it has: both are committed or neither. Ask
+   * first of all in the transaction, and where the answer is false, leave the effect out. A second attempt waits for
+   * the transaction of the first.
+   */
+  firstTime(tx: SyncTx, part?: string): boolean;
+  firstTime(tx: Tx | OrmTx, part?: string): Promise<boolean>;
+  /**
+   * From here on an error means that nobody knows whether the effect has happened, even where its transaction is
+   * undone: it is thrown as it is rather than as `Retryable`. Say it right before what no rollback undoes, such as a
+   * provider's charge. What the effect itself throws as `Retryable` or `Fatal` still holds.
+   */
+  ambiguousFromHere(): void;
+}
+
+/** What the transactions of an attempt share with the `once` call around them. */
+export interface TransactionScope extends Encoding {
+  /** True under `repeatable`, until the effect calls `ambiguousFromHere`. */
+  canRetry: boolean;
+  /** Created by the first transaction. */
+  ledger: Ledger | undefined;
+}
+
+/** One call of `inTx`, `onceIn` or `firstTime`. */
+interface Use {
+  readonly id: string;
+  readonly encoding: Encoding;
+  readonly ledger: Ledger;
+  undone(error: unknown): unknown;
+  entry?: Entry;
+}
+
+type TxEffect = (tx?: object) => unknown;
+
+/** `idOf` gives the id of an effect, or of its part. */
+export function openTransactions(scope: TransactionScope, idOf: (part?: string) => string): Transactions {
+  const use = (part: string | undefined): Use => {
+    scope.ledger ??= new Ledger();
+    // The codec describes the result of the whole effect.
+    const encoding = part === undefined ? scope : { operation: scope.operation };
+    return { id: idOf(part), encoding, ledger: scope.ledger, undone: (error) => undone(scope, error) };
+  };
+  return {
+    inTx: (database: object, effect: TxEffect, part?: string) => inTx(use(part), database, effect),
+    onceIn: (tx: object, effect: TxEffect, part?: string) => onceIn(use(part), tx, effect),
+    firstTime: (tx: object, part?: string) => join(use(part), tx, (_row, found) => found === undefined),
+    ambiguousFromHere() {
+      scope.canRetry = false;
+    },
+  } as Transactions;
+}
+
+/** `found` is undefined if the row was inserted. */
+type Claimed<T> = (row: EffectRow, found: StoredRow | undefined) => Maybe<T>;
+
+function claim<T>(use: Use, session: Session, owner: "caller" | "client", next: Claimed<T>): Maybe<T> {
+  const row = effectRow(session, use.id, use.undone);
+  return andThen(use.ledger.claim(row, owner === "caller" ? session : undefined), (entry) => {
+    use.entry = entry;
+    return next(row, entry.found);
+  });
+}
+
+function abandon({ entry }: Use, error: unknown): never {
+  if (entry !== undefined) entry.isAbandoned = true;
+  throw error;
+}
+
+const OUTSIDE =
+  "onceIn and firstTime need an open transaction: begin one and pass its connection or transaction object, or use inTx";
+
+/** Claims the row in the caller's transaction. */
+function join<T>(use: Use, tx: object, next: Claimed<T>): Maybe<T> {
+  const requireOpen = (session: Session | undefined) =>
+    andThen(session?.isOpen(), (isOpen) => {
+      if (session === undefined || isOpen === false) throw new UsageError(OUTSIDE);
+      return session;
+    });
+  const opened = orElse(
+    () => andThen(sessionOf(tx), requireOpen),
+    (error) => abandon(use, use.undone(error)),
+  );
+  return andThen(opened, (session) => claim(use, session, "caller", next));
+}
+
+function onceIn(use: Use, tx: object, effect: TxEffect): Maybe<unknown> {
+  return orElse(
+    () => join(use, tx, (row, found) => (found ? resultOf(use, found) : perform(use, row, effect))),
+    (error) => abandon(use, error),
+  );
+}
+
+function perform({ encoding }: Use, row: EffectRow, effect: TxEffect): Maybe<unknown> {
+  return andThen(force(effect()), (value) => {
+    const result = toJson(value, encoding);
+    return andThen(row.save(result), () => fromJson(result, encoding));
+  });
+}
+
+function inTx(use: Use, database: object, effect: TxEffect): Maybe<unknown> {
+  const commit = (work: Work<unknown>) =>
+    orElse(
+      () => transaction(database, work, kindOf(effect) === "AsyncFunction"),
+      (error) => abandon(use, use.undone(error)),
+    );
+  const work: Work<unknown> = (session, tx) =>
+    claim(use, session, "client", (row, found) => {
+      if (found !== undefined) return resultOf(use, found);
+      return orElse(
+        () => perform(use, row, tx === undefined ? effect : () => effect(tx)),
+        (error) => rethrow(session, row, error),
+      );
+    });
+  const result = orElse(
+    () => commit(work),
+    (error) => {
+      if (!(error instanceof Fatal && isOwn(error))) throw error;
+      return andThen(commit(noteFailure(use, error)), () => abandon(use, error));
+    },
+  );
+  if (result instanceof Promise) use.ledger.track(result);
+  return result;
+}
+
+/** Rethrows the effect's error, unless the effect has committed: then no rollback undoes it. */
+function rethrow(session: Session, row: EffectRow, cause: unknown): Maybe<never> {
+  const isOpen = orElse(session.isOpen, () => undefined);
+  // A transaction that is gone without its row was rolled back, as MySQL does after a deadlock.
+  const mayBeCommitted = andThen(isOpen, (open) => open === false && orElse(row.isIntact, () => true));
+  return andThen(mayBeCommitted, (isCommitted) => {
+    throw isCommitted ? new UsageError(`${ENDED_EARLY} (${messageOf(cause)})`, { cause }) : cause;
+  });
+}
+
+/** Writes the row without the effect, so that an earlier attempt that is only slow does not run it. */
+function noteFailure(use: Use, failed: Fatal): Work<void> {
+  return (session) =>
+    claim(use, session, "client", (row, found) => {
+      if (found === undefined) return row.save(FAILED + failed.message.toWellFormed().replaceAll("\0", ""));
+      resultOf(use, found);
+      throw new Error("the effect failed in this attempt, but another attempt has committed it");
+    });
+}
+
+/** A rollback says nothing about work outside the transaction, so only a repeatable effect becomes `Retryable`. */
+function undone({ canRetry }: TransactionScope, error: unknown): unknown {
+  if (!canRetry || isOwn(error) || error instanceof UsageError || isHttpException(error)) return error;
+  return new Retryable(messageOf(error), { cause: error });
+}
+
+/** NestJS, Hono and http-errors turn these into responses. Wrapping one would change its status to 500. */
+function isHttpException(error: unknown): boolean {
+  const { expose, status } = Object(error);
+  return typeof status === "number" && (hasMethod(error, "getResponse") || typeof expose === "boolean");
+}
+
+/** Whether the effect itself has said what has become of it, and no `once` within it. */
+export function isOwn(error: unknown): boolean {
+  return (error instanceof Fatal || error instanceof Retryable) && !isOfInnerRun(error);
+}
+
+/** Begins the result of an effect that has failed for good, in every language. No JSON begins so. */
+const FAILED = "failed: ";
+
+function resultOf({ encoding }: Use, { result }: StoredRow): unknown {
+  if (result?.startsWith(FAILED)) throw new Fatal(result.slice(FAILED.length));
+  if (result !== undefined) return fromJson(result, encoding);
+  throw new Error("the effect's row has no result: it was written by firstTime, or committed before the effect ended");
+}

@@ -1,0 +1,13 @@
+/** Bounds memory and log volume if an application generates operation names. */
+const WARNINGS_MAX = 1000;
+const emitted = new Set<string>();
+
+const TYPES = { result: "ReplayDiffers", fingerprint: "ReplayDiffers", transaction: "OpenTransaction" } as const;
+
+/** Emits a process warning, once per operation and topic. */
+export function warnOnce(operation: string, topic: keyof typeof TYPES, message: string): void {
+  const key = `${topic} ${operation}`;
+  if (emitted.has(key) || emitted.size >= WARNINGS_MAX) return;
+  emitted.add(key);
+  process.emitWarning(`onceward operation ${JSON.stringify(operation)}: ${message}`, TYPES[topic]);
+}
