@@ -1,0 +1,161 @@
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { request } from "node:http";
+import type { AddressInfo } from "node:net";
+import { DatabaseSync } from "node:sqlite";
+import { RequestTimeoutException } from "@nestjs/common";
+import { Hono } from "hono";
+import { HTTPException } from "hono/http-exception";
+import { validator } from "hono/validator";
+import { defer } from "rxjs";
+import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import * as forFetch from "../../../clients/typescript/src/fetch.ts";
+import * as forHono from "../../../clients/typescript/src/hono.ts";
+import { Retryable, SCHEMA } from "../../../clients/typescript/src/index.ts";
+import { FRAMEWORKS, type Handler, type Options } from "./frameworks.ts";
+import { openLab } from "./lab.ts";
+
+const lab = await openLab();
+afterAll(() => lab.stop());
+vi.spyOn(console, "error").mockImplementation(() => {});
+const database = new DatabaseSync(":memory:");
+database.exec(SCHEMA);
+const EVENTUALLY = { timeout: 60_000 };
+const MIB = 1024 * 1024;
+
+/** Serves an endpoint that runs `first` for its first request, and echoes the body afterwards. */
+async function serve(name: string, first?: Handler, options: Options = {}) {
+  const handler = vi.fn<Handler>((_, body) => body);
+  if (first !== undefined) handler.mockImplementationOnce(first);
+  const server = await FRAMEWORKS[name]!.listen(lab.client, handler, { waitMs: 0, ...options });
+  onTestFinished(() => server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/pay`;
+  const headers = { "content-type": "application/json", "idempotency-key": randomUUID(), "x-user": "u1" };
+  const post = async (init: RequestInit = {}) => {
+    await lab.advance(2); // past the shortest backoff
+    const response = await fetch(url, {
+      method: "POST",
+      body: '{"amount":1.5}',
+      ...init,
+      headers: { ...headers, ...init.headers },
+    });
+    return { status: response.status, headers: Object.fromEntries(response.headers), body: await response.text() };
+  };
+  /** Sends the start of a body, and resolves to the response. */
+  const stall = async (bytes: number) => {
+    const outgoing = request(url, { method: "POST", headers }).on("error", () => {});
+    outgoing.write(Buffer.alloc(bytes, " "));
+    return (await once(outgoing, "response"))[0];
+  };
+  const twice = async () => [(await post()).status, (await post()).status, handler.mock.calls.length];
+  return { server, handler, post, stall, twice };
+}
+
+describe.each(Object.keys(FRAMEWORKS))("%s", (name) => {
+  it("replays the response to the same user and request only", async () => {
+    const { post, handler } = await serve(name);
+    const first = await post();
+    expect(first).toMatchObject({ status: 201, body: '{"data":{"amount":1.5}}' });
+    const { date: _, "content-length": __, "transfer-encoding": ___, ...headers } = first.headers;
+    expect(await post()).toMatchObject({ ...first, headers: { ...headers, "idempotent-replayed": "true" } });
+    expect((await post({ body: '{"amount":1.6}' })).status).toBe(422);
+    expect((await post({ headers: { "x-user": "" } })).status).toBe(400);
+    expect(handler).toHaveBeenCalledTimes(1);
+    await post({ headers: { "x-user": "u2" } });
+    expect(handler).toHaveBeenCalledTimes(2);
+  });
+
+  const busy = () => Promise.reject(new Retryable("busy"));
+  const broken = () => Promise.reject(new Error("injected"));
+  it.each<[string, Handler, boolean, number[]]>([
+    ["runs the retry after Retryable", busy, false, [500, 201, 2]],
+    ["holds the key after another error", broken, false, [500, 409, 1]],
+    ["holds the key after an inner Retryable", () => lab.client.once("mail", name, busy), false, [500, 409, 1]],
+    ["runs a repeatable retry immediately", broken, true, [500, 201, 2]],
+    ["runs the retry after a repeatable inTx fails", ({ inTx }) => inTx(database, broken), true, [500, 201, 2]],
+  ])("%s", async (_, first, repeatable, expected) => {
+    expect(await (await serve(name, first, { repeatable })).twice()).toEqual(expected);
+  });
+
+  it("stores the response after the client disconnects", async () => {
+    const resume = Promise.withResolvers<string>();
+    const { post, handler } = await serve(name, () => resume.promise);
+    const connection = new AbortController();
+    const first = Promise.allSettled([post({ signal: connection.signal })]);
+    await expect.poll(() => handler.mock.calls.length, EVENTUALLY).toBe(1);
+    connection.abort();
+    await first;
+    expect((await post()).status).toBe(409);
+    resume.resolve("paid");
+    await expect.poll(post, EVENTUALLY).toMatchObject({ status: 201, body: '{"data":"paid"}' });
+  });
+});
+
+it.each(["Express", "Fastify", "NestJS on Express", "Hono"])(
+  "%s keeps the status of an exception in inTx",
+  async (name) => {
+    const decline: Handler = ({ inTx }) => inTx(database, () => Promise.reject(FRAMEWORKS[name]!.declined));
+    expect(await (await serve(name, decline, { repeatable: true })).twice()).toEqual([402, 402, 1]);
+  },
+);
+
+describe.each(["Express", "Fastify", "Hono", "fetch"])("body limits in %s", (name) => {
+  it("responds with 408 to a body that stalls", async () => {
+    const { stall, handler } = await serve(name, undefined, { bodyTimeoutMs: 50 });
+    expect([(await stall(1)).statusCode, handler.mock.calls.length]).toEqual([408, 0]);
+  });
+
+  it("responds with 503 beyond 32 MiB, and frees the memory of broken requests", async () => {
+    const { stall, server } = await serve(name, undefined, { bodyTimeoutMs: 600_000 });
+    const rejected = await Promise.race(Array.from({ length: 4 }, () => stall(9 * MIB)));
+    expect([rejected.statusCode, rejected.headers["retry-after"]]).toEqual([503, "1"]);
+    server.closeAllConnections();
+    const { post } = await serve(name, undefined, { bodyMemoryBytes: 10 * MIB });
+    await expect.poll(post, EVENTUALLY).toMatchObject({ status: 201 });
+  });
+});
+
+describe("NestJS", () => {
+  it("runs an Observable once", async () => {
+    const charge = vi.fn(async () => "paid");
+    expect(await (await serve("NestJS on Express", () => defer(charge))).twice()).toEqual([201, 201, 1]);
+    expect(charge).toHaveBeenCalledTimes(1);
+  });
+});
+
+it.each([
+  ["NestJS on Express", new RequestTimeoutException()],
+  ["Hono", new HTTPException(408)],
+])("%s holds the key after a thrown 408, since a timeout does not stop the handler", async (name, timeout) => {
+  expect(await (await serve(name, () => Promise.reject(timeout))).twice()).toEqual([408, 409, 1]);
+});
+
+const keyed = (key: string, body: string | FormData = "") => ({
+  method: "POST",
+  headers: { "idempotency-key": key },
+  body,
+});
+
+it("Hono fingerprints a form that a validator has read, and stores no 200 for a missing response", async () => {
+  const app = new Hono().use(
+    validator("form", (form) => form),
+    forHono.idempotencyKey(lab.client, () => 7, { waitMs: 0 }),
+  );
+  app.post("/pay", (c) => c.body(null, 204)).post("/nothing", async () => {});
+  const post = async (path: string, cents: string) => {
+    const form = new FormData();
+    form.set("cents", cents);
+    return (await app.request(path, keyed(path, form))).status;
+  };
+  expect([await post("/pay", "1"), await post("/pay", "1"), await post("/pay", "9")]).toEqual([204, 204, 422]);
+  expect([await post("/nothing", "1"), await post("/nothing", "1")]).toEqual([500, 409]);
+});
+
+it("a fetch handler streams its response while it is recorded", async () => {
+  const { readable, writable } = new TextEncoderStream();
+  const handler = forFetch.idempotencyKey(lab.client, () => "u1")(() => new Response(readable));
+  const post = () => handler(new Request("http://localhost/pay", keyed("stream")));
+  const first = await post();
+  await ReadableStream.from(["one ", "two"]).pipeTo(writable);
+  expect([await first.text(), await (await post()).text()]).toEqual(["one two", "one two"]);
+});
