@@ -13,26 +13,26 @@ const less = (what: string, floor: number, goal: number): Budget => ({ what, bet
 const more = (what: string, floor: number, goal: number): Budget => ({ what, better: "more", floor, goal });
 
 const BUDGETS = {
-  P1: more("Begin on Redis : empty echo, calls per server core", 0.7, 0.8),
-  P2: more("BeginBatch(100) : bare script for 10 keys, items per core of the one that decides", 0.5, 0.7),
+  P1: more("calls per core: Begin on Redis / empty echo", 0.7, 0.8),
+  P2: more("items per core: BeginBatch(100) / bare script with 10 keys", 0.5, 0.7),
   /** Stricter than what was promised: the barest script does best with so many. */
-  "P2-hundred": more("the same : the bare script for 100 keys", 0.5, 0.7),
-  P3: more("BeginBatch(100) : Begin, items per server core", 6, 10),
-  P4: less("Redis CPU of a pair : the bare scripts'", 1.8, 1.4),
-  P5: more("embedded, durable pairs a second", 10_000, 15_000),
-  P6: less("event-loop delay p99 meanwhile, ms", 20, 10),
-  P7: less("our client : Powertools, CPU of the caller for a duplicate", 0.5, 0.25),
-  P8: less("our client : node-idempotency, CPU of the caller for a duplicate", 1.4, 1),
+  "P2-hundred": more("items per core: BeginBatch(100) / bare script with 100 keys", 0.5, 0.7),
+  P3: more("items per core: BeginBatch(100) / Begin", 6, 10),
+  P4: less("Redis CPU per pair: onceward / bare scripts", 1.8, 1.4),
+  P5: more("embedded store, durable pairs per second", 10_000, 15_000),
+  P6: less("event-loop delay p99 under that load, ms", 20, 10),
+  P7: less("caller CPU per duplicate: client / Powertools", 0.5, 0.25),
+  P8: less("caller CPU per duplicate: client / node-idempotency", 1.4, 1),
   "P9-idle": less("resident memory when idle, MB", 90, 75),
   "P9-load": less("resident memory under load, MB", 150, 120),
   P10: less("start to ready, ms", 300, 200),
   P11: less("memory of a finished record in Redis, bytes", 400, 300),
-  "P13-off": more("Begin, tracing off : no telemetry code runs, calls per server core", 0.97, 0.99),
-  "P13-metrics": more("Begin, metrics on : no telemetry code runs, calls per server core", 0.95, 0.98),
-  "P13-traces": more("Begin, 1 % traced : no telemetry code runs, calls per server core", 0.9, 0.95),
-  P12: less("replay latency in process, largest store : smallest", 2, 1.3),
-  "P12-served": less("the same through a sidecar, as callers have it", 2, 1.3),
-  P14: less("our client : the generated stub on a Session, CPU of the caller for a pair, dearest language", 1.3, 1),
+  "P13-off": more("calls per core: tracing off / telemetry disabled", 0.97, 0.99),
+  "P13-metrics": more("calls per core: metrics on / telemetry disabled", 0.95, 0.98),
+  "P13-traces": more("calls per core: 1% traced / telemetry disabled", 0.9, 0.95),
+  P12: less("replay latency in process: largest store / smallest", 2, 1.3),
+  "P12-served": less("replay latency through a sidecar: largest store / smallest", 2, 1.3),
+  P14: less("caller CPU per pair, worst language: client / generated stub on a Session", 1.3, 1),
 } as const satisfies Record<string, Budget>;
 
 export type BudgetId = keyof typeof BUDGETS;
@@ -88,6 +88,6 @@ export function budgetTable(all: readonly Checked[]): string {
     const ranges = [range([lowerQuartile, upperQuartile]), range(confidence)];
     return [`${checked.id} ${what}`, median.toFixed(digits), ...ranges, ...marks];
   });
-  const header = ["budget", "measured", "quartiles", "95 % of the median", "floor", "goal", "reaches"];
+  const header = ["budget", "measured", "quartiles", "95% CI of the median", "floor", "goal", "reaches"];
   return rows.length === 0 ? "" : table(header, rows);
 }

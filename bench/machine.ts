@@ -89,5 +89,6 @@ export function commitOf(folder: string): string {
   };
   const head = git("rev-parse", "--short", "HEAD");
   if (head === "") return "none";
-  return git("status", "--porcelain") === "" ? head : `${head} and changes that are not committed`;
+  // Markdown is ignored, because --save changes it between the suites of one commit.
+  return git("status", "--porcelain", "--", ":!*.md") === "" ? head : `${head} with uncommitted changes`;
 }

@@ -31,6 +31,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { processSuite } = await import("./process/suite.ts");
       return processSuite(options, deps);
     }
+    case "latency": {
+      const { latency } = await import("./latency/suite.ts");
+      return latency(options, deps);
+    }
     case "clients": {
       const { clients } = await import("./clients/suite.ts");
       return clients(options, deps);
@@ -49,12 +53,13 @@ async function main(args: readonly string[]): Promise<void> {
   const progress = openProgress();
   try {
     await using workspace = new Workspace(options.pin ? choosePins(coresToPin()) : undefined);
-    const { heading, tables, results } = await runSuite(options, { workspace, progress, signal: interrupted.signal });
+    const run = await runSuite(options, { workspace, progress, signal: interrupted.signal });
+    const { heading, tables, results } = run;
     progress.clear();
     process.stdout.write(`${heading.join("\n")}\n\n${tables.join("\n\n")}\n`);
     const { jsonFile, save, suite } = options;
     if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(results, null, 2)}\n`);
-    if (save) saveRun(suite, { heading, tables });
+    if (save) saveRun(suite, run);
   } catch (error) {
     progress.clear();
     if (!interrupted.signal.aborted) throw error;

@@ -3,9 +3,9 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { LANGUAGES } from "./clients/languages.ts";
 import { BUILD_VARIANT_NAMES, buildVariants, QUICK_NAMES, VARIANT_NAMES } from "./side-by-side/variants.ts";
-import { AGAINST, AGAINST_QUICK, CLIENTS, FULL, QUICK, type RunSize } from "./size.ts";
+import { AGAINST, AGAINST_QUICK, CLIENTS, FULL, LATENCY, QUICK, type RunSize } from "./size.ts";
 
-export const SUITES = ["side-by-side", "embedded", "scale", "process", "clients"] as const;
+export const SUITES = ["side-by-side", "embedded", "scale", "process", "latency", "clients"] as const;
 export type SuiteName = (typeof SUITES)[number];
 
 /** Two copies of one build differ by a tenth for as long as they run: fewer sets of processes tell of these alone. */
@@ -37,41 +37,37 @@ export class UsageError extends Error {}
 
 const WARM = FULL.warmUp;
 
-export const USAGE = `npm run bench -- [side-by-side | embedded | scale | process | clients] [options]
+export const USAGE = `npm run bench -- [${SUITES.join(" | ")}] [options]
 
-  side-by-side    every variant behind its own server, in turn, as ratios of one run; the default, 15 minutes
-  embedded        the embedded store in process: durable pairs a second on top of ${FULL.records} records
-  scale           both stores: what a record costs, in process and through a sidecar, among
-                  ${FULL.scaleRecords.join(", ")},
-                  how fast it expires, and what a pair costs on one, two and three Redis processes
-  process         a sidecar's memory when idle and under load, and the time from its start until it is ready
-  clients         what a Begin and its Complete cost the calling process with each language's client, beside the
-                  generated stub and beside Redis in process; --only takes languages: ${LANGUAGES.join(", ")}
+  side-by-side    compare all variants within one run (the default, 15 minutes)
+  embedded        durable throughput of the embedded store in process, with ${FULL.records} existing records
+  scale           latency and record size with ${FULL.scaleRecords.join(", ")} records; expiry; one to three shards
+  process         the sidecar's memory, idle and under load, and its startup time
+  latency         latency and throughput of the client, gRPC and the guard
+  clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
+                  --only accepts languages: ${LANGUAGES.join(", ")}
 
-  --against DIR   instead: this build and the one in DIR, a checkout after npm run build, in turns, as ratios of what an
-                  item costs; beside them that of two copies of the one in DIR.
-                  ${minutes(AGAINST)} minutes, ${minutes(AGAINST_QUICK)} with --quick, and more on a busy machine.
-                  Compared are, unless --only says otherwise, ${BUILD_VARIANT_NAMES.join(", ")}
-  --quick         under a minute: fewer and shorter rounds, ${QUICK.records} records (embedded),
-                  ${QUICK.scaleRecords.join(" and ")} (scale), and side by side only these variants:
+  --against DIR   compare this build with the built checkout in DIR, and that build with itself to show the noise.
+                  Takes ${minutes(AGAINST)} minutes, ${minutes(AGAINST_QUICK)} with --quick, longer on a busy machine.
+                  Default variants: ${BUILD_VARIANT_NAMES.join(", ")}
+  --quick         about a minute: fewer and shorter rounds, ${QUICK.records} records (embedded),
+                  ${QUICK.scaleRecords.join(" and ")} records (scale), and only these side-by-side variants:
                   ${wrapNames(QUICK_NAMES)}
-  --only a,b      these variants, and the echo they are compared with
-  --records a,b   how many records there are (scale), smallest first; 10000000 takes its time
-  --rate N        calls a second that are offered for the latencies (half of what the slowest variant served)
-  --rounds N      bursts of each variant side by side (${FULL.rounds}), however long that takes
-  --sets N        sets of processes that share those rounds, one after the other: copies of a program differ
-                  (${FULL.sets}, with --against ${AGAINST.sets})
-  --burst N       how long each of them is, ms (${FULL.burstMs})
-  --warm-up N     how many items each process has answered before the first round, since V8 optimizes by how often a
-                  thing is done (${WARM.batches} in batches, ${WARM.single} singly, ${WARM.embedded} embedded);
-                  what one call of a hundred does, as being traced at 1 %, takes a hundred times as many
-  --loops N       callers at once (64 side by side and process, 128 embedded)
-  --no-pin        leaves every process wherever the system puts it
-  --seed N        order of the bursts, as an earlier run printed it
-  --json FILE     everything that was measured, as JSON
-  --save          puts the figures into bench/RESULTS.md, those of clients into docs/performance.md, in place of the
-                  last run of the same suite
-  --cpu-prof DIR  a CPU profile of every sidecar; what is measured beside it is then no figure
+  --only a,b      run only these variants, and the echo baseline
+  --records a,b   record counts for scale, in ascending order; 10000000 is slow
+  --rate N        calls per second for open-loop latency (default: half the slowest variant's throughput)
+  --rounds N      bursts per variant (${FULL.rounds}); removes the time limit
+  --sets N        spread the rounds over N sets of fresh processes (${FULL.sets}; ${AGAINST.sets} with --against)
+  --burst N       length of a burst in ms (${FULL.burstMs})
+  --warm-up N     items per process before the first round
+                  (${WARM.batches} batched, ${WARM.single} unary, ${WARM.embedded} embedded);
+                  code that runs for 1% of calls, such as sampled tracing, needs 100 times as many
+  --loops N       concurrent callers (64; 128 for embedded)
+  --no-pin        do not pin processes to cores
+  --seed N        repeat the burst order of an earlier run
+  --json FILE     write all measurements as JSON
+  --save          update the suite's figures in bench/RESULTS.md, docs/performance.md and README.md
+  --cpu-prof DIR  write a CPU profile of each sidecar; this distorts the measurements
   --help
 
 Variants: ${wrapNames(VARIANT_NAMES)}
@@ -140,6 +136,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
 function sizeOf(suite: SuiteName, builds: boolean, quick = false): RunSize {
   if (builds) return quick ? AGAINST_QUICK : AGAINST;
   if (quick) return QUICK;
+  if (suite === "latency") return LATENCY;
   return suite === "clients" ? CLIENTS : FULL;
 }
 

@@ -4,15 +4,29 @@ import type { SuiteResult } from "./suite.ts";
 
 /** Where the last run of a suite is kept, from this folder. */
 export function pageOf(suite: SuiteName): string {
-  return suite === "clients" ? "../docs/performance.md" : "RESULTS.md";
+  return suite === "clients" || suite === "latency" ? "../docs/performance.md" : "RESULTS.md";
 }
 
-type Run = Pick<SuiteResult, "heading" | "tables">;
+type Run = Pick<SuiteResult, "heading" | "tables" | "figures">;
+
+/** Pages that quote figures, from this folder. */
+const QUOTING_PAGES = ["../README.md", "../docs/performance.md"];
 
 /** Writes a run into its page, in place of the last one of its suite. */
 export function saveRun(suite: SuiteName, run: Run): void {
   const page = new URL(pageOf(suite), import.meta.url);
   writeFileSync(page, replaceRun(readFileSync(page, "utf8"), suite, run));
+  for (const path of QUOTING_PAGES) {
+    const quoting = new URL(path, import.meta.url);
+    writeFileSync(quoting, replaceFigures(readFileSync(quoting, "utf8"), run.figures));
+  }
+}
+
+/** Updates each `<!--=name-->value<!--/-->` whose name is among the figures. */
+export function replaceFigures(page: string, figures: Run["figures"]): string {
+  return page.replace(/<!--=([\w-]+)-->(.*?)<!--\/-->/g, (_, name: string, value: string) => {
+    return `<!--=${name}-->${figures?.[name] ?? value}<!--/-->`;
+  });
 }
 
 /** The page with that run in place of the last one of its suite. All else on it stays. */

@@ -85,6 +85,9 @@ export const FULL: RunSize = {
 /** For the clients of all languages beside what they are made of. */
 export const CLIENTS: RunSize = { ...FULL, rounds: 30, sets: 3, burstMs: 300 };
 
+/** For latency and throughput, which run every round twice: with one caller and with many. */
+export const LATENCY: RunSize = { ...FULL, rounds: 7, burstMs: 500, redisRoom: 1 / 4 };
+
 /** For two builds beside each other: sets of processes count for more than rounds. */
 export const AGAINST: RunSize = {
   ...FULL,

@@ -13,6 +13,8 @@ export interface SuiteResult {
   readonly heading: readonly string[];
   /** Markdown tables, each with the sentence that explains it. */
   readonly tables: readonly string[];
+  /** Values that the README and the manual quote, by name. */
+  readonly figures?: Readonly<Record<string, string>>;
   /** For programs. */
   readonly results: Results;
 }

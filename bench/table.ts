@@ -20,9 +20,9 @@ export function table(header: readonly string[], rows: readonly (readonly string
 /** What stands where there is nothing to say. */
 const NOTHING = "–";
 
-/** With a thin mark between thousands: 12 345. */
+/** With a comma between thousands: 12,345. */
 export function whole(value: number): string {
-  return Number.isFinite(value) ? Math.round(value).toLocaleString("en-US").replaceAll(",", " ") : NOTHING;
+  return Number.isFinite(value) ? Math.round(value).toLocaleString("en-US") : NOTHING;
 }
 
 export function decimals(value: number, digits: number): string {

@@ -55,5 +55,5 @@ export function comparisonTable(comparisons: readonly Comparison[]): string {
     `${decimals(toStub.lowerQuartile, 2)}–${decimals(toStub.upperQuartile, 2)}`,
     decimals(toRedis.median, 1),
   ]);
-  return table(["client", "callers", ": generated stub", "quartiles", ": Redis in process"], rows);
+  return table(["client", "callers", "vs generated stub", "quartiles", "vs direct Redis"], rows);
 }

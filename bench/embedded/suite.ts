@@ -51,7 +51,7 @@ export async function embedded(options: Options, { workspace, progress, signal }
   try {
     const work = storeWork(store);
     const preloadMs = size.secondsMax * 1000 * PRELOAD_SHARE_MAX;
-    const show = (n: number) => progress.show(`laying in records: ${whole(n)} of ${whole(size.records)}`);
+    const show = (n: number) => progress.show(`writing records: ${whole(n)} of ${whole(size.records)}`);
     const records = await preload(work, { records: size.records, msMax: preloadMs, signal, show });
     await pause(SETTLE_MS, undefined, { signal });
     const windows = Math.ceil((size.embeddedSeconds * 1000) / WINDOW_MS);
@@ -135,10 +135,10 @@ function report(figures: Figures): string {
   const { median, lowerQuartile, upperQuartile } = figures.pairsPerSecond;
   const { delayMs } = figures;
   const rows = [
-    ["durable pairs a second, median of seconds", whole(median)],
-    ["  its quartiles", `${whole(lowerQuartile)}–${whole(upperQuartile)}`],
-    ["CPU of the process a pair, callers included, µs", decimals(figures.cpuUsPerPair, 1)],
-    ["cores that it had meanwhile, of all its threads", decimals(figures.cores, 2)],
+    ["durable pairs per second, median", whole(median)],
+    ["  quartiles", `${whole(lowerQuartile)}–${whole(upperQuartile)}`],
+    ["CPU per pair, including the callers, µs", decimals(figures.cpuUsPerPair, 1)],
+    ["cores used, all threads", decimals(figures.cores, 2)],
     ...Object.entries(figures.latencies).map(([call, { p50, p95, p99, max }]) => [
       `${call}, ms: p50 / p95 / p99 / max`,
       [p50, p95, p99, max].map((ms) => decimals(ms, 1)).join(" / "),

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { type Burst, type BurstOptions, OFFERED, type OfferOptions } from "./protocol.ts";
+import { type Burst, type BurstOptions, OFFERED, type OfferOptions, WHOLE_STEP } from "./protocol.ts";
 
 /** How often somebody looks whether a step is due, ms: the least that a timer can do. */
 const TICK_MS = 1;
@@ -47,8 +47,9 @@ export interface Work {
 export async function runLoops(work: Work, { loops, ms }: BurstOptions): Promise<Burst> {
   const stopwatch = new Stopwatch();
   const from = performance.now();
+  const step = () => work.step(stopwatch);
   const caller = async () => {
-    while (performance.now() - from < ms) await work.step(stopwatch);
+    while (performance.now() - from < ms) await (loops === 1 ? stopwatch.time(WHOLE_STEP, step, 0) : step());
   };
   await Promise.all(Array.from({ length: loops }, caller));
   return stopwatch.burst((performance.now() - from) / 1000);
@@ -99,5 +100,5 @@ export async function repeat(times: number, loops: number, act: () => Promise<vo
 
 /** @throws when an answer is not the one that the measurement is about. */
 export function expectAnswer(what: string, given: unknown, wanted: unknown): void {
-  if (given !== wanted) throw new Error(`${what} was answered ${String(given)}, not ${String(wanted)}`);
+  if (given !== wanted) throw new Error(`${what} returned ${String(given)}, expected ${String(wanted)}`);
 }

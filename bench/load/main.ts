@@ -19,6 +19,10 @@ async function open(workload: Workload): Promise<Work> {
       const { libraryWork } = await import("./library-work.ts");
       return libraryWork(workload.address, workload.calls);
     }
+    case "http": {
+      const { httpWork } = await import("./http-work.ts");
+      return httpWork(workload.address, workload.calls);
+    }
     case "store": {
       const { openStoreOf, storeWork } = await import("./store-work.ts");
       return storeWork(await openStoreOf(workload.store));

@@ -13,6 +13,8 @@ export type Workload =
   | { readonly client: "session"; readonly address: string; readonly calls: GuardCalls }
   /** Our TypeScript client, which sends the calls of one event-loop turn together. */
   | { readonly client: "library"; readonly address: string; readonly calls: GuardCalls }
+  /** POST requests with an `Idempotency-Key`. */
+  | { readonly client: "http"; readonly address: string; readonly calls: GuardCalls }
   /** The store that ONCEWARD_STORE would name, opened by the load process itself. */
   | { readonly client: "store"; readonly store: string; readonly calls: "pairs" }
   | { readonly client: "script"; readonly socket: string; readonly calls: GuardCalls }
@@ -71,6 +73,9 @@ export interface Burst {
   /** ms, by the name of the call; a batch is one call here. For offered load, see {@link OFFERED}. */
   readonly latencies: Readonly<Record<string, Float64Array>>;
 }
+
+/** Name of the latency of a whole step, such as a Begin and its Complete. Only bursts with one caller have it. */
+export const WHOLE_STEP = "operation";
 
 /** What the latencies of an offered load are called: of a whole step from when it was due, and of its sending alone. */
 export const OFFERED = { step: "step", sentLate: "sent late" } as const;

@@ -57,10 +57,11 @@ export async function processSuite(options: Options, deps: SuiteDeps): Promise<S
     memory.push(await measureMemory(kind, { loops, seconds: size.loadSeconds, workspace, signal }));
   }
   const budgets = checksOf(starts, memory);
-  const flags = "flags     none: V8 is left to itself, as under npm start";
+  const flags = "flags     none on the command line; serve sets five V8 flags at run time, as in production";
   return {
     heading: [...machineLines(machine), flags],
     tables: [startTable(starts), memoryTable(memory, loops), budgetTable(budgets)],
+    figures: Object.fromEntries(budgets.map(({ id, measured }) => [id, whole(measured.median)])),
     results: resultsOf({
       suite: options.suite,
       machine,
@@ -71,7 +72,7 @@ export async function processSuite(options: Options, deps: SuiteDeps): Promise<S
   };
 }
 
-/** No flag of V8 is set. */
+/** No V8 flag is passed on the command line. */
 function startsOf(name: string, store: string, { directory }: SuiteDeps["workspace"]): Start[] {
   const plain = { store, flags: [] };
   const bundle = { ...plain, program: BUNDLE };
@@ -154,8 +155,8 @@ function startTable(starts: readonly Starts[]): string {
     `${whole(readyMs.lowerQuartile)}–${whole(readyMs.upperQuartile)}`,
     whole(cpuMs.median),
   ]);
-  const header = ["sidecar", "start to ready, ms, median", "quartiles", "CPU until then, ms"];
-  return `The budgets are held to the bundle, as npm run build makes it.\n\n${table(header, rows)}`;
+  const header = ["sidecar", "start to ready, ms, median", "quartiles", "startup CPU, ms"];
+  return `The budgets apply to the bundle that npm run build produces.\n\n${table(header, rows)}`;
 }
 
 function memoryTable(memory: readonly Memory[], loops: number): string {
@@ -165,6 +166,6 @@ function memoryTable(memory: readonly Memory[], loops: number): string {
     decimals(loadMb.median, 1),
     whole(callsPerSecond),
   ]);
-  const header = ["sidecar", "resident when idle, MB", "under load, MB", "calls/s then"];
+  const header = ["sidecar", "resident when idle, MB", "under load, MB", "calls/s under load"];
   return `Load: ${loops} callers, new keys with 5 % duplicates.\n\n${table(header, rows)}`;
 }

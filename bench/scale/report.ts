@@ -3,6 +3,25 @@ import type { ExpiryResult } from "./expiry.ts";
 import type { ShardsResult } from "./shards.ts";
 import type { StoreSizeResult } from "./sizes.ts";
 
+/** Effects per second in the sizing table of docs/performance.md, and the default tombstone retention it assumes. */
+const RATES = [10, 100, 1000];
+const WEEK_SECONDS = 7 * 86_400;
+
+/** Bytes per record and GB per week for each store. Sizes are in ascending order, so the largest one counts. */
+export function sizeFigures(
+  sizes: readonly Pick<StoreSizeResult, "store" | "bytesPerRecord">[],
+): Record<string, string> {
+  const figures: Record<string, string> = {};
+  for (const { store, bytesPerRecord } of sizes) {
+    figures[`${store}-bytes`] = whole(bytesPerRecord);
+    for (const rate of RATES) {
+      const gigabytes = (bytesPerRecord * rate * WEEK_SECONDS) / 1e9;
+      figures[`${store}-gb-${rate}`] = String(Number(gigabytes.toPrecision(2)));
+    }
+  }
+  return figures;
+}
+
 export function sizesTable(sizes: readonly StoreSizeResult[]): string {
   const header = [
     "store",
@@ -11,15 +30,15 @@ export function sizesTable(sizes: readonly StoreSizeResult[]): string {
     "p99",
     "Begin p50, ms",
     "p99",
-    "replay : small store",
-    "Begin : small store",
+    "replay vs small store",
+    "Begin vs small store",
     "replay through a sidecar p50, ms",
     "p99",
-    ": small store",
-    "bytes a record",
-    "by its own word",
-    "reopened, ms",
-    "Redis restarted, ms",
+    "vs small store",
+    "bytes per record",
+    "reported by the store",
+    "reopen, ms",
+    "Redis restart, ms",
   ];
   const rows = sizes.map((one) => [
     one.store,
@@ -36,11 +55,9 @@ export function sizesTable(sizes: readonly StoreSizeResult[]): string {
     whole(one.restartMs),
   ]);
   const title = [
-    "Among many records, four callers, in process unless a sidecar is named. Bytes are memory for Redis and files for",
-    "the embedded store, with a result of 100 bytes each. The ratios are paired with a store of the smallest size that",
-    "is called in turn.",
-    "Reopened: from opening the store until a record is replayed; before it Redis was started anew, all of it being in",
-    "a rewritten append-only file.",
+    "Four callers, in process unless a column names a sidecar. Bytes are Redis memory or the embedded store's files,",
+    "with 100-byte results. Ratios compare with a store of the smallest size, measured in the same round.",
+    "Reopen is the time from opening the store to the first replay. Redis restarts from a rewritten append-only file.",
   ].join("\n");
   return `${title}\n\n${table(header, rows)}`;
 }
@@ -48,11 +65,11 @@ export function sizesTable(sizes: readonly StoreSizeResult[]): string {
 export function expiryTable(expiry: readonly ExpiryResult[]): string {
   const rows = expiry.map(({ store, perSecond, usPerRecord, all }) => [
     store,
-    `${whole(perSecond)}${all ? " and more" : ""}`,
+    `${whole(perSecond)}${all ? " or more" : ""}`,
     decimals(usPerRecord, 1),
   ]);
-  const header = ["store", "records freed a second", "CPU of its process, µs a record"];
-  return `Freeing what has expired, with nothing else to do.\n\n${table(header, rows)}`;
+  const header = ["store", "records deleted per second", "CPU per record, µs"];
+  return `Deletion of expired records on an idle store.\n\n${table(header, rows)}`;
 }
 
 export function shardsTable(shards: readonly ShardsResult[]): string {
@@ -65,10 +82,10 @@ export function shardsTable(shards: readonly ShardsResult[]): string {
   ]);
   const header = [
     "Redis processes",
-    "Redis CPU a pair, µs",
-    ": one",
-    "pairs/s, a core for the busiest",
-    "pairs/s here",
+    "Redis CPU per pair, µs",
+    "vs one shard",
+    "pairs/s with a core per shard",
+    "pairs/s measured",
   ];
   return `Shards, in process, 64 callers.\n\n${table(header, rows)}`;
 }

@@ -6,7 +6,7 @@ import { type Spread, spread } from "../statistics.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { ensureRedis } from "../support/servers.ts";
 import { embeddedExpiry, redisExpiry } from "./expiry.ts";
-import { expiryTable, shardsTable, sizesTable } from "./report.ts";
+import { expiryTable, shardsTable, sizeFigures, sizesTable } from "./report.ts";
 import { measureShards } from "./shards.ts";
 import { measureSizes, type StoreSizeResult } from "./sizes.ts";
 import { embeddedStores, redisStores } from "./store-factory.ts";
@@ -28,6 +28,7 @@ export async function scale(options: Options, deps: SuiteDeps): Promise<SuiteRes
   return {
     heading: [...machineLines(machine), `run       ${size.scaleRounds} rounds, seed ${seed}`],
     tables: [sizesTable(sizes), expiryTable(expiry), shardsTable(shards), budgetTable(budgets)],
+    figures: sizeFigures(sizes),
     results: resultsOf({
       suite: options.suite,
       machine,

@@ -13,12 +13,12 @@ export interface Figures {
 /** The closing tables, as Markdown. */
 export function report({ summaries, offered, budgets }: Figures): string[] {
   const parts = [
-    `Medians of ${summaries[0]?.rounds ?? 0} rounds. An item of a batch is a call; two calls make a pair.`,
+    `Medians of ${summaries[0]?.rounds ?? 0} rounds. Each batch item counts as one call.`,
     costs(summaries),
     "Ratios, paired by round: median (quartiles).",
     ratios(summaries),
     noise(summaries),
-    "Latency of one call, ms, under closed-loop load: as many callers as there are, each waiting for its answer.",
+    "Latency per call in ms at saturation (closed loop): each caller waits for its response before the next call.",
     latencies(summaries),
     ...(offered.length === 0 ? [] : [offeredTitle(offered), offeredTable(offered)]),
     budgetTable(budgets),
@@ -55,7 +55,7 @@ function percent(share: number): string {
 }
 
 function ratios(summaries: readonly Summary[]): string {
-  const header = ["variant", "calls/s : echo", "calls per server core : echo", "Redis CPU a call : bare script"];
+  const header = ["variant", "calls/s vs echo", "calls per server core vs echo", "Redis CPU per call vs bare script"];
   const rows = summaries.map(({ name, ratios: { throughput, perServerCore, redisCpu } }) => [
     name,
     ...[throughput, perServerCore, redisCpu].map(ratio),
@@ -84,8 +84,8 @@ function latencies(summaries: readonly Summary[]): string {
 
 function offeredTitle([first]: readonly Offered[]): string {
   return [
-    `Latency, ms, at ${whole(first?.callsPerSecond ?? Number.NaN)} calls a second offered to each, from when a step`,
-    "was due, whether earlier ones were answered or not (open loop). A step of new keys is Begin and Complete.",
+    `Latency, ms, at ${whole(first?.callsPerSecond ?? Number.NaN)} calls per second (open loop), measured from`,
+    "each step's scheduled start. For new keys, a step is a Begin and its Complete.",
   ].join("\n");
 }
 

@@ -6,6 +6,7 @@ import {
   ensureRedis,
   type RedisServer,
   type Server,
+  startCollector,
   startEcho,
   startRedis,
   startSidecar,
@@ -119,7 +120,7 @@ interface Redises {
 
 /** Which Redis, or which three, a variant's calls end at. */
 export function redisOf({ serves, calls }: Variant): "none" | keyof Redises {
-  if (serves === "echo" || serves === "embedded") return "none";
+  if (serves === "echo" || serves === "embedded" || serves === "upstream") return "none";
   if (serves === "redis-3") return "three";
   return calls === "begins" || calls === "begins-100" ? "begins" : "pairs";
 }
@@ -136,8 +137,8 @@ interface ServerContext {
 
 async function startServer(workspace: Workspace, variant: Variant, { redis, profileDirectory }: ServerContext) {
   const name = serverName(variant);
-  const sidecar = async (store: string) => {
-    const started = await startSidecar(workspace, name, { store, profileDirectory, program: variant.program });
+  const sidecar = async (store: string, env: Readonly<Record<string, string>> = {}) => {
+    const started = await startSidecar(workspace, name, { store, env, profileDirectory, program: variant.program });
     await untilServed(name, started.ops);
     return started;
   };
@@ -150,6 +151,14 @@ async function startServer(workspace: Workspace, variant: Variant, { redis, prof
     case "session":
     case "library":
       return sidecar(urlOf(redis[0]));
+    case "upstream":
+      return startCollector(workspace);
+    case "guard": {
+      const upstream = await startCollector(workspace);
+      const env = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream.address };
+      const { pid, http } = await sidecar(urlOf(redis[0]), env);
+      return http === undefined ? undefined : { pid, address: http };
+    }
     case "redis-3":
       return sidecar(redis.map((server, index) => `${SHARDS[index]}=${urlOf(server)}`).join());
     case "script":
@@ -166,7 +175,7 @@ function urlOf(redis: Server | undefined): string {
 }
 
 function workloadOf(variant: Variant, server: Server | undefined): Workload {
-  if (server === undefined) throw new Error(`${variant.name} has nobody to call`);
+  if (server === undefined) throw new Error(`${variant.name} has no server`);
   const { address } = server;
   switch (variant.serves) {
     case "store":
@@ -180,6 +189,9 @@ function workloadOf(variant: Variant, server: Server | undefined): Workload {
     case "session":
     case "library":
       return { client: variant.serves, address, calls: variant.calls };
+    case "guard":
+    case "upstream":
+      return { client: "http", address, calls: variant.calls };
     default:
       return { client: "grpc", address, calls: variant.calls };
   }

@@ -19,6 +19,8 @@ type Served =
   | { readonly serves: "echo" | "embedded" | "redis" | "redis-3"; readonly calls: Calls }
   /** A sidecar on Redis, called on one stream or through our TypeScript client. */
   | { readonly serves: "session" | "library"; readonly calls: GuardCalls }
+  /** An empty HTTP service, called through the guard of a sidecar on Redis or directly. */
+  | { readonly serves: "guard" | "upstream"; readonly calls: GuardCalls }
   /** Without a sidecar, straight from the load process: the only server is Redis. */
   | { readonly serves: "script" | Peer; readonly calls: GuardCalls }
   | { readonly serves: "packed"; readonly keys: 10 | 100; readonly calls: "begins-100" }
@@ -74,7 +76,7 @@ function telemetry(name: string, level: Level, title: string): Variant[] {
 
 const VARIANTS: readonly Variant[] = [
   { name: ECHO, title: "empty gRPC echo", serves: "echo", calls: "echoes" },
-  { name: ECHO_COPY, title: "the same again (A/A)", serves: "echo", calls: "echoes" },
+  { name: ECHO_COPY, title: "second copy of the echo (A/A)", serves: "echo", calls: "echoes" },
   ...each(SCRIPT, "script", "bare scripts on Redis"),
   packed(SCRIPT_TENS, 10),
   packed(SCRIPT_HUNDRED, 100),
@@ -83,8 +85,8 @@ const VARIANTS: readonly Variant[] = [
   ...each("embedded-batch", "embedded", "onceward, embedded, batches of 100", 100),
   ...each("redis", "redis", "onceward, Redis"),
   { name: BEGIN, title: "onceward, Redis: Begin alone", serves: "redis", calls: "begins" },
-  ...telemetry(WITHOUT_TELEMETRY, "none", "no telemetry code runs"),
-  ...telemetry(WITHOUT_COUNTING, "uncounted", "tracing off, nothing counted"),
+  ...telemetry(WITHOUT_TELEMETRY, "none", "telemetry disabled"),
+  ...telemetry(WITHOUT_COUNTING, "uncounted", "tracing and metrics off"),
   ...telemetry(COUNTED, "counted", "metrics on"),
   ...telemetry(TRACED, "traced", "1 % traced"),
   { name: BEGIN_BATCH, title: "onceward, Redis: BeginBatch(100) alone", serves: "redis", calls: "begins-100" },
@@ -94,6 +96,8 @@ const VARIANTS: readonly Variant[] = [
   ...each("redis-3", "redis-3", "onceward, three shards"),
   ...each("redis-3-batch", "redis-3", "onceward, three shards, batches of 100", 100),
   ...each("client", "library", "onceward, Redis, TypeScript client"),
+  ...each("guard", "guard", "onceward, Redis, HTTP guard"),
+  { name: "upstream", title: "the guard's upstream alone", serves: "upstream", calls: "pairs" },
   ...each("powertools", "powertools", "AWS Powertools in process"),
   ...each("node-idempotency", "node-idempotency", "node-idempotency in process"),
 ];

@@ -51,5 +51,5 @@ export function itemsToWarmUp(variant: Variant, warmUp: WarmUp, before: number):
 }
 
 export function describeWarmUp({ batches, single, embedded }: WarmUp): string {
-  return `${whole(batches)} items in batches, ${whole(single)} singly, ${whole(embedded)} on the embedded store`;
+  return `${whole(batches)} items in batches, ${whole(single)} unary, ${whole(embedded)} on the embedded store`;
 }

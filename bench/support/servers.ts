@@ -83,8 +83,8 @@ export async function startSidecar(workspace: Workspace, name: string, options: 
   const profile = profileDirectory === undefined ? [] : profileFlags(profileDirectory, name);
   const args = [...flags, ...profile, program, "serve"];
   const started = await workspace.start(name, process.execPath, args, { env, channel, role: "server" });
-  const { listen, ops } = await lineOf(started, addressesOf);
-  return { pid: started.pid, address: listen, ops, end: started.end, process: started.process };
+  const { listen, ops, http } = await lineOf(started, addressesOf);
+  return { pid: started.pid, address: listen, ops, http, end: started.end, process: started.process };
 }
 
 /**
@@ -138,7 +138,8 @@ export async function startSwitched(workspace: Workspace, name: string, options:
   return { ...sidecar, switchTo: (level: Level) => tell(level), sendSpans: () => tell(SEND_SPANS) };
 }
 
-async function startCollector(workspace: Workspace): Promise<Server> {
+/** An HTTP server that responds to every request with an empty 200. */
+export async function startCollector(workspace: Workspace): Promise<Server> {
   const started = await workspace.start("collector", process.execPath, [COLLECTOR], { role: "caller" });
   return { pid: started.pid, address: await lineOf(started, listenOf) };
 }
@@ -184,9 +185,9 @@ export async function startRedis(
 }
 
 /** The addresses in a sidecar's first line. */
-function addressesOf(line: string): { readonly listen: string; readonly ops: string } | undefined {
-  const { listen, ops }: { readonly listen?: string; readonly ops?: string } = JSON.parse(line);
-  return listen === undefined || ops === undefined ? undefined : { listen, ops };
+function addressesOf(line: string) {
+  const { listen, ops, http }: Readonly<Record<string, string | undefined>> = JSON.parse(line);
+  return listen === undefined || ops === undefined ? undefined : { listen, ops, http };
 }
 
 /** The address in the first line of any other server. */

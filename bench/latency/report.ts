@@ -1,0 +1,71 @@
+import { WHOLE_STEP } from "../load/protocol.ts";
+import type { Measurement } from "../side-by-side/run.ts";
+import { summarize } from "../side-by-side/summary.ts";
+import { makesPairs, type Variant } from "../side-by-side/variants.ts";
+import { decimals, table, whole } from "../table.ts";
+
+/** Row titles by variant name, in the table's order. */
+export const PATHS: Readonly<Record<string, string>> = {
+  client: "TypeScript client, Redis",
+  "client-replay": "TypeScript client, Redis, duplicate",
+  redis: "Unary gRPC, Redis",
+  "redis-batch": "Batches of 100, Redis",
+  embedded: "Unary gRPC, embedded",
+  "embedded-batch": "Batches of 100, embedded",
+  guard: "Guard, Redis",
+  "guard-replay": "Guard, Redis, duplicate",
+  upstream: "The guard's upstream alone",
+};
+
+/** Figures per operation: a Begin and its Complete, or one duplicate. NaN where a figure does not apply. */
+interface PathSummary {
+  readonly name: string;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  readonly perSecond: number;
+  readonly sidecarUs: number;
+  readonly redisUs: number;
+}
+
+/** Takes latency from the bursts with one caller (`alone`), and throughput and CPU from those with many. */
+export function summarizePaths(
+  variants: readonly Variant[],
+  { alone, loaded }: Readonly<Record<"alone" | "loaded", readonly Measurement[]>>,
+): PathSummary[] {
+  const inOrder = Object.keys(PATHS).flatMap((name) => variants.filter((variant) => variant.name === name));
+  return inOrder.flatMap((variant) => {
+    const calls = makesPairs(variant) ? 2 : 1;
+    const latency = summarize([variant], alone)[0]?.latencies[WHOLE_STEP];
+    return summarize([variant], loaded).map((summary) => ({
+      name: variant.name,
+      p50Ms: latency?.p50 ?? Number.NaN,
+      p99Ms: latency?.p99 ?? Number.NaN,
+      perSecond: summary.callsPerSecond.median / calls,
+      sidecarUs: variant.serves === "upstream" ? Number.NaN : summary.serverUsPerCall.median * calls,
+      redisUs: summary.redisUsPerCall.median * calls,
+    }));
+  });
+}
+
+export function latencyTable(paths: readonly PathSummary[]): string {
+  const rows = paths.map(({ name, p50Ms, p99Ms, perSecond, sidecarUs, redisUs }) => [
+    PATHS[name] ?? name,
+    decimals(p50Ms, 2),
+    decimals(p99Ms, 2),
+    ...[perSecond, sidecarUs, redisUs].map(whole),
+  ]);
+  return table(["Path", "p50, ms", "p99, ms", "Operations/s", "Sidecar CPU, µs", "Redis CPU, µs"], rows);
+}
+
+/** The figures that the README quotes. */
+export function latencyFigures(paths: readonly PathSummary[]): Record<string, string> {
+  const of = (name: string, figure: "p50Ms" | "perSecond") =>
+    paths.find((path) => path.name === name)?.[figure] ?? Number.NaN;
+  const rate = (name: string) => whole(Number(of(name, "perSecond").toPrecision(2)));
+  return {
+    "client-ms": decimals(of("client", "p50Ms"), 1),
+    "guard-ms": decimals(of("guard", "p50Ms") - of("upstream", "p50Ms"), 1),
+    "client-rate": rate("client"),
+    "guard-rate": rate("guard"),
+  };
+}

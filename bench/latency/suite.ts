@@ -1,0 +1,42 @@
+import { describeMachine, machineLines } from "../machine.ts";
+import type { Options } from "../options.ts";
+import { resultsOf } from "../results.ts";
+import { runRounds } from "../side-by-side/run.ts";
+import { startVariants } from "../side-by-side/running-variants.ts";
+import { chooseVariants, isSingle } from "../side-by-side/variants.ts";
+import { warmUpAll } from "../side-by-side/warm-up.ts";
+import type { SuiteDeps, SuiteResult } from "../suite.ts";
+import { latencyFigures, latencyTable, PATHS, summarizePaths } from "./report.ts";
+
+const LOOPS = 64;
+
+/** Latency with one caller and throughput with many, for each way to reach the sidecar. */
+export async function latency(options: Options, { workspace, progress, signal }: SuiteDeps): Promise<SuiteResult> {
+  const { size, seed, loops = LOOPS } = options;
+  const { rounds, burstMs, warmUp } = size;
+  const machine = describeMachine(workspace.directory);
+  const variants = chooseVariants(undefined).filter(({ name }) => name in PATHS);
+  const { runningVariants, redisVersion } = await startVariants(workspace, variants, options);
+  await warmUpAll(runningVariants, { warmUp, loops, signal, progress });
+  const run = { before: 0, inAll: rounds, rounds, burstMs, seed, endsAt: Number.POSITIVE_INFINITY, signal, progress };
+  const loaded = await runRounds(runningVariants, { ...run, loops });
+  const unbatched = runningVariants.filter(({ variant }) => isSingle(variant));
+  const alone = await runRounds(unbatched, { ...run, loops: 1 });
+  const paths = summarizePaths(variants, { alone, loaded });
+  return {
+    heading: [
+      ...machineLines(machine),
+      `redis     ${redisVersion}, on a Unix socket, without persistence`,
+      `run       ${rounds} rounds of ${burstMs} ms in random order, with 1 and ${loops} callers, seed ${seed}`,
+    ],
+    tables: [latencyTable(paths)],
+    figures: { ...latencyFigures(paths), hardware: `${machine.cores} cores (${machine.cpu.trim()})` },
+    results: resultsOf({
+      suite: options.suite,
+      machine,
+      budgets: [],
+      variants: paths,
+      run: { rounds, burstMs, warmUp, loops, seed, redis: redisVersion },
+    }),
+  };
+}

@@ -1,0 +1,29 @@
+import { Agent, type IncomingMessage, request } from "node:http";
+import { guardWork } from "./guard.ts";
+import { expectAnswer, type Stopwatch, type Work } from "./loops.ts";
+import { DEADLINE_MS, randomKey, randomTextResult } from "./payloads.ts";
+import type { GuardCalls } from "./protocol.ts";
+
+/** POST requests with an `Idempotency-Key` over keep-alive connections, to the guard or directly to its upstream. */
+export function httpWork(address: string, calls: GuardCalls): Work {
+  // With a timeout, the agent also closes an idle connection before the server's keep-alive period ends.
+  const agent = new Agent({ keepAlive: true, timeout: DEADLINE_MS });
+  const body = randomTextResult();
+  const post = (key: string) =>
+    new Promise<IncomingMessage>((resolve, reject) => {
+      const headers = { authorization: "Bearer bench", "idempotency-key": key };
+      const sent = request(`http://${address}/charges`, { method: "POST", agent, headers }, (response) => {
+        response.on("error", reject).on("end", () => resolve(response));
+        response.resume();
+      });
+      sent.on("error", reject).on("timeout", () => sent.destroy(new Error(`no response within ${DEADLINE_MS} ms`)));
+      sent.end(body);
+    });
+  const send = (isReplay: boolean) => async (key: string, stopwatch: Stopwatch) => {
+    // A first request counts as two calls: the guard's Begin and Complete.
+    const response = await stopwatch.time("POST", () => post(key), isReplay ? 1 : 2);
+    expectAnswer("POST", response.statusCode, 200);
+    expectAnswer("Idempotent-Replayed", response.headers["idempotent-replayed"] === "true", isReplay);
+  };
+  return guardWork({ newRequest: randomKey, firstCall: send(false), duplicate: send(true) }, calls);
+}
