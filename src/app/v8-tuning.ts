@@ -7,7 +7,7 @@ import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 
 /**
  * Largest size of the young generation in bytes: 8 MiB, doubled because it is copied back and forth. See
- * docs/adr/0025.
+ * docs/adr/0014-runtime-tuning.md.
  */
 const YOUNG_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -16,7 +16,7 @@ const CALLS_BEFORE_OPTIMIZED = 400;
 
 /**
  * How much the old generation may grow beyond what survived its last collection, in percent. It is half as much beside
- * an embedded store, whose memory comes on top of V8's. See docs/adr/0017-collect-sooner-beside-an-embedded-store.md.
+ * an embedded store, whose memory comes on top of V8's. See docs/adr/0014-runtime-tuning.md.
  */
 const HEAP_GROWTH_PERCENT = { redis: 100, embedded: 50 } as const;
 
@@ -36,7 +36,7 @@ export function tuneV8(store: keyof typeof HEAP_GROWTH_PERCENT): void {
  * next full collection, tens of megabytes of calls that ended long ago. There are two reasons. V8 allocates objects of
  * a kind that often survived directly in the old generation, such as HTTP/2 streams under load, and dead ones keep
  * alive all that they point to. By measurement, code that TurboFan has not optimized has the same effect. So this
- * allocation is switched off, and TurboFan replaces Maglev. See docs/adr/0014-let-calls-die-young.md.
+ * allocation is switched off, and TurboFan replaces Maglev. See docs/adr/0014-runtime-tuning.md.
  */
 export function disablePretenuringAndMaglev(): void {
   setFlagsFromString("--no-allocation-site-pretenuring");
@@ -56,7 +56,7 @@ export function optimizeSooner(): void {
  * which it reserves for objects from the young generation. Under load it then collected every one to two seconds, for 3
  * MB. Each collection drops the optimized code of functions that exist only during a call, such as those of Node's
  * HTTP/2 and grpc-js, and V8 compiles them again. Code that one of a hundred calls uses is then never optimized for
- * long. See docs/adr/0015-collect-the-old-generation-seldom.md.
+ * long. See docs/adr/0014-runtime-tuning.md.
  *
  * The change takes effect at the next collection.
  */

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { ROOT } from "../../scripts/support/run.ts";
 import { sources } from "../support/tree.ts";
@@ -35,6 +35,20 @@ describe("the manual", () => {
       linksOf(text).flatMap((target) => (isThere(path, target) ? [] : [`${path}: ${target}`])),
     );
     expect(dead).toEqual([]);
+  });
+
+  it("names only source files that exist in the design decisions and CONTRIBUTING.md", () => {
+    const named = sources("docs/adr/*.md", "CONTRIBUTING.md").flatMap(({ text }) =>
+      [...text.matchAll(/`((?:src|test|scripts|clients|charts)\/[\w./-]*)`/g)].map(([, path = ""]) => path),
+    );
+    expect(named).not.toEqual([]);
+    expect(named.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+  });
+
+  it("lists every design decision in the index", () => {
+    const indexed = sources("docs/adr/README.md").flatMap(({ text }) => linksOf(text));
+    const records = sources("docs/adr/0*.md").map(({ path }) => basename(path));
+    expect(indexed.toSorted()).toEqual(records.toSorted());
   });
 
   it("is found from the README, page by page", () => {

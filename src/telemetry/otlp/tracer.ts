@@ -38,7 +38,7 @@ export function otlpTracer(tracer: OtelTracer, { samples, propagated }: TracerOp
 
 /**
  * A span of OpenTelemetry. It is a class so that its methods exist once: V8 would compile functions that are created
- * for each span again and again (ADR 15).
+ * for each span again and again (ADR 14).
  */
 class OtlpSpan implements Span {
   readonly traceparent: string;
