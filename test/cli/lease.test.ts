@@ -210,7 +210,7 @@ describe("a command under a lease", () => {
       expect(last).toBeGreaterThan(0n);
       expect(last).toBeLessThan(asked);
       expect(await guard.exited).toEqual({ code: 1, signal: null });
-      expect(guard.stderr()).toMatch(/^onceward: LOST: .+ gave no answer in time.*\n$/);
+      expect(guard.stderr()).toMatch(/^onceward: LOST: .+ did not respond in time.*\n$/);
       expect(beats().at(-1)).toBe(last);
       elsewhere.close();
     },

@@ -97,7 +97,7 @@ describe("onceward run, its sidecar being restarted,", TIME, () => {
     expect(performance.now() - stoppedAt).toBeLessThan(5000);
     expect(running.stdout()).toBe("up\ntold\n");
     expect(running.stderr()).toMatch(
-      /^onceward: LOST: the sidecar gave no answer in time.*, so the command was terminated/m,
+      /^onceward: LOST: the sidecar did not respond in time.*, so the command was terminated/m,
     );
   });
 });
@@ -106,7 +106,7 @@ it("ends such a command also when its lease has come to the longest there is", T
   const beside = await startBeside({ ONCEWARD_LEASE_TOTAL: "7s" });
   const running = start(beside.address, uniqueId(), "--take-over", "--lease", "5s", "--", "sleep", "60");
   expect(await running.exited).toEqual({ code: 1, signal: null });
-  expect(running.stderr()).toMatch(/^onceward: LOST: it cannot be held for any longer, so the command was terminated/);
+  expect(running.stderr()).toMatch(/^onceward: LOST: the maximum hold time was reached, so the command was terminated/);
   await beside.stop();
 });
 

@@ -58,7 +58,7 @@ function busy({ owner, retryAfterMs }: Pick<RpcResponse<"LeaseService/Acquire">,
 async function renew(call: CallRpc, lease: RpcRequest<"LeaseService/Renew">, limits: CallOptions) {
   const { outcome, validityMs } = await call("LeaseService/Renew", lease, limits);
   if (outcome === "RENEWED") return { kind: "renewed", validMs: Number(validityMs) } as const;
-  return { kind: "lost", why: "the lease has run out or was taken away" } as const;
+  return { kind: "lost", why: "the lease expired or was revoked" } as const;
 }
 
 /** The lease may be held for nobody: asks for it once more, and gives it back, rather than let it run out. */

@@ -72,7 +72,7 @@ async function fateOf(ask: Ask<unknown>, attempt: OnceAttempt, encoding: Encodin
       return { kind: "succeeded", result: { body, contentType: "application/json" } } as const;
     }
     if (fate?.happened === false) {
-      const error = "the target says that it has not happened";
+      const error = "ask reported that the effect did not happen";
       return { kind: "retryable", error, retryAfterMs: RUNS_AFTER_MS } as const;
     }
   } catch (cause) {

@@ -104,7 +104,7 @@ export class Connection {
       return new OncewardError("CANCELLED", "the call was aborted before it was made", details);
     }
     if (this.#pending.size < PENDING_CALLS_MAX) return undefined;
-    const message = `more than ${PENDING_CALLS_MAX} calls without an answer`;
+    const message = `more than ${PENDING_CALLS_MAX} calls are pending`;
     return new OncewardError("RESOURCE_EXHAUSTED", message, { reason: "CLIENT_OVERLOADED", ...nothing });
   }
 }

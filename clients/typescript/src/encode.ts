@@ -205,7 +205,7 @@ function fingerprintOf(checks: Checks, value: Fingerprint): messages.Fingerprint
   const sources = Number(payload !== undefined) + Number(json !== undefined) + Number(digest !== undefined);
   if (sources !== 1) checks.refuse("fingerprint", "must have one of payload, json and digest");
   if (digest === undefined && algorithm !== undefined) {
-    checks.refuse("fingerprint.algorithm", "goes with a digest only");
+    checks.refuse("fingerprint.algorithm", "is only valid with a digest");
   }
   if (digest !== undefined) {
     const isBytes = digest instanceof Uint8Array;

@@ -17,7 +17,7 @@ export function idempotencyKey(
   methods: readonly GuardedMethod[],
 ): ServerInterceptor {
   if (typeof scope !== "function") {
-    throw new TypeError("idempotencyKey takes a function that says whose a key is, such as the user's id");
+    throw new TypeError("idempotencyKey needs a scope function that returns the key's owner, such as the user id");
   }
   const byPath = new Map(methods.map((method) => [method.definition.path, method]));
   return ({ path }, call) => {
@@ -34,7 +34,7 @@ export function keyIn<Request, Response>(
   options: MethodOptions<Request> = {},
 ): GuardedMethod {
   if (definition.requestStream || definition.responseStream) {
-    throw new TypeError(`${definition.path} is a stream: only unary methods can be repeated`);
+    throw new TypeError(`${definition.path} is a stream: only unary methods can be replayed`);
   }
   const responseType = options.responseType ?? responseTypeOf(definition);
   const method = { definition, keyOf, options: { ...options, responseType } };

@@ -14,8 +14,8 @@ const MARGIN_SHARE = 1 / 20;
 /** A renewal that moves the end by less than this share of the length has met the longest there is. */
 const GAIN_SHARE = 1 / 10;
 
-const SILENT = "the sidecar gave no answer in time";
-const USED_UP = "it cannot be held for any longer";
+const SILENT = "the sidecar did not respond in time";
+const USED_UP = "the maximum hold time was reached";
 
 /** What the sidecar says to a renewal: how long it is certain to hold, or why it is lost. */
 export type Renewal =

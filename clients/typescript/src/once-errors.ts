@@ -46,20 +46,20 @@ export type NotStoredOutcome =
 
 const EXPLANATIONS: Readonly<Record<NotRunOutcome | NotStoredOutcome, string>> = {
   inProgress: "another attempt is running",
-  backingOff: "the last attempt asked for a pause",
-  mismatch: "the key was used for another request",
-  unresolved: "it may have happened, and an operator has to find out, with onceward resolve",
-  failed: "it has failed for good before",
-  resultGone: "it has happened, and its result cannot be given",
-  stale: "its stream is past this place",
-  gap: "an earlier place of its stream has to come first",
-  conflict: "its place in the stream belongs to another key",
-  refused: "the call is wrong",
-  noAnswer: "the sidecar could not answer",
-  unknown: "the sidecar said something that this version of the client does not know",
+  backingOff: "the backoff after the last attempt has not expired",
+  mismatch: "the key was already used for a different request",
+  unresolved: "the outcome of an earlier attempt is unknown; check it, then run onceward resolve",
+  failed: "an earlier attempt failed permanently",
+  resultGone: "it already succeeded, but its result is not available",
+  stale: "the stream is already past this sequence number",
+  gap: "an earlier sequence number of the stream must be processed first",
+  conflict: "its sequence number belongs to another key",
+  refused: "the call is invalid",
+  noAnswer: "the sidecar did not respond",
+  unknown: "the sidecar returned an outcome that this client does not recognize; upgrade the client",
   fenced: "another attempt took over, and the effect may have happened twice",
-  notFound: "its record is gone",
-  differs: "another result had been stored before",
+  notFound: "its record no longer exists",
+  differs: "a different result was already stored",
 };
 
 interface NotRunDetails extends ErrorOptions {

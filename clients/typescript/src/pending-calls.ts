@@ -187,5 +187,5 @@ export class PendingCall<Out> implements PendingEntry {
 }
 
 function atDeadline(call: PendingEntry): void {
-  call.giveUp("DEADLINE_EXCEEDED", "no answer before the deadline of the call", "CLIENT_TIMEOUT");
+  call.giveUp("DEADLINE_EXCEEDED", "the call timed out", "CLIENT_TIMEOUT");
 }

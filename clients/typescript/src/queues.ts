@@ -20,7 +20,7 @@ const BATCHES_MAX = 32;
 /** A call that may be settled that much after its deadline needs no timer besides its batch's, ms. */
 const DEADLINE_SLACK_MS = 10;
 
-const NO_ANSWER = new OncewardError("INTERNAL", "an answer that cannot be read", { reason: "CLIENT_UNREADABLE" });
+const NO_ANSWER = new OncewardError("INTERNAL", "the response cannot be decoded", { reason: "CLIENT_UNREADABLE" });
 
 type Decode<Out> = (reader: ProtobufReader) => Out;
 /** The outcomes of a batch in the order of its calls, or why there are none. Undefined is no answer that is known. */

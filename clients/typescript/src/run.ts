@@ -180,7 +180,7 @@ async function abandon(client: IdempotencyCalls, address: Address, { signal: _, 
 function replayed(record: OncewardRecord, outcome: BeginOutcome): RunResult {
   if (record.state !== "succeeded") {
     const why = record.lastError === "" ? "" : `: ${record.lastError}`;
-    throw new RunError(`the effect failed for good before${why}`, { outcome });
+    throw new RunError(`an earlier attempt failed permanently${why}`, { outcome });
   }
   const { result = resultOf({}), resultOmitted } = record;
   return { result, replayed: true, resultOmitted, completion: undefined };
@@ -197,7 +197,7 @@ async function perform(running: Running, effect: Effect): Promise<RunResult> {
     return { result, replayed: false, resultOmitted: false, completion: undefined };
   }
   const completion = await completed(running, succeeded).catch((cause: unknown) => {
-    throw new RunError("the effect has run, but there is no answer to its completion", { cause, result });
+    throw new RunError("the effect has run, but the sidecar did not confirm Complete", { cause, result });
   });
   switch (completion?.kind) {
     case undefined:

@@ -107,7 +107,7 @@ class Session implements InterceptingListener {
 
   end(): void {
     this.ended = true;
-    this.#call.cancelWithStatus(status.CANCELLED, "the session was given up");
+    this.#call.cancelWithStatus(status.CANCELLED, "the session was cancelled");
   }
 
   /** One after the other: until it is connected, grpc-js keeps the last message only. */
@@ -172,8 +172,8 @@ class Session implements InterceptingListener {
   }
 }
 
-const TOO_LATE = statusOf(status.DEADLINE_EXCEEDED, "no answer before the deadline");
-const GIVEN_UP = statusOf(status.CANCELLED, "nobody waits for the answer any more");
+const TOO_LATE = statusOf(status.DEADLINE_EXCEEDED, "the call timed out");
+const GIVEN_UP = statusOf(status.CANCELLED, "the call was cancelled");
 
 function statusOf(code: status, details: string): StatusObject {
   return { code, details, metadata: new Metadata() };

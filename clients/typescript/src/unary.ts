@@ -24,7 +24,7 @@ export function send(channel: CallChannel, { message, ...start }: Message, done:
   call.sendMessageWithContext({}, message);
   call.halfClose();
   call.startRead();
-  return { cancel: () => cancel(status.CANCELLED, "nobody waits for it any more") };
+  return { cancel: () => cancel(status.CANCELLED, "the call was cancelled") };
 }
 
 /** Takes the one message that answers a unary call, and lets go of it: grpc-js keeps its listeners for a while. */
@@ -42,7 +42,7 @@ class OneAnswer implements InterceptingListener {
 
   onReceiveMessage(message: Buffer): void {
     if (this.#answer === undefined) this.#answer = message;
-    else this.#cancel(status.UNIMPLEMENTED, "more than one answer to one message");
+    else this.#cancel(status.UNIMPLEMENTED, "received more than one response to a unary call");
   }
 
   onReceiveStatus(ended: StatusObject): void {
@@ -50,6 +50,6 @@ class OneAnswer implements InterceptingListener {
     this.#answer = undefined;
     this.#done = undefined;
     if (ended.code !== status.OK) done?.(ended);
-    else done?.(answer ?? { ...ended, code: status.UNIMPLEMENTED, details: "no answer in the message" });
+    else done?.(answer ?? { ...ended, code: status.UNIMPLEMENTED, details: "the call ended without a response" });
   }
 }

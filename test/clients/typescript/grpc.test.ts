@@ -56,7 +56,7 @@ describe("a gRPC server", () => {
     const [ada, bob] = [await counter.ask("order-1"), await counter.ask("order-1", "bob")];
     expect([ada.returns, bob.returns]).toEqual(["charge 1 of attempt 1", "charge 2 of attempt 1"]);
     expect((await counter.ask("order-1", "")).code).toBe("INVALID_ARGUMENT");
-    expect(() => idempotencyKey(lab.client, undefined as never, [])).toThrow("says whose a key is");
+    expect(() => idempotencyKey(lab.client, undefined as never, [])).toThrow("needs a scope function");
   });
 
   it("lets the handler go on when its caller leaves, and keeps the answer", async () => {

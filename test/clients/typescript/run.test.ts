@@ -143,7 +143,7 @@ describe("an effect that", () => {
     const later = await thrownBy(lab.client.run(address, {}, never));
     expect(later).toBeInstanceOf(RunError);
     expect(later).toMatchObject({
-      message: "the effect failed for good before: card refused",
+      message: "an earlier attempt failed permanently: card refused",
       outcome: { kind: "replay", record: { state: "failed", lastError: "card refused" } },
       effectRan: false,
     });

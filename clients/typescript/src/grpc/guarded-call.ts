@@ -87,7 +87,7 @@ export class GuardedCall {
         void this.#run();
       },
       onCancel: () => {
-        this.#left.abort(new Error("the caller has left"));
+        this.#left.abort(new Error("the client disconnected"));
         giveUpLater(this.#answer.reject);
       },
     };

@@ -95,21 +95,21 @@ export function refusalOf({ outcome, retryAfterMs = 0 }: Pick<NotRun, "outcome" 
   switch (outcome) {
     case "inProgress":
     case "backingOff":
-      return problem(409, "The first request with this key is still being worked on.", later(retryAfterMs));
+      return problem(409, "The first request with this key is still in progress.", later(retryAfterMs));
     case "unresolved":
       return problem(409, UNRESOLVED);
     case "resultGone":
-      return problem(409, "The request was carried out before. Its answer was not kept.");
+      return problem(409, "The request was already processed, but its response was not kept.");
     case "mismatch":
-      return problem(422, "The key was used for another request.");
+      return problem(422, "The key was already used for a different request.");
     case "noAnswer":
-      return problem(503, "The request was not carried out. Send it again.", later(retryAfterMs));
+      return problem(503, "The request was not processed. Retry it.", later(retryAfterMs));
     default:
-      return problem(409, "The first request with this key has no answer that can be repeated.", retryAfterMs);
+      return problem(409, "The first request with this key has no response that can be replayed.", retryAfterMs);
   }
 }
 
-const UNRESOLVED = "Nobody knows whether the first request with this key has succeeded: ask the service's operator.";
+const UNRESOLVED = "The outcome of the first request with this key is unknown. Contact the service's operator.";
 
 function later(retryAfterMs: number): number {
   return Math.max(retryAfterMs, RETRY_MS_MIN);
