@@ -1,16 +1,21 @@
-import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import client from "../../clients/typescript/package.json" with { type: "json" };
 import onceward from "../../package.json" with { type: "json" };
+import { CACHE, makeOnce } from "../../scripts/support/cache.ts";
 import { ROOT } from "../../scripts/support/run.ts";
 import { exampleOf, page } from "../docs/followed.ts";
+import { DATABASE, startDatabase } from "../support/database.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
+import { hasTool } from "../support/tools.ts";
 import { servedExamples } from "./served.ts";
 import { execute, OWN_NODE, oldestNodeFolder, PROGRAM_MS_MAX, succeed } from "./stranger.ts";
 
 const { path: project, remove } = freshFolder();
-const here = { folder: project, node: OWN_NODE };
+const env: Record<string, string> = {};
+const here = { folder: project, node: OWN_NODE, env };
+const JEST = "jest@30.5.2";
 /** From the oldest that it is for. */
 const nodes: string[] = [];
 
@@ -24,6 +29,7 @@ beforeAll(async () => {
   await succeed(here, "npm", ...install.split(" "));
   nodes.push(await oldestNodeFolder(client), await oldestNodeFolder(onceward), OWN_NODE);
   const sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${join(project, "store")}` });
+  env.ONCEWARD_ADDRESS = sidecar.ready.listen;
   const opened = `openOnceward({ address: "${sidecar.ready.listen}" })`;
   const write = (name: string, program: string) =>
     writeFileSync(join(project, `${name}.ts`), program.replace("openOnceward()", opened));
@@ -31,14 +37,47 @@ beforeAll(async () => {
   for (const { name, program } of servedExamples()) write(name, program);
   // What a service with a framework has beside the client. The compiler finds no types but those of the framework.
   mkdirSync(join(project, "node_modules/@types"), { recursive: true });
-  for (const name of ["express", "fastify", "@types/express"]) {
+  for (const name of ["express", "fastify", "@types/express", "@nestjs", "rxjs", "hono", "pg", "@types/pg"]) {
+    rmSync(join(project, "node_modules", name), { recursive: true, force: true }); // npm may leave an empty scope
     symlinkSync(join(ROOT, "node_modules", name), join(project, "node_modules", name));
   }
 }, PROGRAM_MS_MAX);
+beforeAll(async () => {
+  if (!hasTool("postgres")) return undefined;
+  const { place, stop } = await startDatabase("postgres");
+  Object.assign(env, { PGHOST: place.path, PGPORT: "5432", PGUSER: "test", PGDATABASE: DATABASE });
+  return stop;
+});
 afterAll(async () => {
   await killAll();
   remove();
 });
+
+const MIXED_BUILDS = `
+import { Fatal, Retryable } from "@onceward/client";
+import("@onceward/client").then(async (esm) => {
+  console.log(esm.Fatal === Fatal);
+  const onceward = esm.openOnceward();
+  for (const error of [new Retryable("busy"), new Fatal("declined")]) {
+    await onceward.once("mixed", error.name, () => Promise.reject(error)).catch(() => {});
+    const found = await onceward.get({ operation: "mixed", key: error.name });
+    console.log(found.kind === "found" && found.record.state);
+  }
+  onceward.close();
+});
+`;
+
+/** `structuredClone` returns an object from outside Jest's realm. */
+const JEST_TEST = `
+const { openOnceward } = require("@onceward/client");
+test("charges once", async () => {
+  const onceward = openOnceward();
+  const charge = jest.fn(async () => "receipt");
+  const call = () => onceward.once("jest", "order", charge, { fingerprint: structuredClone({ extras: {} }) });
+  expect([await call(), await call(), charge.mock.calls.length]).toEqual(["receipt", "receipt", 1]);
+  onceward.close();
+});
+`;
 
 describe("the TypeScript client, installed from its tarball", () => {
   it("has its types with it, and its licence", async () => {
@@ -50,20 +89,48 @@ describe("the TypeScript client, installed from its tarball", () => {
     expect(existsSync(join(project, "example.js"))).toBe(true);
   });
 
-  it.each(servedExamples())("guards a server, whichever way a service finds its modules: $name", async (example) => {
-    const types = ["--types", "node", "--typeRoots", join(ROOT, "node_modules/@types")];
-    const check = ["--strict", "--target", "esnext", ...types, `${example.name}.ts`];
-    const compile = join(ROOT, "node_modules/.bin/tsc");
-    await succeed(here, compile, "--module", "esnext", "--moduleResolution", "bundler", "--noEmit", ...check);
-    await succeed(here, compile, "--module", "nodenext", ...check);
-    const [oldest = OWN_NODE] = nodes;
-    const run = await execute({ folder: project, node: oldest }, "node", `${example.name}.js`);
-    expect(run).toEqual({ code: 0, stdout: example.prints, stderr: "" });
-  });
+  it.for(servedExamples())(
+    "guards a server, whichever way a service finds its modules: $name",
+    async (example, test) => {
+      test.skip(example.needsPostgres && !hasTool("postgres"), "PostgreSQL is not installed");
+      const types = ["--types", "node", "--typeRoots", join(ROOT, "node_modules/@types")];
+      const check = ["--strict", "--experimentalDecorators", "--target", "esnext", ...types, `${example.name}.ts`];
+      const compile = join(ROOT, "node_modules/.bin/tsc");
+      await succeed(here, compile, "--module", "esnext", "--moduleResolution", "bundler", "--noEmit", ...check);
+      await succeed(here, compile, "--module", "nodenext", ...check);
+      const [oldest = OWN_NODE] = nodes;
+      const run = await execute({ ...here, node: oldest }, "node", `${example.name}.js`);
+      expect(run).toEqual({ code: 0, stdout: example.prints, stderr: "" });
+    },
+  );
 
   it("charges once, on the oldest Node it is for as on the newest", async () => {
     const runs = [];
     for (const node of nodes) runs.push(await execute({ folder: project, node }, "node", "example.js"));
     expect(runs).toEqual(["charging\n100\n", "100\n", "100\n"].map((stdout) => ({ code: 0, stdout, stderr: "" })));
+  });
+
+  it("runs as an ES module bundle, built as the README shows", async () => {
+    const [command] = /^esbuild [^`]+/m.exec(page("clients/typescript/README.md")) ?? [];
+    await succeed(here, "sh", "-c", `"$0"/${command}`, join(ROOT, "node_modules/.bin"));
+    expect(await succeed(here, "node", "bundle.mjs")).toMatch(/100\n$/);
+  });
+
+  it("has types for require, and recognizes errors from the other build", async () => {
+    writeFileSync(join(project, "mixed.cts"), MIXED_BUILDS);
+    const types = ["--types", "node", "--typeRoots", join(ROOT, "node_modules/@types")];
+    const check = ["--strict", "--module", "node16", "--target", "esnext", ...types, "mixed.cts"];
+    await succeed(here, join(ROOT, "node_modules/.bin/tsc"), ...check);
+    expect(await succeed(here, "node", "mixed.cjs")).toBe("false\nretryable\nfailed\n");
+  });
+
+  it("works in Jest without configuration", { timeout: PROGRAM_MS_MAX }, async () => {
+    const jest = join(CACHE, JEST);
+    await makeOnce(jest, async (folder) => {
+      await succeed({ ...here, folder }, "npm", "install", "--ignore-scripts", "--prefix", folder, JEST);
+    });
+    writeFileSync(join(project, "once.test.cjs"), JEST_TEST);
+    const run = await execute(here, join(jest, "node_modules/.bin/jest"), "--no-watchman", "--testTimeout=60000");
+    expect(run).toMatchObject({ code: 0, stderr: expect.stringContaining("1 passed") });
   });
 });

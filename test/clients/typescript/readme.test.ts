@@ -17,7 +17,7 @@ afterAll(async () => {
   folder.remove();
 });
 
-const README = page("clients/typescript/README.md");
+const README = page("clients/typescript/README.md") + page("clients/typescript/api.md");
 
 /** What a program of the page prints. */
 function print(program: string): string {
@@ -52,7 +52,7 @@ describe("the example of the client's page", () => {
 
 describe("the example of each service", () => {
   it("is there", () => {
-    const names = ["database", "queue", "workflow", "run", "leases", "sequences", "admin", "call"];
+    const names = ["database", "codec", "queue", "workflow", "run", "leases", "sequences", "admin", "call"];
     expect(others.map(({ name }) => name)).toEqual(names);
   });
 
