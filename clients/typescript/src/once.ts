@@ -49,7 +49,7 @@ export interface OnceCall<T> {
   readonly options: OnceOptions;
 }
 
-interface StoredCall extends OnceCall<ResultInput> {
+interface StoredCall extends OnceCall<ResultInput>, Pick<TransactionScope, "hasResponded"> {
   /** Whether a result is an error response, which may be stored even though the transaction was rolled back. */
   readonly isFailure?: (result: ResultInput) => boolean;
 }
@@ -60,7 +60,7 @@ const PATH_BYTES_MAX = 256;
 
 /** `once` for an effect that says itself how its result is stored. Rejects as `run` does. */
 export async function onceStored(client: IdempotencyCalls, call: StoredCall): Promise<RunResult> {
-  const { operation } = call;
+  const { operation, hasResponded } = call;
   const { namespace, stream, fingerprint, repeatable, ask, codec, ...options } = call.options;
   if (codec !== undefined && !hasMethod(codec, "parse")) {
     throw new NotRun("refused", { cause: "codec must have a parse(text) method, and may have stringify(result)" });
@@ -68,7 +68,7 @@ export async function onceStored(client: IdempotencyCalls, call: StoredCall): Pr
   const address: Address = { namespace, stream, operation, key: idText(call.key) };
   const lapsePolicy = repeatable ? "takeOver" : "hold";
   const { current, released, opaque } = asked(fingerprint);
-  const scope: TransactionScope = { operation, codec, canRetry: Boolean(repeatable), ledger: undefined };
+  const scope: TransactionScope = { operation, codec, canRetry: Boolean(repeatable), ledger: undefined, hasResponded };
   const hooks: RunHooks = {
     // With `ask`, a request that timed out needs the rest of the lease to arrive before the provider is queried.
     endsLease: (error) => scope.canRetry && ask === undefined && !(error instanceof StillRunning),

@@ -26,7 +26,7 @@ export function workflow(client: IdempotencyCalls, { name, instance, options }: 
   return {
     async step(step, effect, own) {
       if (name.includes("/")) {
-        throw new NotRun("refused", { cause: `a workflow name must not contain a slash: ${JSON.stringify(name)}` });
+        throw new NotRun("refused", { cause: `a workflow name must have no slash, but is ${JSON.stringify(name)}` });
       }
       const operation = `${name}/${step}`;
       return once(client, { operation, key: instance, effect, options: { ...options, ...own } });

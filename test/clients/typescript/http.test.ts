@@ -1,10 +1,12 @@
 import { once } from "node:events";
 import { type ClientRequest, createServer, type IncomingMessage, type RequestListener, request } from "node:http";
 import type { AddressInfo } from "node:net";
+import { DatabaseSync } from "node:sqlite";
 import { text } from "node:stream/consumers";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { Fatal, Retryable } from "../../../clients/typescript/src/effect-errors.ts";
-import { idempotencyKey } from "../../../clients/typescript/src/express.ts";
+import { attemptOf, idempotencyKey } from "../../../clients/typescript/src/express.ts";
+import { SCHEMA } from "../../../clients/typescript/src/index.ts";
 import { type Lab, openLab } from "./lab.ts";
 
 let lab: Lab;
@@ -126,6 +128,19 @@ describe("a handler of node:http", () => {
       await lab.advance(10);
     }
     expect(ran).toBe(runs);
+  });
+
+  it("has its response discarded if a synchronous transaction rolls back after it", async () => {
+    using database = new DatabaseSync(":memory:");
+    database.exec(SCHEMA);
+    const { begin } = await serve((asked, response) =>
+      attemptOf(asked)?.inTx(database, () => {
+        response.end("paid");
+        throw new Error("injected");
+      }),
+    );
+    await expect(answerTo(begin("rolled-back").end())).rejects.toThrow("socket hang up");
+    expect(await answerTo(begin("rolled-back").end())).toMatchObject({ status: 409 });
   });
 
   it("gets no request that cannot be guarded", async () => {

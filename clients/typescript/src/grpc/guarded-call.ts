@@ -122,7 +122,8 @@ export class GuardedCall {
       this.#deliver();
       return judged(this.#method, await this.#answer.promise);
     };
-    const ended = await onceStored(this.#guard.onceward, { ...once, options, effect, isFailure });
+    const hasResponded = () => this.#send !== undefined;
+    const ended = await onceStored(this.#guard.onceward, { ...once, options, effect, isFailure, hasResponded });
     if (ended.replayed) this.#repeat(repeated(this.#method, ended));
   }
 

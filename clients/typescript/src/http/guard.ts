@@ -55,6 +55,8 @@ export interface Exchange<Request> {
   digest(): Promise<Uint8Array>;
   /** Runs the handler, and holds back its response. Rejects if the handler fails without a response. */
   handle(attempt: OnceAttempt): Promise<Handled>;
+  /** For frameworks in which a handler responds before it returns. */
+  readonly hasResponded?: () => boolean;
 }
 
 /** What a service gives to its middleware. */
@@ -121,7 +123,7 @@ async function runOnce<Request>(
   keyed: Keyed,
 ): Promise<Answer | undefined> {
   const { required: _, bodyMemoryBytes: __, bodyTimeoutMs: ___, ambiguous = "hold", ...given } = guard.options;
-  const { head, signal } = exchange;
+  const { head, signal, hasResponded } = exchange;
   const left = new AbortController();
   let hasRun = false;
   const leave = () => hasRun || left.abort(new Error("the client disconnected"));
@@ -140,7 +142,7 @@ async function runOnce<Request>(
   try {
     for await (const key of hopKeys(guard.onceward, head, keyed, options)) {
       // The path is in the fingerprint. What a router calls it would change with the place of the middleware.
-      const call = { operation: head.method, key, effect, options, isFailure };
+      const call = { operation: head.method, key, effect, options, isFailure, hasResponded };
       const ended = await onceStored(guard.onceward, call).catch((error: unknown) => {
         if (hasRun || !isMismatch(error)) throw error;
       });

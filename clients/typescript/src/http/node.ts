@@ -48,13 +48,14 @@ export async function serveNode<Request>(guard: Guard<Request>, exchange: NodeEx
   response.once("close", leave);
   if (response.destroyed) leave();
   let held: HeldAnswer | undefined;
+  const hasResponded = () => held?.hasEnded === true;
   let running: Promise<unknown> | undefined;
   const handle = async (attempt: OnceAttempt): Promise<Handled> => {
     response.off("close", leave);
     attempts.set(request, attempt);
     let error: unknown;
     errorListeners.set(request, (reported) => {
-      if (!held?.hasEnded) error = reported; // a later error does not undo the response
+      if (!hasResponded()) error = reported; // a later error does not undo the response
     });
     held = new HeldAnswer(response, exchange.headers());
     const { ended } = held;
@@ -64,7 +65,8 @@ export async function serveNode<Request>(guard: Guard<Request>, exchange: NodeEx
     return { answer, error, isAmbiguous: answer.status === exchange.timeoutStatus };
   };
   try {
-    const answer = await serveOnce(guard, { asked, digest, head: headOf(request), signal: left.signal, handle });
+    const head = headOf(request);
+    const answer = await serveOnce(guard, { asked, digest, head, signal: left.signal, handle, hasResponded });
     if (answer !== undefined) exchange.send(answer);
   } catch (error) {
     if (held === undefined || !(error instanceof RolledBack)) throw error;

@@ -43,6 +43,18 @@ const LEFT_OPEN_MAX = 50_000;
 export class Ledger {
   readonly #entries = new Map<string, Entry[]>();
   readonly #running = new Set<Promise<TransactionState>>();
+  readonly #hasResponded: () => boolean;
+  #failedAfterResponse = false;
+
+  constructor(hasResponded = () => false) {
+    this.#hasResponded = hasResponded;
+  }
+
+  /** Records that `inTx` or `onceIn` has thrown. A response from before the error cannot reflect it. */
+  abandon(entry: Entry | undefined): void {
+    if (entry !== undefined) entry.isAbandoned = true;
+    this.#failedAfterResponse ||= this.#hasResponded();
+  }
 
   /** Inserts the row or finds it. `callers` is the session, if the caller owns the transaction. */
   claim(row: EffectRow, callers?: Session): Maybe<Entry> {
@@ -112,7 +124,7 @@ export class Ledger {
         if (leftOpen.size > LEFT_OPEN_MAX) leftOpen.delete(leftOpen.keys().next().value ?? "");
       }
     }
-    return { open, isRolledBack };
+    return { open, isRolledBack: isRolledBack || this.#failedAfterResponse };
   }
 }
 

@@ -54,6 +54,8 @@ export interface TransactionScope extends Encoding {
   canRetry: boolean;
   /** Created by the first transaction. */
   ledger: Ledger | undefined;
+  /** Whether the handler has already produced its response, which it can do before it returns. */
+  readonly hasResponded?: (() => boolean) | undefined;
 }
 
 /** One call of `inTx`, `onceIn` or `firstTime`. */
@@ -70,7 +72,7 @@ type TxEffect = (tx?: object) => unknown;
 /** `idOf` gives the id of an effect, or of its part. */
 export function openTransactions(scope: TransactionScope, idOf: (part?: string) => string): Transactions {
   const use = (part: string | undefined): Use => {
-    scope.ledger ??= new Ledger();
+    scope.ledger ??= new Ledger(scope.hasResponded);
     // The codec describes the result of the whole effect.
     const encoding = part === undefined ? scope : { operation: scope.operation };
     return { id: idOf(part), encoding, ledger: scope.ledger, undone: (error) => undone(scope, error) };
@@ -96,8 +98,8 @@ function claim<T>(use: Use, session: Session, owner: "caller" | "client", next: 
   });
 }
 
-function abandon({ entry }: Use, error: unknown): never {
-  if (entry !== undefined) entry.isAbandoned = true;
+function abandon({ ledger, entry }: Use, error: unknown): never {
+  ledger.abandon(entry);
   throw error;
 }
 
