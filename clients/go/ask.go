@@ -23,7 +23,7 @@ func Ask[T any](ask func(ctx context.Context, attempt *Attempt) (result T, happe
 			if err != nil || !happened {
 				return Result{}, false, err
 			}
-			result, err := encode(value)
+			result, err := encode(attempt, value)
 			return result, true, err
 		}
 	}
@@ -50,7 +50,7 @@ func (c *Client) settle(
 		return nil, &NotRun{Outcome: Unresolved, Err: err}
 	}
 	request := &oncewardv1.CompleteRequest{
-		Kind: oncewardv1.CompleteRequest_RETRYABLE, Error: "the target says that it has not happened",
+		Kind: oncewardv1.CompleteRequest_RETRYABLE, Error: "Ask reported that the effect did not happen",
 		RetryAfterMs: uint64(runsAfter.Milliseconds()),
 	}
 	if happened {

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrLeaseLost is the cause of a context that ends because the attempt, or the lease, is somebody else's.
-var ErrLeaseLost = errors.New("onceward: the lease is lost")
+var ErrLeaseLost = errors.New("onceward: the lease was lost")
 
 // Attempt is one try at an effect.
 type Attempt struct {
@@ -28,12 +28,15 @@ type Attempt struct {
 	// Reached is where an earlier attempt had got to, nil where it had saved nothing.
 	Reached *Checkpoint
 
-	client    *Client
-	address   *oncewardv1.RecordAddress
-	tombstone time.Duration
-	detached  bool
-	rows      effectRows
-	ambiguous atomic.Bool
+	client       *Client
+	address      *oncewardv1.RecordAddress
+	tombstone    time.Duration
+	detached     bool
+	repeatable   bool
+	ordered      bool
+	hasAsk       bool
+	transactions transactions
+	ambiguous    atomic.Bool
 
 	mu        sync.Mutex
 	step      uint64
@@ -41,6 +44,8 @@ type Attempt struct {
 	heartbeat *time.Timer
 	lose      context.CancelCauseFunc
 	stopped   bool
+	// renewed is closed when the latest heartbeat has returned. It is nil before the first.
+	renewed chan struct{}
 }
 
 type attemptKey struct{}
@@ -68,6 +73,9 @@ func newAttempt(client *Client, s *settings, given *oncewardv1.Attempt) *Attempt
 		address:       s.begin.Address,
 		tombstone:     s.tombstone,
 		detached:      s.detached,
+		repeatable:    s.begin.LapsePolicy == oncewardv1.BeginRequest_TAKE_OVER,
+		ordered:       s.begin.Ordering != nil,
+		hasAsk:        s.ask != nil,
 		lease:         milliseconds(given.LeaseMs),
 		lose:          func(error) {},
 	}
@@ -88,9 +96,21 @@ func (a *Attempt) run(ctx context.Context, effect func(context.Context, *Attempt
 	defer lose(nil)
 	a.lose = lose
 	a.startHeartbeat(context.WithoutCancel(ctx))
-	defer a.stopHeartbeat()
+	unknown := true // Stays set if the effect panics.
+	defer func() {
+		renewed := a.stopHeartbeat()
+		if unknown && !errors.Is(context.Cause(running), ErrLeaseLost) {
+			a.endLease(ctx, renewed)
+		}
+	}()
 	result, err := effect(running, a)
-	if unencodable, found := err.(errUnencodable); found {
+	unencodable, isUnencodable := err.(errUnencodable)
+	succeeded := err == nil || isUnencodable
+	if succeeded && a.mayBeUncommitted(ctx) {
+		return nil
+	}
+	unknown = !succeeded && endingOf(err) == nil
+	if isUnencodable {
 		// It has run, so nobody may run it again: that it has a result which is not kept is said by its length.
 		err := a.store(ctx, &oncewardv1.Result{BodySize: 1})
 		return &NotStored{Outcome: Refused, Err: errors.Join(unencodable, err)}
@@ -101,6 +121,9 @@ func (a *Attempt) run(ctx context.Context, effect func(context.Context, *Attempt
 		}
 		if notStored := a.storeError(ctx, err); notStored != nil {
 			return fmt.Errorf("%w; %w", effectErrorOf(err), notStored)
+		}
+		if gone := (rowResultGone{}); errors.As(err, &gone) {
+			return gone.NotRun
 		}
 		return effectErrorOf(err)
 	}
@@ -152,16 +175,51 @@ func (a *Attempt) startHeartbeat(ctx context.Context) {
 	a.heartbeat = time.AfterFunc(a.lease/renewShare, func() { a.renew(ctx) })
 }
 
-func (a *Attempt) stopHeartbeat() {
+func (a *Attempt) stopHeartbeat() (renewed <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.stopped = true
 	if a.heartbeat != nil {
 		a.heartbeat.Stop()
 	}
+	return a.renewed
+}
+
+// endedLeaseMs is the shortest lease. A sidecar that does not know end_lease changes nothing when it gets this.
+const endedLeaseMs = 100
+
+// endLease lets the next attempt start immediately after an unknown outcome, if that is safe: a request to a provider
+// may still be in flight. If the call fails, the lease expires as usual.
+func (a *Attempt) endLease(ctx context.Context, renewed <-chan struct{}) {
+	if !a.repeatable || a.hasAsk || a.ambiguous.Load() || a.Unguarded {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+	defer cancel()
+	if renewed != nil {
+		select {
+		case <-renewed: // A heartbeat in flight would revive the lease.
+		case <-ctx.Done():
+			return
+		}
+	}
+	end := &oncewardv1.RenewRequest{Address: a.address, FencingToken: a.Token, LeaseMs: endedLeaseMs, EndLease: true}
+	_, _ = a.client.calls.send(ctx, &oncewardv1.SessionRequest{Call: &oncewardv1.SessionRequest_Renew{Renew: end}}, 0)
+}
+
+func (a *Attempt) warn(message string, attributes ...any) {
+	a.client.warnings.Warn(a.address.Operation, message, attributes...)
 }
 
 func (a *Attempt) renew(ctx context.Context) {
+	a.mu.Lock()
+	if a.stopped {
+		a.mu.Unlock()
+		return
+	}
+	a.renewed = make(chan struct{})
+	defer close(a.renewed)
+	a.mu.Unlock()
 	renew := &oncewardv1.RenewRequest{Address: a.address, FencingToken: a.Token}
 	call := &oncewardv1.SessionRequest{Call: &oncewardv1.SessionRequest_Renew{Renew: renew}}
 	ctx, cancel := context.WithTimeout(ctx, a.lease/renewShare)

@@ -67,7 +67,7 @@ func messageOf(calls []*pendingCall, id uint64) *oncewardv1.SessionRequest {
 	return message
 }
 
-var errUnreadable = errors.New("onceward: the sidecar gave another number of answers than it was asked for")
+var errUnreadable = errors.New("onceward: the sidecar's batch response has the wrong number of items")
 
 // answersOf takes a message apart into the answers to so many calls.
 func answersOf(response *oncewardv1.SessionResponse, calls int) []callAnswer {

@@ -53,8 +53,8 @@ func interrupted(ctx context.Context, response *oncewardv1.BeginResponse) error 
 	pause := milliseconds(response.RetryAfterMs)
 	err := context.Cause(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("the deadline of the context is shorter than what is left of its lease: "+
-			"set a later one, or a shorter lease with onceward.LeaseTime: %w", err)
+		err = fmt.Errorf("the context's deadline expired before that attempt's lease: "+
+			"set a later deadline, or a shorter lease with onceward.LeaseTime: %w", err)
 	}
 	return &NotRun{Outcome: InProgress, RetryAfter: pause, Err: err}
 }

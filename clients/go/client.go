@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/onceward/onceward/clients/go/internal/shared"
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -26,10 +27,12 @@ const (
 
 // Client asks a sidecar. It is safe for use by several goroutines.
 type Client struct {
-	calls    *transport
-	leases   oncewardv1.LeaseServiceClient
-	defaults []Option
-	close    func() error
+	calls     *transport
+	leases    oncewardv1.LeaseServiceClient
+	sequences oncewardv1.SequenceServiceClient
+	warnings  shared.Warnings
+	defaults  []Option
+	close     func() error
 	// cleaning is read-locked by whoever stores how an effect ended, or gives back what a caller has left behind.
 	cleaning sync.RWMutex
 }
@@ -38,10 +41,11 @@ type Client struct {
 // the client, unless the call says otherwise.
 func New(conn grpc.ClientConnInterface, defaults ...Option) *Client {
 	return &Client{
-		calls:    newTransport(oncewardv1.NewIdempotencyServiceClient(conn)),
-		leases:   oncewardv1.NewLeaseServiceClient(conn),
-		defaults: defaults,
-		close:    func() error { return nil },
+		calls:     newTransport(oncewardv1.NewIdempotencyServiceClient(conn)),
+		leases:    oncewardv1.NewLeaseServiceClient(conn),
+		sequences: oncewardv1.NewSequenceServiceClient(conn),
+		defaults:  defaults,
+		close:     func() error { return nil },
 	}
 }
 
@@ -53,17 +57,17 @@ func Dial(ctx context.Context, defaults ...Option) (*Client, error) {
 		address = defaultAddress
 	}
 	if scheme, rest, found := strings.Cut(address, "://"); found && strings.HasPrefix(scheme, "http") {
-		return nil, fmt.Errorf("onceward: the sidecar speaks gRPC: ONCEWARD_ADDRESS is %s, and has to be %s",
+		return nil, fmt.Errorf("onceward: the sidecar uses gRPC, not HTTP: change ONCEWARD_ADDRESS from %s to %s",
 			address, strings.TrimRight(rest, "/"))
 	}
 	// The sidecar stands beside the service: no proxy is on the way.
 	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	if err != nil {
-		return nil, fmt.Errorf("onceward: ONCEWARD_ADDRESS has to be host:port or unix:/path, and is %q: %w", address, err)
+		return nil, fmt.Errorf("onceward: ONCEWARD_ADDRESS must be host:port or unix:/path, got %q: %w", address, err)
 	}
 	if err := waitForAnswer(ctx, conn); err != nil {
 		conn.Close()
-		return nil, fmt.Errorf("onceward: no sidecar answers at %s; start one with `onceward serve`, or set "+
+		return nil, fmt.Errorf("onceward: cannot reach a sidecar at %s; start one with `onceward serve`, or set "+
 			"ONCEWARD_ADDRESS: %w", address, err)
 	}
 	client := New(conn, defaults...)

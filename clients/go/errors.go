@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/onceward/onceward/clients/go/internal/shared"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -64,7 +65,7 @@ type NotRun struct {
 func (e *NotRun) Error() string {
 	text := "onceward: the effect was not run: " + explanations[e.Outcome]
 	if e.RetryAfter > 0 {
-		text += fmt.Sprintf("; try again in %v", e.RetryAfter)
+		text += fmt.Sprintf("; retry in %v", e.RetryAfter)
 	}
 	if e.Err != nil {
 		text += ": " + strings.TrimPrefix(e.Err.Error(), "onceward: ")
@@ -93,27 +94,32 @@ func (e *NotStored) Unwrap() error { return e.Err }
 
 var explanations = map[Outcome]string{
 	InProgress: "another attempt is running",
-	BackingOff: "the last attempt asked for a pause",
-	Mismatch:   "the key was used for another request",
-	Unresolved: "it may have happened, and an operator has to find out, with onceward resolve",
-	Failed:     "it has failed for good before",
-	ResultGone: "it has happened, and its result cannot be given",
-	Stale:      "its stream is past this place",
-	Gap:        "an earlier place of its stream has to come first",
-	Conflict:   "its place in the stream belongs to another key",
-	Refused:    "the call is wrong",
-	NoAnswer:   "the sidecar could not answer",
-	Unknown:    "the sidecar said something that this version of the client does not know",
-	Fenced:     "another attempt took over, and the effect may have happened twice",
-	NotFound:   "its record is gone",
-	Differs:    "another result had been stored before",
+	BackingOff: "the backoff after the last attempt has not expired",
+	Mismatch:   "the key was already used for a different request",
+	Unresolved: "the outcome of an earlier attempt is unknown; an operator must run `onceward resolve`",
+	Failed:     "an earlier attempt failed permanently",
+	ResultGone: "it already succeeded, but its result is unavailable",
+	Stale:      "the stream is already past this sequence number",
+	Gap:        "an earlier sequence number of the stream is missing",
+	Conflict:   "the sequence number belongs to another key",
+	Refused:    "the call is invalid",
+	NoAnswer:   "the sidecar did not respond",
+	Unknown:    "the sidecar returned an unrecognized outcome; upgrade the client",
+	Fenced:     "another attempt took over, so the effect may have run twice",
+	NotFound:   "the record no longer exists",
+	Differs:    "a different result was already stored",
 }
 
 // ending is what an effect says of its own error.
 type ending struct {
-	err   error
-	fatal bool
-	after time.Duration
+	err       error
+	fatal     bool
+	after     time.Duration
+	automatic bool
+}
+
+func (e *ending) Classification() shared.Classification {
+	return shared.Classification{Fatal: e.fatal, Automatic: e.automatic, Pause: e.after}
 }
 
 func (e *ending) Error() string { return e.err.Error() }
@@ -164,7 +170,7 @@ func (e effectError) Is(target error) bool { return errors.Is(e.error, target) }
 
 func (e effectError) As(target any) bool {
 	switch target.(type) {
-	case **ending, **NotRun, **NotStored:
+	case **ending, **NotRun, **NotStored, *shared.Classified, *rowResultGone:
 		return false
 	default:
 		return errors.As(e.error, target)

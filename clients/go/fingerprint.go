@@ -2,6 +2,7 @@ package onceward
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding"
 	"encoding/json"
 	"fmt"
@@ -9,7 +10,26 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf16"
+
+	"github.com/onceward/onceward/clients/go/internal/codec"
+	"github.com/onceward/onceward/clients/go/internal/shared"
 )
+
+func fingerprintPayloads(value any) (shared.Fingerprint, error) {
+	if given, found := value.(shared.Fingerprint); found {
+		return given, nil
+	}
+	payload, err := canonical(value)
+	if err != nil {
+		return shared.Fingerprint{}, err
+	}
+	if hidden := codec.Hidden(value); hidden != "" {
+		// Unexported fields may hold secrets, so only their digest is sent.
+		current := fmt.Appendf(nil, "%s\n%x", payload, sha256.Sum256([]byte(hidden)))
+		return shared.Fingerprint{Current: current, Previous: payload}, nil
+	}
+	return shared.Fingerprint{Current: payload}, nil
+}
 
 // canonical returns the bytes that a value's fingerprint is made of: text and bytes as they are, anything else as RFC
 // 8785 writes it, with integers in full.
@@ -29,20 +49,20 @@ func canonical(value any) ([]byte, error) {
 	}
 	encoded, err := json.Marshal(value)
 	if err != nil {
-		return nil, fmt.Errorf("onceward: a fingerprint is made of what encoding/json can write: %w", err)
+		return nil, fmt.Errorf("onceward: cannot encode the fingerprint as JSON: %w", err)
 	}
 	decoder := json.NewDecoder(bytes.NewReader(encoded))
 	decoder.UseNumber()
 	var plain any
 	if err := decoder.Decode(&plain); err != nil {
-		return nil, fmt.Errorf("onceward: a fingerprint is made of JSON: %w", err)
+		return nil, fmt.Errorf("onceward: the fingerprint is not valid JSON: %w", err)
 	}
 	return appendCanonical(nil, plain)
 }
 
 func fractionError(where string) error {
-	return fmt.Errorf("onceward: %s is a fraction, which languages write differently: "+
-		"leave it out of the fingerprint, or pass it as text or in the smallest unit", where)
+	return fmt.Errorf("onceward: %s is a floating-point number, which languages format differently: "+
+		"omit it from the fingerprint, or pass it as a string or an integer such as cents", where)
 }
 
 func appendCanonical(to []byte, value any) ([]byte, error) {
@@ -76,7 +96,7 @@ func appendCanonical(to []byte, value any) ([]byte, error) {
 	case map[string]any:
 		return appendObject(to, value)
 	default:
-		return nil, fmt.Errorf("onceward: %T is no JSON", value)
+		return nil, fmt.Errorf("onceward: %T is not a JSON type", value)
 	}
 }
 

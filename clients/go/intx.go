@@ -4,68 +4,93 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"strings"
 )
 
-// failedPrefix begins the result of an effect that has failed for good. No JSON begins so.
-const failedPrefix = "failed: "
-
-// InTx runs the effect in a transaction of its own if it has not happened yet, and returns what it returned then. The
-// transaction is committed or rolled back as a whole, and the row in it says whether it was, so every error of it is
-// [Retryable], unless the effect says [Fatal]: then the row alone is written, and no attempt runs the effect any more.
-// With [Repeatable] the effect happens once whatever crashes.
+// InTx runs the effect in a new transaction, together with a row that stores its result. If an earlier attempt has
+// committed that row, InTx returns the stored result instead. The effect must write through tx, and must not commit or
+// roll back. Give each transaction of one effect its own part name.
 //
-// That is said of the transaction alone: see [Attempt.AmbiguousFromHere].
+// Under [Repeatable] an error is [Retryable], unless [Attempt.AmbiguousFromHere] was called. Otherwise it leaves the
+// outcome unknown. After a [Fatal] error only the row is written, so that no other attempt runs the effect.
 func InTx[T any](
 	ctx context.Context, attempt *Attempt, db *sql.DB, effect func(ctx context.Context, tx *sql.Tx) (T, error),
 	part ...string,
 ) (T, error) {
-	tx, err := db.BeginTx(ctx, nil)
-	if err != nil {
-		var none T
-		return none, attempt.undone(err)
+	return InTxWith(ctx, attempt, db, func(ctx context.Context) (*sql.Tx, Tx, error) {
+		tx, err := db.BeginTx(ctx, nil)
+		return tx, tx, err
+	}, effect, part...)
+}
+
+// runningTx is the context key that marks the inside of an InTx.
+type runningTx struct {
+	pool any
+	id   string
+}
+
+// InTxWith is [InTx] for any database library or isolation level. begin starts a new top-level transaction, and returns
+// the handle to pass to the effect and the same transaction as a [Tx]. pool is a pointer to the connection pool; it is
+// only compared, to reject a nested call that would deadlock.
+func InTxWith[T, Handle any](
+	ctx context.Context, attempt *Attempt, pool any, begin func(context.Context) (Handle, Tx, error),
+	effect func(ctx context.Context, tx Handle) (T, error), part ...string,
+) (T, error) {
+	var value T
+	if attempt == nil {
+		return value, errNoAttempt
 	}
-	defer tx.Rollback()
-	run := func(ctx context.Context) (T, error) { return effect(ctx, tx) }
-	value, err := OnceIn(ctx, attempt, tx, run, part...)
-	if err == nil {
-		err = tx.Commit()
+	running := runningTx{pool, attempt.DownstreamKey(part...)}
+	if ctx.Value(running) != nil {
+		return value, attempt.undone(errUnnamedParts)
 	}
-	switch said := endingOf(err); {
-	case said == nil:
-		err = attempt.undone(err)
-	case said.fatal:
-		_ = tx.Rollback()
-		err = attempt.noteFailure(ctx, db, err, part)
+	ctx = context.WithValue(ctx, running, true)
+	err := transact(ctx, attempt, begin, part, func(handle Handle, row *effectRow) (err error) {
+		value, err = runOrRead(ctx, attempt, row, func(ctx context.Context) (T, error) { return effect(ctx, handle) })
+		return err
+	})
+	if said := endingOf(err); said != nil && said.fatal {
+		save := func(_ Handle, row *effectRow) error { return attempt.saveFailure(ctx, row, err) }
+		if err := transact(ctx, attempt, begin, part, save); err != nil {
+			return value, err
+		}
 	}
 	return value, err
 }
 
-// noteFailure writes the row without the effect, so that an earlier attempt that is only slow does not run it. It
-// returns the error, or another one where the row is not written, or says that the effect has happened.
-func (a *Attempt) noteFailure(ctx context.Context, db *sql.DB, failed error, part []string) error {
-	tx, err := db.BeginTx(ctx, nil)
+// transact begins a transaction, inserts the effect's row, runs work and commits.
+func transact[Handle any](
+	ctx context.Context, a *Attempt, begin func(context.Context) (Handle, Tx, error), part []string,
+	work func(Handle, *effectRow) error,
+) error {
+	handle, tx, err := begin(ctx)
 	if err != nil {
 		return a.undone(err)
 	}
 	defer tx.Rollback()
-	first, mysql, err := a.insert(ctx, tx, part)
+	row, err := a.insert(ctx, tx, part)
 	if err != nil {
 		return err
 	}
-	id := a.DownstreamKey(part...)
-	if !first {
-		if _, err := readResult[any](ctx, a, tx, id, mysql); endingOf(err) != nil {
-			return err
-		}
-		return a.undone(errors.New("onceward: the effect has failed, but had happened in another attempt"))
+	if err = work(handle, row); err == nil {
+		err = tx.Commit()
+	} else if isTxDone(tx.Rollback()) && ctx.Err() == nil {
+		return fmt.Errorf("%w: %w", errTxEnded, effectErrorOf(err))
 	}
-	reason := strings.ReplaceAll(plain(failed.Error()), "\x00", "")
-	if err := a.keepResult(ctx, tx, id, mysql, failedPrefix+reason); err != nil {
+	if err != nil {
+		a.transactions.forget(row)
+	}
+	return a.undone(err)
+}
+
+// saveFailure stores a fatal error in the row, so that an earlier attempt that is only slow does not run the effect.
+func (a *Attempt) saveFailure(ctx context.Context, row *effectRow, failed error) error {
+	if row.first {
+		return row.save(ctx, failedPrefix+strings.ReplaceAll(plain(failed.Error()), "\x00", ""))
+	}
+	if _, err := readResult[any](ctx, a, row); err != nil {
 		return err
 	}
-	if err := tx.Commit(); err != nil {
-		return a.undone(err)
-	}
-	return failed
+	return errors.New("onceward: the effect failed in this attempt, but another attempt has committed it")
 }

@@ -126,7 +126,7 @@ func (c *Client) keepLease(
 			continue
 		}
 		if response.Outcome != oncewardv1.LeaseServiceRenewResponse_RENEWED {
-			lose(fmt.Errorf("%w: it was taken by another holder, or taken away", ErrLeaseLost))
+			lose(fmt.Errorf("%w: it was revoked or acquired by another holder", ErrLeaseLost))
 			return
 		}
 		validity = milliseconds(response.ValidityMs)

@@ -2,11 +2,11 @@ package onceward
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
+	"google.golang.org/protobuf/proto"
 )
 
 // Result is an effect's result as it is stored. Once keeps any other type as JSON; an effect that returns a Result
@@ -41,47 +41,12 @@ func Once[T any](
 			return Result{}, err
 		}
 		ran = true
-		return encode(value)
+		return encode(attempt, value)
 	}, options)
 	if ran || err != nil {
 		return value, err
 	}
 	return decode[T](stored)
-}
-
-// errUnencodable is the error of a result that cannot be stored. The effect has run all the same.
-type errUnencodable struct{ error }
-
-func encode(value any) (Result, error) {
-	if result, ok := value.(Result); ok {
-		return result, nil
-	}
-	body, err := json.Marshal(value)
-	if err != nil {
-		return Result{}, errUnencodable{err}
-	}
-	return Result{Body: body, ContentType: "application/json"}, nil
-}
-
-func decode[T any](record *oncewardv1.Record) (T, error) {
-	var value T
-	stored := record.GetResult()
-	switch target := any(&value).(type) {
-	case *struct{}:
-		return value, nil
-	case *Result:
-		if !record.GetResultOmitted() {
-			*target = Result{Body: stored.GetBody(), ContentType: stored.GetContentType(), Metadata: stored.GetMetadata()}
-			return value, nil
-		}
-	}
-	if record.GetResultOmitted() {
-		return value, &NotRun{Outcome: ResultGone}
-	}
-	if err := json.Unmarshal(stored.GetBody(), &value); err != nil {
-		return value, &NotRun{Outcome: ResultGone, Err: fmt.Errorf("it is no %T: %w", value, err)}
-	}
-	return value, nil
 }
 
 // run is Once on results as they are stored. The record is set where the effect has run before.
@@ -95,6 +60,11 @@ func (c *Client) run(
 	}
 	ctx = settings.traced(ctx)
 	response, err := c.begin(ctx, settings)
+	if err == nil && response.Outcome == oncewardv1.BeginResponse_MISMATCH && settings.previousFingerprint != nil {
+		settings.begin = proto.CloneOf(settings.begin)
+		settings.begin.Fingerprint = fingerprintOf(settings.previousFingerprint)
+		response, err = c.begin(ctx, settings)
+	}
 	if err == nil && response.Outcome == oncewardv1.BeginResponse_UNRESOLVED && settings.ask != nil {
 		response, err = c.settle(ctx, settings, response)
 	}

@@ -35,6 +35,8 @@ type settings struct {
 	ask         func(context.Context, *Attempt) (Result, bool, error)
 	traceparent func(context.Context) string
 	faults      []error
+	// previousFingerprint is set if earlier releases computed a different one for this request.
+	previousFingerprint []byte
 }
 
 // Namespace names the team, service or tenant that the keys belong to, instead of "default".
@@ -53,12 +55,18 @@ func Repeatable() Option {
 // Bytes and text count as they are. Any other value is taken as encoding/json writes it, with its members in order, and
 // has the same fingerprint in every language. Leave out what differs between two tries, such as the time of sending.
 // Fractions are refused, since languages write them differently: pass an amount in cents, or as text.
+//
+// A struct with only unexported fields counts by those fields, in a form that is specific to Go.
 func Fingerprint(value any) Option {
 	return func(s *settings) {
-		payload, err := canonical(value)
+		payloads, err := fingerprintPayloads(value)
 		s.faults = append(s.faults, err)
-		s.begin.Fingerprint = &oncewardv1.Fingerprint{Source: &oncewardv1.Fingerprint_Payload{Payload: payload}}
+		s.begin.Fingerprint, s.previousFingerprint = fingerprintOf(payloads.Current), payloads.Previous
 	}
+}
+
+func fingerprintOf(payload []byte) *oncewardv1.Fingerprint {
+	return &oncewardv1.Fingerprint{Source: &oncewardv1.Fingerprint_Payload{Payload: payload}}
 }
 
 // Wait is how long a duplicate waits while the attempt of another caller runs: 10 s unless said otherwise, 0 for not at
@@ -126,7 +134,7 @@ func Traceparent(get func(context.Context) string) Option {
 
 func (s *settings) milliseconds(name string, duration time.Duration) uint64 {
 	if duration < time.Millisecond {
-		s.faults = append(s.faults, fmt.Errorf("onceward: %s is %v, and has to be at least 1ms", name, duration))
+		s.faults = append(s.faults, fmt.Errorf("onceward: %s must be at least 1ms, got %v", name, duration))
 		return 0
 	}
 	return uint64(duration.Milliseconds())
@@ -135,8 +143,8 @@ func (s *settings) milliseconds(name string, duration time.Duration) uint64 {
 // owner tells people which process holds an attempt.
 var owner, _ = os.Hostname()
 
-// settingsOf returns what a call asks for, or everything that is wrong with it.
-func (c *Client) settingsOf(operation, key string, options []Option) (*settings, error) {
+// apply combines the defaults, the options of the client and the options of a call.
+func (c *Client) apply(operation, key string, options []Option) *settings {
 	s := &settings{
 		wait: defaultWait,
 		begin: &oncewardv1.BeginRequest{
@@ -152,8 +160,14 @@ func (c *Client) settingsOf(operation, key string, options []Option) (*settings,
 	for _, option := range options {
 		option(s)
 	}
+	return s
+}
+
+// settingsOf returns what a call asks for, or everything that is wrong with it.
+func (c *Client) settingsOf(operation, key string, options []Option) (*settings, error) {
+	s := c.apply(operation, key, options)
 	if key == "" {
-		s.faults = append(s.faults, errors.New("onceward: the key is empty: give the id of the request or the message"))
+		s.faults = append(s.faults, errors.New("onceward: the key is empty: pass the ID of the request or message"))
 	}
 	s.check("namespace", s.begin.Address.Namespace, namespaceMax)
 	s.check("key", key, keyMax)
@@ -164,7 +178,7 @@ func (c *Client) settingsOf(operation, key string, options []Option) (*settings,
 
 func (s *settings) check(name, text string, maximum int) {
 	if len(text) > maximum {
-		s.faults = append(s.faults, fmt.Errorf("onceward: the %s has %d bytes, and may have %d: use a hash of it",
+		s.faults = append(s.faults, fmt.Errorf("onceward: the %s is %d bytes long, the limit is %d: use a hash of it",
 			name, len(text), maximum))
 	}
 	if !utf8.ValidString(text) {

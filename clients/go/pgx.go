@@ -4,6 +4,9 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"reflect"
+	"strings"
+	"sync"
 )
 
 // pgxLike is pgx.Tx, as far as it is used here: this module does not depend on pgx.
@@ -28,8 +31,41 @@ func (t pgxTx[Tag, Row]) ExecContext(ctx context.Context, query string, args ...
 	return driver.RowsAffected(tag.RowsAffected()), err
 }
 
-func (t pgxTx[Tag, Row]) scan(ctx context.Context, query, id string, to any) error {
-	return t.tx.QueryRow(ctx, query, id).Scan(to)
+// pgxAdapter is any pgxTx.
+type pgxAdapter interface {
+	scan(ctx context.Context, to any, query string, args ...any) error
+	outermost(ctx context.Context) Tx
+}
+
+func (t pgxTx[Tag, Row]) scan(ctx context.Context, to any, query string, args ...any) error {
+	return t.tx.QueryRow(ctx, query, args...).Scan(to)
+}
+
+// topLevelTypes are the implementations of pgx.Tx that are known not to be savepoints.
+var topLevelTypes sync.Map
+
+// outermost returns a Tx that stays open until the real transaction ends. A nested pgx.Tx is a savepoint, and reports
+// that it is closed once released; a second savepoint that is never closed keeps forwarding to the real transaction.
+func (t pgxTx[Tag, Row]) outermost(ctx context.Context) Tx {
+	kind := reflect.TypeOf(t.tx)
+	if _, known := topLevelTypes.Load(kind); known {
+		return t
+	}
+	// Begin returns pgx.Tx, which this module cannot name.
+	begin := reflect.ValueOf(t.tx).MethodByName("Begin")
+	if !begin.IsValid() || begin.Type().NumIn() != 1 || begin.Type().NumOut() != 2 {
+		return t
+	}
+	savepoint, begun := begin.Call([]reflect.Value{reflect.ValueOf(ctx)})[0].Interface().(pgxLike[Tag, Row])
+	if !begun {
+		return t
+	}
+	// Only pgx's own types are remembered: an application's wrapper may hold a savepoint next time.
+	if reflect.TypeOf(savepoint) != kind && kind.Kind() == reflect.Pointer &&
+		strings.HasPrefix(kind.Elem().PkgPath(), "github.com/jackc/pgx") {
+		topLevelTypes.Store(kind, true)
+	}
+	return pgxTx[Tag, Row]{savepoint}
 }
 
 func (t pgxTx[Tag, Row]) Commit() error   { return t.tx.Commit(context.Background()) }

@@ -15,7 +15,7 @@ import (
 // streamAge is when the next call opens another stream, since a proxy spreads streams over sidecars, not messages.
 const streamAge = 30 * time.Second
 
-var errStreamEnded = status.Error(codes.Unavailable, "the stream ended before the answer")
+var errStreamEnded = status.Error(codes.Unavailable, "the stream closed before the response arrived")
 
 // pendingCall is a call without an answer.
 type pendingCall struct {

@@ -10,6 +10,7 @@ import (
 
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -51,10 +52,23 @@ func (t *transport) close() {
 func (t *transport) ask(
 	ctx context.Context, request *oncewardv1.SessionRequest, try time.Duration,
 ) (*oncewardv1.SessionResponse, error) {
+	return withRetries(ctx, func() (*oncewardv1.SessionResponse, error) { return t.send(ctx, request, try) })
+}
+
+// unary makes an idempotent call outside the stream, with retries for up to callTimeout.
+func unary[Request, Response any](
+	ctx context.Context, call func(context.Context, Request, ...grpc.CallOption) (*Response, error), request Request,
+) (*Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return withRetries(ctx, func() (*Response, error) { return call(ctx, request) })
+}
+
+func withRetries[Response any](ctx context.Context, send func() (*Response, error)) (*Response, error) {
 	ceiling := pauseFirst
 	var before error
 	for {
-		response, err := t.send(ctx, request, try)
+		response, err := send()
 		if err != nil && ctx.Err() != nil && before != nil {
 			return nil, before // It says more than that the time is over.
 		}

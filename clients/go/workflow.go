@@ -18,7 +18,7 @@ type Workflow struct {
 func (c *Client) Workflow(name, instance string, options ...Option) Workflow {
 	if strings.Contains(name, "/") {
 		options = append(options, func(s *settings) {
-			s.faults = append(s.faults, fmt.Errorf("onceward: the name of a workflow has no slash, and is %q", name))
+			s.faults = append(s.faults, fmt.Errorf("onceward: the workflow name %q must not contain a slash", name))
 		})
 	}
 	return Workflow{client: c, name: name, instance: instance, options: options}

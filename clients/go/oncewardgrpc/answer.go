@@ -43,7 +43,7 @@ func (c *call) run(ctx context.Context, _ *onceward.Attempt) (onceward.Result, e
 	case codes.OK:
 		message, found := c.response.(proto.Message)
 		if !found {
-			return onceward.Result{}, fmt.Errorf("the handler answered with %T, which is no message", c.response)
+			return onceward.Result{}, fmt.Errorf("the handler returned %T, which is not a protobuf message", c.response)
 		}
 		return resultOf(message)
 	case codes.Unauthenticated, codes.Aborted, codes.ResourceExhausted:

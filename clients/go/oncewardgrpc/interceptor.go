@@ -84,7 +84,7 @@ func UnaryServerInterceptor(
 		message := request.(proto.Message)
 		key, owner := method.key(message), scope(ctx)
 		if key == "" || owner == "" {
-			return nil, status.Error(codes.InvalidArgument, "the call needs an idempotency key, and has to say whose it is")
+			return nil, status.Error(codes.InvalidArgument, "the call needs an idempotency key and a caller identity")
 		}
 		if len(key) > keyMax {
 			return nil, status.Errorf(codes.InvalidArgument,

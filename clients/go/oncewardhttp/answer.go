@@ -1,11 +1,8 @@
 package oncewardhttp
 
 import (
-	"bytes"
-	"context"
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
 	"math"
 	"net/http"
 	"slices"
@@ -15,116 +12,13 @@ import (
 	"unicode/utf8"
 
 	"github.com/onceward/onceward/clients/go"
+	"github.com/onceward/onceward/clients/go/internal/shared"
 )
-
-// answerMax is the longest answer that waits until it is stored. A longer one is sent while it is written, and not
-// kept.
-const answerMax = 1 << 20
-
-// atOnce is the pause after an answer that asks for another request: when to send it is said there, if at all.
-const atOnce = time.Millisecond
 
 // notStored are headers that belong to one answer or one caller.
 var notStored = []string{
 	"Authorization", "Connection", "Content-Length", "Date", "Keep-Alive", "Proxy-Authenticate", "Set-Cookie", "Trailer",
 	"Transfer-Encoding", "Upgrade", "Www-Authenticate",
-}
-
-// recorder keeps an answer until it is stored. What flushes its answer is a stream, and passes.
-type recorder struct {
-	to       http.ResponseWriter
-	header   http.Header
-	status   int
-	body     bytes.Buffer
-	streams  bool
-	ran      bool
-	panicked any
-}
-
-func (r *recorder) Header() http.Header { return r.header }
-
-func (r *recorder) WriteHeader(status int) {
-	if r.status == 0 && status >= http.StatusOK {
-		r.status = status
-	}
-}
-
-func (r *recorder) Write(data []byte) (int, error) {
-	r.WriteHeader(http.StatusOK)
-	if !r.streams && r.body.Len()+len(data) > answerMax {
-		r.Flush()
-	}
-	if r.streams {
-		return r.to.Write(data)
-	}
-	return r.body.Write(data)
-}
-
-// Flush sends what is there, and from then on everything as it comes.
-func (r *recorder) Flush() {
-	if !r.streams {
-		r.WriteHeader(http.StatusOK)
-		r.finish()
-		r.streams = true
-	}
-	_ = http.NewResponseController(r.to).Flush()
-}
-
-// SetReadDeadline and SetWriteDeadline are for http.ResponseController. It cannot hijack the connection, since what is
-// then written is no answer that could be repeated.
-func (r *recorder) SetReadDeadline(deadline time.Time) error {
-	return http.NewResponseController(r.to).SetReadDeadline(deadline)
-}
-
-func (r *recorder) SetWriteDeadline(deadline time.Time) error {
-	return http.NewResponseController(r.to).SetWriteDeadline(deadline)
-}
-
-// finish sends what the caller has not got.
-func (r *recorder) finish() {
-	if r.streams {
-		return
-	}
-	r.WriteHeader(http.StatusOK)
-	for name, values := range r.header {
-		r.to.Header()[name] = values
-	}
-	r.to.WriteHeader(r.status)
-	_, _ = r.to.Write(r.body.Bytes())
-}
-
-// run is the effect: the handler, judged by its status.
-func (r *recorder) run(
-	request *http.Request, handler http.Handler, ambiguous Ambiguous,
-) func(context.Context, *onceward.Attempt) (onceward.Result, error) {
-	return func(ctx context.Context, _ *onceward.Attempt) (onceward.Result, error) {
-		r.ran = true
-		if request = request.WithContext(ctx); ambiguous == Hold {
-			handler.ServeHTTP(r, request) // A panic stores nothing, and goes on with its stack.
-		} else {
-			r.serve(handler, request)
-		}
-		r.WriteHeader(http.StatusOK)
-		failed := fmt.Errorf("the handler answered %d %s", r.status, http.StatusText(r.status))
-		switch {
-		case r.status == http.StatusUnauthorized, r.status == http.StatusRequestTimeout, r.status == http.StatusTooEarly,
-			r.status == http.StatusTooManyRequests, r.status >= 500 && ambiguous == Retry:
-			return onceward.Result{}, onceward.RetryableAfter(failed, atOnce)
-		case r.status >= 500 && ambiguous == Hold:
-			return onceward.Result{}, failed
-		}
-		return r.result(), nil
-	}
-}
-
-// serve takes a panic for an answer of 500.
-func (r *recorder) serve(handler http.Handler, request *http.Request) {
-	defer func() {
-		if r.panicked = recover(); r.panicked != nil {
-			r.status = http.StatusInternalServerError
-		}
-	}()
-	handler.ServeHTTP(r, request)
 }
 
 const (
@@ -138,10 +32,16 @@ const (
 
 func (r *recorder) result() onceward.Result {
 	metadata := map[string]string{statusName: strconv.Itoa(r.status)}
-	if r.streams {
+	if r.bodyUnknown {
+		metadata[shared.ReplayDiffers] = "$"
+	}
+	if r.discarded {
 		metadata[streamName] = "true"
 	}
 	for name, values := range r.header {
+		if slices.Equal(values, r.inherited[name]) {
+			continue // The outer middleware sets it again on a replay.
+		}
 		name, text := strings.ToLower(name), strings.Join(values, "\n")
 		switch {
 		case slices.Contains(notStored, http.CanonicalHeaderKey(name)):
@@ -197,21 +97,21 @@ func replay(w http.ResponseWriter, stored onceward.Result) {
 
 // refuse says why there is no answer.
 func refuse(w http.ResponseWriter, notRun *onceward.NotRun) {
-	status, detail := http.StatusConflict, "The first request with this key has no answer that can be repeated."
+	status, detail := http.StatusConflict, "The first request with this key has no response to replay."
 	retry := notRun.RetryAfter
 	switch notRun.Outcome {
 	case onceward.InProgress, onceward.BackingOff:
-		detail, retry = "The first request with this key is still being worked on.", max(retry, time.Second)
+		detail, retry = "The first request with this key is still in progress.", max(retry, time.Second)
 	case onceward.Unresolved:
-		detail, retry = "Nobody knows whether the first request with this key has succeeded: ask the service's operator.", 0
+		detail, retry = "The outcome of the first request with this key is unknown. Contact the service's operator.", 0
 	case onceward.ResultGone:
-		detail = "The request was carried out before. Its answer was not kept."
+		detail = "The request was already processed, but its response cannot be replayed."
 	case onceward.Mismatch:
-		status, detail = http.StatusUnprocessableEntity, "The key was used for another request."
+		status, detail = http.StatusUnprocessableEntity, "The key was already used for a different request."
 	case onceward.Refused:
-		status, detail = http.StatusInternalServerError, "The request could not be guarded."
+		status, detail = http.StatusInternalServerError, "The idempotency middleware is misconfigured."
 	case onceward.NoAnswer:
-		status, detail = http.StatusServiceUnavailable, "The request was not carried out. Send it again."
+		status, detail = http.StatusServiceUnavailable, "The request was not processed. Retry it."
 		retry = max(retry, time.Second)
 	}
 	if retry > 0 {

@@ -2,24 +2,20 @@
 package oncewardhttp
 
 import (
-	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
-	"mime"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/onceward/onceward/clients/go"
+	"github.com/onceward/onceward/clients/go/internal/shared"
 )
 
-const (
-	// bodyMax is the longest request that is guarded: it is read before the handler runs.
-	bodyMax = 10 << 20
-	keyMax  = 255
-)
+const keyMax = 255
 
 // Ambiguous says what becomes of a request whose handler ends with a status of 500 or above, or panics: nobody knows
 // whether its effect has happened.
@@ -49,13 +45,30 @@ func With(options ...onceward.Option) Option {
 	return func(g *guard) { g.options = append(g.options, options...) }
 }
 
+// BodyMemory limits the bytes that guarded request bodies occupy in the whole process. Requests over the limit get 503.
+// The default is 32 MiB. The minimum is 10 MiB, the limit of one body.
+func BodyMemory(bytes int64) Option { return func(g *guard) { g.bodyMemory = max(bytes, bodyMax) } }
+
+// BodyTimeout is how long a request body may send no data before the request gets 408. The default is 30 s. It panics
+// unless the timeout is positive.
+func BodyTimeout(timeout time.Duration) Option {
+	if timeout <= 0 {
+		panic(fmt.Sprint("oncewardhttp: BodyTimeout must be positive, got ", timeout))
+	}
+	return func(g *guard) { g.bodyTimeout = timeout }
+}
+
 type guard struct {
-	client    *onceward.Client
-	scope     func(*http.Request) string
-	required  bool
-	ambiguous Ambiguous
-	options   []onceward.Option
-	next      http.Handler
+	client      *onceward.Client
+	required    bool
+	ambiguous   Ambiguous
+	options     []onceward.Option
+	bodyMemory  int64
+	bodyTimeout time.Duration
+	// scope and next are nil in an Adapter, which gets them with each request.
+	scope    func(*http.Request) string
+	next     http.Handler
+	warnings *shared.Warnings
 }
 
 // IdempotencyKey returns a middleware for POST and PATCH requests with a header Idempotency-Key: the handler runs once
@@ -67,54 +80,103 @@ type guard struct {
 func IdempotencyKey(
 	client *onceward.Client, scope func(*http.Request) string, options ...Option,
 ) func(http.Handler) http.Handler {
+	configured := newGuard(client, options)
 	return func(next http.Handler) http.Handler {
-		g := &guard{client: client, scope: scope, next: next}
-		for _, option := range options {
-			option(g)
-		}
-		return g
+		g := *configured // Some routers wrap on every request. The copies share their warnings.
+		g.scope, g.next = scope, next
+		return &g
 	}
 }
 
 func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	g.serve(w, r, func() string { return g.scope(r) }, func(w http.ResponseWriter, r *http.Request, _ bool) error {
+		g.next.ServeHTTP(w, r)
+		return nil
+	})
+}
+
+// A Handler runs the rest of a framework's chain, and returns the application's error, if any, after writing the
+// response for it. If guarded is false, w and r are the originals and the error is ignored.
+type Handler func(w http.ResponseWriter, r *http.Request, guarded bool) error
+
+// Adapter is [IdempotencyKey] for building the middleware of a framework. An error response releases the key if the
+// handler returns an error marked by [onceward.Retryable].
+func Adapter(
+	client *onceward.Client, options ...Option,
+) func(w http.ResponseWriter, r *http.Request, scope func() string, next Handler) {
+	return newGuard(client, options).serve
+}
+
+func newGuard(client *onceward.Client, options []Option) *guard {
+	g := &guard{client: client, bodyMemory: defaultBodyMemory, bodyTimeout: defaultBodyTimeout}
+	g.warnings = &shared.Warnings{}
+	for _, option := range options {
+		option(g)
+	}
+	return g
+}
+
+// identity names a guarded request. As a context key it marks the request, so that a second middleware passes it on.
+type identity struct{ method, owner, key string }
+
+func (g *guard) serve(w http.ResponseWriter, r *http.Request, scopeOf func() string, next Handler) {
 	header, found := r.Header["Idempotency-Key"]
 	if r.Method != http.MethodPost && r.Method != http.MethodPatch || !found && !g.required {
-		g.next.ServeHTTP(w, r)
+		_ = next(w, r, false)
 		return
 	}
 	key, err := readKey(header)
-	scope := g.scope(r)
+	scope := scopeOf()
 	if err == nil && scope == "" {
-		err = errors.New("the request does not say whose it is")
+		err = errors.New("a request with an Idempotency-Key must identify its caller")
 	}
 	if err != nil {
 		writeProblem(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	fingerprint, err := readBody(w, r)
-	if long := (*http.MaxBytesError)(nil); errors.As(err, &long) {
-		writeProblem(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("The body may have %d bytes.", long.Limit))
-		return
-	}
-	if err != nil {
-		writeProblem(w, http.StatusBadRequest, "The body cannot be read.")
-		return
-	}
 	owner := sha256.Sum256([]byte(scope)) // It may be a credential.
-	g.serveOnce(w, r, hex.EncodeToString(owner[:16])+":"+key, fingerprint)
+	id := identity{r.Method, hex.EncodeToString(owner[:16]), key}
+	if r.Context().Value(id) != nil {
+		_ = next(w, r, false)
+		return
+	}
+	body, release, err := g.readBody(w, r)
+	defer release()
+	if err != nil {
+		rejectBody(w, r, err)
+		return
+	}
+	g.serveOnce(w, r, id, body, next)
 }
 
-// serveOnce runs the handler, or repeats what it answered.
-func (g *guard) serveOnce(w http.ResponseWriter, r *http.Request, key string, fingerprint []byte) {
+// serveOnce runs the handler, or replays its response.
+func (g *guard) serveOnce(w http.ResponseWriter, r *http.Request, id identity, body []byte, next Handler) {
+	answer := newRecorder(w)
+	defer answer.finish()
+	fingerprint, complete := fingerprintOf(r, body)
+	if !complete {
+		answer.bodyUnknown = true
+		g.warnings.Warn(r.Method, "another middleware consumed the request body, so retries will get 409: "+
+			"register IdempotencyKey before it, or restore the body")
+	}
 	options := append([]onceward.Option{onceward.Detached(), onceward.Fingerprint(fingerprint)}, g.options...)
-	answer := &recorder{to: w, header: http.Header{}}
-	// The path is in the fingerprint. What a router calls it would change with the place of the middleware.
-	stored, err := onceward.Once(r.Context(), g.client, r.Method, key, answer.run(r, g.next, g.ambiguous), options...)
+	effect := func(ctx context.Context, _ *onceward.Attempt) (onceward.Result, error) {
+		result, err := g.run(answer, r.WithContext(context.WithValue(ctx, id, true)), next)
+		if err == nil && answer.mayTruncate && r.Context().Err() != nil {
+			answer.discard()
+			result = answer.result()
+		}
+		return result, err
+	}
+	stored, err := g.followRedirects(r, id, func(key string) (onceward.Result, error) {
+		// The path is in the fingerprint. What a router calls it would change with the place of the middleware.
+		return onceward.Once(r.Context(), g.client, r.Method, key, effect, options...)
+	})
 	switch notRun := (*onceward.NotRun)(nil); {
 	case answer.panicked != nil:
 		panic(answer.panicked)
 	case answer.ran:
-		answer.finish() // Whether or not it was stored: the handler has done what it says.
+		answer.send() // Whether or not it was stored: the handler has done what it says.
 	case errors.As(err, &notRun):
 		refuse(w, notRun)
 	default:
@@ -125,7 +187,7 @@ func (g *guard) serveOnce(w http.ResponseWriter, r *http.Request, key string, fi
 // readKey takes a key in quotes, as the draft of the header has it, and a bare one for the same.
 func readKey(header []string) (string, error) {
 	if len(header) != 1 {
-		return "", errors.New("the request needs one Idempotency-Key")
+		return "", errors.New("the request must have exactly one Idempotency-Key header")
 	}
 	key := strings.TrimSpace(header[0])
 	if inner, quoted := strings.CutPrefix(key, `"`); quoted && strings.HasSuffix(inner, `"`) {
@@ -133,26 +195,7 @@ func readKey(header []string) (string, error) {
 	}
 	strange := func(character rune) bool { return character < ' ' || character > '~' }
 	if key == "" || len(key) > keyMax || strings.ContainsFunc(key, strange) {
-		return "", fmt.Errorf("the Idempotency-Key has to be 1 to %d printable characters of ASCII", keyMax)
+		return "", fmt.Errorf("the Idempotency-Key must be 1 to %d printable ASCII characters", keyMax)
 	}
 	return key, nil
-}
-
-// readBody returns a digest of all that the request asks for, and puts its body back.
-func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, bodyMax))
-	if err != nil {
-		return nil, err
-	}
-	r.Body = io.NopCloser(bytes.NewReader(body))
-	contentType := r.Header.Get("Content-Type")
-	if kind, parameters, err := mime.ParseMediaType(contentType); err == nil && strings.HasPrefix(kind, "multipart/") {
-		// Whoever sends a form again makes another boundary.
-		contentType = kind
-		body = bytes.ReplaceAll(body, []byte("--"+parameters["boundary"]), []byte("--"))
-	}
-	digest := sha256.New()
-	fmt.Fprintf(digest, "%s %s\n%s\n", r.Method, r.URL.RequestURI(), contentType)
-	digest.Write(body)
-	return digest.Sum(nil), nil
 }

@@ -48,7 +48,7 @@ func keyOf(address *oncewardv1.RecordAddress) string {
 // Begin waits as long as it is asked to while another attempt runs.
 func (m *memory) Begin(ctx context.Context, request *oncewardv1.BeginRequest) (*oncewardv1.BeginResponse, error) {
 	if request.Ordering != nil {
-		return nil, status.Error(codes.FailedPrecondition, "oncewardtest keeps no streams: test their order with a sidecar")
+		return nil, status.Error(codes.FailedPrecondition, "oncewardtest does not support ordering: use a real sidecar")
 	}
 	wait := time.After(time.Duration(request.WaitMs) * time.Millisecond)
 	for {
@@ -171,12 +171,27 @@ func (m *memory) Complete(
 	return &oncewardv1.CompleteResponse{Outcome: oncewardv1.CompleteResponse_STORED}, nil
 }
 
+func (m *memory) Get(_ context.Context, request *oncewardv1.GetRequest) (*oncewardv1.GetResponse, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	found := m.records[keyOf(request.Address)]
+	if found == nil {
+		return &oncewardv1.GetResponse{}, nil
+	}
+	return &oncewardv1.GetResponse{Found: true, Record: found.message()}, nil
+}
+
 func (m *memory) Renew(_ context.Context, request *oncewardv1.RenewRequest) (*oncewardv1.RenewResponse, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	found, _, running := m.running(request.Address, request.FencingToken)
 	if !running {
 		return &oncewardv1.RenewResponse{Outcome: oncewardv1.RenewResponse_FENCED}, nil
+	}
+	if request.EndLease {
+		found.until = time.Now()
+		m.end()
+		return &oncewardv1.RenewResponse{Outcome: oncewardv1.RenewResponse_RENEWED}, nil
 	}
 	found.until = time.Now().Add(found.lease)
 	lease := uint64(found.lease.Milliseconds())

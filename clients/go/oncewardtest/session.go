@@ -75,5 +75,5 @@ func (m *memory) answer(
 		}
 		return &oncewardv1.SessionResponse{Answer: &oncewardv1.SessionResponse_CompleteBatch{CompleteBatch: batch}}, nil
 	}
-	return nil, status.Error(codes.Unimplemented, "oncewardtest does not know this call")
+	return nil, status.Error(codes.Unimplemented, "oncewardtest does not support this call")
 }

@@ -43,6 +43,7 @@ func openShop(t *testing.T, options ...oncewardhttp.Option) *shop {
 	})))
 	mux.Handle("POST /stream", guarded(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		s.charges.Add(1)
+		w.Header().Set("Content-Type", "text/event-stream")
 		fmt.Fprint(w, "one ")
 		w.(http.Flusher).Flush()
 		fmt.Fprint(w, "two")
@@ -153,7 +154,7 @@ func TestAStreamPassesAndIsNotRunAgain(t *testing.T) {
 	expect(t, first, "200 one two")
 	again, _ := s.post(t, "/stream", "ada", keyOf(t), "")
 	expect(t, again, "409 ")
-	expect(t, again, "carried out before")
+	expect(t, again, "already processed")
 	without, _ := s.post(t, "/stream", "ada", "", "")
 	expect(t, without, "400 ")
 }

@@ -66,7 +66,7 @@ func TestTwoAttemptsChargeOnceAtEveryIsolationLevel(t *testing.T) {
 func TestAReadOnlyDatabaseIsTriedAgain(t *testing.T) {
 	for _, database := range databases[1:] {
 		t.Run(database.name, func(t *testing.T) {
-			db, client := database.open(t), dial(t)
+			db, client := database.open(t), dial(t, onceward.Repeatable())
 			run := func(readOnly bool) (bool, error) {
 				return onceward.Once(t.Context(), client, "replica", keyOf(t),
 					func(ctx context.Context, attempt *onceward.Attempt) (bool, error) {
@@ -96,7 +96,7 @@ func TestAReadOnlyDatabaseIsTriedAgain(t *testing.T) {
 func TestAContextThatEndsInTheTransactionLeavesNothing(t *testing.T) {
 	for _, database := range databases {
 		t.Run(database.name, func(t *testing.T) {
-			db, client := database.open(t), dial(t)
+			db, client := database.open(t), dial(t, onceward.Repeatable())
 			charged := 0
 			charge := func(ctx context.Context, before func()) (int, error) {
 				return onceward.Once(ctx, client, "ended", keyOf(t),

@@ -166,19 +166,21 @@ func TestErrorsSayWhatToMend(t *testing.T) {
 	defer cancel()
 	t.Setenv("ONCEWARD_ADDRESS", "http://127.0.0.1:7600/")
 	_, scheme := onceward.Dial(t.Context())
-	t.Setenv("ONCEWARD_ADDRESS", "127.0.0.1:1")
+	stopped := stoppedSidecar(t)
+	t.Setenv("ONCEWARD_ADDRESS", stopped)
 	_, closed := onceward.Dial(impatient)
 	for want, err := range map[string]error{
-		"the key has 513 bytes, and may have 512: use a hash of it": run(strings.Repeat("k", 513)),
-		"the key is not UTF-8":                                                     run("\xff"),
-		"the key is empty":                                                         run(""),
-		"LeaseTime is 10ns, and has to be at least 1ms":                            run("k", onceward.LeaseTime(10)),
-		"address.namespace must match [a-z0-9]":                                    run("k", onceward.Namespace("No Name")),
-		"lease_ms must be 100 to 3600000 milliseconds":                             run("k", onceward.LeaseTime(2*time.Hour)),
-		"order.Amount is a fraction":                                               fraction,
-		"ONCEWARD_ADDRESS is http://127.0.0.1:7600/, and has to be 127.0.0.1:7600": scheme,
-		"no sidecar answers at 127.0.0.1:1; start one with `onceward serve`":       closed,
-		"connection refused":                                                       closed,
+		"the key is 513 bytes long, the limit is 512: use a hash of it": run(strings.Repeat("k", 513)),
+		"the key is not UTF-8":                                           run("\xff"),
+		"the key is empty":                                               run(""),
+		"LeaseTime must be at least 1ms, got 10ns":                       run("k", onceward.LeaseTime(10)),
+		"address.namespace must match [a-z0-9]":                          run("k", onceward.Namespace("No Name")),
+		"lease_ms must be 100 to 3600000 milliseconds":                   run("k", onceward.LeaseTime(2*time.Hour)),
+		"order.Amount is a floating-point number":                        fraction,
+		"ONCEWARD_ADDRESS from http://127.0.0.1:7600/ to 127.0.0.1:7600": scheme,
+
+		"cannot reach a sidecar at " + stopped + "; start one with `onceward serve`": closed,
+		"connection refused": closed,
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v\nwant %s", err, want)
@@ -187,7 +189,7 @@ func TestErrorsSayWhatToMend(t *testing.T) {
 }
 
 func TestWithoutASidecarNothingRuns(t *testing.T) {
-	conn, err := grpc.NewClient("127.0.0.1:1", grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(stoppedSidecar(t), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}

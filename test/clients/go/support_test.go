@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -63,6 +64,15 @@ func connect(t *testing.T) *grpc.ClientConn {
 	}
 	t.Cleanup(func() { conn.Close() })
 	return conn
+}
+
+// stoppedSidecar returns the address of a private socket that refuses connections.
+func stoppedSidecar(t *testing.T) string {
+	path := filepath.Join(t.TempDir(), "s")
+	listener := need(net.ListenUnix("unix", &net.UnixAddr{Name: path}))
+	listener.SetUnlinkOnClose(false)
+	listener.Close()
+	return "unix:" + path
 }
 
 // eventually waits until a condition holds.

@@ -6,6 +6,8 @@ import (
 
 	"github.com/onceward/onceward/clients/go"
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
+	"go.opentelemetry.io/otel/propagation"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"google.golang.org/grpc/metadata"
 )
 
@@ -64,4 +66,13 @@ func TestACallWithinAnEffectHasATraceOfItsOwn(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
+}
+
+func TestAnOpenTelemetrySpanReachesTheSidecar(t *testing.T) {
+	client := dial(t, onceward.Propagator(propagation.TraceContext{}))
+	ctx, span := sdktrace.NewTracerProvider().Tracer("shop").Start(t.Context(), "checkout")
+	defer span.End()
+	need(onceward.Once(ctx, client, "pay", keyOf(t), returning(1)))
+	ids := span.SpanContext()
+	equal(t, recordOf(t).GetTraceparent(), "00-"+ids.TraceID().String()+"-"+ids.SpanID().String()+"-01")
 }

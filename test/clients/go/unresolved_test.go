@@ -77,7 +77,7 @@ func TestATransactionThatFailsAfterAnAmbiguousStepIsHeld(t *testing.T) {
 		end     func(*sql.Tx) error
 		outcome onceward.Outcome
 	}{
-		{"without the mark it runs again", false, func(*sql.Tx) error { return errLost }, ""},
+		{"without the mark or Repeatable", false, func(*sql.Tx) error { return errLost }, onceward.Unresolved},
 		{"an error", true, func(*sql.Tx) error { return errLost }, onceward.Unresolved},
 		{"an error of the commit", true, commit, onceward.Unresolved},
 		{"the effect says that nothing has happened", true, func(*sql.Tx) error {

@@ -1,0 +1,114 @@
+// Package codec converts results to and from JSON, and detects what encoding/json silently drops.
+package codec
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"reflect"
+	"regexp"
+	"strconv"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+)
+
+// Encode returns the JSON of a value, and how the value that Decode makes of it differs.
+func Encode[T any](value T) ([]byte, Difference, error) {
+	body, err := json.Marshal(value)
+	// encoding/json writes this escape in place of invalid UTF-8.
+	if err != nil || exact(reflect.TypeFor[T]()) && !bytes.Contains(body, []byte(`\ufffd`)) {
+		return body, Difference{}, err
+	}
+	replayed, err := Decode[T](body)
+	if err == nil {
+		return body, differenceOf(value, replayed), nil
+	}
+	if isMessage[T]() {
+		// encoding/json cannot decode a oneof. The array marks the format, in a database row too, and makes earlier
+		// clients fail instead of decoding only some of the fields.
+		if message, err := protojson.Marshal(any(value).(proto.Message)); err == nil {
+			body, err := json.Marshal([]json.RawMessage{message})
+			return body, Difference{}, err
+		}
+	}
+	if wrong := (*json.UnmarshalTypeError)(nil); errors.As(err, &wrong) && wrong.Field != "" {
+		return body, Difference{Lost: "$." + wrong.Field}, nil
+	}
+	return body, Difference{Lost: "$"}, nil
+}
+
+func isMessage[T any]() bool {
+	var zero T
+	_, found := any(zero).(proto.Message)
+	t := reflect.TypeFor[T]()
+	return found && t.Kind() == reflect.Pointer && !marshals(t)
+}
+
+// longDigits matches every integer above 2^53.
+var longDigits = regexp.MustCompile(`\d{16}`)
+
+// Decode reads what Encode wrote, in this or an earlier release.
+func Decode[T any](body []byte) (T, error) {
+	var value T
+	if isMessage[T]() && bytes.HasPrefix(body, []byte("[")) {
+		message := reflect.New(reflect.TypeFor[T]().Elem()).Interface()
+		options := protojson.UnmarshalOptions{DiscardUnknown: true}
+		return message.(T), options.Unmarshal(bytes.TrimSuffix(body[1:], []byte("]")), message.(proto.Message))
+	}
+	if err := json.Unmarshal(body, &value); err != nil || exact(reflect.TypeFor[T]()) || !longDigits.Match(body) {
+		return value, err
+	}
+	var precise T
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.UseNumber()
+	err := decoder.Decode(&precise)
+	convertNumbers(reflect.ValueOf(&precise).Elem())
+	return precise, err
+}
+
+// convertNumbers replaces each json.Number that the decoder put into an interface.
+func convertNumbers(v reflect.Value) {
+	if !v.IsValid() || exact(v.Type()) || unmarshals(v.Type()) {
+		return
+	}
+	switch v.Kind() {
+	case reflect.Interface:
+		if number, found := v.Interface().(json.Number); found {
+			v.Set(reflect.ValueOf(numberOf(number)))
+		} else {
+			convertNumbers(v.Elem())
+		}
+	case reflect.Pointer:
+		convertNumbers(v.Elem())
+	case reflect.Slice, reflect.Array:
+		for index := range v.Len() {
+			convertNumbers(v.Index(index))
+		}
+	case reflect.Map:
+		for _, key := range v.MapKeys() {
+			item := addressable(v.MapIndex(key))
+			convertNumbers(item)
+			v.SetMapIndex(key, item)
+		}
+	case reflect.Struct:
+		for index := range v.NumField() {
+			if visible(v.Type().Field(index)) {
+				convertNumbers(v.Field(index))
+			}
+		}
+	}
+}
+
+// numberOf returns a float64, as encoding/json does, except for integers that a float64 could round.
+func numberOf(number json.Number) any {
+	const safeMax = 1 << 53
+	if signed, err := number.Int64(); err == nil && (signed > safeMax || signed < -safeMax) {
+		return signed
+	}
+	if unsigned, err := strconv.ParseUint(number.String(), 10, 64); err == nil && unsigned > safeMax {
+		return unsigned
+	}
+	float, _ := number.Float64() // json.Unmarshal has accepted it.
+	return float
+}

@@ -1,0 +1,52 @@
+// Package shared holds what the client and its middlewares have in common but do not export.
+package shared
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+)
+
+// ReplayDiffers is the result metadata entry that names a field which cannot be replayed. Every client honours it.
+const ReplayDiffers = "replay-differs"
+
+// Fingerprint is a fingerprint that earlier releases computed differently. Previous is tried after a mismatch, so that
+// a retry that spans the upgrade is still a duplicate. It is nil if nothing changed.
+type Fingerprint struct{ Current, Previous []byte }
+
+// Classification is how an error was marked by Retryable or Fatal.
+type Classification struct {
+	Fatal bool
+	// Automatic is set if the client marked the error, after a rollback, and not the application.
+	Automatic bool
+	Pause     time.Duration
+}
+
+// Classified is an error marked by Retryable or Fatal.
+type Classified interface{ Classification() Classification }
+
+// warningsMax bounds memory and log volume in programs that generate operation names.
+const warningsMax = 1024
+
+// Warnings logs each message once per operation. The zero value is ready to use.
+type Warnings struct {
+	mu     sync.Mutex
+	logged map[[2]string]bool
+}
+
+// Warn logs to slog's default logger.
+func (w *Warnings) Warn(operation, message string, attributes ...any) {
+	w.mu.Lock()
+	if w.logged == nil {
+		w.logged = map[[2]string]bool{}
+	}
+	key := [2]string{operation, message}
+	first := !w.logged[key] && len(w.logged) < warningsMax
+	if first {
+		w.logged[key] = true
+	}
+	w.mu.Unlock()
+	if first {
+		slog.With("operation", operation).Warn("onceward: "+message, attributes...)
+	}
+}

@@ -1,0 +1,27 @@
+module github.com/onceward/onceward/clients/go/oncewardgorm
+
+go 1.26.0
+
+require (
+	github.com/onceward/onceward/clients/go v0.1.0
+	gorm.io/gorm v1.31.2
+)
+
+require (
+	github.com/jinzhu/inflection v1.0.0 // indirect
+	github.com/jinzhu/now v1.1.5 // indirect
+	github.com/onceward/onceward/gen/go v0.1.0 // indirect
+	go.opentelemetry.io/otel v1.48.0 // indirect
+	go.opentelemetry.io/otel/sdk/metric v1.48.0 // indirect
+	golang.org/x/net v0.60.0 // indirect
+	golang.org/x/sys v0.50.0 // indirect
+	golang.org/x/text v0.42.0 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20251202230838-ff82c1b0f217 // indirect
+	google.golang.org/grpc v1.79.3 // indirect
+	google.golang.org/protobuf v1.36.11 // indirect
+)
+
+replace (
+	github.com/onceward/onceward/clients/go => ../
+	github.com/onceward/onceward/gen/go => ../../../gen/go
+)

@@ -1,0 +1,72 @@
+package oncewardhttp
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/onceward/onceward/clients/go"
+	"github.com/onceward/onceward/clients/go/internal/shared"
+)
+
+// atOnce is the backoff after a response that invites a retry. The response itself says when to retry, if at all.
+const atOnce = time.Millisecond
+
+// run calls the handler, and decides the outcome by its status and its error.
+func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.Result, error) {
+	r.ran = true
+	err := g.call(r, request, next)
+	if marked := shared.Classified(nil); errors.As(err, &marked) {
+		// InTx marks every error. If the application turned it into a 4xx, that response is the result.
+		class := marked.Classification()
+		if !class.Fatal && (r.status == 0 || r.status >= 500 || r.status >= 400 && !class.Automatic) {
+			return onceward.Result{}, onceward.RetryableAfter(err, max(class.Pause, atOnce))
+		}
+	}
+	if r.status == 0 && (err != nil || isFrameworkWriter(r.to)) {
+		g.warnings.Warn(request.Method, "the handler wrote no response inside the middleware, so the outcome is unknown: "+
+			"use oncewardecho or oncewardgin, and register middlewares that render errors after it")
+		return onceward.Result{}, errors.New("the handler wrote no response")
+	}
+	r.WriteHeader(http.StatusOK)
+	failed := fmt.Errorf("the handler responded with %d %s", r.status, http.StatusText(r.status))
+	switch {
+	case r.status == http.StatusUnauthorized, r.status == http.StatusRequestTimeout, r.status == http.StatusTooEarly,
+		r.status == http.StatusTooManyRequests, r.status >= 500 && g.ambiguous == Retry:
+		return onceward.Result{}, onceward.RetryableAfter(failed, atOnce)
+	case r.status >= 500 && g.ambiguous == Hold:
+		return onceward.Result{}, failed
+	}
+	return r.result(), nil
+}
+
+// call treats a panic as a 500 response. Under Hold nothing is stored, so the panic continues with its stack.
+func (g *guard) call(r *recorder, request *http.Request, next Handler) error {
+	if g.ambiguous != Hold {
+		defer func() {
+			if r.panicked = recover(); r.panicked != nil {
+				r.status = http.StatusInternalServerError
+				if r.sent {
+					r.discard()
+				}
+			}
+		}()
+	}
+	return next(r, request, true)
+}
+
+// isFrameworkWriter reports whether w is or wraps the writer of echo or gin. Both can respond after the middleware has
+// returned, or past its writer, so a handler that wrote nothing does not imply 200.
+func isFrameworkWriter(w http.ResponseWriter) bool {
+	if _, gin := w.(interface{ WriteHeaderNow() }); gin {
+		return true
+	}
+	if strings.HasPrefix(reflect.Indirect(reflect.ValueOf(w)).Type().PkgPath(), "github.com/labstack/echo") {
+		return true
+	}
+	wrapper, wraps := w.(interface{ Unwrap() http.ResponseWriter })
+	return wraps && isFrameworkWriter(wrapper.Unwrap())
+}

@@ -1,0 +1,52 @@
+package oncewardhttp
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/onceward/onceward/clients/go"
+)
+
+// hopsMax is how many 307 and 308 redirects one key may follow.
+const hopsMax = 5
+
+func (id identity) recordKey(hop int) string {
+	if hop == 0 {
+		return id.owner + ":" + id.key
+	}
+	return fmt.Sprintf("%s.%d:%s", id.owner, hop, id.key)
+}
+
+// followRedirects calls once with the request's record key. A client follows a 307 or 308 with the same
+// Idempotency-Key, so a request for the stored Location gets its own record instead of a mismatch.
+func (g *guard) followRedirects(
+	r *http.Request, id identity, once func(key string) (onceward.Result, error),
+) (onceward.Result, error) {
+	result, err := once(id.recordKey(0))
+	for hop := 0; hop < hopsMax && isMismatch(err); hop++ {
+		stored, _, failed := g.client.Lookup(r.Context(), r.Method, id.recordKey(hop), g.options...)
+		if failed != nil {
+			return result, &onceward.NotRun{Outcome: onceward.NoAnswer, Err: failed}
+		}
+		status, location := stored.Metadata[statusName], stored.Metadata[headerPrefix+"location"]
+		if status != "307" && status != "308" || location == "" {
+			break
+		}
+		if isTarget(r, location) {
+			result, err = once(id.recordKey(hop + 1))
+		}
+	}
+	return result, err
+}
+
+func isMismatch(err error) bool {
+	var notRun *onceward.NotRun
+	return errors.As(err, &notRun) && notRun.Outcome == onceward.Mismatch
+}
+
+// isTarget compares path and query. RequestURI is what the client sent, before a router stripped a prefix.
+func isTarget(r *http.Request, location string) bool {
+	target, err := r.URL.Parse(location)
+	return err == nil && (target.RequestURI() == r.URL.RequestURI() || target.RequestURI() == r.RequestURI)
+}

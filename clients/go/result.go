@@ -1,0 +1,97 @@
+package onceward
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/onceward/onceward/clients/go/internal/codec"
+	"github.com/onceward/onceward/clients/go/internal/shared"
+	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
+)
+
+// fieldPathMax is the longest field path that is stored, in bytes.
+const fieldPathMax = 256
+
+// errUnencodable is the error of a result that cannot be stored. The effect has run all the same.
+type errUnencodable struct{ error }
+
+func encode[T any](a *Attempt, value T) (Result, error) {
+	if result, ok := any(value).(Result); ok {
+		return result, nil
+	}
+	body, lost, err := encodeJSON(a, value)
+	if err != nil {
+		return Result{}, errUnencodable{err}
+	}
+	result := Result{Body: body, ContentType: "application/json"}
+	if lost != "" {
+		result.Metadata = map[string]string{shared.ReplayDiffers: lost}
+	}
+	return result, nil
+}
+
+// encodeJSON warns if a replay would differ from the value. lost is the field that must make the replay fail, if any.
+func encodeJSON[T any](a *Attempt, value T) (body []byte, lost string, err error) {
+	body, difference, err := codec.Encode(value)
+	if lost = difference.Lost; lost != "" {
+		lost = strings.ToValidUTF8(strings.ReplaceAll(lost[:min(len(lost), fieldPathMax)], "\x00", ""), "")
+		a.warn("the result cannot be restored from JSON, so retries will fail with RESULT_GONE: use a concrete type "+
+			"with exported fields, or implement MarshalJSON and UnmarshalJSON", "field", lost)
+	} else if difference.Changed != "" {
+		a.warn("retries will get the JSON form of the result, which differs from the original: use a concrete type "+
+			"with exported fields", "field", difference.Changed)
+	}
+	return body, lost, err
+}
+
+func errReplayDiffers(field string) *NotRun {
+	return &NotRun{Outcome: ResultGone, Err: fmt.Errorf("the field %s would differ from the first result", field)}
+}
+
+func decode[T any](record *oncewardv1.Record) (T, error) {
+	var value T
+	if _, unwanted := any(&value).(*struct{}); unwanted {
+		return value, nil
+	}
+	if field, found := record.GetResult().GetMetadata()[shared.ReplayDiffers]; found {
+		return value, errReplayDiffers(field)
+	}
+	if record.GetResultOmitted() {
+		return value, &NotRun{Outcome: ResultGone}
+	}
+	if target, raw := any(&value).(*Result); raw {
+		*target = resultOf(record)
+		return value, nil
+	}
+	value, err := codec.Decode[T](record.GetResult().GetBody())
+	if err != nil {
+		return value, &NotRun{Outcome: ResultGone, Err: fmt.Errorf("cannot decode it as %T: %w", value, err)}
+	}
+	return value, nil
+}
+
+func resultOf(record *oncewardv1.Record) Result {
+	stored := record.GetResult()
+	return Result{Body: stored.GetBody(), ContentType: stored.GetContentType(), Metadata: stored.GetMetadata()}
+}
+
+// Lookup reads the stored result of a key without starting an attempt or checking a fingerprint. found is false unless
+// the effect has succeeded. The body is empty if it was too large or has expired. The error is a [*NotRun].
+func (c *Client) Lookup(
+	ctx context.Context, operation, key string, options ...Option,
+) (result Result, found bool, err error) {
+	s, err := c.settingsOf(operation, key, options)
+	if err != nil {
+		return Result{}, false, &NotRun{Outcome: Refused, Err: err}
+	}
+	response, err := unary(s.traced(ctx), c.calls.client.Get, &oncewardv1.GetRequest{Address: s.begin.Address})
+	if err != nil {
+		outcome, cause := failureOf(err)
+		return Result{}, false, &NotRun{Outcome: outcome, RetryAfter: retryDelay(err), Err: cause}
+	}
+	if response.Record.GetState() != oncewardv1.Record_SUCCEEDED {
+		return Result{}, false, nil
+	}
+	return resultOf(response.Record), true, nil
+}

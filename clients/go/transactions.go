@@ -1,0 +1,81 @@
+package onceward
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// transactions tracks the database work of one attempt.
+type transactions struct {
+	mu   sync.Mutex
+	rows []*effectRow
+	// borrowed are the transactions that the application commits, unlike those of InTx.
+	borrowed []Tx
+}
+
+// add returns false for a row that this attempt has already written or found: it stands for other work of the same
+// attempt, not for an earlier run of this work.
+func (t *transactions) add(row *effectRow) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	same := func(seen *effectRow) bool { return seen.id == row.id && (seen.first || seen.database == row.database) }
+	if !row.first && slices.ContainsFunc(t.rows, same) {
+		return false
+	}
+	t.rows = append(t.rows, row)
+	return true
+}
+
+// forget lets the attempt retry a transaction that failed.
+func (t *transactions) forget(row *effectRow) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.rows = slices.DeleteFunc(t.rows, func(seen *effectRow) bool { return seen == row })
+}
+
+func (t *transactions) borrow(ctx context.Context, tx Tx) {
+	if pgx, found := tx.(pgxAdapter); found {
+		tx = pgx.outermost(ctx)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.borrowed = append(t.borrowed, tx)
+}
+
+// isTxDone matches sql.ErrTxDone and pgx.ErrTxClosed.
+func isTxDone(err error) bool {
+	return errors.Is(err, sql.ErrTxDone) || err != nil && strings.HasSuffix(err.Error(), "tx is closed")
+}
+
+// isOpen costs no round trip for a finished transaction, which drivers reject locally.
+func isOpen(ctx context.Context, tx Tx) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+	defer cancel()
+	_, err := tx.ExecContext(ctx, "SELECT 1")
+	return !isTxDone(err)
+}
+
+// mayBeUncommitted reports whether success must not be stored, because a rollback could still undo the effect or may
+// have. ctx is the caller's. An ordered call always completes, or its stream would stall.
+func (a *Attempt) mayBeUncommitted(ctx context.Context) bool {
+	a.transactions.mu.Lock()
+	borrowed := a.transactions.borrowed
+	a.transactions.mu.Unlock()
+	for _, tx := range borrowed {
+		if isOpen(ctx, tx) {
+			a.warn("the effect returned while its transaction was still open, so its outcome is unknown: begin and " +
+				"commit the transaction inside Once, for example with InTx")
+			return !a.ordered
+		}
+		// database/sql rolls back when a transaction's context ends, and that looks the same as a commit. A detached
+		// effect's transactions do not use the caller's context, so its key is not held for an operator.
+		if _, pgx := tx.(pgxAdapter); !pgx && ctx.Err() != nil && (a.repeatable || !a.detached) {
+			return !a.ordered
+		}
+	}
+	return false
+}
