@@ -13,6 +13,9 @@ const OUTPUT_BYTES_MAX = 16 * 1024 * 1024;
 /** False where Go is not installed: `npm test` asks for no other language's tools. */
 export const HAS_GO = spawnSync("go", ["version"], { timeout: 10_000 }).status === 0;
 
+/** The folders of clients/go that are separate modules. */
+export const INTEGRATIONS = ["oncewardecho", "oncewardgin", "oncewardgorm", "oncewardpgx"];
+
 interface Place {
   /** From the project's folder, or absolute. */
   readonly folder: string;

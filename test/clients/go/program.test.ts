@@ -2,10 +2,10 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { startDatabase } from "../../support/database.ts";
 import { startNats } from "../../support/nats.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
-import { execute, GO_MS_MAX, HAS_GO } from "./go.ts";
+import { execute, GO_MS_MAX, HAS_GO, INTEGRATIONS } from "./go.ts";
 
 const STATICCHECK = "honnef.co/go/tools/cmd/staticcheck@v0.8.2";
-const MODULES = ["clients/go", "examples/go", "test/clients/go"];
+const MODULES = ["clients/go", "examples/go", "test/clients/go", ...INTEGRATIONS.map((name) => `clients/go/${name}`)];
 
 const folder = freshFolder();
 const servers: { stop(): Promise<void> }[] = [];
@@ -40,4 +40,11 @@ describe.skipIf(!HAS_GO)("Go's client beside a sidecar (skipped where Go is not 
       await execute({ folder: module }, "go", "run", STATICCHECK, "./...");
     },
   );
+
+  it("lints the program of the contract test", { timeout: GO_MS_MAX }, async () => {
+    const [place, program] = [{ folder: "test/clients/go" }, "../../contract/go-program/main.go"];
+    expect(await execute(place, "gofmt", "-l", program)).toBe("");
+    await execute(place, "go", "vet", program);
+    await execute(place, "go", "run", STATICCHECK, program);
+  });
 });
