@@ -7,7 +7,7 @@ import { page } from "../../docs/followed.ts";
 import { type RunningDatabase, startDatabase } from "../../support/database.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
 import { openSql } from "../../support/sql.ts";
-import { execute, GO_MS_MAX, HAS_GO, ROOT } from "./go.ts";
+import { execute, GO_MS_MAX, HAS_GO, INTEGRATIONS, ROOT } from "./go.ts";
 
 const { path: folder, remove } = freshFolder();
 const [proxy, readme, example] = ["proxy", "readme", "example"].map((name) => join(folder, name)) as [
@@ -44,6 +44,15 @@ afterAll(async () => {
   remove();
 });
 
+/** Commits the working copy's Go modules to a new repository, and returns its git URL. */
+async function publish(): Promise<string> {
+  const origin = join(folder, "origin");
+  for (const part of ["clients/go", "gen/go"]) cpSync(join(ROOT, part), join(origin, part), { recursive: true });
+  const commit = "git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -m modules";
+  await execute({ folder: origin }, "sh", "-ec", `git init; git add .; ${commit}`);
+  return `file://${origin}`;
+}
+
 /** Starts the example, and resolves to its address once it listens. */
 async function startExample(program: string): Promise<{ readonly child: ChildProcess; readonly url: string }> {
   const child = spawn(program, { env: { ...process.env, ...env }, stdio: ["ignore", "ignore", "pipe"] });
@@ -58,16 +67,33 @@ async function startExample(program: string): Promise<{ readonly child: ChildPro
 describe.skipIf(!HAS_GO)("outside of the checkout (skipped where Go is not installed)", () => {
   it("the client is installed as its page says, and its example charges once", { timeout: GO_MS_MAX }, async () => {
     mkdirSync(readme);
-    const install = /^go get \S+/m.exec(README)?.[0] ?? "";
+    const [install = "", integration = ""] = [...README.matchAll(/```sh\n([\s\S]*?)```/g)].map((match) => match[1]);
+    const place = { folder: readme, env: { ONCEWARD_ADDRESS: env.ONCEWARD_ADDRESS!, ONCEWARD_REPO: await publish() } };
     const program = /<!-- tried -->\n```go\n([\s\S]*?)```/.exec(README)?.[1] ?? "";
     writeFileSync(join(readme, "main.go"), program);
-    await execute({ folder: readme, env }, "go", "mod", "init", "example.com/shop");
-    await execute({ folder: readme, env }, "sh", "-c", install);
+    await execute(place, "go", "mod", "init", "example.com/shop");
+    await execute(place, "sh", "-ec", install);
     const run = (text: string) => {
       writeFileSync(join(readme, "main.go"), program.replace("receipt 1", text));
-      return execute({ folder: readme, env }, "go", "run", ".");
+      return execute(place, "go", "run", ".");
     };
     expect([await run("receipt 1"), await run("receipt 2")]).toEqual(["receipt 1 <nil>\n", "receipt 1 <nil>\n"]);
+    for (const name of INTEGRATIONS) {
+      const source = `package main\nimport _ "github.com/onceward/onceward/clients/go/${name}"\n`;
+      writeFileSync(join(readme, `${name}.go`), source);
+      await execute(place, "sh", "-ec", integration.replaceAll("oncewardgin", name));
+    }
+    expect(await run("receipt 3")).toBe("receipt 1 <nil>\n");
+  });
+
+  it("the README's endpoints are the tested ones, and take at most 12 lines", () => {
+    const tested = page("test/clients/go/endpoints_test.go").replace(/^\t/gm, "");
+    const shown = [...README.matchAll(/<!-- endpoint -->\n```go\n([\s\S]*?)\n```/g)];
+    expect(shown).toHaveLength(2);
+    for (const [, code = ""] of shown) {
+      expect(tested).toContain(code);
+      expect(code.split("\n").length).toBeLessThanOrEqual(12);
+    }
   });
 
   it("the payment endpoint charges once, before and after it is killed", { timeout: GO_MS_MAX }, async () => {
