@@ -19,6 +19,7 @@
     <module>onceward-proto</module>
     <module>onceward-client</module>
     <module>onceward-servlet</module>
+    <module>onceward-spring-boot-starter</module>
     <module>onceward-testing</module>
     <module>../../test/clients/java</module>
   </modules>
@@ -29,6 +30,10 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <grpc.version>1.85.1</grpc.version>
     <gson.version>2.14.0</gson.version>
+    <!-- The oldest supported lines. Applications bring their own versions. -->
+    <spring.version>6.2.19</spring.version>
+    <spring-boot.version>3.5.16</spring-boot.version>
+    <opentelemetry.version>1.68.0</opentelemetry.version>
   </properties>
 
   <dependencyManagement>
@@ -69,6 +74,13 @@
       <id>bench</id>
       <modules>
         <module>../../bench/clients/java</module>
+      </modules>
+    </profile>
+    <!-- The starter's tests. -->
+    <profile>
+      <id>spring</id>
+      <modules>
+        <module>../../test/clients/java/spring</module>
       </modules>
     </profile>
   </profiles>

@@ -16,6 +16,9 @@ const LOCK = join(ROOT, "clients/java/pom.xml");
 export const JAVA_MS_MAX = 600_000;
 const OUTPUT_BYTES_MAX = 16 * 1024 * 1024;
 
+/** Short lives are not worth the better compiler. */
+export const QUICK_JVM = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
+
 const runs = (program: string, ...args: readonly string[]) =>
   spawnSync(program, args, { timeout: 30_000 }).status === 0;
 
@@ -40,7 +43,16 @@ export function execute(
 
 /** Runs Maven on all modules. */
 export function maven(env: Readonly<Record<string, string>>, ...args: readonly string[]): Promise<string> {
-  return execute(join(ROOT, "clients/java"), env, "flock", LOCK, "mvn", "--batch-mode", "--quiet", ...args);
+  return execute(
+    join(ROOT, "clients/java"),
+    { MAVEN_OPTS: QUICK_JVM.join(" "), ...env },
+    "flock",
+    LOCK,
+    "mvn",
+    "--batch-mode",
+    "--quiet",
+    ...args,
+  );
 }
 
 /** Builds the client and the programs that test it. */
@@ -57,14 +69,14 @@ export function runtimes(): readonly string[] {
 /** All virtual threads share one of the system: one that holds on to it while it waits would stop them all. */
 const ONE_CARRIER = ["parallelism", "maxPoolSize"].map((name) => `-Djdk.virtualThreadScheduler.${name}=1`);
 
-/** Starts a program of the tests. Short lives are not worth the better compiler. */
+/** Starts a program of the tests. */
 export function startJava(
   { java = "java", env = {} }: { readonly java?: string; readonly env?: Readonly<Record<string, string>> },
   program: string,
   ...args: readonly string[]
 ) {
   const path = ["classes", "lib/*"].map((name) => join(TARGET, name)).join(":");
-  const options = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", ...ONE_CARRIER, "-cp", path];
+  const options = [...QUICK_JVM, ...ONE_CARRIER, "-cp", path];
   return spawn(java, [...options, `io.github.onceward.test.${program}`, ...args], {
     env: { ...process.env, ...env },
     stdio: ["pipe", "pipe", "inherit"],

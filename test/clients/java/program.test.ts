@@ -10,7 +10,7 @@ afterAll(() => servers?.stop());
 
 describe.skipIf(!HAS_JAVA)("Java's client beside a sidecar (skipped where a JDK or Maven is not installed)", () => {
   it("passes its tests, and javac and the format have nothing to find", { timeout: JAVA_MS_MAX }, async () => {
-    const printed = await maven(servers?.env ?? {}, "verify", "-DskipTests=false");
+    const printed = await maven(servers?.env ?? {}, "verify", "-Pspring", "-DskipTests=false");
     expect(printed).not.toContain("WARNING");
   });
 });

@@ -7,6 +7,7 @@ import com.onceward.v1.RecordAddress;
 import com.onceward.v1.SessionRequest;
 import com.onceward.v1.SessionResponse;
 import io.grpc.Context;
+import java.lang.reflect.Type;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
@@ -26,7 +27,7 @@ public final class Attempt {
   private final RecordAddress address;
   private final com.onceward.v1.Attempt given;
   private final String traceparent;
-  private final Transactions transactions;
+  final Transactions transactions;
   private final AtomicLong step;
   private final CompletableFuture<Void> lost = new CompletableFuture<>();
 
@@ -35,12 +36,12 @@ public final class Attempt {
       RecordAddress address,
       com.onceward.v1.Attempt given,
       String traceparent,
-      JsonCodec json) {
+      Settings settings) {
     this.calls = calls;
     this.address = address;
     this.given = given;
     this.traceparent = traceparent;
-    this.transactions = new Transactions(json);
+    this.transactions = new Transactions(settings);
     this.step = new AtomicLong(given.getCheckpoint().getStep());
   }
 
@@ -94,11 +95,11 @@ public final class Attempt {
 
   /**
    * Runs an action when another attempt takes over, such as {@code
-   * Thread.currentThread()::interrupt}. It runs on a thread of gRPC, or at once where the attempt
-   * is lost already.
+   * Thread.currentThread()::interrupt}. It runs on a background thread, or at once where the
+   * attempt is lost already.
    */
   public void whenLost(Runnable action) {
-    lost.thenRun(action);
+    lost.thenRunAsync(action, isLost() ? Runnable::run : Calls.WORKERS);
   }
 
   void lose() {
@@ -170,7 +171,8 @@ public final class Attempt {
    * <p>It writes a row into the table of {@link Onceward#SCHEMA}. Name the parts of an effect that
    * happen in one transaction but may each have happened before.
    *
-   * @throws RetryableException if that fails, since nothing has happened: roll the transaction back
+   * @throws OncewardException if that fails: roll the transaction back. Under {@link
+   *     CallOptions#repeatable} it is a {@link RetryableException}
    */
   public boolean firstTime(Connection tx, String... part) {
     return transactions.firstTime(tx, downstreamKey(part));
@@ -179,10 +181,16 @@ public final class Attempt {
   /**
    * Runs the effect in a transaction of the caller's if it has not happened yet, and keeps what it
    * returns beside it. If it has, returns what was kept: the number of a receipt survives a crash.
-   * Roll the transaction back where this throws.
+   * Roll the transaction back if this throws. A Spring transaction can then no longer commit.
    */
   public <T, X extends Exception> T onceIn(
       Connection tx, Class<T> type, TxEffect<T, X> effect, String... part) throws X {
+    return transactions.onceIn(tx, type, effect, downstreamKey(part));
+  }
+
+  /** The same for a generic type. */
+  public <T, X extends Exception> T onceIn(
+      Connection tx, Type type, TxEffect<T, X> effect, String... part) throws X {
     return transactions.onceIn(tx, type, effect, downstreamKey(part));
   }
 
@@ -200,9 +208,10 @@ public final class Attempt {
   /**
    * Runs the effect in a transaction of its own if it has not happened yet, and returns what it
    * returned then. The transaction is committed or rolled back as a whole, and the row in it says
-   * whether it was, so whatever goes wrong is thrown as a {@link RetryableException}, unless the
-   * effect throws a {@link FatalException}: then the row alone is written, and no attempt runs the
-   * effect any more. With {@link CallOptions#repeatable} the effect happens once whatever crashes.
+   * whether it was. With {@link CallOptions#repeatable} any failure is thrown as a {@link
+   * RetryableException}; without it the outcome is unknown. After a {@link FatalException} only the
+   * row is written, and no attempt runs the effect again. Spring's {@code JdbcTemplate} joins the
+   * transaction.
    *
    * <p>That is said of the transaction alone: see {@link #ambiguousFromHere}.
    */

@@ -45,16 +45,27 @@ public abstract class CallOptions<S extends CallOptions<S>> {
    *
    * <p>Text and byte arrays count as they are. Any other value is taken as the client's {@link
    * JsonCodec} writes it, with its members in order, and has the same fingerprint in every
-   * language. Leave out what differs between two tries, such as the time of sending. Fractions are
-   * refused, since languages write them differently: pass an amount in cents, or as text.
+   * language. Leave out what differs between two tries, such as the time of sending. Sets are
+   * sorted, and a {@code BigDecimal} counts as text without trailing zeros. Floating-point numbers
+   * are rejected, since languages write them differently.
    */
   public S fingerprint(Object value) {
+    JsonCodec json = settings.json;
+    settings.orFault(() -> settings.begin.setFingerprint(Fingerprints.of(value, json)));
+    settings.previousFingerprint = () -> Fingerprints.unnormalized(value, json);
+    return self();
+  }
+
+  /**
+   * The same after a change to what is fingerprinted: a record that was created with the previous
+   * value also counts as this request.
+   */
+  public S fingerprint(Object value, Object previous) {
+    fingerprint(value);
     settings.orFault(
         () -> {
-          byte[] payload = Fingerprints.payloadOf(value, settings.json);
-          settings.begin.setFingerprint(
-              Fingerprint.newBuilder()
-                  .setPayload(com.google.protobuf.ByteString.copyFrom(payload)));
+          Fingerprint fallback = Fingerprints.of(previous, settings.json);
+          settings.previousFingerprint = () -> fallback;
         });
     return self();
   }
@@ -148,5 +159,16 @@ public abstract class CallOptions<S extends CallOptions<S>> {
   public S traceparent(Supplier<String> traceparent) {
     settings.traceparent = traceparent;
     return self();
+  }
+
+  /** Sends the current OpenTelemetry span as {@link #traceparent}. Needs opentelemetry-api. */
+  public S openTelemetry() {
+    try {
+      OpenTelemetryContext.traceparent();
+    } catch (NoClassDefFoundError e) {
+      throw new OncewardException(
+          "openTelemetry() needs io.opentelemetry:opentelemetry-api on the class path", e);
+    }
+    return traceparent(OpenTelemetryContext::traceparent);
   }
 }

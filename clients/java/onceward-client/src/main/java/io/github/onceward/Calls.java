@@ -11,6 +11,8 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -23,6 +25,10 @@ final class Calls {
   /** How long a call is repeated, besides what it waits. */
   static final Duration CALL_TIMEOUT = Duration.ofSeconds(5);
 
+  /** Runs work that may block, which must stay off the network and timer threads. */
+  static final Executor WORKERS =
+      Executors.newCachedThreadPool(task -> daemon(task, "onceward-worker"));
+
   final Transport transport;
   final ScheduledExecutorService timer;
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
@@ -30,6 +36,12 @@ final class Calls {
   Calls(Transport transport, ScheduledExecutorService timer) {
     this.transport = transport;
     this.timer = timer;
+  }
+
+  static Thread daemon(Runnable task, String name) {
+    Thread thread = new Thread(task, name);
+    thread.setDaemon(true);
+    return thread;
   }
 
   /** Lets {@link #close} wait for something. */

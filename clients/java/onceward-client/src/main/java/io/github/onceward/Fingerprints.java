@@ -1,15 +1,30 @@
 package io.github.onceward;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.gson.JsonPrimitive;
+import com.google.protobuf.ByteString;
+import com.onceward.v1.Fingerprint;
+import java.lang.reflect.Field;
+import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
 
 /** Makes the bytes that a value's fingerprint is made of. */
 final class Fingerprints {
+  /** A larger exponent is not expanded into digits. */
+  private static final int SCALE_MAX = 1000;
+
   private Fingerprints() {}
 
   /**
@@ -17,7 +32,26 @@ final class Fingerprints {
    *
    * @throws IllegalArgumentException for a value that languages write differently
    */
-  static byte[] payloadOf(Object value, JsonCodec json) {
+  static Fingerprint of(Object value, JsonCodec json) {
+    JsonCodec codec = json instanceof GsonCodec ? GsonCodec.UNTAGGED : json;
+    return Fingerprint.newBuilder()
+        .setPayload(ByteString.copyFrom(payloadOf(value, codec, true)))
+        .build();
+  }
+
+  /** The fingerprint that earlier releases stored for the value; null if they rejected it. */
+  static Fingerprint unnormalized(Object value, JsonCodec json) {
+    JsonCodec codec = json instanceof GsonCodec ? GsonCodec.LOCAL_DATES : json;
+    try {
+      return Fingerprint.newBuilder()
+          .setPayload(ByteString.copyFrom(payloadOf(value, codec, false)))
+          .build();
+    } catch (IllegalArgumentException e) {
+      return null;
+    }
+  }
+
+  private static byte[] payloadOf(Object value, JsonCodec json, boolean isNormalized) {
     if (value instanceof byte[] bytes) {
       return bytes;
     }
@@ -30,7 +64,8 @@ final class Fingerprints {
       if (!field.isEmpty()) {
         throw fraction(field);
       }
-      append(canonical, JsonParser.parseString(json.write(value)));
+      JsonElement tree = JsonParser.parseString(json.write(value));
+      append(canonical, isNormalized ? normalize(value, tree, json, 0) : tree);
     } catch (IllegalArgumentException e) {
       throw e;
     } catch (Exception e) {
@@ -39,6 +74,60 @@ final class Fingerprints {
           "a fingerprint is made of what can be written as JSON: " + reason, e);
     }
     return canonical.toString().getBytes(StandardCharsets.UTF_8);
+  }
+
+  /** Sorts sets, writes decimals as text, and restores state that the codec has dropped. */
+  private static JsonElement normalize(Object value, JsonElement tree, JsonCodec json, int depth)
+      throws Exception {
+    if (value == null || depth > Fields.DEPTH_MAX) {
+      return tree;
+    }
+    if (value instanceof Optional<?> optional) {
+      return normalize(optional.orElse(null), tree, json, depth + 1);
+    }
+    if (value instanceof BigDecimal decimal
+        && tree instanceof JsonPrimitive number
+        && number.isNumber()) {
+      BigDecimal stripped = decimal.stripTrailingZeros();
+      return new JsonPrimitive(
+          Math.abs(stripped.scale()) > SCALE_MAX ? stripped.toString() : stripped.toPlainString());
+    }
+    Object dropped = Fields.droppedFrom(value, tree);
+    if (dropped != null) {
+      // Half of the remaining depth: the dropped state may refer back to its owner.
+      return normalize(
+          dropped,
+          JsonParser.parseString(json.write(dropped)),
+          json,
+          (depth + Fields.DEPTH_MAX) / 2 + 1);
+    }
+    Collection<?> items = Fields.itemsOf(value);
+    List<Field> fields = Fields.of(value.getClass());
+    if (tree instanceof JsonObject object) {
+      Function<String, Object> properties = Fields.propertiesOf(value);
+      for (Map.Entry<String, JsonElement> entry : object.entrySet()) {
+        entry.setValue(
+            normalize(properties.apply(entry.getKey()), entry.getValue(), json, depth + 1));
+      }
+    } else if (tree instanceof JsonArray array && items != null && items.size() == array.size()) {
+      Iterator<?> values = items.iterator();
+      for (int index = 0; index < array.size(); index++) {
+        array.set(index, normalize(values.next(), array.get(index), json, depth + 1));
+      }
+      if (value instanceof Set) {
+        array.asList().sort(Comparator.comparing(Fingerprints::canonical));
+      }
+    } else if (fields.size() == 1) {
+      // A wrapper that is written as its content, such as with @JsonValue.
+      return normalize(Fields.valueOf(fields.get(0), value), tree, json, depth + 1);
+    }
+    return tree;
+  }
+
+  private static String canonical(JsonElement value) {
+    StringBuilder text = new StringBuilder();
+    append(text, value);
+    return text.toString();
   }
 
   private static void append(StringBuilder to, JsonElement value) {

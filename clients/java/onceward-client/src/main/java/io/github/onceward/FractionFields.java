@@ -14,7 +14,7 @@ import java.util.Set;
  */
 final class FractionFields {
   private static final Set<Class<?>> FRACTIONS =
-      Set.of(float.class, double.class, Float.class, Double.class, BigDecimal.class);
+      Set.of(float.class, double.class, Float.class, Double.class);
 
   /** The first such field of each class, by its name; empty where there is none. */
   private static final ClassValue<String> FIRST =

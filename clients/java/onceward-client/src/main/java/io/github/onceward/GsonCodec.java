@@ -2,6 +2,7 @@ package io.github.onceward;
 
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
+import com.google.gson.JsonPrimitive;
 import com.google.gson.TypeAdapter;
 import com.google.gson.TypeAdapterFactory;
 import com.google.gson.reflect.TypeToken;
@@ -10,15 +11,60 @@ import com.google.gson.stream.JsonWriter;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Type;
+import java.math.BigInteger;
+import java.sql.Timestamp;
+import java.time.Instant;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeFormatterBuilder;
+import java.time.format.DateTimeParseException;
+import java.util.Date;
+import java.util.function.Function;
 
 /** What results are written with unless the builder of the client is told otherwise. */
 final class GsonCodec implements JsonCodec {
-  private final Gson gson =
-      new GsonBuilder()
-          .disableHtmlEscaping()
-          .serializeNulls()
-          .registerTypeAdapterFactory(new Times())
-          .create();
+  private static final DateTimeFormatter MILLISECONDS =
+      new DateTimeFormatterBuilder().appendInstant(3).toFormatter();
+
+  /** Writes a Date in the local time zone and without milliseconds, as earlier releases did. */
+  static final GsonCodec LOCAL_DATES =
+      new GsonCodec(
+          new GsonBuilder()
+              .disableHtmlEscaping()
+              .serializeNulls()
+              .registerTypeAdapterFactory(new Times())
+              .create());
+
+  /** For fingerprints, which are the same in every language and so contain no class names. */
+  static final GsonCodec UNTAGGED =
+      new GsonCodec(
+          LOCAL_DATES
+              .gson
+              .newBuilder()
+              .registerTypeAdapter(Date.class, new Dates<>(Date.class, Date::from).nullSafe())
+              .registerTypeAdapter(
+                  Timestamp.class, new Dates<>(Timestamp.class, Timestamp::from).nullSafe())
+              .setObjectToNumberStrategy(GsonCodec::readNumber)
+              .create());
+
+  private final Gson gson;
+
+  GsonCodec() {
+    this(UNTAGGED.gson.newBuilder().registerTypeAdapterFactory(new SealedTypes()).create());
+  }
+
+  GsonCodec(Gson gson) {
+    this.gson = gson;
+  }
+
+  /** Where no type is declared, a whole number keeps all of its digits. */
+  private static Number readNumber(JsonReader from) throws IOException {
+    String text = from.nextString();
+    if (!text.chars().allMatch(character -> character == '-' || Character.isDigit(character))) {
+      return Double.valueOf(text);
+    }
+    BigInteger whole = new BigInteger(text);
+    return whole.bitLength() < Long.SIZE ? Long.valueOf(whole.longValue()) : whole;
+  }
 
   @Override
   public void check(Type type) {
@@ -30,9 +76,42 @@ final class GsonCodec implements JsonCodec {
     return gson.toJson(value);
   }
 
+  String write(Object value, Type type) {
+    return gson.toJson(value, type);
+  }
+
   @Override
   public Object read(String json, Type type) {
     return gson.fromJson(json, type);
+  }
+
+  /** Writes ISO 8601, and also reads the format of {@link #LOCAL_DATES}. */
+  private static final class Dates<T extends Date> extends TypeAdapter<T> {
+    private final Class<T> type;
+    private final Function<Instant, T> fromInstant;
+
+    Dates(Class<T> type, Function<Instant, T> fromInstant) {
+      this.type = type;
+      this.fromInstant = fromInstant;
+    }
+
+    @Override
+    public void write(JsonWriter to, T value) throws IOException {
+      to.value(
+          value instanceof Timestamp
+              ? value.toInstant().toString()
+              : MILLISECONDS.format(Instant.ofEpochMilli(value.getTime())));
+    }
+
+    @Override
+    public T read(JsonReader from) throws IOException {
+      String text = from.nextString();
+      try {
+        return fromInstant.apply(Instant.parse(text));
+      } catch (DateTimeParseException e) {
+        return LOCAL_DATES.gson.fromJson(new JsonPrimitive(text), type);
+      }
+    }
   }
 
   /** Writes the types of java.time as text, as other languages do. */
@@ -70,7 +149,7 @@ final class GsonCodec implements JsonCodec {
       try {
         return (T) parse.invoke(null, text);
       } catch (ReflectiveOperationException e) {
-        throw new IOException(text + " is no " + parse.getReturnType().getSimpleName(), e);
+        throw new IOException(text + " is not a valid " + parse.getReturnType().getSimpleName(), e);
       }
     }
   }

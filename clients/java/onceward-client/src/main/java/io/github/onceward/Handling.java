@@ -43,7 +43,7 @@ public final class Handling extends CallOptions<Handling> {
           return new Result(null, null, null);
         };
     try {
-      new Run(calls, settings).run(returning);
+      new Run(calls, settings, Result.class).run(returning);
       return new Verdict(Verdict.Action.ACK, Duration.ZERO, null);
     } catch (OncewardNotRunException e) {
       return switch (e.outcome()) {

@@ -6,6 +6,8 @@ import com.onceward.v1.RenewResponse;
 import com.onceward.v1.SessionRequest;
 import com.onceward.v1.SessionResponse;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -20,12 +22,19 @@ final class Heartbeat {
 
   static final int SHARE_AFTER_FAILURE = 20;
 
+  /** The shortest lease, so that a sidecar that does not know end_lease changes nothing. */
+  private static final long ENDING_LEASE_MS = 100;
+
+  /** Bounds each of the two waits of {@link #endLease}. */
+  private static final Duration END_TIMEOUT = Duration.ofSeconds(2);
+
   private final Calls calls;
   private final SessionRequest renewal;
   private final Runnable lost;
   private volatile boolean isStopped;
   private volatile Future<?> next;
   private volatile long leaseMs;
+  private volatile CompletableFuture<?> inFlight;
 
   Heartbeat(Calls calls, RecordAddress address, long token, long leaseMs, Runnable lost) {
     this.calls = calls;
@@ -48,6 +57,24 @@ final class Heartbeat {
     }
   }
 
+  /** Lets the next attempt start immediately. Call it after {@link #stop}. */
+  void endLease() {
+    RenewRequest.Builder end =
+        renewal.getRenew().toBuilder().setEndLease(true).setLeaseMs(ENDING_LEASE_MS);
+    try {
+      if (inFlight != null) {
+        // A renewal that arrived later would revive the lease.
+        Caller.awaitAnyway(
+            inFlight.copy().orTimeout(END_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
+      }
+      Caller.awaitAnyway(
+          calls.transport.ask(
+              SessionRequest.newBuilder().setRenew(end).build(), "", END_TIMEOUT, END_TIMEOUT));
+    } catch (ExecutionException e) {
+      // The lease lapses at its usual time.
+    }
+  }
+
   private void renewAfter(long milliseconds) {
     if (!isStopped) {
       try {
@@ -59,10 +86,18 @@ final class Heartbeat {
   }
 
   private void renew() {
-    if (!isStopped) {
-      Duration timeout = Duration.ofMillis(Math.max(leaseMs / SHARE, 1));
-      calls.transport.ask(renewal, "", timeout, timeout).whenComplete(this::renewed);
+    CompletableFuture<Void> finished = new CompletableFuture<>();
+    inFlight = finished; // Set before isStopped is read, so that endLease cannot miss a renewal.
+    if (isStopped) {
+      finished.complete(null);
+      return;
     }
+    Duration timeout = Duration.ofMillis(Math.max(leaseMs / SHARE, 1));
+    calls
+        .transport
+        .ask(renewal, "", timeout, timeout)
+        .whenComplete(this::renewed)
+        .whenComplete((response, error) -> finished.complete(null));
   }
 
   private void renewed(SessionResponse response, Throwable error) {

@@ -56,7 +56,7 @@ public final class Lease implements AutoCloseable {
    * must not block.
    */
   public void whenLost(Runnable action) {
-    lost.thenRun(action);
+    lost.thenRunAsync(action, lost.isDone() ? Runnable::run : Calls.WORKERS);
   }
 
   /** Gives the lease back. */

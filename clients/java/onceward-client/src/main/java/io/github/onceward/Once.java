@@ -1,6 +1,9 @@
 package io.github.onceward;
 
 import java.lang.reflect.Type;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 
 /**
  * A call that runs its effect if nobody has run it for its operation and key, and returns what it
@@ -34,16 +37,64 @@ public final class Once<T> extends CallOptions<Once<T>> {
    * {@link RetryableException} or a {@link FatalException}. What the effect returned is stored even
    * if the caller has left by then.
    *
+   * <p>In a Spring transaction the result is stored after the commit. If the effect returns a
+   * future, its value is stored when it completes.
+   *
    * @throws X what the effect throws
    * @throws OncewardNotRunException if there is no result
    * @throws OncewardNotStoredException if later callers do not see the result
    */
   @SuppressWarnings("unchecked")
   public <X extends Exception> T run(Effect<T, X> effect) throws X {
+    if (LazyResults.isFutureType(type)) {
+      return (T) runFuture(effect, LazyResults.valueTypeOf(type));
+    }
     Results.check(type, settings);
-    Run.Ended<T> ended = new Run(calls, settings).run(effect);
-    return ended.record() == null
-        ? ended.value()
-        : (T) Results.decode(ended.record(), type, settings.json);
+    Run.Ended ended = new Run(calls, settings, type).run(effect);
+    return (T)
+        (ended.record() == null
+            ? ended.value()
+            : Results.decode(ended.record(), type, settings.json));
+  }
+
+  /**
+   * As {@link #run} for an effect that finishes asynchronously. Begin blocks this thread, and its
+   * errors are thrown. The returned future completes once the outcome is recorded.
+   */
+  @SuppressWarnings("unchecked")
+  public <X extends Exception> CompletableFuture<T> runAsync(
+      Effect<? extends CompletionStage<T>, X> effect) throws X {
+    return (CompletableFuture<T>) runFuture(effect, type);
+  }
+
+  private <X extends Exception> CompletableFuture<?> runFuture(Effect<?, X> effect, Type valueType)
+      throws X {
+    Results.check(valueType, settings);
+    settings.returnsFuture = true;
+    Run.Ended ended = new Run(calls, settings, valueType).run(effect);
+    Object value =
+        ended.record() == null
+            ? ended.value()
+            : Results.decodeFuture(ended.record(), valueType, settings.json);
+    return LazyResults.isFuture(value)
+        ? LazyResults.toCompletable(value)
+        : CompletableFuture.completedFuture(value);
+  }
+
+  /**
+   * Reads the stored result without running anything or comparing fingerprints. Empty if the effect
+   * has not succeeded, or returned null.
+   *
+   * @throws OncewardNotRunException if the sidecar is unavailable or the result is gone
+   */
+  @SuppressWarnings("unchecked")
+  public Optional<T> peek() {
+    com.onceward.v1.Record record = new Run(calls, settings, type).get().getRecord();
+    if (record.getState() != com.onceward.v1.Record.State.SUCCEEDED) {
+      return Optional.empty();
+    }
+    Object value = Results.decode(record, LazyResults.valueTypeOf(type), settings.json);
+    return Optional.ofNullable(
+        (T) (LazyResults.isFutureType(type) ? CompletableFuture.completedFuture(value) : value));
   }
 }

@@ -27,13 +27,7 @@ public final class Onceward implements AutoCloseable {
 
   private Onceward(Channel channel, ManagedChannel own, Settings defaults) {
     ScheduledThreadPoolExecutor timer =
-        new ScheduledThreadPoolExecutor(
-            1,
-            task -> {
-              Thread thread = new Thread(task, "onceward-timer");
-              thread.setDaemon(true);
-              return thread;
-            });
+        new ScheduledThreadPoolExecutor(1, task -> Calls.daemon(task, "onceward-timer"));
     timer.setRemoveOnCancelPolicy(true);
     timer.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
     this.channel = channel;
@@ -77,6 +71,11 @@ public final class Onceward implements AutoCloseable {
   public LeaseRequest lease(String resource) {
     Settings settings = defaults.of("", resource);
     return new LeaseRequest(calls, new LeaseCalls(channel, settings.tracedBy()), settings);
+  }
+
+  /** Reads and moves streams without running an effect. */
+  public Sequences sequences() {
+    return new Sequences(channel, defaults);
   }
 
   /**

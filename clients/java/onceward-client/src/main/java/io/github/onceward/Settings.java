@@ -1,6 +1,7 @@
 package io.github.onceward;
 
 import com.onceward.v1.BeginRequest;
+import com.onceward.v1.Fingerprint;
 import com.onceward.v1.RecordAddress;
 import java.io.IOException;
 import java.math.BigInteger;
@@ -45,6 +46,12 @@ final class Settings {
 
   Supplier<String> traceparent = () -> null;
 
+  /** The fingerprint to try after a mismatch; supplies null if there is none. */
+  Supplier<Fingerprint> previousFingerprint = () -> null;
+
+  /** Whether the caller accepts a CompletableFuture in place of the effect's own future. */
+  boolean returnsFuture;
+
   Settings(JsonCodec json) {
     this.json = json;
     address = RecordAddress.newBuilder();
@@ -62,6 +69,7 @@ final class Settings {
     isDetached = defaults.isDetached;
     question = defaults.question;
     traceparent = defaults.traceparent;
+    previousFingerprint = defaults.previousFingerprint;
   }
 
   /** The same settings for a call of its own. */

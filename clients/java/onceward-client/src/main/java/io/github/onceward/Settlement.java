@@ -3,6 +3,7 @@ package io.github.onceward;
 import com.onceward.v1.BeginRequest;
 import com.onceward.v1.CompleteRequest;
 import com.onceward.v1.Record;
+import java.lang.reflect.Type;
 import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 
@@ -29,7 +30,7 @@ final class Settlement {
    *
    * @throws OncewardNotRunException if the target does not know, or the sidecar does not answer
    */
-  void settle(BeginRequest asked, Record unresolved) {
+  void settle(BeginRequest asked, Record unresolved, Type type) {
     com.onceward.v1.Attempt.Builder crashed = com.onceward.v1.Attempt.newBuilder();
     crashed
         .setNumber(unresolved.getAttempts())
@@ -39,14 +40,14 @@ final class Settlement {
       crashed.setCheckpoint(unresolved.getCheckpoint());
     }
     Attempt attempt =
-        new Attempt(calls, asked.getAddress(), crashed.build(), traceparent, settings.json);
+        new Attempt(calls, asked.getAddress(), crashed.build(), traceparent, settings);
     CompleteRequest.Builder request = CompleteRequest.newBuilder();
     try {
       Fate<?> fate = settings.question.ask(attempt);
       if (fate.happened()) {
         request
             .setKind(CompleteRequest.Kind.SUCCEEDED)
-            .setResult(Results.encode(fate.result(), settings.json));
+            .setResult(Results.encode(LazyResults.await(fate.result()), type, settings));
         request.setTombstoneRetentionMs(settings.tombstoneMs);
       } else {
         request

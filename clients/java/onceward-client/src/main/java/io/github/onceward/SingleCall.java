@@ -36,9 +36,10 @@ final class SingleCall {
             case RENEW -> stub.renew(request.getRenew(), into(answer, response::setRenew));
             case CHECKPOINT ->
                 stub.checkpoint(request.getCheckpoint(), into(answer, response::setCheckpoint));
+            case GET -> stub.get(request.getGet(), into(answer, response::setGet));
             case RELEASE -> stub.release(request.getRelease(), into(answer, response::setRelease));
             default ->
-                throw new IllegalArgumentException("this client makes no " + request.getCallCase());
+                throw new IllegalArgumentException("unsupported call: " + request.getCallCase());
           }
         });
     return answer;

@@ -1,14 +1,15 @@
 package io.github.onceward;
 
+import com.onceward.v1.BeginRequest;
 import java.lang.reflect.Type;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.util.Collections;
-import java.util.HashSet;
-import java.util.IdentityHashMap;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import javax.sql.DataSource;
 
 /**
@@ -21,28 +22,46 @@ final class Transactions {
    */
   private static final String FAILED = "failed: ";
 
-  private final JsonCodec json;
+  /** Stored with a field's path instead of a result that would not be read back as it was. */
+  private static final String DIFFERS = Results.DIFFERS + ": ";
 
-  /** The effects that this attempt has noted on a connection. */
-  private final Map<Connection, Set<String>> noted =
-      Collections.synchronizedMap(new IdentityHashMap<>());
+  private static final String NAME_PARTS =
+      "this attempt has already recorded the effect in this database: name its parts, as in"
+          + " inTx(database, work, \"credit\") or firstTime(tx, \"mail\"), and use each name once";
 
+  private final Settings settings;
+
+  /** The rows that this attempt has inserted or found, and not seen rolled back. */
+  private final Map<EffectRow.Key, EffectRow> seen = new ConcurrentHashMap<>();
+
+  /** Rows inserted in transactions whose end the client does not see. */
+  private final Map<EffectRow.Key, EffectRow> unconfirmed = new ConcurrentHashMap<>();
+
+  private final Set<EffectRow.Key> running = ConcurrentHashMap.newKeySet();
   private volatile boolean isAmbiguous;
+  private volatile OncewardNotRunException resultGone;
 
-  Transactions(JsonCodec json) {
-    this.json = json;
+  Transactions(Settings settings) {
+    this.settings = settings;
   }
 
   void ambiguousFromHere() {
     isAmbiguous = true;
   }
 
-  /**
-   * Judges an exception that has undone the transaction of an effect: nothing has happened, or the
-   * row says that it has, unless the effect has done more than its transaction.
-   */
+  /** Only a repeatable effect promises that its work outside the transaction may run again. */
+  boolean isSafeToRetry() {
+    return !isAmbiguous && settings.begin.getLapsePolicy() == BeginRequest.LapsePolicy.TAKE_OVER;
+  }
+
+  /** Whether the exception reports an unreadable result in a row of this attempt. */
+  boolean isResultGone(Throwable thrown) {
+    return thrown == resultGone;
+  }
+
+  /** The exception to throw for an error that rolls the effect's transaction back. */
   private RuntimeException undone(Exception error) {
-    if (!isAmbiguous && EndingException.of(error) == null) {
+    if (isSafeToRetry() && EndingException.of(error) == null && !isResultGone(error)) {
       return new RetryableException(error);
     }
     return error instanceof RuntimeException unchecked ? unchecked : new EffectException(error);
@@ -50,22 +69,61 @@ final class Transactions {
 
   boolean firstTime(Connection tx, String id) {
     try {
-      return insert(tx, id, new EffectRow(tx, id));
+      return insertForCaller(new EffectRow(tx, id));
     } catch (SQLException e) {
       throw undone(e);
     }
   }
 
-  private boolean insert(Connection tx, String id, EffectRow row) throws SQLException {
+  private boolean insert(EffectRow row) throws SQLException {
     boolean isFirst = row.insert();
-    if (isFirst) {
-      noted.computeIfAbsent(tx, connection -> new HashSet<>()).add(id);
-    } else if (noted.getOrDefault(tx, Set.of()).contains(id)) {
-      throw new SQLException(
-          "this attempt has noted the effect on this connection before:"
-              + " name its parts, as in firstTime(tx, \"mail\"), and ask once for each");
+    if (!isFirst && seen.containsKey(row.key)) {
+      throw new SQLException(NAME_PARTS);
+    }
+    seen.put(row.key, row);
+    unconfirmed.remove(row.key);
+    return isFirst;
+  }
+
+  /** Inserts the row in a transaction that the application commits. */
+  private boolean insertForCaller(EffectRow row) throws SQLException {
+    boolean isFirst = insert(row);
+    if (Spring.isInTransaction()) {
+      SpringTransaction.current()
+          .outcome()
+          .thenAccept(
+              isCommitted -> {
+                if (!isCommitted) {
+                  forget(row);
+                }
+              });
+    } else if (isFirst) {
+      unconfirmed.put(row.key, row);
     }
     return isFirst;
+  }
+
+  private void forget(EffectRow row) {
+    seen.remove(row.key, row);
+    unconfirmed.remove(row.key, row);
+  }
+
+  /**
+   * Whether the driver reports that a transaction with a row of this attempt is still open.
+   *
+   * @throws OncewardException if such a transaction was rolled back
+   */
+  boolean hasOpenTransaction() {
+    for (EffectRow row : unconfirmed.values()) {
+      try {
+        if (row.isUncommitted()) {
+          return true;
+        }
+      } catch (SQLException e) {
+        throw new OncewardException("the outcome of the effect is unknown: " + e.getMessage(), e);
+      }
+    }
+    return false;
   }
 
   <T, X extends Exception> T onceIn(Connection tx, Type type, TxEffect<T, X> effect, String id)
@@ -73,24 +131,44 @@ final class Transactions {
     EffectRow row;
     try {
       row = new EffectRow(tx, id);
-      if (!insert(tx, id, row)) {
+      if (!insertForCaller(row)) {
         return this.<T>read(row, type);
       }
     } catch (SQLException e) {
       throw undone(e);
     }
-    T value = effect.run(tx);
     try {
-      row.save(json.write(value));
+      return save(row, effect.run(tx), type);
+    } catch (Throwable thrown) {
+      unconfirmed.remove(row.key, row);
+      if (Spring.isInTransaction()) {
+        SpringTransaction.current().setRollbackOnly(thrown);
+      }
+      throw thrown;
+    }
+  }
+
+  private <T> T save(EffectRow row, T returned, Type declared) {
+    try {
+      Object value = LazyResults.await(returned);
+      Type type = LazyResults.valueTypeOf(declared);
+      String json = SealedTypes.write(value, type, settings.json);
+      String differs = ReplayCheck.failingField(value, json, type, null, settings);
+      row.save(differs == null ? json : DIFFERS + differs);
+      return returned;
     } catch (Exception e) {
       throw undone(e);
     }
-    return value;
   }
 
   @SuppressWarnings("unchecked")
-  private <T> T read(EffectRow row, Type type) throws SQLException {
-    String kept = row.read();
+  private <T> T read(EffectRow row, Type declared) throws SQLException {
+    Object value = decode(row.read(), LazyResults.valueTypeOf(declared));
+    return (T)
+        (LazyResults.isFutureType(declared) ? CompletableFuture.completedFuture(value) : value);
+  }
+
+  private Object decode(String kept, Type type) {
     if (kept != null && kept.startsWith(FAILED)) {
       throw new FatalException(kept.substring(FAILED.length()));
     }
@@ -99,73 +177,76 @@ final class Transactions {
     }
     if (kept == null) {
       throw new IllegalStateException(
-          "the effect has happened, and kept no result: it was noted by firstTime");
+          "the effect has already run, but its row has no result: it was written by firstTime");
+    }
+    if (kept.startsWith(DIFFERS)) {
+      resultGone = Results.differs(kept.substring(DIFFERS.length()));
+      throw resultGone;
     }
     try {
-      return (T) json.read(kept, type);
+      return SealedTypes.read(kept, type, null, settings.json);
     } catch (Exception e) {
       throw new IllegalStateException(
-          "the effect has happened, and its result is no " + type.getTypeName(), e);
+          "the effect has already run, but its result cannot be read as " + type.getTypeName(), e);
     }
   }
 
   <T> T inTx(DataSource database, Type type, TxEffect<T, ?> effect, String id) {
-    try (Connection tx = database.getConnection()) {
-      boolean commitsByItself = tx.getAutoCommit();
-      tx.setAutoCommit(false);
+    try {
       try {
-        return committed(tx, () -> onceIn(tx, type, effect, id));
+        return inOwnTransaction(
+            database,
+            id,
+            row -> insert(row) ? runAndSave(row, type, effect) : this.<T>read(row, type));
       } catch (FatalException failed) {
         if (EndingException.of(failed) != null) {
-          committed(tx, () -> noteFailure(tx, failed, id));
+          inOwnTransaction(database, id, row -> noteFailure(row, failed));
         }
         throw failed;
-      } finally {
-        restore(tx, commitsByItself);
       }
     } catch (Exception e) {
       throw undone(e);
     }
   }
 
-  /**
-   * Some pools hand a connection on as it is. What has been committed holds, whatever becomes of
-   * the connection.
-   */
-  private static void restore(Connection tx, boolean commitsByItself) {
+  private interface RowWork<T> {
+    T run(EffectRow row) throws Exception;
+  }
+
+  private <T> T inOwnTransaction(DataSource database, String id, RowWork<T> work) throws Exception {
+    List<EffectRow> opened = new ArrayList<>(1);
     try {
-      tx.setAutoCommit(commitsByItself);
-    } catch (SQLException e) {
-      // The next who uses the connection finds that it is broken.
+      return Jdbc.inTransaction(
+          database,
+          tx -> {
+            EffectRow row = new EffectRow(tx, id);
+            if (!running.add(row.key)) {
+              throw new SQLException(NAME_PARTS); // A nested insert would wait for the outer one.
+            }
+            opened.add(row);
+            return work.run(row);
+          });
+    } catch (Exception e) {
+      opened.forEach(this::forget);
+      throw e;
+    } finally {
+      opened.forEach(row -> running.remove(row.key));
     }
   }
 
-  /** Commits what the work has done, or undoes it where that throws. */
-  private static <T> T committed(Connection tx, Callable<T> work) throws Exception {
+  private <T> T runAndSave(EffectRow row, Type type, TxEffect<T, ?> effect) throws Exception {
     try {
-      T value = work.call();
-      tx.commit();
-      return value;
-    } catch (Throwable thrown) {
-      undo(tx, thrown);
-      throw thrown;
-    }
-  }
-
-  /**
-   * Rolls back. Where that cannot be said the connection is ended, and the database does it by
-   * itself.
-   */
-  private static void undo(Connection tx, Throwable thrown) {
-    try {
-      tx.rollback();
-    } catch (SQLException e) {
-      thrown.addSuppressed(e);
-      try {
-        tx.abort(Runnable::run);
-      } catch (SQLException broken) {
-        thrown.addSuppressed(broken);
+      return save(row, effect.run(row.tx), type);
+    } catch (Exception e) {
+      Jdbc.rollBack(row.tx, e);
+      if (row.existsWithoutResult()) {
+        isAmbiguous = true;
+        throw new IllegalStateException(
+            "the effect failed after it had committed part of its work, so its outcome is unknown:"
+                + " do not commit inside inTx",
+            e);
       }
+      throw e;
     }
   }
 
@@ -173,11 +254,10 @@ final class Transactions {
    * Writes the row without the effect, so that an earlier attempt that is only slow does not run
    * it. Throws where it is not written, or says that the effect has happened.
    */
-  private Void noteFailure(Connection tx, FatalException failed, String id) throws SQLException {
-    EffectRow row = new EffectRow(tx, id);
+  private Void noteFailure(EffectRow row, FatalException failed) throws SQLException {
     if (!row.insert()) {
       read(row, Void.class);
-      throw new SQLException("the effect has failed, but had happened in another attempt", failed);
+      throw new SQLException("the effect failed, but another attempt had completed it", failed);
     }
     row.save(FAILED + String.valueOf(failed.getMessage()).replace("\0", ""));
     return null;

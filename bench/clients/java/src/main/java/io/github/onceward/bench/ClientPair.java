@@ -8,7 +8,6 @@ final class ClientPair {
 
   static Pair open(String address) {
     Onceward onceward = Onceward.builder().address(address).build();
-    return key ->
-        onceward.once("charge", key, Pair.Receipt.class).run(attempt -> Pair.charge(key));
+    return key -> onceward.once("charge", key, Pair.Receipt.class).run(attempt -> Pair.charge(key));
   }
 }

@@ -45,6 +45,10 @@ final class Form {
     return mediaType;
   }
 
+  boolean hasFields() {
+    return isMultipart() || mediaType.equals("application/x-www-form-urlencoded");
+  }
+
   boolean isMultipart() {
     return mediaType.startsWith("multipart/");
   }

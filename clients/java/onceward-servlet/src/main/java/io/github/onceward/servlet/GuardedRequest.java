@@ -1,20 +1,17 @@
 package io.github.onceward.servlet;
 
-import jakarta.servlet.AsyncContext;
 import jakarta.servlet.ReadListener;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.ServletInputStream;
-import jakarta.servlet.ServletRequest;
-import jakarta.servlet.ServletResponse;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletRequestWrapper;
 import jakarta.servlet.http.Part;
 import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
+import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -37,23 +34,6 @@ final class GuardedRequest extends HttpServletRequestWrapper {
     super(request);
     this.body = body;
     this.form = Form.of(request.getContentType(), body);
-  }
-
-  /** A digest of all that the request asks for, the same in every language. */
-  byte[] fingerprint() {
-    String query = getQueryString() == null ? "" : "?" + getQueryString();
-    String type = getContentType() == null ? "" : getContentType();
-    String head =
-        getMethod()
-            + " "
-            + getRequestURI()
-            + query
-            + "\n"
-            + (form.isMultipart() ? form.mediaType() : type)
-            + "\n";
-    MessageDigest digest = RequestKey.sha256();
-    digest.update(head.getBytes(StandardCharsets.ISO_8859_1));
-    return digest.digest(form.isMultipart() ? form.withoutBoundary() : body);
   }
 
   @Override
@@ -108,7 +88,7 @@ final class GuardedRequest extends HttpServletRequestWrapper {
   @Override
   public Collection<Part> getParts() throws ServletException {
     if (!form.isMultipart()) {
-      throw new ServletException("the request is no multipart/form-data");
+      throw new ServletException("the request is not multipart/form-data");
     }
     return List.copyOf(form.parts());
   }
@@ -118,23 +98,7 @@ final class GuardedRequest extends HttpServletRequestWrapper {
     return getParts().stream().filter(part -> name.equals(part.getName())).findFirst().orElse(null);
   }
 
-  @Override
-  public boolean isAsyncSupported() {
-    return false;
-  }
-
-  @Override
-  public AsyncContext startAsync() {
-    throw new IllegalStateException(
-        "a request with an Idempotency-Key is answered on its own thread: do not start async");
-  }
-
-  @Override
-  public AsyncContext startAsync(ServletRequest request, ServletResponse response) {
-    return startAsync();
-  }
-
-  private static final class Input extends ServletInputStream {
+  private final class Input extends ServletInputStream {
     private final ByteArrayInputStream bytes;
 
     Input(byte[] body) {
@@ -163,7 +127,18 @@ final class GuardedRequest extends HttpServletRequestWrapper {
 
     @Override
     public void setReadListener(ReadListener listener) {
-      throw new IllegalStateException("a guarded request is answered on its own thread");
+      getAsyncContext()
+          .start(
+              () -> {
+                try {
+                  if (!isFinished()) {
+                    listener.onDataAvailable();
+                  }
+                  listener.onAllDataRead();
+                } catch (IOException | RuntimeException e) {
+                  listener.onError(e);
+                }
+              });
     }
   }
 }

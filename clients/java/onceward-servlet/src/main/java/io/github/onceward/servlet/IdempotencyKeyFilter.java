@@ -4,6 +4,7 @@ import io.github.onceward.Once;
 import io.github.onceward.Onceward;
 import io.github.onceward.OncewardException;
 import io.github.onceward.OncewardNotRunException;
+import io.github.onceward.Outcome;
 import io.github.onceward.Result;
 import jakarta.servlet.Filter;
 import jakarta.servlet.FilterChain;
@@ -17,25 +18,37 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
  * Guards POST and PATCH requests that have a header Idempotency-Key: the servlet runs once for each
  * key, and later requests get its answer. Others pass. After an answer of 401, 408, 425 or 429 the
  * next request runs the servlet, so answer so only if nothing has happened.
  *
- * <p>A guarded request is answered on its own thread: {@code startAsync} is refused. A servlet
- * finds its attempt by {@link io.github.onceward.Attempt#current}.
+ * <p>Register it after authentication. A servlet finds its attempt with {@link
+ * io.github.onceward.Attempt#current}.
  */
 public final class IdempotencyKeyFilter implements Filter {
   private static final Set<String> METHODS = Set.of("POST", "PATCH");
+
+  /** The request attribute that marks a request as already guarded. */
+  private static final String GUARDED = IdempotencyKeyFilter.class.getName();
+
+  private static final System.Logger LOGGER = System.getLogger("io.github.onceward");
 
   private final Onceward client;
   private final Function<HttpServletRequest, String> scope;
   private final boolean isRequired;
   private final Ambiguous ambiguous;
   private final Consumer<Once<Result>> options;
+  private final Predicate<HttpServletRequest> repeatable;
+  private final AtomicLong bodyMemory;
+  private final AtomicBoolean hasWarned = new AtomicBoolean();
 
   private IdempotencyKeyFilter(Builder builder) {
     client = builder.client;
@@ -43,6 +56,8 @@ public final class IdempotencyKeyFilter implements Filter {
     isRequired = builder.isRequired;
     ambiguous = builder.ambiguous;
     options = builder.options;
+    repeatable = builder.repeatable;
+    bodyMemory = new AtomicLong(builder.bodyMemory);
   }
 
   /**
@@ -59,7 +74,8 @@ public final class IdempotencyKeyFilter implements Filter {
   public void doFilter(ServletRequest request, ServletResponse response, FilterChain chain)
       throws IOException, ServletException {
     if (!(request instanceof HttpServletRequest asked)
-        || !(response instanceof HttpServletResponse answer)) {
+        || !(response instanceof HttpServletResponse answer)
+        || request.getAttribute(GUARDED) != null) {
       chain.doFilter(request, response);
       return;
     }
@@ -68,40 +84,83 @@ public final class IdempotencyKeyFilter implements Filter {
       chain.doFilter(request, response);
       return;
     }
+    RequestBody body = new RequestBody(bodyMemory);
+    ServletCall call = null;
     try {
       String key = RequestKey.of(keys, scope.apply(asked));
-      serveOnce(key, new GuardedRequest(asked, RequestBody.read(asked)), answer, chain);
+      byte[] bytes = body.read(asked);
+      asked.setAttribute(GUARDED, true);
+      HttpServletRequest readable = bytes == null ? asked : new GuardedRequest(asked, bytes);
+      call = new ServletCall(readable, answer, chain, ambiguous);
+      Result stored = serveOnce(key, readable, fingerprintOf(asked, bytes), call);
+      if (stored == null) {
+        call.finish();
+      } else {
+        StoredAnswer.send(stored, answer);
+      }
     } catch (Refusal refusal) {
       refusal.send(answer);
+    } finally {
+      if (call == null) {
+        body.release();
+      } else {
+        call.whenEnded(body::release);
+      }
     }
   }
 
-  /** Runs the servlet, or repeats what it answered. */
-  private void serveOnce(
-      String key, GuardedRequest request, HttpServletResponse response, FilterChain chain)
-      throws IOException, ServletException, Refusal {
-    ServletCall call = new ServletCall(request, response, chain);
+  private RequestFingerprint fingerprintOf(HttpServletRequest request, byte[] body)
+      throws IOException {
+    RequestFingerprint fingerprint = RequestFingerprint.of(request, body);
+    if (!fingerprint.coversBody() && !hasWarned.getAndSet(true)) {
+      LOGGER.log(
+          System.Logger.Level.WARNING,
+          "An earlier filter has consumed the request body, so retries cannot be compared and get"
+              + " 409. Register IdempotencyKeyFilter before that filter.");
+    }
+    return fingerprint;
+  }
+
+  /** Returns the response to replay, or null if the servlet has run. */
+  private Result serveOnce(
+      String key, HttpServletRequest request, RequestFingerprint fingerprint, ServletCall call)
+      throws Refusal {
+    Function<Integer, Once<Result>> onceAt =
+        hop -> onceFor(Redirects.keyOf(key, hop), request, fingerprint);
+    Function<Result, Result> toStore =
+        fingerprint.coversBody() ? Function.identity() : StoredAnswer::withoutReplay;
+    int hop = 0;
+    while (true) {
+      try {
+        CompletableFuture<Result> stored =
+            onceAt.apply(hop).runAsync(attempt -> call.run(attempt).thenApply(toStore));
+        return call.hasRun() ? null : stored.join();
+      } catch (OncewardException | ServletCall.HeldException e) {
+        if (call.hasRun()) {
+          return null; // The client gets the servlet's response, whether or not it was stored.
+        }
+        if (!(e instanceof OncewardNotRunException notRun)) {
+          throw e;
+        }
+        if (notRun.outcome() != Outcome.MISMATCH) {
+          throw Refusal.of(notRun);
+        }
+        hop =
+            Redirects.nextHop(
+                RequestFingerprint.targetOf(request), hop, onceAt.andThen(Once::peek));
+      }
+    }
+  }
+
+  private Once<Result> onceFor(
+      String key, HttpServletRequest request, RequestFingerprint fingerprint) {
     Once<Result> once = client.once(request.getMethod(), key, Result.class).detached();
-    once.fingerprint(request.fingerprint());
+    once.fingerprint(fingerprint.digest(), fingerprint.previous());
+    if (repeatable.test(request)) {
+      once.repeatable();
+    }
     options.accept(once);
-    Result stored = null;
-    try {
-      stored = once.run(attempt -> call.run(ambiguous));
-    } catch (OncewardNotRunException e) {
-      if (!call.hasRun()) {
-        throw Refusal.of(e);
-      }
-    } catch (OncewardException | ServletCall.HeldException e) {
-      // Whether or not it was stored: the servlet has done what it says.
-      if (!call.hasRun()) {
-        throw e;
-      }
-    }
-    if (call.hasRun()) {
-      call.finish();
-    } else {
-      StoredAnswer.send(stored, response);
-    }
+    return once;
   }
 
   /** Says which requests are guarded, and how. */
@@ -111,6 +170,8 @@ public final class IdempotencyKeyFilter implements Filter {
     private boolean isRequired;
     private Ambiguous ambiguous = Ambiguous.HOLD;
     private Consumer<Once<Result>> options = once -> {};
+    private Predicate<HttpServletRequest> repeatable = request -> false;
+    private long bodyMemory = 32 << 20;
 
     private Builder(Onceward client, Function<HttpServletRequest, String> scope) {
       this.client = Objects.requireNonNull(client);
@@ -135,6 +196,21 @@ public final class IdempotencyKeyFilter implements Filter {
      */
     public Builder options(Consumer<Once<Result>> setter) {
       options = Objects.requireNonNull(setter);
+      return this;
+    }
+
+    /** Makes the matching requests repeatable: they run again after an unknown outcome. */
+    public Builder repeatableIf(Predicate<HttpServletRequest> matches) {
+      repeatable = Objects.requireNonNull(matches);
+      return this;
+    }
+
+    /**
+     * Limits the total size of the request bodies in memory; further requests get 503. The default
+     * is 32 MiB. A value below 10 MiB, the limit of one body, counts as 10 MiB.
+     */
+    public Builder bodyMemory(long bytes) {
+      bodyMemory = Math.max(bytes, RequestBody.BYTES_MAX);
       return this;
     }
 

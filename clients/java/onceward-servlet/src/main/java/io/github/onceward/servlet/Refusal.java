@@ -12,12 +12,20 @@ final class Refusal extends Exception {
   private static final long serialVersionUID = 1;
   private static final Map<Integer, String> TITLES =
       Map.of(
-          400, "Bad Request",
-          409, "Conflict",
-          413, "Request Entity Too Large",
-          422, "Unprocessable Entity",
-          500, "Internal Server Error",
-          503, "Service Unavailable");
+          400,
+          "Bad Request",
+          408,
+          "Request Timeout",
+          409,
+          "Conflict",
+          413,
+          "Request Entity Too Large",
+          422,
+          "Unprocessable Entity",
+          500,
+          "Internal Server Error",
+          503,
+          "Service Unavailable");
   private static final Duration SOON = Duration.ofSeconds(1);
 
   private final int status;
@@ -39,24 +47,36 @@ final class Refusal extends Exception {
     return switch (notRun.outcome()) {
       case IN_PROGRESS, BACKING_OFF ->
           new Refusal(
-              409, "The first request with this key is still being worked on.", atLeastSoon(retry));
+              409, "The first request with this key is still in progress.", atLeastSoon(retry));
       case UNRESOLVED ->
           new Refusal(
               409,
-              "Nobody knows whether the first request with this key has succeeded: ask the service's operator.");
+              "The outcome of the first request with this key is unknown. Contact the service's operator.");
       case RESULT_GONE -> gone();
-      case MISMATCH -> new Refusal(422, "The key was used for another request.");
-      case REFUSED -> new Refusal(500, "The request could not be guarded.");
-      case NO_ANSWER ->
-          new Refusal(503, "The request was not carried out. Send it again.", atLeastSoon(retry));
+      case MISMATCH -> mismatch();
+      case REFUSED ->
+          new Refusal(500, "The idempotency check failed because the service is misconfigured.");
+      case NO_ANSWER -> unavailable(retry);
       default ->
           new Refusal(
-              409, "The first request with this key has no answer that can be repeated.", retry);
+              409, "The first request with this key has no response that can be replayed.", retry);
     };
   }
 
+  static Refusal mismatch() {
+    return new Refusal(422, "This Idempotency-Key was already used for a different request.");
+  }
+
+  static Refusal unavailable(Duration retry) {
+    return new Refusal(503, "The request was not executed. Retry it.", atLeastSoon(retry));
+  }
+
+  static Refusal overloaded() {
+    return new Refusal(503, "Too many request bodies are in memory. Retry the request.", SOON);
+  }
+
   static Refusal gone() {
-    return new Refusal(409, "The request was carried out before. Its answer was not kept.");
+    return new Refusal(409, "The request was already executed, but its response was not stored.");
   }
 
   private static Duration atLeastSoon(Duration retry) {
@@ -65,6 +85,9 @@ final class Refusal extends Exception {
 
   /** Answers as RFC 9457 has it. No text here needs to be escaped in JSON. */
   void send(HttpServletResponse response) throws IOException {
+    if (response.isCommitted()) {
+      return; // Tomcat responds to a failed read itself.
+    }
     String problem = "{\"title\":\"%s\",\"status\":%d,\"detail\":\"%s\"}";
     byte[] body =
         problem

@@ -18,7 +18,7 @@ final class RequestKey {
   /** The key behind whose it is, which may be a credential. */
   static String of(List<String> keys, String scope) throws Refusal {
     if (keys.size() != 1) {
-      throw new Refusal(400, "the request needs one Idempotency-Key");
+      throw new Refusal(400, "Send exactly one Idempotency-Key header.");
     }
     String key = keys.get(0).strip();
     if (key.length() > 1 && key.startsWith("\"") && key.endsWith("\"")) {
@@ -26,11 +26,10 @@ final class RequestKey {
       key = ESCAPED.matcher(key.substring(1, key.length() - 1)).replaceAll("$1");
     }
     if (!KEY.matcher(key).matches()) {
-      throw new Refusal(
-          400, "the Idempotency-Key has to be 1 to 255 printable characters of ASCII");
+      throw new Refusal(400, "The Idempotency-Key must be 1 to 255 printable ASCII characters.");
     }
     if (scope == null || scope.isEmpty()) {
-      throw new Refusal(400, "the request does not say whose it is");
+      throw new Refusal(400, "A request with an Idempotency-Key must identify its user.");
     }
     byte[] owner = sha256().digest(scope.getBytes(StandardCharsets.UTF_8));
     return HexFormat.of().formatHex(Arrays.copyOf(owner, owner.length / 2)) + ":" + key;
@@ -40,7 +39,7 @@ final class RequestKey {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every Java has SHA-256", e);
+      throw new IllegalStateException("SHA-256 is not available", e);
     }
   }
 }

@@ -1,13 +1,22 @@
 package io.github.onceward.servlet;
 
+import io.github.onceward.Attempt;
 import io.github.onceward.FatalException;
+import io.github.onceward.OncewardNotRunException;
+import io.github.onceward.Outcome;
 import io.github.onceward.Result;
 import io.github.onceward.RetryableException;
 import jakarta.servlet.FilterChain;
+import jakarta.servlet.RequestDispatcher;
 import jakarta.servlet.ServletException;
+import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /** One run of the servlet. Its answer waits until it is stored. */
 final class ServletCall {
@@ -17,49 +26,117 @@ final class ServletCall {
    */
   private static final Duration AT_ONCE = Duration.ofMillis(1);
 
-  private final GuardedRequest request;
+  /** Where Spring MVC leaves an exception that it has turned into a response. */
+  private static final String HANDLED =
+      "org.springframework.web.servlet.DispatcherServlet.EXCEPTION";
+
+  /** Spring Security turns it into a 403 outside of this filter. */
+  private static final String ACCESS_DENIED =
+      "org.springframework.security.access.AccessDeniedException";
+
+  private final AsyncRequest request;
   private final RecordedResponse response;
   private final FilterChain chain;
+  private final Ambiguous ambiguous;
   private boolean hasRun;
   private Exception thrown;
 
-  ServletCall(GuardedRequest request, HttpServletResponse response, FilterChain chain) {
-    this.request = request;
+  ServletCall(
+      HttpServletRequest request,
+      HttpServletResponse response,
+      FilterChain chain,
+      Ambiguous ambiguous) {
     this.response = new RecordedResponse(response);
+    this.request = new AsyncRequest(request, this.response);
     this.chain = chain;
+    this.ambiguous = ambiguous;
   }
 
   boolean hasRun() {
     return hasRun;
   }
 
-  /** The effect: the servlet, judged by its answer. */
-  Result run(Ambiguous ambiguous) {
+  /** Runs the action now, or when asynchronous processing completes. */
+  void whenEnded(Runnable action) {
+    if (request.hasStarted()) {
+      request.completed.thenRun(action);
+    } else {
+      action.run();
+    }
+  }
+
+  /** The effect: runs the servlet, and completes with its response. */
+  CompletableFuture<Result> run(Attempt attempt) {
     hasRun = true;
     try {
       chain.doFilter(request, response);
-      response.end();
     } catch (IOException | ServletException | RuntimeException e) {
       thrown = e;
-      if (e instanceof RetryableException || e instanceof FatalException) {
-        throw (RuntimeException) e;
-      }
+    }
+    if (!request.hasStarted()) {
+      return CompletableFuture.completedFuture(resultOf(thrown));
+    }
+    return request.completed.thenApply(
+        ignored -> {
+          Throwable error = (Throwable) request.getAttribute(RequestDispatcher.ERROR_EXCEPTION);
+          if (thrown != null || request.isInterrupted()) {
+            attempt.ambiguousFromHere();
+            throw new HeldException("the asynchronous request ended before its work");
+          }
+          // Spring also sets that attribute for exceptions that it has handled.
+          return resultOf(response.hasErrorResponse() ? null : error);
+        });
+  }
+
+  private Result resultOf(Throwable error) {
+    Throwable cause = unwrap(error);
+    if ((cause instanceof RetryableException || cause instanceof FatalException)
+        && (cause == error || ambiguous != Ambiguous.RETRY)) {
+      throw (RuntimeException) cause;
+    }
+    if (isAccessDenied(cause)) {
+      return StoredAnswer.ofError(HttpServletResponse.SC_FORBIDDEN);
     }
     int status =
-        thrown == null ? response.getStatus() : HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
-    String failed = "the servlet answered " + status;
-    boolean isAmbiguous = status >= 500;
+        error == null ? response.getStatus() : HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
+    Object handled = status == 409 || status >= 500 ? request.getAttribute(HANDLED) : null;
+    if (handled instanceof RetryableException retryable && ambiguous != Ambiguous.RETRY) {
+      throw retryable;
+    }
+    String failed = "the servlet responded with " + status;
+    // A 409 for a busy inner call must not become the stored response of this request.
+    boolean isAmbiguous =
+        status >= 500
+            || handled instanceof RetryableException
+            || handled instanceof OncewardNotRunException inner && isPending(inner.outcome());
     if (status == 401
         || status == 408
         || status == 425
         || status == 429
         || (isAmbiguous && ambiguous == Ambiguous.RETRY)) {
-      throw new RetryableException(failed, thrown, AT_ONCE);
+      throw new RetryableException(failed, error, AT_ONCE);
     }
     if (isAmbiguous && ambiguous == Ambiguous.HOLD) {
       throw new HeldException(failed);
     }
-    return thrown == null ? StoredAnswer.of(response) : StoredAnswer.ofStatus(status);
+    return error == null ? StoredAnswer.of(response) : StoredAnswer.ofStatus(status);
+  }
+
+  private static Throwable unwrap(Throwable error) {
+    return error instanceof ServletException && error.getCause() != null
+        ? unwrap(error.getCause())
+        : error;
+  }
+
+  private static boolean isAccessDenied(Throwable error) {
+    return error != null
+        && Stream.<Class<?>>iterate(error.getClass(), Objects::nonNull, Class::getSuperclass)
+            .anyMatch(type -> type.getName().equals(ACCESS_DENIED));
+  }
+
+  private static boolean isPending(Outcome outcome) {
+    return Set.of(Outcome.IN_PROGRESS, Outcome.BACKING_OFF, Outcome.GAP, Outcome.UNRESOLVED)
+        .contains(outcome);
   }
 
   /** Sends what the caller has not got. */

@@ -6,11 +6,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
@@ -51,6 +51,24 @@ final class StoredAnswer {
     return new Result(null, null, Map.of(STATUS, String.valueOf(status)));
   }
 
+  static Result ofError(int status) {
+    return new Result(null, null, Map.of(STATUS, String.valueOf(status), ERROR, ""));
+  }
+
+  /** Records that the request ran, and makes every replay fail. */
+  static Result withoutReplay(Result result) {
+    return new Result(
+        null,
+        null,
+        Map.of(STATUS, result.metadata().get(STATUS), STREAMED, "true", "replay-differs", "$"));
+  }
+
+  /** The Location of a 307 or 308; null for any other response. */
+  static String redirectOf(Result stored) {
+    boolean isRedirect = stored.metadata().getOrDefault(STATUS, "").matches("30[78]");
+    return isRedirect ? stored.metadata().get(HEADER + "location") : null;
+  }
+
   static Result of(RecordedResponse response) {
     Map<String, String> metadata = new HashMap<>();
     metadata.put(STATUS, String.valueOf(response.getStatus()));
@@ -60,9 +78,7 @@ final class StoredAnswer {
     if (response.errorMessage() != null) {
       metadata.put(ERROR, response.errorMessage());
     }
-    for (String name : response.getHeaderNames()) {
-      putHeader(metadata, name.toLowerCase(Locale.ROOT), List.copyOf(response.getHeaders(name)));
-    }
+    response.changedHeaders().forEach((name, values) -> putHeader(metadata, name, values));
     String type = response.getContentType();
     if (type != null) {
       putHeader(
@@ -117,10 +133,10 @@ final class StoredAnswer {
     metadata.forEach(
         (name, text) -> {
           if (name.startsWith(HEADER)) {
-            addHeader(
+            setHeader(
                 response, name.substring(HEADER.length()), text.getBytes(StandardCharsets.UTF_8));
           } else if (name.startsWith(HEADER_BASE64)) {
-            addHeader(
+            setHeader(
                 response, name.substring(HEADER_BASE64.length()), Base64.getDecoder().decode(text));
           }
         });
@@ -134,13 +150,13 @@ final class StoredAnswer {
     response.getOutputStream().write(stored.body());
   }
 
-  private static void addHeader(HttpServletResponse response, String name, byte[] joined) {
-    for (String value : new String(joined, StandardCharsets.ISO_8859_1).split("\n", -1)) {
-      if (name.equals("content-type")) {
-        response.setContentType(value);
-      } else {
-        response.addHeader(name, value);
-      }
+  private static void setHeader(HttpServletResponse response, String name, byte[] joined) {
+    String[] values = new String(joined, StandardCharsets.ISO_8859_1).split("\n", -1);
+    if (name.equals("content-type")) {
+      response.setContentType(values[values.length - 1]);
+      return;
     }
+    response.setHeader(name, values[0]);
+    Arrays.stream(values).skip(1).forEach(value -> response.addHeader(name, value));
   }
 }

@@ -9,6 +9,8 @@ import com.onceward.v1.CheckpointResponse;
 import com.onceward.v1.CompleteRequest;
 import com.onceward.v1.CompleteResponse;
 import com.onceward.v1.Fingerprint;
+import com.onceward.v1.GetRequest;
+import com.onceward.v1.GetResponse;
 import com.onceward.v1.Record;
 import com.onceward.v1.RecordAddress;
 import com.onceward.v1.ReleaseRequest;
@@ -59,7 +61,7 @@ final class Records {
   /** Waits as long as it is asked to while another attempt runs. */
   synchronized BeginResponse begin(BeginRequest request) {
     if (request.hasOrdering()) {
-      String reason = "no streams are kept in memory: test their order with a sidecar";
+      String reason = "InMemory does not support ordered calls: test them with a sidecar";
       throw Status.FAILED_PRECONDITION.withDescription(reason).asRuntimeException();
     }
     long until = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(request.getWaitMs());
@@ -181,13 +183,21 @@ final class Records {
     return isRunning ? found : null;
   }
 
+  synchronized GetResponse get(GetRequest request) {
+    Kept found = records.get(request.getAddress());
+    return found == null
+        ? GetResponse.getDefaultInstance()
+        : GetResponse.newBuilder().setFound(true).setRecord(found.toRecord()).build();
+  }
+
   synchronized RenewResponse renew(RenewRequest request) {
     Kept found = running(request.getAddress(), request.getFencingToken());
     if (found == null) {
       return RenewResponse.newBuilder().setOutcome(RenewResponse.Outcome.FENCED).build();
     }
-    long leaseMs = found.attempt.getLeaseMs();
+    long leaseMs = request.getEndLease() ? 0 : found.attempt.getLeaseMs();
     found.last(leaseMs);
+    notifyAll();
     RenewResponse.Builder response = RenewResponse.newBuilder().setLeaseMs(leaseMs);
     return response.setOutcome(RenewResponse.Outcome.RENEWED).build();
   }

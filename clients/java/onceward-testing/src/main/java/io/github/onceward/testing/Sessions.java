@@ -10,6 +10,8 @@ import com.onceward.v1.CompleteBatchItem;
 import com.onceward.v1.CompleteBatchResponse;
 import com.onceward.v1.CompleteRequest;
 import com.onceward.v1.CompleteResponse;
+import com.onceward.v1.GetRequest;
+import com.onceward.v1.GetResponse;
 import com.onceward.v1.IdempotencyServiceGrpc;
 import com.onceward.v1.ReleaseRequest;
 import com.onceward.v1.ReleaseResponse;
@@ -62,6 +64,11 @@ final class Sessions extends IdempotencyServiceGrpc.IdempotencyServiceImplBase {
   @Override
   public void release(ReleaseRequest request, StreamObserver<ReleaseResponse> answer) {
     reply(answer, () -> records.release(request));
+  }
+
+  @Override
+  public void get(GetRequest request, StreamObserver<GetResponse> answer) {
+    reply(answer, () -> records.get(request));
   }
 
   private <T> void reply(StreamObserver<T> answer, Supplier<T> call) {
@@ -117,6 +124,7 @@ final class Sessions extends IdempotencyServiceGrpc.IdempotencyServiceImplBase {
         case COMPLETE -> response.setComplete(records.complete(request.getComplete()));
         case RENEW -> response.setRenew(records.renew(request.getRenew()));
         case CHECKPOINT -> response.setCheckpoint(records.checkpoint(request.getCheckpoint()));
+        case GET -> response.setGet(records.get(request.getGet()));
         case RELEASE -> response.setRelease(records.release(request.getRelease()));
         case BEGIN_BATCH -> response.setBeginBatch(beginAll(request));
         case COMPLETE_BATCH -> response.setCompleteBatch(completeAll(request));

@@ -14,7 +14,6 @@ import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.Outcome;
 import io.github.onceward.RetryableException;
 import io.grpc.Context;
-import java.math.BigDecimal;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -118,11 +117,11 @@ class CallersTest {
   }
 
   /** An amount that has a fraction one day. */
-  record Order(String id, List<BigDecimal> amounts) {}
+  record Order(String id, List<Double> amounts) {}
 
   @Test
   void anAmountWithFractionsIsRefusedAtTheFirstCall() {
-    Order order = new Order("17", List.of(new BigDecimal("10")));
+    Order order = new Order("17", List.of(10.0));
     String message =
         messageOf(
             OncewardNotRunException.class,

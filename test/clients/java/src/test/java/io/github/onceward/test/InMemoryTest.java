@@ -12,6 +12,7 @@ import io.github.onceward.RetryableException;
 import io.github.onceward.testing.InMemory;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -75,6 +76,17 @@ class InMemoryTest {
           onceward
               .once("charge", "order-17", Boolean.class)
               .run(attempt -> attempt.number() == 2 && attempt.maybeExecuted()));
+    }
+  }
+
+  @Test
+  void aRepeatableEffectThatThrowsEndsItsLease() {
+    try (Onceward onceward = InMemory.builder().repeatable().waitAtMost(Duration.ZERO).build()) {
+      crash(onceward);
+      var once = onceward.once("charge", "order-17", String.class);
+      assertEquals(Optional.empty(), once.peek());
+      assertEquals("receipt", once.run(attempt -> "receipt"));
+      assertEquals(Optional.of("receipt"), once.peek());
     }
   }
 

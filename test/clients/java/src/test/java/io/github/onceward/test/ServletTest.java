@@ -40,20 +40,23 @@ class ServletTest {
         throws IOException, ServletException;
   }
 
+  static HttpServlet counting(AtomicInteger runs, Service service) {
+    return new HttpServlet() {
+      private static final long serialVersionUID = 1;
+
+      @Override
+      protected void service(HttpServletRequest request, HttpServletResponse response)
+          throws IOException, ServletException {
+        runs.incrementAndGet();
+        service.answer(request, response);
+      }
+    };
+  }
+
   /** Sends the same request twice, and returns both answers. */
   private static String[] twice(String type, String body, Service service) throws Exception {
     AtomicInteger runs = new AtomicInteger();
-    HttpServlet servlet =
-        new HttpServlet() {
-          private static final long serialVersionUID = 1;
-
-          @Override
-          protected void service(HttpServletRequest request, HttpServletResponse response)
-              throws IOException, ServletException {
-            runs.incrementAndGet();
-            service.answer(request, response);
-          }
-        };
+    HttpServlet servlet = counting(runs, service);
     IdempotencyKeyFilter filter =
         IdempotencyKeyFilter.builder(CLIENT, request -> request.getHeader("User")).build();
     String key = UUID.randomUUID().toString();

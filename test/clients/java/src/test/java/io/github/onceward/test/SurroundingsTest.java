@@ -18,6 +18,8 @@ import io.grpc.Context;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
+import io.opentelemetry.api.trace.Span;
+import io.opentelemetry.sdk.trace.SdkTracerProvider;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -69,13 +71,32 @@ class SurroundingsTest {
         Onceward.builder().channel(CHANNEL).traceparent(() -> traceparent).build()) {
       client.once("charge", key, Void.class).run(attempt -> null);
     }
+    assertEquals(traceparent.substring(0, 35), traceparentOf(key).substring(0, 35));
+  }
+
+  private static String traceparentOf(String key) {
     GetRequest request =
         GetRequest.newBuilder()
             .setAddress(RecordAddress.newBuilder().setOperation("charge").setKey(key))
             .build();
-    String kept =
-        IdempotencyServiceGrpc.newBlockingStub(CHANNEL).get(request).getRecord().getTraceparent();
-    assertEquals(traceparent.substring(0, 35), kept.substring(0, 35));
+    return IdempotencyServiceGrpc.newBlockingStub(CHANNEL)
+        .get(request)
+        .getRecord()
+        .getTraceparent();
+  }
+
+  @Test
+  void theCurrentOpenTelemetrySpanReachesTheSidecar() {
+    String key = Servers.keyOf("span");
+    try (SdkTracerProvider tracing = SdkTracerProvider.builder().build();
+        Onceward client = Onceward.builder().channel(CHANNEL).openTelemetry().build()) {
+      Span span = tracing.get("shop").spanBuilder("pay").startSpan();
+      Runnable pay = () -> client.once("charge", key, Void.class).run(attempt -> null);
+      io.opentelemetry.context.Context.root().with(span).wrap(pay).run();
+      assertEquals(span.getSpanContext().getTraceId(), traceparentOf(key).split("-")[1]);
+      client.once("charge", key + " untraced", Void.class).run(attempt -> null);
+      assertEquals("", traceparentOf(key + " untraced"));
+    }
   }
 
   @Test

@@ -56,16 +56,16 @@ class TransactionsTest {
 
   private static String run(String key, Effect<String, ? extends Exception> effect)
       throws Exception {
-    return CLIENT.once("effects", key, String.class).run(effect);
+    return CLIENT.once("effects", key, String.class).repeatable().run(effect);
   }
 
-  private static void insertMail(Connection tx, String id) throws SQLException {
+  static void insertMail(Connection tx, String id) throws SQLException {
     try (Statement statement = tx.createStatement()) {
       statement.execute("INSERT INTO mails VALUES ('" + id + "')");
     }
   }
 
-  private static int mails(DataSource database, String id) throws SQLException {
+  static int mails(DataSource database, String id) throws SQLException {
     try (Connection connection = database.getConnection();
         Statement statement = connection.createStatement();
         ResultSet rows =
@@ -192,16 +192,17 @@ class TransactionsTest {
         assertThrows(
             Exception.class,
             () ->
-                run(
-                    key,
-                    attempt ->
-                        attempt.inTx(
-                            database,
-                            String.class,
-                            tx -> {
-                              attempt.ambiguousFromHere();
-                              throw new SQLException("the provider's answer timed out");
-                            })));
+                CLIENT
+                    .once("effects", key, String.class)
+                    .run(
+                        attempt ->
+                            attempt.inTx(
+                                database,
+                                String.class,
+                                tx -> {
+                                  attempt.ambiguousFromHere();
+                                  throw new SQLException("the provider's answer timed out");
+                                })));
     assertEquals("the provider's answer timed out", thrown.getMessage());
     OncewardNotRunException held =
         assertThrows(OncewardNotRunException.class, () -> run(key, attempt -> "a second charge"));

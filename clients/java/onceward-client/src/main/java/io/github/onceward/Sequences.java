@@ -1,0 +1,112 @@
+package io.github.onceward;
+
+import com.onceward.v1.AdvanceRequest;
+import com.onceward.v1.AdvanceResponse;
+import com.onceward.v1.Ordering;
+import com.onceward.v1.ResetRequest;
+import com.onceward.v1.ResetResponse;
+import com.onceward.v1.SequenceServiceGetRequest;
+import com.onceward.v1.SequenceServiceGetResponse;
+import com.onceward.v1.SequenceServiceGrpc;
+import com.onceward.v1.SequenceServiceGrpc.SequenceServiceBlockingStub;
+import com.onceward.v1.SkipRequest;
+import com.onceward.v1.SkipResponse;
+import io.grpc.Channel;
+import io.grpc.StatusRuntimeException;
+import java.time.Duration;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+
+/**
+ * Reads and moves the streams that ordered calls use. A request without a namespace gets the
+ * client's. A failed call throws an {@link OncewardException} whose cause has the gRPC status.
+ */
+public final class Sequences {
+  private final Channel channel;
+  private final Settings defaults;
+
+  Sequences(Channel channel, Settings defaults) {
+    this.channel = channel;
+    this.defaults = defaults;
+  }
+
+  /** Moves a stream to a sequence number if the mode allows it, in one atomic step. */
+  public AdvanceResponse advance(String stream, Ordering.Mode mode, long sequence) {
+    if (sequence < 0) {
+      throw OncewardNotRunException.refused("sequence must not be negative, but is " + sequence);
+    }
+    return advance(
+        AdvanceRequest.newBuilder().setStream(stream).setMode(mode).setSequence(sequence).build());
+  }
+
+  /** The same with all options. An attempt id is generated if missing, so that retries are safe. */
+  public AdvanceResponse advance(AdvanceRequest request) {
+    AdvanceRequest.Builder full =
+        request.toBuilder().setNamespace(namespace(request.getNamespace()));
+    if (request.getAttemptId().isEmpty()) {
+      full.setAttemptId(UUID.randomUUID().toString());
+    }
+    return call("Advance", true, stub -> stub.advance(full.build()));
+  }
+
+  /** Reads the position of a stream. */
+  public SequenceServiceGetResponse get(String stream) {
+    return get(SequenceServiceGetRequest.newBuilder().setStream(stream).build());
+  }
+
+  /** The same with a namespace. */
+  public SequenceServiceGetResponse get(SequenceServiceGetRequest request) {
+    return call(
+        "Get",
+        true,
+        stub ->
+            stub.get(request.toBuilder().setNamespace(namespace(request.getNamespace())).build()));
+  }
+
+  /** Sets the position of a stream, forward or back. Not retried: after an error, call get. */
+  public ResetResponse reset(ResetRequest request) {
+    return call(
+        "Reset",
+        false,
+        stub ->
+            stub.reset(
+                request.toBuilder().setNamespace(namespace(request.getNamespace())).build()));
+  }
+
+  /** Skips sequence numbers that will never arrive. Not retried: after an error, call get. */
+  public SkipResponse skip(SkipRequest request) {
+    return call(
+        "Skip",
+        false,
+        stub ->
+            stub.skip(request.toBuilder().setNamespace(namespace(request.getNamespace())).build()));
+  }
+
+  private String namespace(String given) {
+    return given.isEmpty() ? defaults.address.getNamespace() : given;
+  }
+
+  private <T> T call(String name, boolean isRetried, Function<SequenceServiceBlockingStub, T> rpc) {
+    SequenceServiceBlockingStub stub =
+        SingleCall.traced(SequenceServiceGrpc.newBlockingStub(channel), defaults.tracedBy())
+            .withDeadlineAfter(Calls.CALL_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+    for (long backoff = Transport.PAUSE_FIRST_NANOS; ; backoff *= 2) {
+      Duration pause;
+      try {
+        return rpc.apply(stub);
+      } catch (StatusRuntimeException e) {
+        pause = Statuses.retryDelay(e).plusNanos(backoff);
+        long left = stub.getCallOptions().getDeadline().timeRemaining(TimeUnit.NANOSECONDS);
+        if (!isRetried || !Statuses.isPassing(e) || left < pause.toNanos()) {
+          throw new OncewardException(name + " failed: " + Statuses.reasonOf(e), e);
+        }
+      }
+      try {
+        new Caller().sleep(pause);
+      } catch (Caller.LeftException e) {
+        throw new OncewardException(name + " was cancelled: " + e.getMessage(), e.getCause());
+      }
+    }
+  }
+}

@@ -1,0 +1,40 @@
+package io.github.onceward.spring;
+
+import java.lang.annotation.Documented;
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+
+/**
+ * Runs a bean's method once per key, and replays its result. It applies after method security and
+ * outside {@code @Transactional}. As with any Spring proxy, a call through {@code this} bypasses
+ * it.
+ */
+@Documented
+@Retention(RetentionPolicy.RUNTIME)
+@Target(ElementType.METHOD)
+public @interface Once {
+  /** Required with a key. Without a key it names one of several transactions of a request. */
+  String operation() default "";
+
+  /**
+   * A SpEL expression over the arguments, such as {@code #order.id}. With {@link #inTx} it may be
+   * omitted to use the Idempotency-Key of the current request.
+   */
+  String key() default "";
+
+  /**
+   * A SpEL expression for the value that must not differ between retries, such as {@code #order}.
+   */
+  String fingerprint() default "";
+
+  /**
+   * Runs the method in a Spring transaction that also writes the effect's row, and that any
+   * exception rolls back. With a key it implies {@link #repeatable}.
+   */
+  boolean inTx() default false;
+
+  /** Lets the method run again after an unknown outcome. */
+  boolean repeatable() default false;
+}

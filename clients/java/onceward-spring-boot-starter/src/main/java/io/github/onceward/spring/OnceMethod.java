@@ -1,0 +1,124 @@
+package io.github.onceward.spring;
+
+import io.github.onceward.Attempt;
+import io.github.onceward.Onceward;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.Type;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.Supplier;
+import org.aopalliance.intercept.MethodInvocation;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.context.expression.MethodBasedEvaluationContext;
+import org.springframework.core.DefaultParameterNameDiscoverer;
+import org.springframework.core.GenericTypeResolver;
+import org.springframework.core.ParameterNameDiscoverer;
+import org.springframework.expression.EvaluationContext;
+import org.springframework.expression.Expression;
+import org.springframework.expression.spel.standard.SpelExpressionParser;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.function.SingletonSupplier;
+
+/** Turns the calls of one annotated method into calls of the client. */
+final class OnceMethod {
+  private static final SpelExpressionParser PARSER = new SpelExpressionParser();
+  private static final ParameterNameDiscoverer NAMES = new DefaultParameterNameDiscoverer();
+
+  private final Once once;
+  private final Method method;
+  private final Type type;
+  private final Expression key;
+  private final Expression fingerprint;
+  private final OnceTransaction transaction;
+  private final Supplier<Onceward> client;
+
+  OnceMethod(Once once, Method method, Class<?> owner, BeanFactory beans) {
+    this.once = once;
+    this.method = method;
+    type =
+        method.getReturnType() == void.class
+            ? Void.class
+            : GenericTypeResolver.resolveType(method.getGenericReturnType(), owner);
+    key = once.key().isEmpty() ? null : PARSER.parseExpression(once.key());
+    fingerprint = once.fingerprint().isEmpty() ? null : PARSER.parseExpression(once.fingerprint());
+    require(
+        (method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL)) == 0,
+        "Spring cannot intercept a private, static or final method");
+    require(key == null || !once.operation().isEmpty(), "set operation");
+    require(key != null || once.inTx(), "set key, or inTx = true to use the request's key");
+    require(
+        key != null || fingerprint == null && !once.repeatable(),
+        "fingerprint and repeatable need a key; for requests set onceward.filter.repeatable-paths");
+    require(
+        !once.inTx()
+            || ClassUtils.isPresent("org.springframework.jdbc.datasource.DataSourceUtils", null),
+        "inTx needs spring-jdbc on the class path");
+    transaction = once.inTx() ? new OnceTransaction(method, owner, beans) : null;
+    client = SingletonSupplier.of(() -> beans.getBean(Onceward.class));
+  }
+
+  private void require(boolean condition, String fix) {
+    if (!condition) {
+      throw new IllegalStateException("@Once on " + method + ": " + fix);
+    }
+  }
+
+  Object invoke(MethodInvocation call) throws Exception {
+    if (key == null) {
+      if (Attempt.current() == null) {
+        throw new MissingKeyException(method);
+      }
+      return once.operation().isEmpty()
+          ? run(Attempt.current(), call)
+          : run(Attempt.current(), call, once.operation());
+    }
+    EvaluationContext arguments = argumentsOf(call);
+    Object id = key.getValue(arguments);
+    // The toString of any other object may differ between retries.
+    require(
+        id instanceof CharSequence || id instanceof Number || id instanceof UUID,
+        "the key must be a string, a number or a UUID, and not null");
+    var guarded = client.get().once(once.operation(), id.toString(), type);
+    if (fingerprint != null) {
+      guarded.fingerprint(fingerprint.getValue(arguments));
+    }
+    if (once.inTx() || once.repeatable()) {
+      guarded.repeatable();
+    }
+    return guarded.run(attempt -> run(attempt, call));
+  }
+
+  /** SpEL reads an unknown variable as null, which would give all calls the same key. */
+  private EvaluationContext argumentsOf(MethodInvocation call) {
+    return new MethodBasedEvaluationContext(call.getThis(), method, call.getArguments(), NAMES) {
+      @Override
+      public Object lookupVariable(String name) {
+        Object value = super.lookupVariable(name);
+        if (value == null && !name.matches("[ap]\\d+")) {
+          String[] names = NAMES.getParameterNames(method);
+          require(
+              names != null && List.of(names).contains(name),
+              "#" + name + " is not a parameter: check the name, and compile with -parameters");
+        }
+        return value;
+      }
+    };
+  }
+
+  private Object run(Attempt attempt, MethodInvocation call, String... part) throws Exception {
+    return transaction == null
+        ? proceed(call)
+        : transaction.run(tx -> attempt.onceIn(tx, type, ignored -> proceed(call), part));
+  }
+
+  private static Object proceed(MethodInvocation call) throws Exception {
+    try {
+      return call.proceed();
+    } catch (Exception | Error e) {
+      throw e;
+    } catch (Throwable e) {
+      throw new java.lang.reflect.UndeclaredThrowableException(e);
+    }
+  }
+}

@@ -1,0 +1,70 @@
+package io.github.onceward.spring;
+
+import io.github.onceward.JsonCodec;
+import io.github.onceward.Onceward;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import org.springframework.aop.Advisor;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Import;
+import org.springframework.context.annotation.Role;
+import org.springframework.util.ClassUtils;
+
+/** Provides the client and enables {@link Once}. */
+@AutoConfiguration
+@EnableConfigurationProperties(OncewardProperties.class)
+@Import(OnceAdvisor.ProxyRegistrar.class)
+public class OncewardAutoConfiguration {
+  /** Spring Boot 4 prefers Jackson 3 if it has both. */
+  private static final List<String> MAPPERS =
+      List.of(
+          "tools.jackson.databind.json.JsonMapper", "com.fasterxml.jackson.databind.ObjectMapper");
+
+  @Bean
+  @ConditionalOnMissingBean
+  Onceward onceward(
+      OncewardProperties properties, ObjectProvider<JsonCodec> codec, ApplicationContext context) {
+    Onceward.Builder builder = Onceward.builder();
+    Optional.ofNullable(properties.address()).ifPresent(builder::address);
+    Optional.ofNullable(properties.namespace()).ifPresent(builder::namespace);
+    Optional.ofNullable(properties.startTimeout()).ifPresent(builder::startTimeout);
+    Optional.ofNullable(properties.leaseTime()).ifPresent(builder::leaseTime);
+    Optional.ofNullable(properties.waitAtMost()).ifPresent(builder::waitAtMost);
+    Optional.ofNullable(properties.retention()).ifPresent(builder::retention);
+    Optional.ofNullable(properties.tombstone()).ifPresent(builder::tombstone);
+    Optional.ofNullable(properties.maxAttempts()).ifPresent(builder::maxAttempts);
+    Optional.ofNullable(codec.getIfAvailable())
+        .or(() -> jacksonOf(context))
+        .ifPresent(builder::json);
+    if (properties.openTelemetry()) {
+      builder.openTelemetry();
+    }
+    return builder.build();
+  }
+
+  private static Optional<JsonCodec> jacksonOf(ApplicationContext context) {
+    ClassLoader loader = context.getClassLoader();
+    return MAPPERS.stream()
+        .filter(name -> ClassUtils.isPresent(name, loader))
+        .<Object>map(
+            name ->
+                context.getBeanProvider(ClassUtils.resolveClassName(name, loader)).getIfAvailable())
+        .filter(Objects::nonNull)
+        .findFirst()
+        .map(JsonCodec::jackson);
+  }
+
+  @Bean
+  @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+  static Advisor oncewardAdvisor(BeanFactory beans) {
+    return new OnceAdvisor(beans);
+  }
+}

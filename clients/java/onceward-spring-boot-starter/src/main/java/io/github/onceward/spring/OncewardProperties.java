@@ -1,0 +1,28 @@
+package io.github.onceward.spring;
+
+import io.github.onceward.servlet.Ambiguous;
+import java.time.Duration;
+import java.util.List;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.util.unit.DataSize;
+
+/** The {@code onceward.*} properties. Null leaves the client's default. */
+@ConfigurationProperties("onceward")
+record OncewardProperties(
+    String address,
+    String namespace,
+    Duration startTimeout,
+    Duration leaseTime,
+    Duration waitAtMost,
+    Duration retention,
+    Duration tombstone,
+    Integer maxAttempts,
+    boolean openTelemetry,
+    @DefaultValue FilterProperties filter) {
+  record FilterProperties(
+      boolean required,
+      @DefaultValue("hold") Ambiguous ambiguous,
+      @DefaultValue List<String> repeatablePaths,
+      @DefaultValue("32MB") DataSize bodyMemory) {}
+}

@@ -1,0 +1,3 @@
+package io.github.onceward.test.spring;
+
+record Order(String ref, int cents) {}

@@ -1,0 +1,73 @@
+package io.github.onceward.test.spring;
+
+import io.github.onceward.Onceward;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Import;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.security.config.Customizer;
+import org.springframework.security.config.annotation.method.configuration.EnableMethodSecurity;
+import org.springframework.security.config.annotation.web.builders.HttpSecurity;
+import org.springframework.security.core.userdetails.User;
+import org.springframework.security.core.userdetails.UserDetailsService;
+import org.springframework.security.web.SecurityFilterChain;
+import org.springframework.web.cors.CorsConfiguration;
+
+/** One application for all tests: Tomcat, Spring Security, JPA and the starter. */
+@EnableAutoConfiguration
+@EnableMethodSecurity
+@Import({ShopController.class, Billing.class})
+class Shop {
+  private static ApplicationContext context;
+
+  static <T> T bean(Class<T> type) {
+    if (context == null) {
+      context =
+          SpringApplication.run(
+              Shop.class,
+              "--server.address=127.0.0.1",
+              "--server.port=0",
+              "--server.compression.enabled=true",
+              "--server.compression.min-response-size=1",
+              "--logging.level.root=off",
+              "--spring.main.banner-mode=off",
+              "--spring.datasource.url=" + System.getenv("TEST_DATABASES").split(" ")[0],
+              "--spring.jackson.property-naming-strategy=SNAKE_CASE",
+              "--onceward.lease-time=1h",
+              "--onceward.wait-at-most=0s",
+              "--onceward.filter.repeatable-paths=/payments,/repeatable/**");
+      bean(JdbcTemplate.class).execute(Onceward.SCHEMA);
+      bean(JdbcTemplate.class)
+          .execute(
+              "CREATE TABLE IF NOT EXISTS payments (id BIGSERIAL, ref TEXT, cents INT CHECK (cents > 0))");
+    }
+    return context.getBean(type);
+  }
+
+  static int rows(String ref) {
+    return bean(JdbcTemplate.class)
+        .queryForObject("SELECT count(*) FROM payments WHERE ref = ?", Integer.class, ref);
+  }
+
+  @Bean
+  SecurityFilterChain security(HttpSecurity http) throws Exception {
+    return http.httpBasic(Customizer.withDefaults())
+        .csrf(
+            csrf ->
+                csrf.requireCsrfProtectionMatcher(
+                        request -> request.getRequestURI().startsWith("/form"))
+                    .sessionAuthenticationStrategy((user, request, response) -> {}))
+        .cors(
+            cors ->
+                cors.configurationSource(
+                    request -> new CorsConfiguration().applyPermitDefaultValues()))
+        .build();
+  }
+
+  @Bean
+  UserDetailsService users() {
+    return name -> User.withUsername(name).password("{noop}test").build();
+  }
+}

@@ -1,0 +1,224 @@
+package io.github.onceward.test;
+
+import static io.github.onceward.test.TransactionsTest.insertMail;
+import static io.github.onceward.test.TransactionsTest.mails;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.github.onceward.Attempt;
+import io.github.onceward.Effect;
+import io.github.onceward.EffectException;
+import io.github.onceward.OncewardException;
+import io.github.onceward.RetryableException;
+import io.github.onceward.TxEffect;
+import java.io.IOException;
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Optional;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** With plain JDBC, success is stored only for work that was committed. */
+class CommitTest extends ClientTestBase {
+  private static final List<DataSource> DATABASES = Servers.databases();
+  private static final DataSource POSTGRES = DATABASES.get(0);
+
+  static List<DataSource> databases() {
+    return DATABASES;
+  }
+
+  private String send(Connection tx) throws SQLException {
+    insertMail(tx, id);
+    return "sent";
+  }
+
+  private String inTx(DataSource database, TxEffect<String, ?> work) {
+    return once().repeatable().run(attempt -> attempt.inTx(database, String.class, work));
+  }
+
+  @Test
+  void aFailedTransactionIsNotRetriedWithoutRepeatable() {
+    assertThrows(
+        EffectException.class,
+        () ->
+            once().run(attempt -> attempt.inTx(POSTGRES, String.class, tx -> send(tx) + send(tx))));
+    expectNoRetry();
+  }
+
+  @Test
+  void theLeaseIsKeptAfterAmbiguousFromHere() {
+    assertThrows(
+        EffectException.class,
+        () ->
+            inTx(
+                POSTGRES,
+                tx -> {
+                  Attempt.current().ambiguousFromHere();
+                  throw new IOException("timeout");
+                }));
+    expectNoRetry();
+  }
+
+  @ParameterizedTest
+  @MethodSource("databases")
+  void aSecondTransactionNeedsAName(DataSource database) {
+    expectText(
+        "name its parts",
+        assertThrows(
+            EffectException.class,
+            () ->
+                once()
+                    .run(
+                        attempt ->
+                            attempt.inTx(database, String.class, this::send)
+                                + attempt.inTx(database, String.class, tx -> "credited"))));
+  }
+
+  @Test
+  void aNestedTransactionIsRejectedInsteadOfDeadlocking() {
+    expectText(
+        "name its parts",
+        assertThrows(
+            RetryableException.class,
+            () ->
+                inTx(POSTGRES, tx -> Attempt.current().inTx(POSTGRES, String.class, this::send))));
+  }
+
+  @Test
+  void twoDatabasesNeedNoNamesEvenAfterACrash() throws Exception {
+    Effect<String, IOException> effect =
+        attempt -> {
+          attempt.inTx(POSTGRES, this::send);
+          attempt.inTx(DATABASES.get(1), this::send);
+          if (attempt.number() == 1) {
+            throw new IOException("crash");
+          }
+          return "sent";
+        };
+    assertThrows(IOException.class, () -> once().repeatable().run(effect));
+    assertEquals("sent", once().repeatable().run(effect));
+    assertEquals(List.of(1, 1), List.of(mails(POSTGRES, id), mails(DATABASES.get(1), id)));
+  }
+
+  @ParameterizedTest
+  @MethodSource("databases")
+  void aRollbackInsideInTxFailsTheTransaction(DataSource database) throws Exception {
+    expectText(
+        "do not roll back",
+        assertThrows(
+            RetryableException.class,
+            () ->
+                inTx(
+                    database,
+                    tx -> {
+                      tx.rollback();
+                      return send(tx);
+                    })));
+    assertEquals(0, mails(database, id));
+  }
+
+  @ParameterizedTest
+  @MethodSource("databases")
+  void anErrorAfterACommitInsideInTxIsUnknown(DataSource database) {
+    expectText(
+        "do not commit",
+        assertThrows(
+            IllegalStateException.class,
+            () ->
+                inTx(
+                    database,
+                    tx -> {
+                      send(tx);
+                      tx.commit();
+                      return send(tx);
+                    })));
+    expectNoRetry();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void successIsNotStoredWhileTheTransactionIsOpen(boolean commits) throws Exception {
+    try (Connection tx = POSTGRES.getConnection()) {
+      tx.setAutoCommit(false);
+      assertEquals(
+          "sent", once().repeatable().run(attempt -> attempt.onceIn(tx, String.class, this::send)));
+      if (commits) {
+        tx.commit();
+      }
+    }
+    expectText("still open", warnings);
+    assertEquals("sent", inTx(POSTGRES, this::send));
+    assertEquals(1, mails(POSTGRES, id));
+  }
+
+  @Test
+  void aCommitThatRollsBackIsNoticed() throws Exception {
+    try (Connection tx = POSTGRES.getConnection()) {
+      tx.setAutoCommit(false);
+      Effect<String, SQLException> effect =
+          attempt -> {
+            assertTrue(attempt.firstTime(tx));
+            send(tx);
+            if (attempt.number() == 1) {
+              assertThrows(SQLException.class, () -> send(tx));
+            }
+            tx.commit();
+            return "sent";
+          };
+      expectText(
+          "rolled back",
+          assertThrows(OncewardException.class, () -> once().repeatable().run(effect)));
+      once().repeatable().run(effect);
+      tx.setReadOnly(true); // Fails if the client has left a transaction open.
+    }
+    assertEquals(Optional.of("sent"), once().peek());
+    assertEquals(1, mails(POSTGRES, id));
+  }
+
+  /** A database whose connections throw after the named method has succeeded. */
+  private static DataSource failingAfter(String name) throws SQLException {
+    Connection real = POSTGRES.getConnection();
+    ClassLoader loader = CommitTest.class.getClassLoader();
+    Object connection =
+        Proxy.newProxyInstance(
+            loader,
+            new Class<?>[] {Connection.class},
+            (proxy, method, arguments) -> {
+              Object value = method.invoke(real, arguments);
+              if (method.getName().equals(name)) {
+                throw new SQLException("connection reset");
+              }
+              return value;
+            });
+    return (DataSource)
+        Proxy.newProxyInstance(
+            loader, new Class<?>[] {DataSource.class}, (proxy, method, arguments) -> connection);
+  }
+
+  @Test
+  void aFailingCloseAfterTheCommitReturnsTheValue() throws Exception {
+    assertEquals("sent", inTx(failingAfter("close"), this::send));
+    assertEquals(1, mails(POSTGRES, id));
+  }
+
+  @Test
+  void anAttemptMayAskAgainAfterAFailedCommit() throws Exception {
+    assertEquals(
+        "sent",
+        once()
+            .run(
+                attempt -> {
+                  assertThrows(
+                      EffectException.class,
+                      () -> attempt.inTx(failingAfter("commit"), String.class, this::send));
+                  return attempt.inTx(POSTGRES, String.class, this::send);
+                }));
+    assertEquals(1, mails(POSTGRES, id));
+  }
+}

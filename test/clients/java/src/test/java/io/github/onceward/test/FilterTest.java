@@ -1,0 +1,174 @@
+package io.github.onceward.test;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import io.github.onceward.servlet.IdempotencyKeyFilter;
+import jakarta.servlet.AsyncContext;
+import jakarta.servlet.Filter;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The filter on Jetty: request bodies, other filters and asynchronous servlets. */
+class FilterTest extends ClientTestBase {
+  private static final HttpClient HTTP = HttpClient.newHttpClient();
+
+  private final AtomicInteger runs = new AtomicInteger();
+  private final Filter filter =
+      IdempotencyKeyFilter.builder(CLIENT, request -> id).bodyMemory(10 << 20).build();
+  private ServletServer server;
+
+  private void start(ServletTest.Service service, Filter... filters) throws Exception {
+    server = new ServletServer(ServletTest.counting(runs, service), filters);
+  }
+
+  @AfterEach
+  void stop() {
+    server.close();
+  }
+
+  private String post(String path, String key, String body) throws Exception {
+    HttpRequest request =
+        HttpRequest.newBuilder(URI.create(server.address() + path))
+            .header("Idempotency-Key", key)
+            .POST(HttpRequest.BodyPublishers.ofString(body))
+            .build();
+    HttpResponse<String> response = HTTP.send(request, HttpResponse.BodyHandlers.ofString());
+    return response.statusCode() + " " + response.body();
+  }
+
+  private static void paid(HttpServletRequest request, HttpServletResponse response)
+      throws IOException {
+    response.getWriter().print("paid");
+  }
+
+  /** Sends the beginning of a body, and returns the head of the response. */
+  private String sendPart(boolean closes) throws IOException {
+    try (Socket socket = new Socket("127.0.0.1", URI.create(server.address()).getPort())) {
+      socket
+          .getOutputStream()
+          .write(
+              "POST / HTTP/1.1\r\nHost: a\r\nIdempotency-Key: k\r\nContent-Length: 4\r\n\r\nab"
+                  .getBytes(StandardCharsets.UTF_8));
+      if (closes) {
+        socket.shutdownOutput();
+      }
+      return new BufferedReader(
+              new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8))
+          .lines()
+          .takeWhile(line -> !line.isEmpty())
+          .toList()
+          .toString();
+    }
+  }
+
+  @Test
+  void aShortBodyDoesNotUseTheKey() throws Exception {
+    start(FilterTest::paid, filter);
+    expectText("HTTP/1.1 400", sendPart(true));
+    assertEquals("200 paid", post("/", "k", "abcd"));
+  }
+
+  @Test
+  void aStalledBodyTimesOut() throws Exception {
+    start(FilterTest::paid, filter);
+    post("/", "loads the classes", "");
+    server.readTimeout(Duration.ofSeconds(3));
+    expectText("HTTP/1.1 408", sendPart(false));
+  }
+
+  @Test
+  void bodiesShareAMemoryLimit() throws Exception {
+    CountDownLatch released = new CountDownLatch(2);
+    Filter outer =
+        (request, response, chain) -> {
+          chain.doFilter(request, response);
+          released.countDown();
+        };
+    start(
+        (request, response) ->
+            response.getWriter().print(runs.get() == 1 ? sendPart(false) : "paid"),
+        outer,
+        filter);
+    String body = "x".repeat(10 << 20);
+    String rejected = post("/", "first", body);
+    expectText("HTTP/1.1 503", rejected);
+    expectText("Retry-After: 1", rejected);
+    released.await();
+    assertEquals("200 paid", post("/", "k", body));
+  }
+
+  @Test
+  void aRequestThatIsAlreadyGuardedPasses() throws Exception {
+    start(FilterTest::paid, filter, IdempotencyKeyFilter.builder(CLIENT, request -> id).build());
+    assertEquals("200 paid", post("/", "k", ""));
+    assertEquals("200 paid", post("/", "k", ""));
+    assertEquals(1, runs.get());
+  }
+
+  @Test
+  void aConsumedBodyRunsOnceAndIsNeverReplayed() throws Exception {
+    Filter logging =
+        (request, response, chain) -> {
+          request.getInputStream().readAllBytes();
+          chain.doFilter(request, response);
+        };
+    start(FilterTest::paid, logging, filter);
+    assertEquals("200 paid", post("/", "k", "1"));
+    expectText("409 ", post("/", "k", "999"));
+    expectText("consumed the request body", warnings);
+    assertEquals(1, runs.get());
+  }
+
+  @Test
+  void anAsynchronousResponseIsReplayed() throws Exception {
+    start(
+        (request, response) -> {
+          response.getWriter().print("pa");
+          AsyncContext context = request.startAsync();
+          var writer = context.getResponse().getWriter();
+          context.start(
+              () -> {
+                response.setStatus(201);
+                writer.print("id");
+                context.complete();
+              });
+        },
+        filter);
+    assertEquals("201 paid", post("/", "k", ""));
+    assertEquals("201 paid", post("/", "k", ""));
+    assertEquals(1, runs.get());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"?v=2", "pay?v=2", "//shop.example/orders/pay?v=2#top"})
+  void aRedirectCanBeFollowedWithTheSameKey(String location) throws Exception {
+    start(
+        (request, response) -> {
+          response.setStatus(request.getQueryString() == null ? 307 : 201);
+          response.setHeader("Location", location);
+        },
+        filter);
+    for (int round = 0; round < 2; round++) {
+      assertEquals("307 ", post("/orders/pay", "k", "1"));
+      assertEquals("201 ", post("/orders/pay?v=2", "k", "1"));
+    }
+    expectText("422 ", post("/orders/pay?v=2", "k", "999"));
+    assertEquals(2, runs.get());
+  }
+}
