@@ -1,0 +1,75 @@
+/** The Java client keeps the public API of each release, and reads what that release has stored. */
+import { existsSync, globSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { build, execute, HAS_JAVA, JAVA_MS_MAX, maven, QUICK_JVM, TARGET } from "../clients/java/java.ts";
+import { startServers } from "../clients/java/servers.ts";
+import { freshFolder } from "../support/sidecar.ts";
+import { RELEASES } from "./releases.ts";
+import { ROOT, treeOf } from "./tree.ts";
+
+const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies";
+const MODULES = "clients/java/onceward-{client,servlet,testing}";
+const STORED = `result released 2026-01-01T00:00:00Z
+Declined[by=released, reason=expired]
+row released 2026-01-01T00:00:00Z
+application/x-www-form-urlencoded released [*]
+text/plain released [*]
+`;
+
+const libraries = () => globSync(join(TARGET, "lib/*.jar")).filter((jar) => !/onceward-(client|servlet)-/.test(jar));
+const currentJars = () => globSync(join(ROOT, MODULES, "target/*.jar"));
+
+for (const release of RELEASES) {
+  const tree = treeOf(release);
+  const sources = tree?.path ?? "";
+  const folder = freshFolder();
+  afterAll(() => {
+    tree?.remove();
+    folder.remove();
+  });
+  const skip = !HAS_JAVA || tree === undefined || !existsSync(join(sources, "clients/java"));
+  const java = (env: Record<string, string>, ...args: string[]) =>
+    execute(folder.path, env, "java", ...QUICK_JVM, ...args);
+
+  describe(`the Java client of ${release.version}, if it has one`, { skip, timeout: JAVA_MS_MAX }, () => {
+    beforeAll(async () => {
+      await build();
+      const files = globSync(join(sources, MODULES, "src/**/*.java"));
+      await java(
+        {},
+        "com.sun.tools.javac.Main",
+        "--release",
+        "17",
+        "-cp",
+        libraries().join(":"),
+        "-d",
+        "classes",
+        ...files,
+      );
+      await execute(folder.path, {}, "jar", "cf", "released.jar", "-C", "classes", ".");
+    }, JAVA_MS_MAX);
+
+    it("has no source or binary incompatibility with the current one", async () => {
+      const pom = join(import.meta.dirname, "java/pom.xml");
+      await maven({}, "--file", pom, COPY_DEPENDENCIES, `-DoutputDirectory=${folder.path}/japicmp`);
+      const jars = ["--old", "released.jar", "--new", currentJars().join(";")];
+      const checks = ["--error-on-binary-incompatibility", "--error-on-source-incompatibility"];
+      const paths = ["--old-classpath", "--new-classpath"].flatMap((flag) => [flag, libraries().join(":")]);
+      const report = await java({}, "-cp", "japicmp/*", "japicmp.JApiCmp", ...jars, ...checks, ...paths);
+      expect(report).toContain("io.github.onceward.servlet.IdempotencyKeyFilter");
+      expect(report).not.toContain("REMOVED");
+    });
+
+    it("writes results, fingerprints, rows and responses that the current one replays", async () => {
+      const { env, stop } = await startServers();
+      onTestFinished(stop);
+      const run = (name: string, jars: string[]) => {
+        const path = [...jars, join(TARGET, "classes"), ...libraries()].join(":");
+        return java(env, "-cp", path, "io.github.onceward.test.Upgrade", name);
+      };
+      expect(await run("released", ["released.jar"])).toBe(STORED);
+      expect(await run("current", currentJars())).toBe(STORED);
+    });
+  });
+}
