@@ -40,8 +40,12 @@ final class Connection {
     ManagedChannel channel;
     try {
       // The sidecar stands beside the service: no proxy is on the way.
+      // No callback blocks, so responses are handled on the network thread without a handoff.
       channel =
-          Grpc.newChannelBuilder(address, credentials()).proxyDetector(target -> null).build();
+          Grpc.newChannelBuilder(address, credentials())
+              .proxyDetector(target -> null)
+              .directExecutor()
+              .build();
     } catch (IllegalArgumentException e) {
       throw new OncewardException(
           "the address has to be host:port or unix:/path, and is " + address, e);

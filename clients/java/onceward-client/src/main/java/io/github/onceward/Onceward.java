@@ -5,6 +5,7 @@ import io.grpc.ManagedChannel;
 import java.lang.reflect.Type;
 import java.time.Duration;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 
 /** Asks a sidecar. One client serves all threads of a process. */
 public final class Onceward implements AutoCloseable {
@@ -30,6 +31,9 @@ public final class Onceward implements AutoCloseable {
         new ScheduledThreadPoolExecutor(1, task -> Calls.daemon(task, "onceward-timer"));
     timer.setRemoveOnCancelPolicy(true);
     timer.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
+    // The timer's thread wakes up whenever a task becomes the earliest one. With this task ahead of
+    // them, the timeout and the heartbeat of each call are scheduled and cancelled without that.
+    timer.scheduleWithFixedDelay(() -> {}, 1, 1, TimeUnit.SECONDS);
     this.channel = channel;
     this.calls = new Calls(new Transport(channel, timer), timer);
     this.defaults = defaults;

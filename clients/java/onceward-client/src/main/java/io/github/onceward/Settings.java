@@ -4,7 +4,6 @@ import com.onceward.v1.BeginRequest;
 import com.onceward.v1.Fingerprint;
 import com.onceward.v1.RecordAddress;
 import java.io.IOException;
-import java.math.BigInteger;
 import java.nio.CharBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -13,6 +12,7 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.function.Supplier;
 
@@ -27,7 +27,7 @@ final class Settings {
 
   private static final Duration LONGEST = Duration.ofDays(10_000);
   private static final Duration WAIT = Duration.ofSeconds(10);
-  private static final int ATTEMPT_ID_BITS = 130;
+  private static final int ATTEMPT_ID_BYTES = 18;
   private static final SecureRandom RANDOM = new SecureRandom();
 
   /** Tells people which process holds an attempt. */
@@ -97,7 +97,9 @@ final class Settings {
     if (!faults.isEmpty()) {
       throw OncewardNotRunException.refused(String.join("; ", faults));
     }
-    String attemptId = new BigInteger(ATTEMPT_ID_BITS, RANDOM).toString(Character.MAX_RADIX);
+    byte[] nonce = new byte[ATTEMPT_ID_BYTES];
+    RANDOM.nextBytes(nonce);
+    String attemptId = Base64.getUrlEncoder().encodeToString(nonce);
     return begin.clone().setAddress(address).setAttemptId(attemptId).build();
   }
 

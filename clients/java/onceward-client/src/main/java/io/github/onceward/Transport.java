@@ -35,7 +35,7 @@ final class Transport {
   private final ScheduledExecutorService timer;
   private final ReentrantLock lock = new ReentrantLock();
   private final Set<Asking> unanswered = ConcurrentHashMap.newKeySet();
-  private SessionStream current;
+  private volatile SessionStream current;
   private boolean isClosed;
 
   Transport(Channel channel, ScheduledExecutorService timer) {
@@ -47,11 +47,11 @@ final class Transport {
     lock.lock();
     try {
       isClosed = true;
-      if (current != null) {
-        current.end();
-      }
     } finally {
       lock.unlock();
+    }
+    if (current != null) {
+      current.end();
     }
   }
 
@@ -159,19 +159,26 @@ final class Transport {
 
   /** Gives the call to the current stream, or to a new one; null once the client is closed. */
   private SessionStream enqueue(PendingCall call) {
-    lock.lock();
-    try {
-      if (isClosed) {
-        return null;
+    while (true) {
+      // Outside of the lock: a callback may come here while it holds the lock of its stream.
+      SessionStream stream = current;
+      if (stream != null && stream.add(call)) {
+        return stream;
       }
-      if (current == null || !current.add(call)) {
-        SessionStream opened = SessionStream.open(channel, call);
-        timer.schedule(opened::retire, STREAM_AGE_SECONDS, TimeUnit.SECONDS);
-        current = opened;
+      lock.lock();
+      try {
+        if (isClosed) {
+          return null;
+        }
+        if (current == stream) {
+          SessionStream opened = SessionStream.open(channel, call);
+          timer.schedule(opened::retire, STREAM_AGE_SECONDS, TimeUnit.SECONDS);
+          current = opened;
+          return opened;
+        }
+      } finally {
+        lock.unlock();
       }
-      return current;
-    } finally {
-      lock.unlock();
     }
   }
 
