@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { page } from "../../docs/followed.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 import { openSql } from "../../support/sql.ts";
-import { execute, HAS_JAVA, JAVA_MS_MAX, maven, ROOT } from "./java.ts";
+import { execute, HAS_JAVA, JAVA_MS_MAX, QUICK_JVM, ROOT } from "./java.ts";
 import { startServers } from "./servers.ts";
 
 const { path: folder, remove } = freshFolder();
@@ -18,13 +18,26 @@ let servers: Awaited<ReturnType<typeof startServers>>;
 beforeAll(async () => {
   if (!HAS_JAVA) return;
   linkRepository(join(homedir(), ".m2/repository"), REPOSITORY, ["io", "github", "onceward"]);
-  await maven({}, "install", "-Dspotless.check.skip=true", `-Dmaven.repo.local=${REPOSITORY}`);
+  const commands = /```sh\n([\s\S]*?)```/.exec(README)?.[1] ?? "false";
+  const env = { MAVEN_OPTS: [...QUICK_JVM, `-Dmaven.repo.local=${REPOSITORY}`].join(" "), URL: await commitSources() };
+  await execute(folder, env, "sh", "-ec", commands.replace("<repository URL>", '"$URL"'));
   servers = await startServers();
 }, JAVA_MS_MAX);
 afterAll(async () => {
   await servers?.stop();
   remove();
 });
+
+/** Returns the URL of a git repository with the current sources, committed or not. */
+async function commitSources(): Promise<string> {
+  const origin = join(folder, "origin");
+  for (const part of ["clients/java", "proto", "test/clients/java/pom.xml"]) {
+    cpSync(join(ROOT, part), join(origin, part), { recursive: true, filter: (path) => !path.endsWith("/target") });
+  }
+  const commit = "git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm sources";
+  await execute(origin, {}, "sh", "-ec", `git init -q; git add .; ${commit}`);
+  return `file://${origin}`;
+}
 
 /** A repository with everything that is in another one but the folder by that path, which is its own. */
 function linkRepository(from: string, to: string, [own = "", ...rest]: readonly string[]): void {
@@ -81,6 +94,12 @@ describe.skipIf(!HAS_JAVA)("outside of the checkout (skipped where a JDK or Mave
       expect(printed).toMatch(/^receipt 1$/m);
       expect(printed).not.toMatch(/Downloading.*onceward/);
     }
+  });
+
+  it("the documented Spring endpoint is the one that the starter's tests run", () => {
+    const endpoint = /```java\n([\s\S]*?)```/.exec(page("clients/java/spring.md"))?.[1];
+    const tested = "test/clients/java/spring/src/test/java/io/github/onceward/test/spring/ShopController.java";
+    expect(page(tested)).toContain(endpoint);
   });
 
   it("the payment endpoint charges once, before and after it is killed", { timeout: JAVA_MS_MAX }, async () => {

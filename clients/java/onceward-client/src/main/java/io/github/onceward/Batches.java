@@ -52,7 +52,7 @@ final class Batches {
         call.answer.complete(SessionResponse.newBuilder().setComplete(item.getResponse()).build());
       }
     } else {
-      String reason = "the sidecar gave another number of answers than it was asked for";
+      String reason = "the batch response has the wrong number of items";
       call.answer.completeExceptionally(
           Status.UNKNOWN.withDescription(reason).asRuntimeException());
     }

@@ -77,8 +77,8 @@ final class Begin {
     }
     String reason =
         left.isLate()
-            ? "the deadline of the gRPC call is shorter than what is left of its lease:"
-                + " set a later one, or a shorter lease with leaseTime"
+            ? "the deadline of the gRPC call is shorter than that attempt's remaining lease:"
+                + " set a later deadline or a shorter leaseTime"
             : left.getMessage();
     Duration pause = Duration.ofMillis(response.getRetryAfterMs());
     return new OncewardNotRunException(Outcome.IN_PROGRESS, pause, reason, left.getCause());

@@ -126,7 +126,7 @@ public abstract class CallOptions<S extends CallOptions<S>> {
    * it.
    */
   public S inOrder(String stream, long place) {
-    return ordered(stream, placed("place", place, Ordering.Mode.STRICT_NEXT));
+    return ordered(stream, placed("sequence number", place, Ordering.Mode.STRICT_NEXT));
   }
 
   /**

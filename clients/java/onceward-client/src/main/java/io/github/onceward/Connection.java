@@ -35,7 +35,7 @@ final class Connection {
     if (address.matches("https?://.*")) {
       String right = address.replaceFirst("^https?://", "").replaceFirst("/+$", "");
       throw new OncewardException(
-          "the sidecar speaks gRPC: its address is " + address + ", and has to be " + right, null);
+          "the sidecar uses gRPC: change the address " + address + " to " + right, null);
     }
     ManagedChannel channel;
     try {
@@ -48,7 +48,7 @@ final class Connection {
               .build();
     } catch (IllegalArgumentException e) {
       throw new OncewardException(
-          "the address has to be host:port or unix:/path, and is " + address, e);
+          "the address must be host:port or unix:/path, but is " + address, e);
     }
     try {
       waitForAnswer(channel, timeout);
@@ -56,7 +56,7 @@ final class Connection {
     } catch (StatusRuntimeException e) {
       channel.shutdownNow();
       throw new OncewardException(
-          "no sidecar answers at "
+          "cannot reach the sidecar at "
               + address
               + ": start one with `onceward serve`, or set ONCEWARD_ADDRESS: "
               + Statuses.messageOf(e),

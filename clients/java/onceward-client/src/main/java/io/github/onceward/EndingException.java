@@ -25,7 +25,7 @@ abstract sealed class EndingException extends OncewardException implements Clone
       copy.told = true;
       return copy;
     } catch (CloneNotSupportedException e) {
-      throw new IllegalStateException("every ending can be copied", e);
+      throw new IllegalStateException("cannot copy the exception", e);
     }
   }
 

@@ -70,8 +70,7 @@ final class Fingerprints {
       throw e;
     } catch (Exception e) {
       String reason = OncewardException.reasonOf(e);
-      throw new IllegalArgumentException(
-          "a fingerprint is made of what can be written as JSON: " + reason, e);
+      throw new IllegalArgumentException("the fingerprint cannot be written as JSON: " + reason, e);
     }
     return canonical.toString().getBytes(StandardCharsets.UTF_8);
   }
@@ -154,7 +153,7 @@ final class Fingerprints {
     return new IllegalArgumentException(
         where
             + " is a fraction, which languages write differently: leave it out of the fingerprint,"
-            + " or pass it as text or in the smallest unit");
+            + " or use a BigDecimal, a string or minor units");
   }
 
   private static void appendNumber(StringBuilder to, String number) {

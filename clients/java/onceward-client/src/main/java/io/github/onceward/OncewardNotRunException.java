@@ -23,7 +23,7 @@ public final class OncewardNotRunException extends OncewardException {
   private static String messageOf(Outcome outcome, Duration retryAfter, String reason) {
     String message = "the effect was not run: " + outcome.explanation;
     if (!retryAfter.isZero()) {
-      message += "; try again in " + retryAfter.toMillis() + " ms";
+      message += "; retry in " + retryAfter.toMillis() + " ms";
     }
     return reason == null ? message : message + ": " + reason;
   }

@@ -5,37 +5,37 @@ public enum Outcome {
   /** Another attempt of the same key runs. */
   IN_PROGRESS("another attempt is running"),
   /** The last attempt threw a {@link RetryableException} and asked for a pause. */
-  BACKING_OFF("the last attempt asked for a pause"),
+  BACKING_OFF("the last attempt failed and its backoff has not ended"),
   /** The key was used for another request. */
-  MISMATCH("the key was used for another request"),
+  MISMATCH("the key was already used for a different request"),
   /**
    * The effect may have happened, and an operator has to find out: see {@code onceward resolve}.
    */
-  UNRESOLVED("it may have happened, and an operator has to find out, with onceward resolve"),
+  UNRESOLVED("the outcome of an earlier attempt is unknown; check it and run `onceward resolve`"),
   /** It has failed for good before. */
-  FAILED("it has failed for good before"),
+  FAILED("an earlier attempt failed permanently"),
   /** It has happened, and its result was not kept, or does not fit the type asked for. */
-  RESULT_GONE("it has happened, and its result cannot be given"),
+  RESULT_GONE("it has already run, but its result cannot be replayed"),
   /** The stream is past this place. */
-  STALE("its stream is past this place"),
+  STALE("its stream is past this sequence number"),
   /** An earlier place of the stream has to come first. */
-  GAP("an earlier place of its stream has to come first"),
+  GAP("an earlier sequence number of its stream must run first"),
   /** The place, or the version, belongs to another key. */
-  CONFLICT("its place in the stream belongs to another key"),
+  CONFLICT("its sequence number belongs to another key"),
   /** The call itself is wrong; the exception says what to mend. */
-  REFUSED("the call is wrong"),
+  REFUSED("the call is invalid"),
   /** The sidecar could not answer in time, or the caller has left. */
-  NO_ANSWER("the sidecar could not answer"),
+  NO_ANSWER("the sidecar is unavailable"),
   /** This version of the client does not know the outcome. */
-  UNKNOWN("the sidecar said something that this version of the client does not know"),
+  UNKNOWN("the sidecar returned an unknown outcome; upgrade the client"),
   /**
    * Another attempt took over, so that the effect may have happened twice. Said of results only.
    */
-  FENCED("another attempt took over, and the effect may have happened twice"),
+  FENCED("another attempt took over, so the effect may have run twice"),
   /** The record is gone. Said of results only. */
-  NOT_FOUND("its record is gone"),
+  NOT_FOUND("its record no longer exists"),
   /** Another result had been stored before. Said of results only. */
-  DIFFERS("another result had been stored before");
+  DIFFERS("a different result was already stored");
 
   final String explanation;
 

@@ -159,7 +159,7 @@ final class SessionStream implements StreamObserver<SessionResponse> {
   private void endIfIdle() {
     if (isRetired && !isEnded && owed == 0) {
       isEnded = true;
-      requests.cancel("everything is answered", null);
+      requests.cancel("the stream is idle", null);
     }
   }
 
@@ -196,7 +196,7 @@ final class SessionStream implements StreamObserver<SessionResponse> {
   @Override
   public void onError(Throwable error) {
     boolean isEnd = Status.fromThrowable(error).getCode() == Status.Code.CANCELLED;
-    String reason = "the stream ended before the answer";
+    String reason = "the stream ended before the response";
     Throwable told =
         isEnd ? Status.UNAVAILABLE.withDescription(reason).asRuntimeException() : error;
     List<PendingCall> open = new ArrayList<>();

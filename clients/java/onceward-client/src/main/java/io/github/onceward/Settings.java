@@ -78,7 +78,7 @@ final class Settings {
     copy.address.setOperation(copy.checked("operation", operation, OPERATION_MAX));
     copy.address.setKey(copy.checked("key", key, KEY_MAX));
     if (key != null && key.isEmpty()) {
-      copy.faults.add("the key is empty: give the id of the request or the message");
+      copy.faults.add("the key is empty: pass the id of the request or message");
     }
     return copy;
   }
@@ -119,22 +119,19 @@ final class Settings {
       int length = StandardCharsets.UTF_8.newEncoder().encode(CharBuffer.wrap(text)).remaining();
       if (length > maximum) {
         faults.add(
-            "the %s has %d bytes, and may have %d: use a hash of it"
+            "the %s has %d bytes, but the limit is %d: use a hash of it"
                 .formatted(name, length, maximum));
       }
       return text;
     } catch (CharacterCodingException e) {
-      faults.add(
-          "the "
-              + name
-              + " has half of a character, and is no Unicode: use its hex or base64 form");
+      faults.add("the " + name + " has an unpaired surrogate: encode it as hex or base64");
       return "";
     }
   }
 
   long milliseconds(String name, Duration duration) {
     if (duration.compareTo(Duration.ofMillis(1)) < 0) {
-      faults.add(name + " is " + duration.toMillis() + " ms, and has to be at least 1 ms");
+      faults.add(name + " is " + duration.toMillis() + " ms, but must be at least 1 ms");
       return 0;
     }
     return capped(duration).toMillis();
@@ -147,7 +144,7 @@ final class Settings {
 
   long notNegative(String name, long number) {
     if (number < 0) {
-      faults.add(name + " is " + number + ", and may not be negative");
+      faults.add(name + " is " + number + ", but must not be negative");
       return 0;
     }
     return number;

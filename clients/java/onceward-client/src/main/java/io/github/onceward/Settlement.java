@@ -52,7 +52,7 @@ final class Settlement {
       } else {
         request
             .setKind(CompleteRequest.Kind.RETRYABLE)
-            .setError("the target says that it has not happened");
+            .setError("the target reported that the effect did not happen");
         request.setRetryAfterMs(RUNS_AFTER.toMillis());
       }
     } catch (Exception e) {

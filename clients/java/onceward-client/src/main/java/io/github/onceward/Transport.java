@@ -153,7 +153,7 @@ final class Transport {
     stream.abandon(call);
     call.answer.completeExceptionally(
         Status.DEADLINE_EXCEEDED
-            .withDescription("the sidecar did not answer in time")
+            .withDescription("timed out waiting for the sidecar")
             .asRuntimeException());
   }
 

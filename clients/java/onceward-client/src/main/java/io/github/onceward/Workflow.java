@@ -15,7 +15,7 @@ public final class Workflow extends CallOptions<Workflow> {
     this.name = name;
     this.instance = instance;
     if (name.contains("/")) {
-      settings.fault("the name of a workflow has no slash, and is " + name);
+      settings.fault("a workflow name must not contain a slash: " + name);
     }
   }
 

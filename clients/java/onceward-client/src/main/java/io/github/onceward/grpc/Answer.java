@@ -70,7 +70,7 @@ record Answer<A>(Metadata headers, A message, Status status, Metadata trailers) 
     if (type == null) {
       return of(
           Status.FAILED_PRECONDITION.withDescription(
-              "the call was carried out before, and its answer not kept"));
+              "the call was already executed, but its response was not stored"));
     } else if (!type.equals(STATUS_TYPE)) {
       A message = method.parseResponse(new ByteArrayInputStream(stored.body()));
       return new Answer<>(headers, message, Status.OK, new Metadata());
@@ -80,7 +80,7 @@ record Answer<A>(Metadata headers, A message, Status status, Metadata trailers) 
     } catch (InvalidProtocolBufferException e) {
       return of(
           Status.FAILED_PRECONDITION.withDescription(
-              "the call failed before, and its error cannot be read"));
+              "the call already failed, and its stored error cannot be decoded"));
     }
   }
 

@@ -61,7 +61,7 @@ final class GuardedCall<Q, A> extends ServerCall.Listener<Q> {
       answer = answer();
     } catch (RuntimeException e) {
       answer =
-          Answer.of(Status.INTERNAL.withDescription("the call could not be guarded").withCause(e));
+          Answer.of(Status.INTERNAL.withDescription("the idempotency check failed").withCause(e));
     }
     if (!incoming.call().isCancelled()) {
       answer.send(incoming.call());
@@ -72,12 +72,12 @@ final class GuardedCall<Q, A> extends ServerCall.Listener<Q> {
     String key = request == null ? null : method.key().apply(request);
     String owner = scope.apply(incoming.headers());
     if (key == null || key.isEmpty() || owner == null || owner.isEmpty()) {
-      return refused("the call needs an idempotency key, and has to say whose it is");
+      return refused("the call needs an idempotency key and must identify its user");
     }
     int length = key.getBytes(StandardCharsets.UTF_8).length;
     if (length > KEY_MAX) {
       return refused(
-          "the idempotency key has %d bytes, and may have %d: use a hash of it"
+          "the idempotency key has %d bytes, but the limit is %d: use a hash of it"
               .formatted(length, KEY_MAX));
     }
     String operation = incoming.call().getMethodDescriptor().getFullMethodName();
@@ -114,7 +114,7 @@ final class GuardedCall<Q, A> extends ServerCall.Listener<Q> {
           MessageDigest.getInstance("SHA-256").digest(scope.getBytes(StandardCharsets.UTF_8));
       return HexFormat.of().formatHex(Arrays.copyOf(digest, digest.length / 2));
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every Java has SHA-256", e);
+      throw new IllegalStateException("SHA-256 is not available", e);
     }
   }
 

@@ -65,7 +65,8 @@ final class HandlerRun<Q, A> {
     } catch (RetryableException | FatalException e) {
       throw e;
     } catch (RuntimeException e) {
-      return Answer.of(Status.UNKNOWN.withDescription("the handler has thrown").withCause(e));
+      return Answer.of(
+          Status.UNKNOWN.withDescription("the handler threw an exception").withCause(e));
     }
     Answer<A> given = ended.join();
     listener.onComplete();

@@ -72,7 +72,7 @@ public final class OnceInterceptor implements ServerInterceptor {
     public <Q> Builder method(MethodDescriptor<Q, ?> method, GuardedMethod<Q> guarded) {
       if (method.getType() != MethodDescriptor.MethodType.UNARY) {
         throw new IllegalArgumentException(
-            method.getFullMethodName() + " is a stream, which cannot be repeated");
+            method.getFullMethodName() + " is streaming: only unary methods are supported");
       }
       methods.put(method.getFullMethodName(), guarded);
       return this;

@@ -47,7 +47,8 @@ class CallersTest {
         Onceward.builder().address("127.0.0.1:1").startTimeout(Duration.ofMillis(200));
     String message = messageOf(OncewardException.class, silent::build);
     assertTrue(
-        message.startsWith("no sidecar answers at 127.0.0.1:1: start one with `onceward serve`"),
+        message.startsWith(
+            "cannot reach the sidecar at 127.0.0.1:1: start one with `onceward serve`"),
         message);
     assertTrue(message.contains("refused"), message);
   }
@@ -58,7 +59,7 @@ class CallersTest {
         messageOf(
             OncewardException.class, Onceward.builder().address("http://127.0.0.1:7600/")::build);
     assertEquals(
-        "the sidecar speaks gRPC: its address is http://127.0.0.1:7600/, and has to be 127.0.0.1:7600",
+        "the sidecar uses gRPC: change the address http://127.0.0.1:7600/ to 127.0.0.1:7600",
         message);
   }
 
@@ -74,8 +75,8 @@ class CallersTest {
                     .fingerprint(1.5)
                     .run(attempt -> "ran"));
     assertTrue(
-        message.contains("the key has 513 bytes, and may have 512: use a hash of it"), message);
-    assertTrue(message.contains("leaseTime is 0 ms, and has to be at least 1 ms"), message);
+        message.contains("the key has 513 bytes, but the limit is 512: use a hash of it"), message);
+    assertTrue(message.contains("leaseTime is 0 ms, but must be at least 1 ms"), message);
     assertTrue(message.contains("1.5 is a fraction"), message);
   }
 
