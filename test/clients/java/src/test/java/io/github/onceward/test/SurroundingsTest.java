@@ -20,6 +20,8 @@ import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.sdk.trace.SdkTracerProvider;
+import io.opentelemetry.sdk.trace.export.SimpleSpanProcessor;
+import io.opentelemetry.sdk.trace.export.SpanExporter;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -88,7 +90,10 @@ class SurroundingsTest {
   @Test
   void theCurrentOpenTelemetrySpanReachesTheSidecar() {
     String key = Servers.keyOf("span");
-    try (SdkTracerProvider tracing = SdkTracerProvider.builder().build();
+    try (SdkTracerProvider tracing =
+            SdkTracerProvider.builder()
+                .addSpanProcessor(SimpleSpanProcessor.create(SpanExporter.composite()))
+                .build();
         Onceward client = Onceward.builder().channel(CHANNEL).openTelemetry().build()) {
       Span span = tracing.get("shop").spanBuilder("pay").startSpan();
       Runnable pay = () -> client.once("charge", key, Void.class).run(attempt -> null);

@@ -39,7 +39,8 @@ class TransactionsTest {
   }
 
   /** Runs an attempt of an effect that ends without saying what it did. */
-  private static <X extends Exception> void crash(String key, Effect<Void, X> effect) throws X {
+  private static <X extends Exception> void crash(String key, Effect<Void, X> effect)
+      throws X, InterruptedException {
     RetryableException thrown =
         assertThrows(
             RetryableException.class,
@@ -52,6 +53,7 @@ class TransactionsTest {
                           throw new RetryableException("died", null, Duration.ofMillis(1));
                         }));
     assertEquals("died", thrown.getMessage());
+    Thread.sleep(5); // Outlasts the backoff of 1 ms.
   }
 
   private static String run(String key, Effect<String, ? extends Exception> effect)

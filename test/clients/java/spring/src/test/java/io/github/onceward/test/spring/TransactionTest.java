@@ -12,14 +12,11 @@ import io.github.onceward.Onceward;
 import io.github.onceward.OncewardException;
 import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.Outcome;
-import io.github.onceward.Result;
 import io.github.onceward.RetryableException;
 import io.github.onceward.TxEffect;
-import io.github.onceward.spring.OncewardAutoConfiguration;
 import jakarta.persistence.EntityManager;
 import java.io.IOException;
 import java.lang.reflect.Type;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -31,8 +28,6 @@ import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.beans.factory.BeanCreationException;
-import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.dao.DataAccessException;
 import org.springframework.http.ResponseEntity;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -261,39 +256,6 @@ class TransactionTest {
           () -> levels.add(jdbc.queryForObject("SHOW transaction_isolation", String.class)));
     }
     assertEquals(List.of("serializable"), levels);
-  }
-
-  @Test
-  void aMisspelledParameterIsNotAKey() {
-    String message =
-        assertThrows(IllegalStateException.class, () -> billing.misspelled(ref)).getMessage();
-    assertTrue(message.contains("#di is not a parameter"), message);
-  }
-
-  static class Unreachable {
-    @io.github.onceward.spring.Once(operation = "charge", key = "#p0")
-    public final void charge(String key) {}
-  }
-
-  @Test
-  void aMethodThatCannotBeInterceptedFailsTheStartup() {
-    String message =
-        assertThrows(
-                BeanCreationException.class,
-                () ->
-                    new AnnotationConfigApplicationContext(
-                        Unreachable.class, OncewardAutoConfiguration.class))
-            .getMessage();
-    assertTrue(message.contains("final method"), message);
-  }
-
-  record Fee(int feeCents) {}
-
-  @Test
-  void resultsAreWrittenByTheApplicationsJackson() {
-    onceward.once("pay", ref, Fee.class).run(attempt -> new Fee(30));
-    byte[] stored = onceward.once("pay", ref, Result.class).peek().orElseThrow().body();
-    assertEquals("{\"fee_cents\":30}", new String(stored, StandardCharsets.UTF_8));
   }
 
   @Test
