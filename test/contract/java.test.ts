@@ -56,7 +56,8 @@ for (const release of RELEASES) {
       const jars = ["--old", "released.jar", "--new", currentJars().join(";")];
       const checks = ["--error-on-binary-incompatibility", "--error-on-source-incompatibility"];
       const paths = ["--old-classpath", "--new-classpath"].flatMap((flag) => [flag, libraries().join(":")]);
-      const report = await java({}, "-cp", "japicmp/*", "japicmp.JApiCmp", ...jars, ...checks, ...paths);
+      const optional = ["--ignore-missing-classes-by-regex", "org.springframework.*"];
+      const report = await java({}, "-cp", "japicmp/*", "japicmp.JApiCmp", ...jars, ...checks, ...optional, ...paths);
       expect(report).toContain("io.github.onceward.servlet.IdempotencyKeyFilter");
       expect(report).not.toContain("REMOVED");
     });

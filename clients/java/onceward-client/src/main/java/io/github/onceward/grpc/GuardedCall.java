@@ -77,7 +77,7 @@ final class GuardedCall<Q, A> extends ServerCall.Listener<Q> {
     int length = key.getBytes(StandardCharsets.UTF_8).length;
     if (length > KEY_MAX) {
       return refused(
-          "the idempotency key has %d bytes, but the limit is %d: use a hash of it"
+          "the idempotency key has %d bytes, and may have %d: use a hash of it"
               .formatted(length, KEY_MAX));
     }
     String operation = incoming.call().getMethodDescriptor().getFullMethodName();
