@@ -41,7 +41,7 @@ const isDrizzle = (value: object): value is Drizzle => hasMethod(value, "execute
 export const isSqlite = (value: object): value is Sqlite => hasMethod(value, "prepare") && !("query" in value);
 
 /** Whether each statement may go to another connection. */
-export function isPool(value: object): boolean {
+function isPool(value: object): boolean {
   return "totalCount" in value || "getConnection" in value; // of pg, of mysql2
 }
 
