@@ -55,7 +55,7 @@ export function onceOf({ definition, keyOf, options }: GuardedMethod, request: u
   if (!key || !scope) throw new BadCall("the call needs an idempotency key and a client identity");
   const length = Buffer.byteLength(key);
   if (length > KEY_BYTES_MAX) {
-    throw new BadCall(`the idempotency key has ${length} bytes, but the limit is ${KEY_BYTES_MAX}: use a hash of it`);
+    throw new BadCall(`the idempotency key has ${length} bytes, and may have ${KEY_BYTES_MAX}: use a hash of it`);
   }
   const { ambiguous: _, responseType: __, fingerprint = wholeOf(definition), ...once } = options;
   const owner = createHash("sha256").update(scope).digest("hex").slice(0, 32); // it may be a credential
