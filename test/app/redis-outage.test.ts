@@ -83,7 +83,7 @@ describe("a sidecar whose Redis is down at the start", () => {
     expect(text).toMatch(/main/);
     expect(await health()).toBe("NOT_SERVING");
     expect((await client.getServerInfo({})).topology?.shards).toMatchObject([
-      { name: "main", state: "UNAVAILABLE", reason: expect.stringMatching(/^nobody listens at .+: start Redis/) },
+      { name: "main", state: "UNAVAILABLE", reason: expect.stringMatching(/^nothing is listening at .+: start Redis/) },
     ]);
   });
 

@@ -32,7 +32,7 @@ describe("onceward check", () => {
 
   it("says no of one that is not", async () => {
     const ended = await onceward(["check", "--address", stranded.ready.listen]);
-    const why = `shard main: nobody listens at ${redis.socket} (ENOENT): start Redis, or mend ONCEWARD_STORE`;
+    const why = `shard main: nothing is listening at ${redis.socket} (ENOENT): start Redis, or fix ONCEWARD_STORE`;
     expect(ended).toEqual({ code: 1, stdout: `not serving\n${why}\n`, stderr: "" });
   });
 

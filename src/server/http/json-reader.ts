@@ -61,7 +61,7 @@ function readMessage(type: string, value: unknown, path: string, note: Note): Me
     const at = path === "" ? name : `${path}.${name}`;
     const field = fields.find((one) => one.name === name || snakeCase(one.name) === name);
     if (field === undefined) note(at, unknownMember(name, fields));
-    else if (given.has(field)) note(at, `is there under both its names: keep ${field.name}`);
+    else if (given.has(field)) note(at, `is set under both of its names: keep ${field.name}`);
     else if (member !== null) setField(message, field, { value: member, path: at, note });
     if (field !== undefined) given.add(field);
   }
@@ -72,7 +72,9 @@ function unknownMember(name: string, fields: readonly Field[]): string {
   const names = fields.map((field) => field.name);
   const meant = nearest(name.slice(0, NAME_LENGTH_MAX), names);
   if (meant !== undefined) return `is unknown: did you mean ${meant}?`;
-  return names.length === 0 ? "is unknown: there are no fields here" : `is unknown: there are ${names.join(", ")}`;
+  return names.length === 0
+    ? "is unknown: this message has no fields"
+    : `is unknown: valid fields are ${names.join(", ")}`;
 }
 
 interface Given {
@@ -90,14 +92,14 @@ function setField(message: Message, field: Field, { value, path, note }: Given):
   } else {
     message[name] = readValue(field, value, path, note);
     if (oneof === undefined) return;
-    if (message[oneof] !== undefined) note(path, `cannot stand beside ${message[oneof]}: keep one of them`);
+    if (message[oneof] !== undefined) note(path, `cannot be combined with ${message[oneof]}: keep one of them`);
     message[oneof] = name;
   }
 }
 
 function readMap(entries: Message, { value, path, note }: Given): void {
   if (!isObject(value)) {
-    note(path, 'must be an object of texts, such as {"name":"value"}');
+    note(path, 'must be an object of strings, such as {"name":"value"}');
     return;
   }
   for (const [name, one] of Object.entries(value)) {
@@ -119,7 +121,7 @@ function readValue({ type }: Field, value: unknown, path: string, note: Note): u
 }
 
 function readText(value: unknown, path: string, note: Note): string {
-  if (typeof value !== "string") note(path, 'must be a text, in "quotes"');
+  if (typeof value !== "string") note(path, 'must be a string, in "quotes"');
   else if (!value.isWellFormed()) note(path, "is not valid UTF-8");
   return String(value);
 }
@@ -152,7 +154,7 @@ function readBytes(value: unknown, path: string, note: Note): Buffer {
 function readInteger(type: string, value: unknown, path: string, note: Note): string | number {
   const max = INTEGER_MAX[type] ?? 0n;
   if (typeof value === "number" && value > Number.MAX_SAFE_INTEGER) {
-    note(path, `is too large for a JSON number, which would be rounded: write its digits as a text, in "quotes"`);
+    note(path, 'is too large for a JSON number, which would be rounded: send it as a string, in "quotes"');
     return 0;
   }
   const isWhole = typeof value === "number" ? Number.isInteger(value) && value >= 0 : /^\d{1,20}$/.test(String(value));

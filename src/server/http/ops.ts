@@ -50,7 +50,7 @@ function readiness({ status, leases, settings, stopping }: OpsDeps): Answer {
   if (stopping.aborted) return text(503, "stopping\n");
   if (serving) return text(200, `ok\n${down.join("")}`);
   if (!isAnswering(now, settings)) return text(503, `${reason}\n${down.join("")}`);
-  return text(200, `the store is away: effects run unguarded\n${down.join("")}`);
+  return text(200, `the store is unavailable: effects run unguarded\n${down.join("")}`);
 }
 
 function text(status: number, body: string, headers: Answer["headers"] = {}): Answer {

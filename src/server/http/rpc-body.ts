@@ -34,10 +34,13 @@ async function unpack(body: Buffer): Promise<Buffer> {
     return await promisify(gunzip)(body, { maxOutputLength: MESSAGE_BYTES_MAX });
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === "ERR_BUFFER_TOO_LARGE") throw tooLong();
-    throw new OncewardError("INVALID_ARGUMENT", "the body is not gzip, as its Content-Encoding says: leave that out");
+    throw new OncewardError("INVALID_ARGUMENT", "the body is not valid gzip: compress it, or remove Content-Encoding");
   }
 }
 
 function tooLong(): OncewardError {
-  return new OncewardError("INVALID_ARGUMENT", `the body is longer than ${MESSAGE_BYTES_MAX} bytes: send less at once`);
+  return new OncewardError(
+    "INVALID_ARGUMENT",
+    `the body is longer than ${MESSAGE_BYTES_MAX} bytes: send a smaller request`,
+  );
 }

@@ -29,8 +29,8 @@ export function refuseStranger(request: IncomingMessage, known: ReadonlySet<stri
 }
 
 function mend(name: string | undefined): string {
-  if (name === undefined || name === "") return "names no host that may call here";
-  return `${name} is not known here: add it to ${variableName("web_hosts")}`;
+  if (name === undefined || name === "") return "is not an allowed host";
+  return `${name} is not allowed: add it to ${variableName("web_hosts")}`;
 }
 
 /** The host of a URL without port and brackets; undefined = it is no URL. */

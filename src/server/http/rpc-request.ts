@@ -33,19 +33,19 @@ export function readHead({ method = "", url = "", headers }: IncomingMessage): R
   if (path === "/") return welcome(method);
   const route = ROUTES.get(path);
   if (route === undefined) return rejectedCall(UNKNOWN_PATH, unknownPath(path.slice(0, PATH_LENGTH_MAX)));
-  if (method !== "POST") return rejectedCall(WRONG_METHOD, `${method} is not for calls: use POST`, { allow: "POST" });
+  if (method !== "POST") return rejectedCall(WRONG_METHOD, `${method} is not allowed: use POST`, { allow: "POST" });
   const contentType = headers["content-type"]?.replace(/;.*/, "").trim().toLowerCase() ?? "";
   const format = route.formats.get(contentType);
   if (format === undefined) {
     const types = [...route.formats.keys()];
-    const why = `Content-Type must be ${types.join(" or ")}: curl sends the first with --json in place of --data`;
+    const why = `Content-Type must be ${types.join(" or ")}: with curl, use --json instead of --data`;
     return rejectedCall(WRONG_TYPE, why, { "accept-post": types.join(", ") });
   }
   const { "content-encoding": encoding = "identity", "connect-protocol-version": version = "1" } = headers;
   if (encoding !== "identity" && encoding !== "gzip") {
     return rejectedCall(WRONG_ENCODING, "Content-Encoding must be gzip or identity", { "accept-encoding": "gzip" });
   }
-  if (version !== "1") return rejectedCall(WRONG_HEADER, "Connect-Protocol-Version must be 1, or left out");
+  if (version !== "1") return rejectedCall(WRONG_HEADER, "Connect-Protocol-Version must be 1 or omitted");
   const timeout = headers["connect-timeout-ms"]?.toString();
   if (timeout !== undefined && !TIMEOUT.test(timeout)) {
     return rejectedCall(WRONG_HEADER, "Connect-Timeout-Ms must be a whole number of at most 10 digits, such as 5000");
@@ -57,11 +57,11 @@ function welcome(method: string): RpcAnswer {
   if (method !== "GET" && method !== "HEAD") {
     return rejectedCall(WRONG_METHOD, `a call needs a path, such as ${EXAMPLE}`, { allow: "GET, HEAD" });
   }
-  const body = `onceward ${readVersion()} takes calls as JSON here, such as POST ${EXAMPLE}: see docs/calling.md\n`;
+  const body = `onceward ${readVersion()} accepts JSON calls here, such as POST ${EXAMPLE}: see docs/calling.md\n`;
   return { status: 200, body, headers: { "content-type": "text/plain; charset=utf-8" } };
 }
 
 function unknownPath(path: string): string {
-  if (path.slice(1) in METHODS) return `${path} is served by gRPC alone`;
+  if (path.slice(1) in METHODS) return `${path} is only available over gRPC`;
   return `there is no ${path}: did you mean ${nearest(path, ROUTES.keys()) ?? EXAMPLE}?`;
 }

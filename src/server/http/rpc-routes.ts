@@ -41,7 +41,7 @@ function jsonOf(method: string): Format {
   return {
     read(body) {
       if (isUtf8(body)) return readJsonMessage(request, body.toString());
-      throw new OncewardError("INVALID_ARGUMENT", "the body is not valid UTF-8: write it in that encoding");
+      throw new OncewardError("INVALID_ARGUMENT", "the body is not valid UTF-8: encode it as UTF-8");
     },
     // The line's end is for whoever reads it in a terminal.
     write: (message) => `${JSON.stringify(toJson(response, message))}\n`,
@@ -57,7 +57,7 @@ function protobufOf(service: ServiceName, name: string): Format {
       try {
         return method.requestDeserialize(body);
       } catch (cause) {
-        throw new OncewardError("INVALID_ARGUMENT", `the body is no request of ${name} in protobuf`, { cause });
+        throw new OncewardError("INVALID_ARGUMENT", `the body is not a valid protobuf request for ${name}`, { cause });
       }
     },
     write: (message) => method.responseSerialize(message),

@@ -23,7 +23,7 @@ const REST_MS_MAX = 1000;
 
 const TOO_LATE = rejectedCall(
   { status: 504, code: "deadline_exceeded" },
-  "Connect-Timeout-Ms is over, and nobody knows whether the call took effect: repeat it with the same arguments",
+  "Connect-Timeout-Ms expired, and the outcome of the call is unknown: retry with the same arguments",
 );
 
 export interface RpcServer {

@@ -155,7 +155,7 @@ export class Connection {
   refused(message: string): OncewardError {
     const cause = refusalOf(message, this.#server);
     const details = { cause, shard: this.#name, retryAfterMs: RETRY_AFTER_MS, refusal: cause.code };
-    return new OncewardError("STORE_UNAVAILABLE", `shard ${this.#name} refuses: ${cause.message}`, details);
+    return new OncewardError("STORE_UNAVAILABLE", `shard ${this.#name} rejected the call: ${cause.message}`, details);
   }
 
   #write(name: string, bytes: Buffer): Promise<unknown> {
@@ -169,7 +169,7 @@ export class Connection {
     if (fault instanceof Error && fault.name === "ReplyError") return this.refused(fault.message);
     const cause = fault instanceof Error && !(fault instanceof ReplyTimeout) ? withoutArguments(fault) : fault;
     const details = { cause, shard: this.#name, retryAfterMs: RETRY_AFTER_MS };
-    return new OncewardError("STORE_UNAVAILABLE", `shard ${this.#name} gave no answer`, details);
+    return new OncewardError("STORE_UNAVAILABLE", `shard ${this.#name} did not respond`, details);
   }
 }
 

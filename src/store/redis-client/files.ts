@@ -42,7 +42,8 @@ export function secretsFrom(files: RedisFiles, log: Log): () => ReturnType<typeo
       warned = "";
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      if (reason !== warned) log.warn({ reason }, "the files for Redis are used as they were: the new ones are bad");
+      if (reason !== warned)
+        log.warn({ reason }, "the new Redis credential files are invalid; the previous ones stay in use");
       warned = reason;
     }
     return secrets;
@@ -55,13 +56,14 @@ type Text = string | undefined;
 
 function textsOf(files: RedisFiles): Texts {
   if ((files.certificate === "") !== (files.privateKey === "")) {
-    throw new StoreOpenError(`${SETTINGS.certificate} and ${SETTINGS.privateKey} are set together, or not at all`);
+    throw new StoreOpenError(`${SETTINGS.certificate} and ${SETTINGS.privateKey} must be set together`);
   }
   const read = (which: keyof RedisFiles) => {
     const path = files[which];
     if (path === "") return undefined;
     const text = decodeText(bytesOf(path, SETTINGS[which]));
-    if (text === undefined) throw new StoreOpenError(`${SETTINGS[which]}: ${path} is no text: save it as UTF-8`);
+    if (text === undefined)
+      throw new StoreOpenError(`${SETTINGS[which]}: ${path} is not a text file: save it as UTF-8`);
     return text;
   };
   return [read("ca"), read("certificate"), read("privateKey"), read("password")];
@@ -87,12 +89,12 @@ function contextOf([ca, cert, key]: readonly Text[]): SecureContext {
   try {
     if (ca !== undefined) new X509Certificate(ca); // Node would ignore a file without a certificate
   } catch (cause) {
-    throw new StoreOpenError(`${SETTINGS.ca} names no certificate in PEM (${codeOf(cause)})`, { cause });
+    throw new StoreOpenError(`${SETTINGS.ca} must point to a PEM certificate (${codeOf(cause)})`, { cause });
   }
   try {
     return createSecureContext({ ca, cert, key });
   } catch (cause) {
-    const what = `${SETTINGS.certificate} and ${SETTINGS.privateKey} name no certificate and its key in PEM`;
+    const what = `${SETTINGS.certificate} and ${SETTINGS.privateKey} must point to a PEM certificate and its key`;
     throw new StoreOpenError(`${what} (${codeOf(cause)})`, { cause });
   }
 }

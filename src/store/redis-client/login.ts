@@ -7,7 +7,8 @@ export interface Log {
 export function needlessLogin(log: Log, about: { readonly setting: string; readonly [field: string]: string }) {
   let warned = false;
   return () => {
-    if (!warned) log.warn(about, "Redis wants no password, though one is given: whoever reaches it may use it");
+    if (!warned)
+      log.warn(about, "a password is configured, but Redis requires none: anyone who can reach it has access");
     warned = true;
   };
 }

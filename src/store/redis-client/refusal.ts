@@ -39,28 +39,26 @@ type Sentence = (server: ServerRef) => string;
 const ANSWERS: Readonly<Record<string, Sentence>> = {
   OOM: () => "Redis is out of memory (OOM): raise its maxmemory",
   NOREPLICAS: () =>
-    "too few replicas are in reach (NOREPLICAS): bring them back, or lower min-replicas-to-write on the master",
-  MISCONF: () => "Redis cannot write to its disk (MISCONF): see its log, and make room",
-  READONLY: ({ setting }) =>
-    `it is a replica, to which nothing can be written (READONLY): name the master in ${setting}`,
-  MASTERDOWN: ({ setting }) => `it is a replica that has lost its master (MASTERDOWN): name the master in ${setting}`,
-  LOADING: () => "it is loading its data (LOADING), and is served once it has",
-  BUSY: () => "a script of somebody else's keeps Redis busy (BUSY): SCRIPT KILL ends it",
-  WRONGPASS: ({ setting }) => `Redis refuses the login (WRONGPASS): look at user and password in ${setting}`,
-  NOAUTH: ({ setting }) => `Redis wants a password (NOAUTH), and ${setting} has none: write it there`,
-  NOPERM: () => "Redis does not let its user do what onceward needs (NOPERM): ACL LOG on it says what is missing",
+    "too few replicas are reachable (NOREPLICAS): restore them, or lower min-replicas-to-write on the master",
+  MISCONF: () => "Redis cannot write to its disk (MISCONF): check its log and free disk space",
+  READONLY: ({ setting }) => `it is a read-only replica (READONLY): set ${setting} to the master`,
+  MASTERDOWN: ({ setting }) => `it is a replica that has lost its master (MASTERDOWN): set ${setting} to the master`,
+  LOADING: () => "it is loading its data (LOADING): wait until it finishes",
+  BUSY: () => "another client's script is blocking Redis (BUSY): stop it with SCRIPT KILL",
+  WRONGPASS: ({ setting }) => `Redis authentication failed (WRONGPASS): check the user and password in ${setting}`,
+  NOAUTH: ({ setting }) => `Redis requires a password (NOAUTH): add it to ${setting}`,
+  NOPERM: () => "the Redis user lacks a permission (NOPERM): run ACL LOG to see which",
   DENIED: () => "Redis is in protected mode (DENIED): give it a password, or set protected-mode no",
-  MOVED: ({ setting }) => `it is a node of a Redis Cluster (MOVED): name a Redis that stands alone in ${setting}`,
+  MOVED: ({ setting }) => `it is a node of a Redis Cluster (MOVED): set ${setting} to a standalone Redis`,
 };
 
 /** Sentences by the system's code for a failed connection. */
 const CONNECTING: Readonly<Record<string, Sentence>> = {
   ECONNREFUSED: nobodyListens("ECONNREFUSED"),
   ENOENT: nobodyListens("ENOENT"),
-  EACCES: ({ endpoint }) =>
-    `the socket ${endpoint.address} may not be used by this process (EACCES): change its mode or owner`,
+  EACCES: ({ endpoint }) => `no permission to use the socket ${endpoint.address} (EACCES): change its mode or owner`,
   ERR_TLS_CERT_ALTNAME_INVALID: ({ setting }) =>
-    `its certificate is for another name (ERR_TLS_CERT_ALTNAME_INVALID): write that name in ${setting}`,
+    `its certificate is for another host name (ERR_TLS_CERT_ALTNAME_INVALID): use that name in ${setting}`,
   CERT_HAS_EXPIRED: () => "its certificate has expired (CERT_HAS_EXPIRED): renew it",
   ERR_SSL_WRONG_VERSION_NUMBER: ({ setting }) =>
     `the port does not speak TLS (ERR_SSL_WRONG_VERSION_NUMBER): write redis:// instead of rediss:// in ${setting}`,
@@ -75,12 +73,13 @@ const STRANGE_ANSWER = /^Unknown RESP type (\d+)/;
 const TLS_ALERT = "21";
 
 function nobodyListens(code: string): Sentence {
-  return ({ endpoint, setting }) => `nobody listens at ${endpoint.address} (${code}): start Redis, or mend ${setting}`;
+  return ({ endpoint, setting }) =>
+    `nothing is listening at ${endpoint.address} (${code}): start Redis, or fix ${setting}`;
 }
 
 function unknownHost(code: string): Sentence {
   return ({ endpoint, setting }) =>
-    `the name ${endpoint.options.host} cannot be resolved (${code}): mend it in ${setting}`;
+    `the name ${endpoint.options.host} cannot be resolved (${code}): fix it in ${setting}`;
 }
 
 /** `message` is an error reply, to a command or from within a script. */
@@ -90,7 +89,7 @@ export function refusalOf(message: string, server: ServerRef): Refusal {
   if (known !== undefined) return new Refusal(code, known(server));
   // After an unknown code there may be anything, a key too; after ERR there is a description.
   const repeated = message.startsWith("ERR ") ? withoutArguments(message) : code;
-  return new Refusal(code, `Redis refuses it (${repeated}): its log and its manual say more`);
+  return new Refusal(code, `Redis returned an error (${repeated}): see its log and documentation`);
 }
 
 /** `fault` is what has ended a connection, or an attempt at one. */
@@ -98,7 +97,10 @@ export function whyDown(fault: unknown, server: ServerRef): Refusal {
   const { endpoint, setting } = server;
   if (fault instanceof DatabaseRefusal) {
     const { db } = endpoint.options;
-    return new Refusal("ERR", `Redis refuses database ${db} (${fault.message}): name one that it has in ${setting}`);
+    return new Refusal(
+      "ERR",
+      `Redis rejected database ${db} (${fault.message}): set an existing database in ${setting}`,
+    );
   }
   if (!(fault instanceof Error)) return new Refusal("", hungUp("", server));
   if (fault.name === "ReplyError") return refusalOf(fault.message, server);
@@ -109,11 +111,11 @@ export function whyDown(fault: unknown, server: ServerRef): Refusal {
   if (byte === TLS_ALERT) {
     return new Refusal(
       "TLS",
-      `${endpoint.address} seems to want TLS: write rediss:// instead of redis:// in ${setting}`,
+      `${endpoint.address} seems to require TLS: write rediss:// instead of redis:// in ${setting}`,
     );
   }
   if (byte !== undefined) {
-    return new Refusal("RESP", `what answers at ${endpoint.address} is no Redis: look at ${setting}`);
+    return new Refusal("RESP", `the server at ${endpoint.address} is not Redis: check ${setting}`);
   }
   const code = codeOf(fault);
   const isUnknownHost = "syscall" in fault && fault.syscall === "getaddrinfo";
@@ -124,25 +126,25 @@ function connectingFailed(code: string, server: ServerRef): string {
   const known = Object.hasOwn(CONNECTING, code) ? CONNECTING[code] : undefined;
   if (known !== undefined) return known(server);
   const { address, options } = server.endpoint;
-  if (UNTRUSTED.test(code)) return `its certificate is not trusted (${code}): name its CA in ONCEWARD_REDIS_CA`;
+  if (UNTRUSTED.test(code)) return `its certificate is not trusted (${code}): set ONCEWARD_REDIS_CA to its CA`;
   if (CERTIFICATE_WANTED.test(code)) {
-    return `Redis wants a client certificate (${code}): name one that it trusts in ONCEWARD_REDIS_CERTIFICATE`;
+    return `Redis requires a client certificate (${code}): set ONCEWARD_REDIS_CERTIFICATE to one that it trusts`;
   }
   if (code === "ETIMEDOUT" && options.tls !== undefined) {
-    return `${address} does not answer over TLS (${code}): see whether it runs, and write redis:// if it speaks none`;
+    return `${address} does not respond over TLS (${code}): check that it is running; without TLS, use redis://`;
   }
   if (options.tls !== undefined && code !== "" && !(code in constants.errno)) {
-    return `TLS with ${address} fails (${code}): look at its certificate and protocols, and at ONCEWARD_REDIS_CA`;
+    return `TLS with ${address} failed (${code}): check its certificate, its protocols and ONCEWARD_REDIS_CA`;
   }
   if (HUNG_UP.includes(code)) return hungUp(` (${code})`, server);
-  if (code === "") return `${address} does not answer: see whether it runs, and whether a firewall is in between`;
-  return `${address} cannot be reached (${code}): see whether it runs, and whether a firewall is in between`;
+  if (code === "") return `${address} does not respond: check that it is running and not blocked by a firewall`;
+  return `${address} cannot be reached (${code}): check that it is running and not blocked by a firewall`;
 }
 
 function hungUp(how: string, { endpoint, setting }: ServerRef): string {
   const { path, tls } = endpoint.options;
   const mayWantTls = path === undefined && tls === undefined;
-  const otherwise = mayWantTls ? `, and write rediss:// in ${setting} if it wants TLS` : "";
+  const otherwise = mayWantTls ? `, and write rediss:// in ${setting} if it requires TLS` : "";
   return `${endpoint.address} has closed the connection${how}: see its log${otherwise}`;
 }
 

@@ -53,7 +53,7 @@ export class ReplyTimer {
   wait<T>(reply: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#startChecking();
-      const giveUp = () => reject(new ReplyTimeout("no answer came in time"));
+      const giveUp = () => reject(new ReplyTimeout("the command timed out"));
       const waiter: Waiter = { since: this.ranMs(), giveUp };
       this.#waiting.add(waiter);
       this.#outstanding += 1;

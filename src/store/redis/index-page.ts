@@ -69,7 +69,7 @@ export function parseCursor(cursor: string, { all }: ShardSet): IndexPosition {
   if (cursor === "") return startOf(0);
   const [, shard, score, key = ""] = CURSOR.exec(Buffer.from(cursor, "base64url").toString()) ?? [];
   if (shard === undefined || score === undefined || Number(shard) >= all.length) {
-    throw invalidArgument([{ field: "page_token", problem: "must be the token that the page before returned" }]);
+    throw invalidArgument([{ field: "page_token", problem: "must be the token returned by the previous page" }]);
   }
   return { shard: Number(shard), score: Number(score), key };
 }

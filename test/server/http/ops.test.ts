@@ -81,7 +81,7 @@ describe("the ops listener", () => {
     settings.fail_open = true;
     const shards = [{ ...status.shards[0], state: "unavailable", reason: "no route" }] as StoreStatus["shards"];
     status = { ...status, serving: false, reason: "no shard serves", shards };
-    const text = "the store is away: effects run unguarded\nmain: no route\n";
+    const text = "the store is unavailable: effects run unguarded\nmain: no route\n";
     expect(await ask("/readyz")).toMatchObject({ status: 200, text });
     status = { ...status, wrongTable: true };
     expect((await ask("/readyz")).status).toBe(503);

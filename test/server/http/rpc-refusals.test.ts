@@ -55,12 +55,12 @@ describe("the listener of RPCs", () => {
   });
 
   it.each([
-    [{ host: "shop.example" }, "Host shop.example is not known here: add it to ONCEWARD_WEB_HOSTS, or call 127.0.0.1"],
-    [{ host: "127.0.0.1.shop.example" }, "Host 127.0.0.1.shop.example is not known here"],
-    [{ host: "127.0.0.1@shop.example" }, "Host shop.example is not known here"],
-    [{ host: "a b" }, "Host names no host"],
-    [{ origin: "https://shop.example" }, "Origin shop.example is not known here: add it to ONCEWARD_WEB_HOSTS"],
-    [{ origin: "null" }, "Origin names no host"],
+    [{ host: "shop.example" }, "Host shop.example is not allowed: add it to ONCEWARD_WEB_HOSTS, or call 127.0.0.1"],
+    [{ host: "127.0.0.1.shop.example" }, "Host 127.0.0.1.shop.example is not allowed"],
+    [{ host: "127.0.0.1@shop.example" }, "Host shop.example is not allowed"],
+    [{ host: "a b" }, "Host is not an allowed host"],
+    [{ origin: "https://shop.example" }, "Origin shop.example is not allowed: add it to ONCEWARD_WEB_HOSTS"],
+    [{ origin: "null" }, "Origin is not an allowed host"],
   ])("takes no call of a page from elsewhere: %j", async (headers, why) => {
     const answer = await ask({ headers });
     expect([answer.status, JSON.parse(answer.text)]).toMatchObject([
@@ -73,17 +73,17 @@ describe("the listener of RPCs", () => {
   it("says at its root what it is, in one line", async () => {
     const answer = await ask({ method: "GET", path: "/" });
     expect(answer).toMatchObject({ status: 200, headers: { "content-type": "text/plain; charset=utf-8" } });
-    expect(answer.text).toMatch(/^onceward \S+ takes calls as JSON here, .*: see docs\/calling\.md\n$/);
+    expect(answer.text).toMatch(/^onceward \S+ accepts JSON calls here, .*: see docs\/calling\.md\n$/);
     expect(await ask({ method: "HEAD", path: "/" })).toMatchObject({ status: 200, text: "" });
   });
 
   it.each([
-    [{ method: "GET" }, 405, { allow: "POST" }, "GET is not for calls: use POST"],
+    [{ method: "GET" }, 405, { allow: "POST" }, "GET is not allowed: use POST"],
     [{ method: "OPTIONS" }, 405, { allow: "POST" }, "use POST"],
     [{ path: "/" }, 405, { allow: "GET, HEAD" }, `a call needs a path, such as ${BEGIN}`],
     [{ path: "/onceward.v1.IdempotencyService/begin" }, 404, {}, `did you mean ${BEGIN}?`],
     [{ path: "/healthz" }, 404, {}, `there is no /healthz: did you mean ${BEGIN}?`],
-    [{ path: "/onceward.v1.LeaseService/KeepAlive" }, 404, {}, "KeepAlive is served by gRPC alone"],
+    [{ path: "/onceward.v1.LeaseService/KeepAlive" }, 404, {}, "KeepAlive is only available over gRPC"],
     [
       { headers: { "content-type": "text/plain" } },
       415,
@@ -93,7 +93,7 @@ describe("the listener of RPCs", () => {
     [{ headers: { "content-type": "" } }, 415, {}, "Content-Type must be application/json or application/proto"],
     [{ headers: { "content-type": "application/x-www-form-urlencoded" } }, 415, {}, "Content-Type must be"],
     [{ headers: { "content-encoding": "br" } }, 501, { "accept-encoding": "gzip" }, "must be gzip or identity"],
-    [{ headers: { "connect-protocol-version": "2" } }, 400, {}, "Connect-Protocol-Version must be 1, or left out"],
+    [{ headers: { "connect-protocol-version": "2" } }, 400, {}, "Connect-Protocol-Version must be 1 or omitted"],
     [{ headers: { "connect-timeout-ms": "5s" } }, 400, {}, "Connect-Timeout-Ms must be a whole number"],
   ])("says what to do instead of %j", async (asked, status, headers, why) => {
     const answer = await ask(asked);

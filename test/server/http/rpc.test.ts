@@ -99,7 +99,7 @@ describe("a call by HTTP", () => {
     const tooLong = await call(BEGIN, packed(" ".repeat(5_000_000)), { headers });
     expect(await tooLong.json()).toMatchObject({ message: expect.stringContaining("longer than 4194304 bytes") });
     const plain = await call(BEGIN, "{}", { headers });
-    expect(await plain.json()).toMatchObject({ message: expect.stringContaining("is not gzip") });
+    expect(await plain.json()).toMatchObject({ message: expect.stringContaining("is not valid gzip") });
   });
 
   it("reaches each service, and is timed as by gRPC", async () => {
@@ -181,7 +181,10 @@ describe("a call by HTTP that waits", () => {
 });
 
 describe("a body over the limit", () => {
-  const TOO_LONG = { code: "invalid_argument", message: "the body is longer than 4194304 bytes: send less at once" };
+  const TOO_LONG = {
+    code: "invalid_argument",
+    message: "the body is longer than 4194304 bytes: send a smaller request",
+  };
 
   it("is refused by what it announces, before it is sent", async () => {
     const { hostname, port } = new URL(`http://${web.address}`);

@@ -34,7 +34,7 @@ describe("lease nodes that do not vote", () => {
   it("are reported with the reason of each, to the caller and once in the log", async () => {
     const nodes = await Promise.all([1, 2, 3].map(() => lab.server({ args: ["--requirepass", "right"] })));
     const { store, said } = await opened(nodes.map((node) => node.url()));
-    const reason = "Redis wants a password (NOAUTH), and ONCEWARD_LEASE_NODES has none: write it there";
+    const reason = "Redis requires a password (NOAUTH): add it to ONCEWARD_LEASE_NODES";
     await expect.poll(() => store.status().nodes.map((node) => node.reason), SOON).toEqual(Array(3).fill(reason));
     const each = `${nodes.map((node) => node.socket).join(", ")}: ${reason}`;
     expect(await acquire(store)).toBe(`lease nodes: 0 of 3 vote, 2 are needed: ${each}`);

@@ -31,14 +31,14 @@ describe("what a Redis has refused with", () => {
 
 describe("why there is no connection", () => {
   it.each([
-    ["SELF_SIGNED_CERT_IN_CHAIN", /certificate is not trusted \(.+\): name its CA/],
+    ["SELF_SIGNED_CERT_IN_CHAIN", /certificate is not trusted \(.+\): set ONCEWARD_REDIS_CA to its CA/],
     ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", /certificate is not trusted/],
-    ["ERR_TLS_CERT_ALTNAME_INVALID", /another name/],
-    ["ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED", /wants a client certificate/],
+    ["ERR_TLS_CERT_ALTNAME_INVALID", /another host name/],
+    ["ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED", /requires a client certificate/],
     ["ERR_SSL_WRONG_VERSION_NUMBER", /does not speak TLS .+ redis:\/\/ instead of rediss:\/\//],
     ["EHOSTUNREACH", /redis\.example:7000 cannot be reached \(EHOSTUNREACH\)/],
-    ["CERT_NOT_YET_VALID", /TLS with redis\.example:7000 fails \(CERT_NOT_YET_VALID\): look at its certificate/],
-    ["ENOBODYKNOWS", /TLS with redis\.example:7000 fails \(ENOBODYKNOWS\)/],
+    ["CERT_NOT_YET_VALID", /TLS with redis\.example:7000 failed \(CERT_NOT_YET_VALID\): check its certificate/],
+    ["ENOBODYKNOWS", /TLS with redis\.example:7000 failed \(ENOBODYKNOWS\)/],
   ])("%s is reported with what mends it", (code, message) => {
     expect(whyDown(failure(code), WHERE)).toMatchObject({ code, message: expect.stringMatching(message) });
     expect(whyDown(failure(code), WHERE).message).not.toContain("hunter2");
@@ -46,7 +46,7 @@ describe("why there is no connection", () => {
 
   it.each(["ENOTFOUND", "EAI_AGAIN", "EAI_WHATEVER"])("a name that the resolver has no answer for: %s", (code) => {
     const fault = Object.assign(failure(code), { syscall: "getaddrinfo" });
-    const message = `the name redis.example cannot be resolved (${code}): mend it in ONCEWARD_STORE`;
+    const message = `the name redis.example cannot be resolved (${code}): fix it in ONCEWARD_STORE`;
     expect(whyDown(fault, WHERE)).toMatchObject({ code, message });
   });
 

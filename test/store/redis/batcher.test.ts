@@ -104,7 +104,7 @@ it("turns away what begins, and not what ends, while others wait for answers tha
   expect(await first).toBe("one");
   const second = asked("begin", "second"); // nobody waits by then
   await vi.waitUntil(() => answers.length === 2);
-  expect(await asked("begin", "third")).toContain("more calls wait for shard a than it answers in time");
+  expect(await asked("begin", "third")).toContain("more calls are queued for shard a than it can serve in time");
   const ending = asked("complete", "fourth");
   await vi.waitUntil(() => answers.length === 3);
   for (const answer of answers) answer(alike("one"));

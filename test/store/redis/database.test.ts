@@ -13,7 +13,7 @@ const BRIEF = durationMs(300);
 /** Long enough for several attempts at a connection. */
 const A_WHILE = durationMs(2000);
 const refusalIn = (setting: string) =>
-  `Redis refuses database 99 (ERR DB index is out of range): name one that it has in ${setting}`;
+  `Redis rejected database 99 (ERR DB index is out of range): set an existing database in ${setting}`;
 
 describe("a database that Redis refuses", () => {
   it("is not served, is logged once, and leaves nothing in another one", async () => {
@@ -56,7 +56,7 @@ describe("a database that Redis refuses", () => {
     expect(await lab.client(many).info("keyspace")).toMatch(/^# Keyspace\r\ndb3:keys=\d+/);
     proxy.retarget(few.socket);
     proxy.cut();
-    await expect.poll(() => store.status().reason, SOON).toContain("Redis refuses database 3");
+    await expect.poll(() => store.status().reason, SOON).toContain("Redis rejected database 3");
     expect(await lab.client(few).info("keyspace")).toBe("# Keyspace\r\n");
     proxy.retarget(many.socket);
     await expect.poll(() => store.status().serving, SOON).toBe(true);

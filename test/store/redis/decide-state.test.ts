@@ -12,7 +12,7 @@ const EMPTY: ShardIdentity = { kind: "empty" };
 const UNSEEN: ShardIdentity = { kind: "unseen" };
 const PARTIAL: ShardIdentity = {
   ...{ kind: "partial", tableWon: true },
-  lacks: { what: "its header is gone", from: epochMs(0) },
+  lacks: { what: "its header is missing", from: epochMs(0) },
 };
 const FOREIGN: ShardIdentity = { kind: "foreign", what: "it is stamped for the table of x, y" };
 const SINCE = epochMs(NOW - 90_000);
@@ -179,7 +179,7 @@ describe("a shard that is not whole", () => {
   it("is stamped anew with a loss", () => {
     expect(decide({ identity: PARTIAL })).toMatchObject({
       kind: "stamp",
-      loss: lossOf(/its header is gone/),
+      loss: lossOf(/its header is missing/),
       tableWon: true,
     });
   });
@@ -201,7 +201,7 @@ describe("a strict sidecar", () => {
   it("refuses after a loss, and says how to go on", () => {
     expect(decide(loss)).toMatchObject({ kind: "refuse", reason: /SET onceward:accept-loss yes/ });
     expect(decide({ servedGeneration: "one", missingSince: SINCE, strict: true })).toMatchObject({
-      ...{ kind: "block", reason: /lacks .+; to go on without it, SET onceward:accept-loss yes/ },
+      ...{ kind: "block", reason: /lacks .+; to accept the loss, run SET onceward:accept-loss yes/ },
       loss: lossOf(/lacks/, SINCE),
     });
     expect(decide({ identity: { ...OURS, generation: "two" }, servedGeneration: "one", strict: true }).kind).toBe(

@@ -60,7 +60,7 @@ describe("a Redis that is reached over TLS", () => {
     const { port } = await secured("no");
     const url = `rediss://localhost:${port}`;
     await expect.poll(async () => (await opened(url, { ca: file("ca") })).status().serving, SOON).toBe(true);
-    const reason = /its certificate is not trusted \([A-Z_]+\): name its CA in ONCEWARD_REDIS_CA/;
+    const reason = /its certificate is not trusted \([A-Z_]+\): set ONCEWARD_REDIS_CA to its CA/;
     const stranger = await opened(url);
     await expect.poll(() => stranger.status().reason, SOON).toMatch(reason);
   });
@@ -71,7 +71,7 @@ describe("a Redis that is reached over TLS", () => {
     const known = await opened(url, shown());
     await expect.poll(() => known.status().serving, SOON).toBe(true);
     const reason =
-      /Redis wants a client certificate \([A-Z0-9_]+\): name one that it trusts in ONCEWARD_REDIS_CERTIFICATE/;
+      /Redis requires a client certificate \([A-Z0-9_]+\): set ONCEWARD_REDIS_CERTIFICATE to one that it trusts/;
     const unknown = await opened(url, { ca: file("ca") });
     await expect.poll(() => unknown.status().reason, SOON).toMatch(reason);
   });
@@ -106,7 +106,7 @@ describe("a Redis that is reached over TLS", () => {
   it("is distinguished from one without, whichever way the URL is wrong", async () => {
     const plain = await lab.server({ tcp: true });
     const wrong = await opened(`rediss://localhost:${plain.port}`);
-    const noTls = /does not answer over TLS \(ETIMEDOUT\): .+ write redis:\/\/ if it speaks none/;
+    const noTls = /does not respond over TLS \(ETIMEDOUT\): .+ without TLS, use redis:\/\//;
     await expect.poll(() => wrong.status().reason, SOON).toMatch(noTls);
     const { port } = await secured("no");
     const bare = await opened(`redis://localhost:${port}`);
@@ -152,8 +152,8 @@ describe("files for TLS", () => {
   it.each([
     ["a CA that is none", { ca: "empty" }, "ONCEWARD_REDIS_CA"],
     ["a file that is not there", { ca: "nowhere" }, "there is no such file"],
-    ["a certificate without its key", { certificate: "client" }, "are set together"],
-    ["a key that is another's", { certificate: "client", privateKey: "server-key" }, "no certificate and its key"],
+    ["a certificate without its key", { certificate: "client" }, "must be set together"],
+    ["a key that is another's", { certificate: "client", privateKey: "server-key" }, "a PEM certificate and its key"],
   ])("end the start where one is bad from the beginning: %s", async (_what, named, message) => {
     const paths = Object.fromEntries(Object.entries(named).map(([which, name]) => [which, file(name)]));
     await expect(opened("rediss://localhost:1", paths)).rejects.toThrow(message);

@@ -118,7 +118,7 @@ describe("a table that is not won", () => {
     const store = await lab.open(on(servers, ["a", "c"]), { firstVerifyTimeout: BRIEF });
     expect(store.status().shards[0]).toMatchObject({
       state: "unavailable",
-      reason: "not every shard of the table has been seen stamped yet",
+      reason: "waiting until every shard in the table is stamped",
     });
     await servers.c?.restart();
     await expect.poll(() => states(store), SOON).toEqual(["serving", "serving"]);

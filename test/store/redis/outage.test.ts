@@ -20,7 +20,7 @@ describe("a Redis that is down", () => {
     const server = await lab.server();
     await server.stop();
     const store = await lab.open(main(server), { firstVerifyTimeout: BRIEF });
-    expect(store.status()).toMatchObject({ serving: false, reason: expect.stringContaining("nobody listens") });
+    expect(store.status()).toMatchObject({ serving: false, reason: expect.stringContaining("nothing is listening") });
     await expect(subjectOf(live(store)).start()).rejects.toMatchObject({ ...UNAVAILABLE, shard: "main" });
     await server.restart();
     await expect.poll(() => store.status().serving, SOON).toBe(true);
@@ -48,7 +48,7 @@ describe("a Redis that is down", () => {
       expect(outcome).toMatchObject({ status: "rejected", reason: { ...UNAVAILABLE, shard: "main" } });
       const { message, retryAfterMs } = (outcome as PromiseRejectedResult).reason;
       expect(retryAfterMs).toBeGreaterThan(0);
-      expect(message).toMatch(/^shard main is not served: (nobody listens at|\S+ has closed the connection)/);
+      expect(message).toMatch(/^shard main is not served: (nothing is listening at|\S+ has closed the connection)/);
     }
   });
 
@@ -62,7 +62,7 @@ describe("a Redis that is down", () => {
     for (const outcome of await settled) {
       expect(outcome).toMatchObject({
         status: "rejected",
-        reason: { ...UNAVAILABLE, message: "shard main gave no answer" },
+        reason: { ...UNAVAILABLE, message: "shard main did not respond" },
       });
     }
   });

@@ -28,10 +28,10 @@ describe("what is seen of a shard", () => {
   });
 
   it.each([
-    ["its header", undefined, JSON.stringify(marker()), "its header is gone"],
-    ["the marker", header(), "", "the marker of its generation is gone"],
-    ["what the marker says", header(), "{}", "the marker of its generation is gone"],
-    ["a marker in JSON", header(), "x", "the marker of its generation is gone"],
+    ["its header", undefined, JSON.stringify(marker()), "its header is missing"],
+    ["generation marker", header(), "", "its generation marker is missing"],
+    ["what the marker says", header(), "{}", "its generation marker is missing"],
+    ["a marker in JSON", header(), "x", "its generation marker is missing"],
   ])("is partial without %s", (_what, seen, text, what) => {
     expect(identify(seen, text)).toMatchObject({ kind: "partial", lacks: { what, from: 0 } });
   });
@@ -41,7 +41,7 @@ describe("what is seen of a shard", () => {
     ["a header that is none", Buffer.from("?"), "", "stamped for an unknown table"],
     ["a header that is cut short", TABLE.stamp, JSON.stringify(marker()), "stamped for"],
     ["another table's marker", undefined, JSON.stringify(marker(shardTable(["x", "y"]))), "the table of x, y"],
-    ["another version's marker", header(OTHER_STAMP), older, "data of another version"],
+    ["another version's marker", header(OTHER_STAMP), older, "data in the format of another version"],
     ["another shard's marker", undefined, JSON.stringify(marker(TABLE, "b")), "it holds shard b of this table"],
   ])("is foreign with %s", (_what, seen, text, what) => {
     expect(identify(seen, text)).toMatchObject({ kind: "foreign", what: expect.stringContaining(what) });

@@ -53,7 +53,7 @@ describe("a Redis that refuses writes", () => {
       "NOREPLICAS",
       { "min-replicas-to-write": "1" },
       { "min-replicas-to-write": "0" },
-      "too few replicas are in reach (NOREPLICAS): bring them back, or lower min-replicas-to-write on the master",
+      "too few replicas are reachable (NOREPLICAS): restore them, or lower min-replicas-to-write on the master",
     ],
   ])("says so with %s, replays results, and serves again by itself", async (word, worse, mended, cause) => {
     const server = await lab.server();
@@ -65,9 +65,9 @@ describe("a Redis that refuses writes", () => {
       for (const [name, value] of Object.entries(settings)) await client.config("SET", name, value);
     };
     await set(worse);
-    const refused = { code: "STORE_UNAVAILABLE", refusal: word, message: `shard main refuses: ${cause}` };
+    const refused = { code: "STORE_UNAVAILABLE", refusal: word, message: `shard main rejected the call: ${cause}` };
     await expect(next.begin()).rejects.toMatchObject(refused);
-    const reason = `it refuses writes: ${cause}. Results are still replayed`;
+    const reason = `it rejects writes: ${cause}. Results are still replayed`;
     await expect.poll(() => store.status(), SOON).toMatchObject({ serving: false, reason: `shard main: ${reason}` });
     expect(store.status().warnings.map(({ code }) => code)).toContain("WRITES_REFUSED");
     expect((await done.begin()).kind).toBe("replay");
@@ -105,10 +105,10 @@ describe("a Redis that refuses the login", () => {
   it("is reported with what to check, and never with the password", async () => {
     const server = await lab.server({ tcp: true, args: ["--requirepass", "right"] });
     const wrong = await opened(`redis://:wr0ng@127.0.0.1:${server.port}`);
-    const reason = "Redis refuses the login (WRONGPASS): look at user and password in ONCEWARD_STORE";
+    const reason = "Redis authentication failed (WRONGPASS): check the user and password in ONCEWARD_STORE";
     await isNotServed(wrong, reason, "WRONGPASS");
     const none = await opened(server.tcpUrl());
-    const missing = "Redis wants a password (NOAUTH), and ONCEWARD_STORE has none: write it there";
+    const missing = "Redis requires a password (NOAUTH): add it to ONCEWARD_STORE";
     await isNotServed(none, missing, "NOAUTH");
     expect(JSON.stringify([wrong.said, wrong.store.status()])).not.toContain("wr0ng");
   });
@@ -121,7 +121,7 @@ describe("a Redis that wants no password", () => {
     await lab.client(server).call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
     await expect.poll(() => store.status().serving, SOON).toBe(false);
     await expect.poll(() => store.status().serving, SOON).toBe(true);
-    const told = "Redis wants no password, though one is given: whoever reaches it may use it";
+    const told = "a password is configured, but Redis requires none: anyone who can reach it has access";
     expect(said.filter((line) => line !== "the shard is served")).toEqual([told]);
   });
 });
@@ -130,12 +130,12 @@ describe("an address where no Redis is", () => {
   it("is reported with its name, and served once there is one", async () => {
     const port = await freePort();
     const nobody = await opened(`redis://127.0.0.1:${port}`);
-    const reason = `nobody listens at 127.0.0.1:${port} (ECONNREFUSED): start Redis, or mend ONCEWARD_STORE`;
+    const reason = `nothing is listening at 127.0.0.1:${port} (ECONNREFUSED): start Redis, or fix ONCEWARD_STORE`;
     await isNotServed(nobody, reason, "ECONNREFUSED");
     const server = await lab.server();
     await server.stop();
     const stopped = await opened(server.url());
-    const missing = `nobody listens at ${server.socket} (ENOENT): start Redis, or mend ONCEWARD_STORE`;
+    const missing = `nothing is listening at ${server.socket} (ENOENT): start Redis, or fix ONCEWARD_STORE`;
     await isNotServed(stopped, missing, "ENOENT");
     await server.restart();
     await expect.poll(() => stopped.store.status().serving, SOON).toBe(true);
@@ -153,7 +153,7 @@ describe("an address where no Redis is", () => {
       process.nextTick(told, unknown);
     }) as typeof dns.lookup);
     try {
-      const reason = "the name localhost cannot be resolved (ENOTFOUND): mend it in ONCEWARD_STORE";
+      const reason = "the name localhost cannot be resolved (ENOTFOUND): fix it in ONCEWARD_STORE";
       await isNotServed(await opened(`redis://localhost:${port}`), reason, "ENOTFOUND");
     } finally {
       lookup.mockRestore();
@@ -166,7 +166,7 @@ describe("an address where no Redis is", () => {
     try {
       const { port } = web.address() as AddressInfo; // it listens on a port
       const { store } = await opened(`redis://127.0.0.1:${port}`);
-      const reason = `what answers at 127.0.0.1:${port} is no Redis: look at ONCEWARD_STORE`;
+      const reason = `the server at 127.0.0.1:${port} is not Redis: check ONCEWARD_STORE`;
       await expect.poll(() => store.status().reason, SOON).toBe(`shard main: ${reason}`);
     } finally {
       web.close();
@@ -179,7 +179,7 @@ describe("a Redis that refuses in words that nobody has heard of", () => {
   it("is reported with its word, and with nothing that it repeats of a command", async () => {
     const strange = await StrangeRedis.start("MOONPHASE is wrong for key order-1 and password hunter2");
     try {
-      const reason = "Redis refuses it (MOONPHASE): its log and its manual say more";
+      const reason = "Redis returned an error (MOONPHASE): see its log and documentation";
       await isNotServed(await opened(strange.url), reason, "MOONPHASE");
     } finally {
       await strange.close();
@@ -191,7 +191,7 @@ describe("a Redis that refuses in words that nobody has heard of", () => {
     const client = lab.client(server);
     await client.config("SET", "maxclients", "1");
     const full = await opened(server.url());
-    const reason = "Redis refuses it (ERR max number of clients reached): its log and its manual say more";
+    const reason = "Redis returned an error (ERR max number of clients reached): see its log and documentation";
     await isNotServed(full, reason, "ERR");
     await client.config("SET", "maxclients", "100");
     await expect.poll(() => full.store.status().serving, SOON).toBe(true);
@@ -203,7 +203,7 @@ describe("a replica", () => {
     const master = await lab.server({ tcp: true });
     const replica = await lab.server({ args: ["--replicaof", "127.0.0.1", String(master.port)] });
     const found = await opened(replica.url());
-    await expect.poll(() => found.store.status().reason, SOON).toContain("it is a replica");
+    await expect.poll(() => found.store.status().reason, SOON).toContain("it is a read-only replica");
     const client = lab.client(replica);
     const connections = async () => Number(/connections_received:(\d+)/.exec(await client.info("stats"))?.[1]);
     await expect.poll(connections, SOON).toBeGreaterThan(3); // this one, and the second that was looked at
@@ -217,7 +217,7 @@ describe("a replica that has lost its master", () => {
     const args = ["--replicaof", "127.0.0.1", String(await freePort()), "--replica-serve-stale-data", "no"];
     const proxy = await lab.proxy(await lab.server({ args }));
     const replica = await opened(proxy.url());
-    const reason = "it is a replica that has lost its master (MASTERDOWN): name the master in ONCEWARD_STORE";
+    const reason = "it is a replica that has lost its master (MASTERDOWN): set ONCEWARD_STORE to the master";
     await isNotServed(replica, reason, "MASTERDOWN");
     proxy.retarget(master.socket);
     await expect.poll(() => replica.store.status().serving, SOON).toBe(true);

@@ -121,8 +121,8 @@ describe("what a server says of itself", () => {
   it("is never blamed for the worst where it does not say: that is a finding of its own", () => {
     const found = findingsOf(serverFacts("run_id:abc", undefined), 0, 0);
     const message =
-      "INFO tells no maxmemory_policy: whether a full Redis drops records is not known; " +
-      "CONFIG is not offered: whether snapshots are taken is not known";
+      "INFO does not report maxmemory_policy: cannot check whether a full Redis evicts records; " +
+      "CONFIG is unavailable: cannot check whether snapshots are enabled";
     expect(found).toEqual([{ code: "NOT_INSPECTED", message }]);
   });
 

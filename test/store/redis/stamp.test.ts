@@ -128,7 +128,7 @@ describe("a shard that carries another table's stamp", () => {
     await expect(start(store, addressOn(["a", "b", "c"], "b"))).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
     await expect.poll(() => store.status().serving, SOON).toBe(false);
     expect(store.status().shards.map(({ state }) => state)).toEqual(["refused", "refused", "refused"]);
-    expect(store.status().reason).toMatch(/another table|is stamped for/);
+    expect(store.status().reason).toMatch(/different shard table|is stamped for/);
     const refused = start(store, addressOn(["a", "b", "c"], "a"));
     await expect(refused).rejects.toMatchObject({ code: "SHARD_TABLE_CHANGED", shard: "b" });
   });
@@ -156,7 +156,7 @@ describe("a table of which a shard is down", () => {
     await three[2]?.stop();
     const store = await lab.open(shardsOn(three), { firstVerifyTimeout: durationMs(300) });
     expect(store.status().serving).toBe(false);
-    expect(store.status().reason).toContain("not every shard of the table has been seen yet");
+    expect(store.status().reason).toContain("not every shard in the table has been reached yet");
     expect(await lab.stamped(three[0] as RedisServer)).toBe(false);
     await three[2]?.restart();
     await expect.poll(() => store.status().shards.every(({ state }) => state === "serving"), SOON).toBe(true);

@@ -40,7 +40,7 @@ export function readRecord(reply: TaggedReply, context: ReplyContext, at = 2): R
   const record = recordIn(reply[at], body, context);
   const result = isFinished(record) ? record.result : undefined;
   if (body !== undefined && (result === undefined || !matchesBody(result, body))) {
-    throw damagedReply(context, "another body than was stored here");
+    throw damagedReply(context, "the body does not match the record");
   }
   return { record, now: nowIn(reply) };
 }

@@ -96,7 +96,7 @@ export class Batcher {
     const { name: shard, commandTimeout } = this.#deps;
     const isBusy = this.#unanswered > 0 && this.#tookMs > commandTimeout * BUSY_SHARE;
     if (script !== "begin" || !isBusy) return undefined;
-    const message = `more calls wait for shard ${shard} than it answers in time`;
+    const message = `more calls are queued for shard ${shard} than it can serve in time`;
     return new OncewardError("OVERLOADED", message, { shard, retryAfterMs: RETRY_AFTER_MS });
   }
 
@@ -203,6 +203,6 @@ export class Batcher {
   #noReply(why: string): OncewardError {
     const { name } = this.#deps;
     const details = { cause: new Error(why), shard: name, retryAfterMs: RETRY_AFTER_MS };
-    return new OncewardError("STORE_UNAVAILABLE", `shard ${name} gave no answer`, details);
+    return new OncewardError("STORE_UNAVAILABLE", `shard ${name} did not respond`, details);
   }
 }

@@ -66,9 +66,11 @@ export type ShardDecision =
 /** A sidecar that wrote no longer than this before the last write that is there may have written after it too, ms. */
 const ACTIVE_MS = { log: 60_000, snapshots: 3_600_000 };
 
-const STRICT_EMPTY = `strict: it is empty. If it is new, or its loss is accepted, SET ${ACCEPT_LOSS_KEY} yes on it`;
+const STRICT_EMPTY =
+  "strict: it is empty. " + `If it is new, or you accept the data loss, run SET ${ACCEPT_LOSS_KEY} yes on it`;
 
-const SETTLING = "another run of its server answers: whoever wrote to the last one sees first whether all is there";
+const SETTLING =
+  "its server was restarted or replaced: waiting for the sidecars that wrote to it to check for lost writes";
 
 /** Start of a gap when nobody knows when it began. */
 const UNKNOWN = epochMs(0);
@@ -77,7 +79,7 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
   const { probe, others, strict } = evidence;
   const { identity } = probe;
   if (identity.kind === "foreign") return { kind: "refuse", reason: identity.what };
-  if (evidence.isReplica) return { kind: "reconnect", reason: "it is a replica, to which nothing can be written" };
+  if (evidence.isReplica) return { kind: "reconnect", reason: "it is a read-only replica" };
   const blocking = probe.findings.filter(({ code }) => code !== "CLOCK_SKEW");
   if (strict && blocking.length > 0) {
     return { kind: "refuse", reason: `strict: ${blocking.map(({ message }) => message).join("; ")}` };
@@ -85,7 +87,7 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
   if ((identity.kind !== "ours" || !identity.tableWon) && others.some(({ kind }) => kind === "foreign")) {
     return {
       kind: "wait",
-      reason: "another shard carries another table's stamp, so this one is neither stamped nor served",
+      reason: "another shard is stamped for a different shard table, so this shard is neither stamped nor served",
       soon: false,
     };
   }
@@ -95,7 +97,7 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
   if (loss === undefined) return decideWithoutLoss(evidence);
   const accepted = probe.acceptLoss || (identity.kind === "ours" && identity.accepted && loss.stampedAnew);
   if (strict && !accepted) {
-    const reason = `strict: ${loss.what}; to go on without it, SET ${ACCEPT_LOSS_KEY} yes on this shard`;
+    const reason = `strict: ${loss.what}; to accept the loss, run SET ${ACCEPT_LOSS_KEY} yes on this shard`;
     return loss.onlyWeKnow ? { kind: "block", reason, loss: dataLossOf(loss) } : { kind: "refuse", reason };
   }
   const dataLoss = dataLossOf(loss);
@@ -113,19 +115,23 @@ function decideWithoutLoss({ probe, servedGeneration, others, before, strict }: 
       if (servedGeneration !== undefined || others.some(isTableComplete) || others.every(isOurs)) {
         return { kind: "complete_table", loss: undefined };
       }
-      return { kind: "wait", reason: "not every shard of the table has been seen stamped yet", soon: false };
+      return { kind: "wait", reason: "waiting until every shard in the table is stamped", soon: false };
     case "empty":
       if (others.some(isUsed)) {
-        return { kind: "wait", reason: "it is empty beside shards that are not; looking twice", soon: true };
+        return { kind: "wait", reason: "it is empty while other shards have data; checking again", soon: true };
       }
       if (strict && !probe.acceptLoss) return { kind: "refuse", reason: STRICT_EMPTY };
       if (others.every((other) => other.kind === "empty" || isOurs(other))) {
         if (before.every(isOurs)) return { kind: "claim" };
-        return { kind: "wait", reason: "the shards before it in the table are to be stamped first", soon: false };
+        return { kind: "wait", reason: "waiting for the earlier shards in the table to be stamped", soon: false };
       }
-      return { kind: "wait", reason: "it is empty, and not every shard of the table has been seen yet", soon: false };
+      return {
+        kind: "wait",
+        reason: "it is empty, and not every shard in the table has been reached yet",
+        soon: false,
+      };
     default:
-      return { kind: "wait", reason: "it has not been seen", soon: true };
+      return { kind: "wait", reason: "it has not been checked", soon: true };
   }
 }
 

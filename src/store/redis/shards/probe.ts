@@ -131,7 +131,7 @@ function bytesOf(reply: unknown): Buffer {
 
 const NOT_INSPECTED: Finding = {
   code: "NOT_INSPECTED",
-  message: "INFO is forbidden to this user: whether records are evicted, persisted and written to a master is unknown",
+  message: "the Redis user may not run INFO: cannot check eviction, persistence or the server's role",
 };
 
 function configOf(replies: readonly unknown[]): ReadonlyMap<string, string> | undefined {
@@ -191,16 +191,16 @@ export function identifyShard(
   if (header === undefined && markerText === "") return { kind: "empty" };
   const tableWon = marker?.tableWon === true;
   const without = (what: string): ShardIdentity => ({ kind: "partial", lacks: { what, from: epochMs(0) }, tableWon });
-  if (marker === undefined) return without("the marker of its generation is gone");
+  if (marker === undefined) return without("its generation marker is missing");
   if (header === undefined && marker.lacks !== undefined) return { kind: "partial", lacks: marker.lacks, tableWon };
-  if (header === undefined) return without("its header is gone");
+  if (header === undefined) return without("its header is missing");
   const { generation, accepted, lossTold = false } = marker;
   return { kind: "ours", generation, accepted, lossTold, tableWon };
 }
 
 const OTHER_VERSION =
-  "it holds data of another version of onceward, which keeps it in another way: " +
-  "use another database, or flush this one when no sidecar of that version runs any more";
+  "it holds data in the format of another version of onceward: use another database, or flush this one after " +
+  "stopping every sidecar of that version";
 
 function hasSameNames(marker: ShardMarker, { names }: ShardTable): boolean {
   return marker.table.length === names.length && names.every((name, at) => name === marker.table[at]);
@@ -220,7 +220,7 @@ export function isReplica({ refusal, facts }: Pick<ServerReport, "refusal" | "fa
 export function probeFailure(fault: unknown): { readonly reason: string; readonly code: string } {
   const { message: reason, code } = refusalIn(fault) ?? { code: "", message: "" };
   if (code !== "") return { reason, code };
-  if (isTimeout(fault)) return { reason: "it is reached, but gives no answer: see whether it hangs", code };
+  if (isTimeout(fault)) return { reason: "it is connected but not responding: check whether it hangs", code };
   if (fault instanceof OncewardError) return { reason: "", code };
-  return { reason: "what it answers cannot be read: see whether it is a Redis", code };
+  return { reason: "its response cannot be parsed: check that it is a Redis server", code };
 }

@@ -137,8 +137,10 @@ export function findingsOf(facts: ServerFacts, skewMs: number, errorMs: number):
   const { maxmemoryPolicy: policy, role, version } = facts;
   // What is not known is a finding of its own; the worst is not assumed.
   const unknown = [
-    ...(policy === "" ? ["INFO tells no maxmemory_policy: whether a full Redis drops records is not known"] : []),
-    ...(facts.persistence === "unknown" ? ["CONFIG is not offered: whether snapshots are taken is not known"] : []),
+    ...(policy === ""
+      ? ["INFO does not report maxmemory_policy: cannot check whether a full Redis evicts records"]
+      : []),
+    ...(facts.persistence === "unknown" ? ["CONFIG is unavailable: cannot check whether snapshots are enabled"] : []),
   ];
   if (unknown.length > 0) find("NOT_INSPECTED", unknown.join("; "));
   if (evicts(facts)) {
@@ -149,7 +151,7 @@ export function findingsOf(facts: ServerFacts, skewMs: number, errorMs: number):
   }
   // Where INFO does not say, each probe tries whether the server takes writes.
   if (role !== "" && role !== "master") {
-    find("NOT_MASTER", `its role is ${role}: nothing can be written; name the master`);
+    find("NOT_MASTER", `its role is ${role}: it is read-only; connect to the master`);
   }
   if (version !== "" && !isRecent(version)) {
     find("OLD_VERSION", `Redis ${version} is older than ${VERSION_MIN.join(".")}`);

@@ -59,7 +59,7 @@ export class ShardSet implements ShardPeers {
   shardAt(index: number): Shard {
     const conflict = this.conflict;
     if (conflict !== undefined) {
-      const message = `shard ${conflict.name} carries another stamp than this sidecar's shard table`;
+      const message = `shard ${conflict.name} is stamped for a different shard table than this sidecar's`;
       throw new OncewardError("SHARD_TABLE_CHANGED", message, { shard: conflict.name, retryAfterMs: RETRY_AFTER_MS });
     }
     const shard = this.all[index];
@@ -83,7 +83,7 @@ export class ShardSet implements ShardPeers {
     return this.all.map((shard) => {
       const status = shard.status();
       if (conflict === undefined || status.state !== "serving") return status;
-      return { ...status, state: "refused", reason: `shard ${conflict.name} carries another table's stamp` };
+      return { ...status, state: "refused", reason: `shard ${conflict.name} is stamped for a different shard table` };
     });
   }
 

@@ -16,7 +16,7 @@ export interface ShardState {
   readonly code?: string | undefined;
 }
 
-export const PROBING: ShardState = { kind: "probing", reason: "it is being looked at" };
+export const PROBING: ShardState = { kind: "probing", reason: "it is being checked" };
 
 export interface StateTrackerDeps {
   /** Name of the shard. */
@@ -95,7 +95,7 @@ export class StateTracker {
     this.#logged = { state, since: clock.now() };
     const about = { shard: name, address: endpoint.address };
     if (state.reason === "") logger.info(about, "the shard is served");
-    else if (state.kind === "serving") logger.warn({ ...about, reason: state.reason }, "the shard takes no writes");
+    else if (state.kind === "serving") logger.warn({ ...about, reason: state.reason }, "the shard rejects writes");
     else logger.warn({ ...about, reason: state.reason }, "the shard is not served");
   }
 }
