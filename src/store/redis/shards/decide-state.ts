@@ -66,8 +66,7 @@ export type ShardDecision =
 /** A sidecar that wrote no longer than this before the last write that is there may have written after it too, ms. */
 const ACTIVE_MS = { log: 60_000, snapshots: 3_600_000 };
 
-const STRICT_EMPTY =
-  "strict: it is empty. " + `If it is new, or you accept the data loss, run SET ${ACCEPT_LOSS_KEY} yes on it`;
+const STRICT_EMPTY = `strict: it is empty. If it is new, or you accept the loss, run SET ${ACCEPT_LOSS_KEY} yes on it`;
 
 const SETTLING =
   "its server was restarted or replaced: waiting for the sidecars that wrote to it to check for lost writes";
