@@ -12,5 +12,11 @@
       <artifactId>japicmp</artifactId>
       <version>0.27.0</version>
     </dependency>
+    <!-- An internal class of the client implements one of its interfaces. -->
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-tx</artifactId>
+      <version>6.2.19</version>
+    </dependency>
   </dependencies>
 </project>
