@@ -1,0 +1,60 @@
+/** An event as the inbox stores it: a small head, and a payload in chunks. */
+import type { EpochMs } from "../../base/units.ts";
+import type { Position } from "./entry.ts";
+
+/** Body bytes per chunk. Larger writes would delay other calls to the store. */
+export const CHUNK_BYTES = 256 * 1024;
+/** Added to each event's size in the byte limits, for its head and index entries. */
+export const EVENT_OVERHEAD_BYTES = 1024;
+
+/** Describes an event to the dispatcher and operators. It is stored as JSON, so optional fields can be added. */
+export interface EventDetails {
+  /** The event's key: `<id> <subscription>` if it has a subscription. */
+  readonly key: string;
+  readonly subscription?: string | undefined;
+  /** The stream's value as the sender gave it, without the source. */
+  readonly stream?: string | undefined;
+  /** The accept span, which delivery spans link to. */
+  readonly traceparent?: string | undefined;
+}
+
+/** The HTTP request that carried an event, without its body. */
+export interface EventRequest {
+  readonly method: string;
+  /** With its leading `?`; empty if there is none. */
+  readonly query: string;
+  /** Names and values in turn, like `rawHeaders`. */
+  readonly headers: readonly string[];
+}
+
+/** An event to store. */
+export interface NewEvent extends Omit<Position, "arrival"> {
+  readonly details: EventDetails;
+  /** A digest of the body, up to 255 ASCII characters; empty if a reused id with another body is a duplicate. */
+  readonly digest: string;
+  readonly request: EventRequest;
+  readonly body: Buffer;
+}
+
+/** Everything about a stored event except its payload. */
+export interface EventHead {
+  readonly position: Position;
+  /** By the store's clock. */
+  readonly acceptedAt: EpochMs;
+  readonly details: EventDetails;
+  readonly digest: string;
+  /** The number of entries in all queues, dead ones included. 0 means that the event is only kept for replay. */
+  readonly openEntries: number;
+  readonly bodyBytes: number;
+  /** The size of all chunks: the encoded request and the body. */
+  readonly payloadBytes: number;
+  /** The CRC-32 of all chunks. */
+  readonly checksum: number;
+  /** Identifies the chunks. */
+  readonly uploadId: string;
+}
+
+/** The first chunk starts with the request, so even an empty body has one. */
+export function chunkCount(bodyBytes: number): number {
+  return Math.max(1, Math.ceil(bodyBytes / CHUNK_BYTES));
+}
