@@ -140,8 +140,6 @@ function fieldsOf(path: string, contract: Contract): readonly Member[] {
     const oneof = proto3Optional ? `_${name}` : message?.oneofDecl?.[oneofIndex ?? -1]?.name;
     const kind = isMap(field, contract) ? "map" : label === "LABEL_REPEATED" ? "repeated" : oneof ? "optional" : "one";
     const look = kind === "map" ? { table: "string", type: "Record<string, string>" } : lookOf(field, contract);
-    const isPacked = label === "LABEL_REPEATED" && !/^TYPE_(MESSAGE|STRING|BYTES)$/.test(field.type);
-    if (isPacked && !path.endsWith("Request")) fail(`${path}.${name}: the client reads no list of numbers yet`);
     const row = [number, name, look.table, ...(kind === "one" ? [] : [kind]), ...(oneof === undefined ? [] : [oneof])];
     return { name, kind, look, oneof, row };
   });

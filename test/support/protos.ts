@@ -5,6 +5,7 @@ import { loadSync } from "@grpc/proto-loader";
 import type { ProtoGrpcType as AdminProtos } from "../../src/api/gen/admin.ts";
 import type { ProtoGrpcType as DetailProtos } from "../../src/api/gen/error_details.ts";
 import type { ProtoGrpcType as IdempotencyProtos } from "../../src/api/gen/idempotency.ts";
+import type { ProtoGrpcType as InboxProtos } from "../../src/api/gen/inbox.ts";
 import type { ProtoGrpcType as LeaseProtos } from "../../src/api/gen/lease.ts";
 import type { ProtoGrpcType as SequenceProtos } from "../../src/api/gen/sequence.ts";
 
@@ -20,12 +21,13 @@ const INCLUDE_DIRS = ["../../proto/", "../../node_modules/google-proto-files/"]
   .filter((directory) => existsSync(directory));
 
 function load() {
-  const ours = [OURS, "onceward/v1/admin.proto", "onceward/v1/lease.proto", "onceward/v1/sequence.proto"];
+  const ours = [OURS, ...["admin", "inbox", "lease", "sequence"].map((name) => `onceward/v1/${name}.proto`)];
   const files = [...ours, "google/rpc/status.proto", "google/rpc/error_details.proto"];
   const definition = loadSync(files, { ...LOADER_OPTIONS, includeDirs: INCLUDE_DIRS });
   // proto-loader's result is untyped; the generated types describe exactly these files under these options.
   return grpc.loadPackageDefinition(definition) as unknown as AdminProtos &
     IdempotencyProtos &
+    InboxProtos &
     LeaseProtos &
     SequenceProtos &
     DetailProtos;

@@ -24,6 +24,7 @@ type Json = Readonly<Record<string, unknown>>;
 
 const UINT32_MAX = 4_294_967_295;
 const BASE64 = "Base64";
+const NUMBER_TYPES: ReadonlySet<string> = new Set(["bool", "int32", "uint32", "uint64"]);
 
 /** What has been read of a message, which may come in several pieces. */
 type Values = Map<Field, unknown>;
@@ -56,10 +57,18 @@ function readFields(fields: readonly Field[], reader: ProtobufReader, into?: Val
       reader.mapEntry(map);
       values.set(field, map);
     } else if (kind === "repeated") {
-      values.set(field, [...((values.get(field) as unknown[] | undefined) ?? []), readValue(type, reader)]);
+      values.set(field, appendValues(type, reader, values.get(field) as unknown[] | undefined));
     } else values.set(field, readValue(type, reader, values.get(field)));
   }
   return values;
+}
+
+/** Numbers and enums may be packed, several in one field. */
+function appendValues(type: Field[2], reader: ProtobufReader, list: unknown[] = []): unknown[] {
+  const append = () => list.push(readValue(type, reader));
+  if (typeof type !== "string" || NUMBER_TYPES.has(type)) reader.numbers(append);
+  else append();
+  return list;
 }
 
 /** `before` is what an earlier piece of a message within held. */

@@ -9,9 +9,9 @@ import { messageBytes, ProtobufWriter } from "../../../clients/typescript/src/ge
 import { readMessage, writeMessage } from "../../../clients/typescript/src/json-messages.ts";
 import { protos } from "../../support/protos.ts";
 
-const { AdminService, IdempotencyService, LeaseService, SequenceService } = protos().onceward.v1;
+const { AdminService, IdempotencyService, InboxService, LeaseService, SequenceService } = protos().onceward.v1;
 const METHODS = Object.fromEntries(
-  [AdminService, IdempotencyService, LeaseService, SequenceService].flatMap(({ service }) =>
+  [AdminService, IdempotencyService, InboxService, LeaseService, SequenceService].flatMap(({ service }) =>
     Object.values(service).map((method) => [method.path, method]),
   ),
 );

@@ -33,6 +33,14 @@ export const RPCS = {
   "IdempotencyService/Release": ["/onceward.v1.IdempotencyService/Release", "ReleaseRequest", "ReleaseResponse"],
   "IdempotencyService/BeginBatch": ["/onceward.v1.IdempotencyService/BeginBatch", "BeginBatchRequest", "BeginBatchResponse"],
   "IdempotencyService/CompleteBatch": ["/onceward.v1.IdempotencyService/CompleteBatch", "CompleteBatchRequest", "CompleteBatchResponse"],
+  "InboxService/Enqueue": ["/onceward.v1.InboxService/Enqueue", "EnqueueRequest", "EnqueueResponse"],
+  "InboxService/ListQueues": ["/onceward.v1.InboxService/ListQueues", "ListQueuesRequest", "ListQueuesResponse"],
+  "InboxService/ListDeliveries": ["/onceward.v1.InboxService/ListDeliveries", "ListDeliveriesRequest", "ListDeliveriesResponse"],
+  "InboxService/GetEvent": ["/onceward.v1.InboxService/GetEvent", "GetEventRequest", "GetEventResponse"],
+  "InboxService/ListGaps": ["/onceward.v1.InboxService/ListGaps", "ListGapsRequest", "ListGapsResponse"],
+  "InboxService/Redrive": ["/onceward.v1.InboxService/Redrive", "RedriveRequest", "RedriveResponse"],
+  "InboxService/Discard": ["/onceward.v1.InboxService/Discard", "DiscardRequest", "DiscardResponse"],
+  "InboxService/Replay": ["/onceward.v1.InboxService/Replay", "ReplayRequest", "ReplayResponse"],
   "LeaseService/Acquire": ["/onceward.v1.LeaseService/Acquire", "AcquireRequest", "AcquireResponse"],
   "LeaseService/Renew": ["/onceward.v1.LeaseService/Renew", "LeaseServiceRenewRequest", "LeaseServiceRenewResponse"],
   "LeaseService/Release": ["/onceward.v1.LeaseService/Release", "LeaseServiceReleaseRequest", "LeaseServiceReleaseResponse"],
@@ -208,6 +216,59 @@ export interface Messages {
     readonly backoffCapMs: Uint64;
     readonly leaseTtlMs: Uint64;
   };
+  Delivery: {
+    readonly key: string;
+    readonly stream: string;
+    readonly address: Messages["RecordAddress"] | undefined;
+    readonly attempts: number;
+    readonly lastError: string;
+    readonly state: "STATE_UNSPECIFIED" | "WAITING" | "PARKED" | "DEAD";
+    readonly eventId: string;
+    readonly acceptedAt: Instant | undefined;
+    readonly run: string;
+    readonly subscription: string;
+    readonly sequence?: Uint64;
+    readonly _sequence?: "sequence";
+  };
+  DiscardRequest: {
+    readonly namespace: string;
+    readonly source: string;
+    readonly target: string;
+    readonly stream: string;
+    readonly key: string;
+    readonly fromMs: Uint64;
+    readonly toMs: Uint64;
+    readonly pageSize: number;
+    readonly pageToken: string;
+    readonly reason: string;
+    readonly actor: string;
+    readonly dryRun: boolean;
+    readonly state: "STATE_UNSPECIFIED" | "WAITING" | "PARKED" | "DEAD";
+  };
+  DiscardResponse: {
+    readonly count: number;
+    readonly nextPageToken: string;
+    readonly skipped: number;
+  };
+  EnqueueRequest: {
+    readonly namespace: string;
+    readonly topic: string;
+    readonly key: string;
+    readonly body?: string;
+    readonly bodyBase64?: string;
+    readonly contentType: string;
+    readonly stream: string;
+    readonly sequence?: Uint64;
+    readonly _sequence?: "sequence";
+  };
+  EnqueueResponse: {
+    readonly outcome: "OUTCOME_UNSPECIFIED" | "ACCEPTED" | "DUPLICATE" | "MISMATCH";
+    readonly eventId: string;
+  };
+  EventHeader: {
+    readonly name: string;
+    readonly value: string;
+  };
   Fingerprint: {
     readonly algorithm: string;
     readonly digest?: string;
@@ -243,6 +304,22 @@ export interface Messages {
     readonly beganAt: Instant | undefined;
     readonly noticedAt: Instant | undefined;
   };
+  GetEventRequest: {
+    readonly namespace: string;
+    readonly source: string;
+    readonly eventId: string;
+    readonly key: string;
+    readonly stream: string;
+    readonly chunk: number;
+    readonly pageToken: string;
+  };
+  GetEventResponse: {
+    readonly targets: readonly Messages["TargetRecord"][];
+    readonly event: Messages["StoredEvent"] | undefined;
+    readonly body?: string;
+    readonly bodyBase64?: string;
+    readonly nextPageToken: string;
+  };
   GetRequest: {
     readonly address: Messages["RecordAddress"] | undefined;
     readonly waitMs: Uint64;
@@ -273,6 +350,24 @@ export interface Messages {
     readonly uptimeMs: Uint64;
     readonly inFlight: number;
     readonly waiters: number;
+  };
+  InboxQueue: {
+    readonly source: string;
+    readonly target: string;
+    readonly waiting: Uint64;
+    readonly parked: Uint64;
+    readonly dead: Uint64;
+    readonly configured: boolean;
+    readonly breakerOpen: boolean;
+  };
+  InboxSource: {
+    readonly source: string;
+    readonly backlogBytes: Uint64;
+    readonly backlogBytesMax: Uint64;
+    readonly backlogEntries: Uint64;
+    readonly backlogEntriesMax: Uint64;
+    readonly keptBytes: Uint64;
+    readonly oldestKeptAt: Instant | undefined;
   };
   InspectRequest: {
     readonly namespace: string;
@@ -357,6 +452,44 @@ export interface Messages {
     readonly leaseTtlMaxMs: Uint64;
     readonly resourceMaxBytes: number;
   };
+  ListDeliveriesRequest: {
+    readonly namespace: string;
+    readonly source: string;
+    readonly target: string;
+    readonly stream: string;
+    readonly key: string;
+    readonly fromMs: Uint64;
+    readonly toMs: Uint64;
+    readonly pageSize: number;
+    readonly pageToken: string;
+    readonly state: "STATE_UNSPECIFIED" | "WAITING" | "PARKED" | "DEAD";
+  };
+  ListDeliveriesResponse: {
+    readonly deliveries: readonly Messages["Delivery"][];
+    readonly nextPageToken: string;
+  };
+  ListGapsRequest: {
+    readonly namespace: string;
+    readonly source: string;
+    readonly target: string;
+    readonly stream: string;
+    readonly key: string;
+    readonly fromMs: Uint64;
+    readonly toMs: Uint64;
+    readonly pageSize: number;
+    readonly pageToken: string;
+  };
+  ListGapsResponse: {
+    readonly gaps: readonly Messages["StreamGap"][];
+    readonly nextPageToken: string;
+  };
+  ListQueuesRequest: {
+    readonly namespace: string;
+  };
+  ListQueuesResponse: {
+    readonly queues: readonly Messages["InboxQueue"][];
+    readonly sources: readonly Messages["InboxSource"][];
+  };
   ListRecordsRequest: {
     readonly states: readonly ("STATE_UNSPECIFIED" | "IN_PROGRESS" | "UNKNOWN" | "SUCCEEDED" | "FAILED" | "RETRYABLE" | "DEAD_LETTERED")[];
     readonly namespace: string;
@@ -422,6 +555,24 @@ export interface Messages {
     readonly stream: string;
     readonly key: string;
   };
+  RedriveRequest: {
+    readonly namespace: string;
+    readonly source: string;
+    readonly target: string;
+    readonly stream: string;
+    readonly key: string;
+    readonly fromMs: Uint64;
+    readonly toMs: Uint64;
+    readonly pageSize: number;
+    readonly pageToken: string;
+    readonly reason: string;
+    readonly actor: string;
+    readonly dryRun: boolean;
+  };
+  RedriveResponse: {
+    readonly count: number;
+    readonly nextPageToken: string;
+  };
   ReleaseRequest: {
     readonly address: Messages["RecordAddress"] | undefined;
     readonly fencingToken: Uint64;
@@ -438,6 +589,25 @@ export interface Messages {
   RenewResponse: {
     readonly outcome: "OUTCOME_UNSPECIFIED" | "RENEWED" | "FENCED" | "FINISHED" | "NOT_FOUND";
     readonly leaseMs: Uint64;
+  };
+  ReplayRequest: {
+    readonly namespace: string;
+    readonly source: string;
+    readonly target: string;
+    readonly stream: string;
+    readonly key: string;
+    readonly fromMs: Uint64;
+    readonly toMs: Uint64;
+    readonly pageSize: number;
+    readonly pageToken: string;
+    readonly reason: string;
+    readonly actor: string;
+    readonly dryRun: boolean;
+    readonly run: string;
+  };
+  ReplayResponse: {
+    readonly count: number;
+    readonly nextPageToken: string;
   };
   Reservation: {
     readonly sequence: Uint64;
@@ -493,6 +663,10 @@ export interface Messages {
     readonly duplicates: Uint64;
     readonly duplicatesAtLeast: Uint64;
   };
+  SequenceRange: {
+    readonly from: Uint64;
+    readonly to: Uint64;
+  };
   SequenceServiceGetRequest: {
     readonly namespace: string;
     readonly stream: string;
@@ -525,6 +699,33 @@ export interface Messages {
     readonly outcome: "OUTCOME_UNSPECIFIED" | "SKIPPED" | "CONFLICT" | "NOT_FOUND";
     readonly last?: Uint64;
     readonly _last?: "last";
+  };
+  StoredEvent: {
+    readonly headers: readonly Messages["EventHeader"][];
+    readonly eventId: string;
+    readonly key: string;
+    readonly stream: string;
+    readonly subscription: string;
+    readonly acceptedAt: Instant | undefined;
+    readonly method: string;
+    readonly bodySize: Uint64;
+    readonly bodyChunks: number;
+    readonly openDeliveries: number;
+    readonly traceparent: string;
+    readonly sequence?: Uint64;
+    readonly _sequence?: "sequence";
+  };
+  StreamGap: {
+    readonly missing: readonly Messages["SequenceRange"][];
+    readonly dead: readonly Uint64[];
+    readonly stream: string;
+    readonly recordStream: string;
+    readonly last?: Uint64;
+    readonly _last?: "last";
+  };
+  TargetRecord: {
+    readonly target: string;
+    readonly record: Messages["Record"] | undefined;
   };
   Topology: {
     readonly shards: readonly Messages["Shard"][];
@@ -568,18 +769,28 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   CompleteRequest: [[1,"address","RecordAddress"], [2,"fencingToken","uint64"], [3,"kind",["KIND_UNSPECIFIED","SUCCEEDED","FAILED","RETRYABLE"]], [4,"result","Result"], [5,"error","string"], [6,"retryAfterMs","uint64"], [7,"retentionMs","uint64"], [8,"tombstoneRetentionMs","uint64"]],
   CompleteResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","STORED","ALREADY_STORED","FENCED","SUPERSEDED","NOT_FOUND"]], [2,"late","bool"], [3,"restored","bool"], [4,"resultDiffers","bool"], [5,"resultOmitted","bool"], [6,"retryAfterMs","uint64"], [7,"record","Record"]],
   Defaults: [[1,"leaseMs","uint64"], [2,"waitMs","uint64"], [3,"retentionMs","uint64"], [4,"tombstoneRetentionMs","uint64"], [5,"unfinishedRetentionMs","uint64"], [6,"maxAttempts","uint32"], [7,"backoffBaseMs","uint64"], [8,"backoffCapMs","uint64"], [9,"leaseTtlMs","uint64"]],
+  Delivery: [[1,"key","string"], [2,"stream","string"], [4,"address","RecordAddress"], [5,"attempts","uint32"], [6,"lastError","string"], [7,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]], [8,"eventId","string"], [9,"acceptedAt","instant"], [10,"run","string"], [11,"subscription","string"], [3,"sequence","uint64","optional","_sequence"]],
+  DiscardRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"], [13,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]]],
+  DiscardResponse: [[1,"count","uint32"], [2,"nextPageToken","string"], [3,"skipped","uint32"]],
+  EnqueueRequest: [[1,"namespace","string"], [2,"topic","string"], [3,"key","string"], [4,"body","bytes"], [5,"contentType","string"], [6,"stream","string"], [7,"sequence","uint64","optional","_sequence"]],
+  EnqueueResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","ACCEPTED","DUPLICATE","MISMATCH"]], [2,"eventId","string"]],
+  EventHeader: [[1,"name","string"], [2,"value","string"]],
   Fingerprint: [[4,"algorithm","string"], [1,"digest","bytes","optional","source"], [2,"payload","bytes","optional","source"], [3,"json","string","optional","source"]],
   ForceReleaseRequest: [[1,"namespace","string"], [2,"resource","string"], [3,"reason","string"], [4,"actor","string"], [5,"fencingToken","uint64"]],
   ForceReleaseResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RELEASED","NOT_HELD","FENCED"]]],
   ForgetRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"], [4,"fencingToken","uint64"], [5,"onlyUnfinished","bool"]],
   ForgetResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","FORGOTTEN","NOT_FOUND","FENCED"]], [2,"record","Record"]],
   GapWindow: [[1,"shard","string"], [2,"beganAt","instant"], [3,"noticedAt","instant"]],
+  GetEventRequest: [[1,"namespace","string"], [2,"source","string"], [3,"eventId","string"], [4,"key","string"], [5,"stream","string"], [6,"chunk","uint32"], [7,"pageToken","string"]],
+  GetEventResponse: [[2,"targets","TargetRecord","repeated"], [1,"event","StoredEvent"], [3,"body","bytes"], [4,"nextPageToken","string"]],
   GetRequest: [[1,"address","RecordAddress"], [2,"waitMs","uint64"]],
   GetResponse: [[1,"found","bool"], [2,"record","Record"]],
   GetServerInfoRequest: [],
   GetServerInfoResponse: [[7,"warnings","Warning","repeated"], [8,"gapWindows","GapWindow","repeated"], [1,"version","string"], [2,"storeKind","string"], [3,"topology","Topology"], [4,"limits","Limits"], [5,"defaults","Defaults"], [6,"durability","string"], [9,"leases","LeaseInfo"]],
   GetStatsRequest: [],
   GetStatsResponse: [[1,"namespaces","NamespaceStats","repeated"], [5,"retriedOperations","RetriedOperation","repeated"], [6,"retriedRecords","RetriedRecord","repeated"], [2,"uptimeMs","uint64"], [3,"inFlight","uint32"], [4,"waiters","uint32"]],
+  InboxQueue: [[1,"source","string"], [2,"target","string"], [3,"waiting","uint64"], [4,"parked","uint64"], [5,"dead","uint64"], [6,"configured","bool"], [7,"breakerOpen","bool"]],
+  InboxSource: [[1,"source","string"], [2,"backlogBytes","uint64"], [3,"backlogBytesMax","uint64"], [4,"backlogEntries","uint64"], [5,"backlogEntriesMax","uint64"], [6,"keptBytes","uint64"], [7,"oldestKeptAt","instant"]],
   InspectRequest: [[1,"namespace","string"], [2,"resource","string"]],
   InspectResponse: [[1,"held","bool"], [2,"lease","Lease"]],
   Lease: [[1,"namespace","string"], [2,"resource","string"], [3,"owner","string"], [4,"fencingToken","uint64"], [5,"ttlMs","uint64"], [6,"acquiredAt","instant"]],
@@ -590,6 +801,12 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   LeaseServiceRenewRequest: [[1,"namespace","string"], [2,"resource","string"], [3,"leaseId","string"], [4,"fencingToken","uint64"], [5,"ttlMs","uint64"]],
   LeaseServiceRenewResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RENEWED","LOST"]], [2,"validityMs","uint64"]],
   Limits: [[1,"leaseMinMs","uint64"], [2,"leaseMaxMs","uint64"], [3,"leaseTotalMaxMs","uint64"], [4,"waitMaxMs","uint64"], [5,"retentionMinMs","uint64"], [6,"retentionMaxMs","uint64"], [7,"tombstoneRetentionMaxMs","uint64"], [8,"namespaceMaxBytes","uint32"], [9,"operationMaxBytes","uint32"], [10,"streamMaxBytes","uint32"], [11,"keyMaxBytes","uint32"], [12,"attemptIdMaxBytes","uint32"], [13,"fingerprintMaxBytes","uint32"], [14,"ownerMaxBytes","uint32"], [15,"resultInlineMaxBytes","uint32"], [16,"contentTypeMaxBytes","uint32"], [17,"referenceMaxBytes","uint32"], [18,"metadataMaxBytes","uint32"], [19,"errorMaxBytes","uint32"], [20,"reasonMaxBytes","uint32"], [21,"checkpointNameMaxBytes","uint32"], [22,"checkpointMaxBytes","uint32"], [23,"batchItemsMax","uint32"], [24,"pageRecordsMax","uint32"], [25,"messageMaxBytes","uint32"], [26,"inFlightMax","uint32"], [27,"inFlightReserved","uint32"], [28,"waitersMax","uint32"], [29,"waitersPerRecordMax","uint32"], [30,"fingerprintJsonMaxBytes","uint32"], [31,"leaseTtlMinMs","uint64"], [32,"leaseTtlMaxMs","uint64"], [33,"resourceMaxBytes","uint32"]],
+  ListDeliveriesRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]]],
+  ListDeliveriesResponse: [[1,"deliveries","Delivery","repeated"], [2,"nextPageToken","string"]],
+  ListGapsRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"]],
+  ListGapsResponse: [[1,"gaps","StreamGap","repeated"], [2,"nextPageToken","string"]],
+  ListQueuesRequest: [[1,"namespace","string"]],
+  ListQueuesResponse: [[1,"queues","InboxQueue","repeated"], [2,"sources","InboxSource","repeated"]],
   ListRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [4,"pageSize","uint32"], [5,"pageToken","string"]],
   ListRecordsResponse: [[1,"records","Record","repeated"], [2,"nextPageToken","string"]],
   ListRequest: [[1,"namespace","string"], [2,"pageSize","uint32"], [3,"pageToken","string"]],
@@ -599,10 +816,14 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   OutcomeCount: [[1,"rpc","string"], [2,"outcome","string"], [3,"count","uint64"]],
   Record: [[1,"address","RecordAddress"], [2,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [3,"attempts","uint32"], [4,"result","Result"], [5,"createdAt","instant"], [6,"updatedAt","instant"], [7,"finishedAt","instant"], [8,"expiresAt","instant"], [9,"owner","string"], [10,"checkpoint","Checkpoint"], [11,"lastError","string"], [12,"duplicates","uint64"], [13,"traceparent","string"], [14,"resultOmitted","bool"], [15,"leaseUntil","instant"], [16,"fencingToken","uint64"]],
   RecordAddress: [[1,"namespace","string"], [2,"operation","string"], [3,"stream","string"], [4,"key","string"]],
+  RedriveRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"]],
+  RedriveResponse: [[1,"count","uint32"], [2,"nextPageToken","string"]],
   ReleaseRequest: [[1,"address","RecordAddress"], [2,"fencingToken","uint64"]],
   ReleaseResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RELEASED","FENCED","FINISHED","NOT_FOUND"]]],
   RenewRequest: [[1,"address","RecordAddress"], [2,"fencingToken","uint64"], [3,"leaseMs","uint64"], [4,"endLease","bool"]],
   RenewResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RENEWED","FENCED","FINISHED","NOT_FOUND"]], [2,"leaseMs","uint64"]],
+  ReplayRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"], [13,"run","string"]],
+  ReplayResponse: [[1,"count","uint32"], [2,"nextPageToken","string"]],
   Reservation: [[1,"sequence","uint64"], [2,"leaseMs","uint64"], [3,"revoked","bool"]],
   ResetRequest: [[1,"namespace","string"], [2,"stream","string"], [4,"to","uint64"], [5,"reason","string"], [6,"actor","string"], [3,"expectedLast","uint64","optional","_expectedLast"], [7,"epoch","uint64","optional","_epoch"]],
   ResetResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RESET","CONFLICT"]], [2,"last","uint64","optional","_last"]],
@@ -611,11 +832,15 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   Result: [[7,"omitted","string","repeated"], [3,"metadata","string","map"], [1,"body","bytes"], [2,"contentType","string"], [4,"reference","string"], [5,"bodySize","uint64"], [6,"bodySha256","digest"]],
   RetriedOperation: [[1,"namespace","string"], [2,"operation","string"], [3,"duplicates","uint64"], [4,"duplicatesAtLeast","uint64"]],
   RetriedRecord: [[1,"address","RecordAddress"], [2,"duplicates","uint64"], [3,"duplicatesAtLeast","uint64"]],
+  SequenceRange: [[1,"from","uint64"], [2,"to","uint64"]],
   SequenceServiceGetRequest: [[1,"namespace","string"], [2,"stream","string"]],
   SequenceServiceGetResponse: [[1,"found","bool"], [3,"epoch","uint64"], [4,"tiebreak","uint64"], [5,"reservation","Reservation"], [6,"updatedAt","instant"], [2,"last","uint64","optional","_last"]],
   Shard: [[1,"name","string"], [2,"state",["STATE_UNSPECIFIED","SERVING","UNAVAILABLE","REFUSED"]], [3,"address","string"], [4,"reason","string"]],
   SkipRequest: [[1,"namespace","string"], [2,"stream","string"], [4,"to","uint64"], [5,"reason","string"], [6,"actor","string"], [3,"expectedLast","uint64","optional","_expectedLast"]],
   SkipResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","SKIPPED","CONFLICT","NOT_FOUND"]], [2,"last","uint64","optional","_last"]],
+  StoredEvent: [[8,"headers","EventHeader","repeated"], [1,"eventId","string"], [2,"key","string"], [3,"stream","string"], [5,"subscription","string"], [6,"acceptedAt","instant"], [7,"method","string"], [9,"bodySize","uint64"], [10,"bodyChunks","uint32"], [11,"openDeliveries","uint32"], [12,"traceparent","string"], [4,"sequence","uint64","optional","_sequence"]],
+  StreamGap: [[2,"missing","SequenceRange","repeated"], [3,"dead","uint64","repeated"], [1,"stream","string"], [4,"recordStream","string"], [5,"last","uint64","optional","_last"]],
+  TargetRecord: [[1,"target","string"], [2,"record","Record"]],
   Topology: [[1,"shards","Shard","repeated"], [2,"slots","uint32"]],
   UnfinishedCount: [[1,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [2,"count","uint64"]],
   Warning: [[1,"code","string"], [2,"message","string"], [3,"since","instant"]],

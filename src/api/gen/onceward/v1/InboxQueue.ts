@@ -1,0 +1,23 @@
+// Original file: proto/onceward/v1/inbox.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+export interface InboxQueue {
+  'source'?: (string);
+  'target'?: (string);
+  'waiting'?: (number | string | Long);
+  'parked'?: (number | string | Long);
+  'dead'?: (number | string | Long);
+  'configured'?: (boolean);
+  'breakerOpen'?: (boolean);
+}
+
+export interface InboxQueue__Output {
+  'source': (string);
+  'target': (string);
+  'waiting': (string);
+  'parked': (string);
+  'dead': (string);
+  'configured': (boolean);
+  'breakerOpen': (boolean);
+}

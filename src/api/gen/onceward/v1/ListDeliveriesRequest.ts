@@ -1,0 +1,30 @@
+// Original file: proto/onceward/v1/inbox.proto
+
+import type { _onceward_v1_Delivery_State, _onceward_v1_Delivery_State__Output } from '../../onceward/v1/Delivery.ts';
+import type { Long } from '@grpc/proto-loader';
+
+export interface ListDeliveriesRequest {
+  'namespace'?: (string);
+  'source'?: (string);
+  'target'?: (string);
+  'stream'?: (string);
+  'key'?: (string);
+  'fromMs'?: (number | string | Long);
+  'toMs'?: (number | string | Long);
+  'pageSize'?: (number);
+  'pageToken'?: (string);
+  'state'?: (_onceward_v1_Delivery_State);
+}
+
+export interface ListDeliveriesRequest__Output {
+  'namespace': (string);
+  'source': (string);
+  'target': (string);
+  'stream': (string);
+  'key': (string);
+  'fromMs': (string);
+  'toMs': (string);
+  'pageSize': (number);
+  'pageToken': (string);
+  'state': (_onceward_v1_Delivery_State__Output);
+}

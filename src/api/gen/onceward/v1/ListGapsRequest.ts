@@ -1,0 +1,27 @@
+// Original file: proto/onceward/v1/inbox.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+export interface ListGapsRequest {
+  'namespace'?: (string);
+  'source'?: (string);
+  'target'?: (string);
+  'stream'?: (string);
+  'key'?: (string);
+  'fromMs'?: (number | string | Long);
+  'toMs'?: (number | string | Long);
+  'pageSize'?: (number);
+  'pageToken'?: (string);
+}
+
+export interface ListGapsRequest__Output {
+  'namespace': (string);
+  'source': (string);
+  'target': (string);
+  'stream': (string);
+  'key': (string);
+  'fromMs': (string);
+  'toMs': (string);
+  'pageSize': (number);
+  'pageToken': (string);
+}

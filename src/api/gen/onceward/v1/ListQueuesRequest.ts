@@ -1,0 +1,10 @@
+// Original file: proto/onceward/v1/inbox.proto
+
+
+export interface ListQueuesRequest {
+  'namespace'?: (string);
+}
+
+export interface ListQueuesRequest__Output {
+  'namespace': (string);
+}

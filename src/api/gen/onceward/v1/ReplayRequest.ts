@@ -1,0 +1,35 @@
+// Original file: proto/onceward/v1/inbox.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+export interface ReplayRequest {
+  'namespace'?: (string);
+  'source'?: (string);
+  'target'?: (string);
+  'stream'?: (string);
+  'key'?: (string);
+  'fromMs'?: (number | string | Long);
+  'toMs'?: (number | string | Long);
+  'pageSize'?: (number);
+  'pageToken'?: (string);
+  'reason'?: (string);
+  'actor'?: (string);
+  'dryRun'?: (boolean);
+  'run'?: (string);
+}
+
+export interface ReplayRequest__Output {
+  'namespace': (string);
+  'source': (string);
+  'target': (string);
+  'stream': (string);
+  'key': (string);
+  'fromMs': (string);
+  'toMs': (string);
+  'pageSize': (number);
+  'pageToken': (string);
+  'reason': (string);
+  'actor': (string);
+  'dryRun': (boolean);
+  'run': (string);
+}
