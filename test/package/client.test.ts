@@ -79,6 +79,26 @@ test("charges once", async () => {
 });
 `;
 
+/** Collects garbage before the handler reads the request, and before the caller reads the rewrapped response. */
+const COLLECTED = `
+import { setTimeout } from "node:timers/promises";
+import { openOnceward } from "@onceward/client";
+import { idempotencyKey } from "@onceward/client/fetch";
+async function collect() {
+  for (let round = 0; round < 3; round++) await setTimeout(10).then(() => gc());
+}
+const onceward = openOnceward();
+const echo = idempotencyKey(onceward, () => "user")(async (request) => {
+  await collect();
+  return new Response(await request.text());
+});
+const charge = { method: "POST", headers: { "Idempotency-Key": process.version }, body: "100 cents" };
+const response = await echo(new Request("http://127.0.0.1/", charge)).then((own) => new Response(own.body, own));
+await collect();
+console.log(await response.text());
+onceward.close();
+`;
+
 describe("the TypeScript client, installed from its tarball", () => {
   it("has its types with it, and its licence", async () => {
     const types = ["--types", "node", "--typeRoots", join(ROOT, "node_modules/@types")];
@@ -108,6 +128,13 @@ describe("the TypeScript client, installed from its tarball", () => {
     const runs = [];
     for (const node of nodes) runs.push(await execute({ folder: project, node }, "node", "example.js"));
     expect(runs).toEqual(["charging\n100\n", "100\n", "100\n"].map((stdout) => ({ code: 0, stdout, stderr: "" })));
+  });
+
+  it("keeps request and response bodies readable after a garbage collection", async () => {
+    writeFileSync(join(project, "collected.js"), COLLECTED);
+    for (const node of nodes) {
+      expect(await succeed({ ...here, node }, "node", "--expose-gc", "collected.js")).toBe("100 cents\n");
+    }
   });
 
   it("runs as an ES module bundle, built as the README shows", async () => {

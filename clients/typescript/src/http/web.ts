@@ -71,9 +71,18 @@ function headOf({ method, url, headers }: Request): RequestHead {
   return { method, target: pathname + search, contentType, keys: key === null ? [] : [key] };
 }
 
+/** Node 22 cancels the original's body when a clone is garbage collected, so a clone lives as long as that body. */
+const clones = new WeakMap<object, Request | Response>();
+
+function readerOfCopy(message: Request | Response): ReadableStreamDefaultReader<Uint8Array> | undefined {
+  const clone = message.clone();
+  if (message.body !== null) clones.set(message.body, clone);
+  return clone.body?.getReader();
+}
+
 /** Reads a clone, so the handler gets the framework's own request object with its body intact. */
 async function readRequest(request: Request, buffer: BodyBuffer): Promise<Uint8Array> {
-  const reader = request.clone().body?.getReader();
+  const reader = readerOfCopy(request);
   while (reader !== undefined) {
     const chunk = await within(reader.read(), buffer.timeoutMs, undefined).catch(() => {
       throw bodyIncomplete();
@@ -91,7 +100,7 @@ async function readRequest(request: Request, buffer: BodyBuffer): Promise<Uint8A
 async function readResponse(response: Response, before: Headers | undefined): Promise<HandledAnswer> {
   const { status } = response;
   const headers = Object.fromEntries([...response.headers].filter(([name, value]) => before?.get(name) !== value));
-  const reader = response.clone().body?.getReader();
+  const reader = readerOfCopy(response);
   const chunks: Uint8Array[] = [];
   let length = 0;
   try {
