@@ -17,8 +17,6 @@ afterAll(async () => {
   for (const close of closing.reverse()) await close();
 });
 
-let keys = 0;
-
 /** The command with its length under the name that 0.1.0 gives it, too. */
 const forBoth = <Command extends { readonly ttlMs: number }>(command: Command) => ({ ...command, ttl: command.ttlMs });
 
@@ -69,6 +67,7 @@ for (const release of RELEASES) {
     );
 
     it("neither takes what the other writes for a loss, whether the server restarts or is looked at", async () => {
+      let keys = 0;
       for (const again of [() => server.restart(), () => cut(server)]) {
         for (let n = 0; n < 4; n++) {
           for (const { client } of [older, newer]) {

@@ -82,7 +82,8 @@ describe("the image", () => {
     expect(bill).toMatchObject({ bomFormat: "CycloneDX", metadata: { component: { name: "onceward" } } });
     const listed: string[] = bill.components.map(({ name }: { name: string }) => name);
     const program = sources("src/**/*.ts").map(({ text }) => text);
-    const isUsed = (name: string) => program.some((text) => new RegExp(`("|node_modules/)${name}["/]`).test(text));
+    const loads = String.raw`(from "|(import|[rR]equire|resolve)\("|node_modules/)`;
+    const isUsed = (name: string) => program.some((text) => new RegExp(`${loads}${name}["/]`).test(text));
     const known = Object.keys({ ...manifest.dependencies, ...manifest.devDependencies });
     expect(known.filter((name) => isUsed(name) && !listed.includes(name))).toEqual([]);
     const brought = new Set(listed.flatMap(dependenciesOf));
