@@ -1,7 +1,7 @@
 /**
  * Makes the packaged program in `dist/`: a few bundled files, and beside them what they read, laid out as in the
- * repository. What is native stays a dependency of the package. With `--image` it lies there too, with a bill of
- * materials, so that the folder needs nothing but Node. With `--package` nothing is made for this very Node, and so
+ * repository. What is native stays a dependency of the package. With `--image` it lies there too, so that the
+ * folder needs nothing but Node. With `--package` nothing is made for this very Node, and so
  * nothing is started: npm builds like that wherever it installs from a checkout or from git.
  */
 import { spawn } from "node:child_process";
@@ -90,7 +90,7 @@ if (isForImage) inside.push(...placeNative());
 else inside.push(packPayloads());
 inside.sort((a, b) => a.name.localeCompare(b.name));
 writeFileSync(join(OUT, "THIRD-PARTY.txt"), noticesOf(inside));
-if (isForImage) writeFileSync(join(OUT, "sbom.cdx.json"), billOfMaterials(inside));
+writeFileSync(join(OUT, "sbom.cdx.json"), billOfMaterials(inside));
 if (!isForPackage) await fillCompiled();
 const bytes = globSync("*.mjs", { cwd: OUT }).reduce((sum, name) => sum + statSync(join(OUT, name)).size, 0);
 process.stdout.write(`dist/onceward.mjs: ${Math.round(bytes / 1024)} KiB in all\n`);

@@ -56,28 +56,4 @@ const databaseBeside: Plugin = {
   },
 };
 
-/**
- * The driver puts a thousand methods on one prototype, one by one, and V8 copies all that is there for each: 4 MB and
- * 14 ms of a start. An object that something was taken from is a hash table to V8, which it adds to for nothing.
- */
-const quickCommander: Plugin = {
-  name: "quick-commander",
-  setup({ onLoad, onEnd }) {
-    let met = false;
-    onEnd(() => {
-      if (!met) throw new Error("ioredis has its methods elsewhere now: see quickCommander");
-    });
-    onLoad({ filter: /\/ioredis\/built\/utils\/Commander\.js$/ }, ({ path }) => {
-      const text = readFileSync(path, "utf8");
-      const before = "commands.forEach(";
-      met = text.split(before).length === 2 && text.includes("    getBuiltinCommands() {");
-      if (!met) throw new Error(`${path} is not what it was: see quickCommander`);
-      const taken =
-        "const { getBuiltinCommands } = Commander.prototype; delete Commander.prototype.getBuiltinCommands;";
-      const back = "Object.assign(Commander.prototype, { getBuiltinCommands });";
-      return { contents: text.replace(before, `${taken} ${back}\n${before}`), loader: "js" };
-    });
-  },
-};
-
-export const PLUGINS: readonly Plugin[] = [placed, required, databaseBeside, quickCommander];
+export const PLUGINS: readonly Plugin[] = [placed, required, databaseBeside];

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
@@ -96,6 +96,19 @@ describe("the package", () => {
       ["LICENSE", "README.md", "package.json", "src/onceward.js"].map((file) => `package/${file}`),
     );
     expect(files).toContain("package/dist/THIRD-PARTY.txt");
+  });
+
+  it.each(["from a tarball", "from git"])("has an SBOM with every bundled package when installed %s", (way) => {
+    const read = (file: string) => readFileSync(join(projectOf(way), "node_modules/onceward/dist", file), "utf8");
+    const { bomFormat, components } = JSON.parse(read("sbom.cdx.json"));
+    expect(bomFormat).toBe("CycloneDX");
+    const listed = components.map(({ purl }: { purl: string }) => decodeURIComponent(purl));
+    const notices = read("THIRD-PARTY.txt").matchAll(/(?:-{80}|these packages\.)\n\n(\S+) v?(\S+) \(/g);
+    const bundled = [...notices].map(([, name, version]) => `pkg:npm/${name}@${version}`);
+    expect(new Set(listed)).toEqual(new Set(bundled));
+    for (const name of ["@grpc/grpc-js", "ioredis", "jose", "redlock"] as const) {
+      expect(listed).toContain(`pkg:npm/${name}@${manifest.devDependencies[name]}`);
+    }
   });
 
   it("tells an older Node which one it needs, in one line, wherever it meets it", async () => {
