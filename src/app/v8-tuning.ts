@@ -20,11 +20,15 @@ const CALLS_BEFORE_OPTIMIZED = 400;
  */
 const HEAP_GROWTH_PERCENT = { redis: 100, embedded: 50 } as const;
 
+/** The Node versions on which the flags were measured. Another V8 may not support changing them at run time. */
+const TUNED_NODE = /^2[456]\./;
+
 /**
  * Tunes V8 for a process that serves calls on that store. Call it after the start. The first changed flag makes V8
  * compile again what Node and the package contain in compiled form, which made a start of 230 ms 40 ms longer.
  */
 export function tuneV8(store: keyof typeof HEAP_GROWTH_PERCENT): void {
+  if (!TUNED_NODE.test(process.versions.node)) return;
   disablePretenuringAndMaglev();
   optimizeSooner();
   setHeapGrowth(store);
