@@ -5,5 +5,5 @@ import { hash } from "node:crypto";
  * long as hashing a hundred bytes.
  */
 export function sha256(data: Uint8Array | string): Buffer {
-  return Buffer.from(hash("sha256", data, "latin1"), "latin1");
+  return Buffer.from(hash("sha256", data, "binary"), "latin1");
 }

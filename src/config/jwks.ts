@@ -1,5 +1,5 @@
 /** The file `http.jwks`: public keys for verifying bearer tokens. */
-import { createPublicKey, type KeyObject, type webcrypto } from "node:crypto";
+import { createPublicKey, type JsonWebKeyInput, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { decodeText, readErrorReason } from "../base/file-text.ts";
 
@@ -78,7 +78,7 @@ function parseEntries(text: string): readonly KeyEntry[] | undefined {
 function importKey([id, material]: KeyEntry): VerificationKey | undefined {
   try {
     // createPublicKey validates the JWK.
-    const jwk = material as webcrypto.JsonWebKey;
+    const jwk = material as JsonWebKeyInput["key"];
     const key = createPublicKey(typeof material === "string" ? material : { key: jwk, format: "jwk" });
     const { namedCurve, modulusLength = RSA_BITS_MIN } = key.asymmetricKeyDetails ?? {};
     const algorithms = ALGORITHMS[namedCurve ?? key.asymmetricKeyType ?? ""];
