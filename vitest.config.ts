@@ -12,12 +12,24 @@ const QUICK = [
   "test/monitoring/{definitions,metric-names}.test.ts",
 ];
 
+/** Tests that need Python, Go, Java or a database server, download other programs, or take minutes. */
+const EXTENDED = [
+  "test/clients/{go,java,python}/**/*.test.ts",
+  "test/clients/released.test.ts",
+  "test/contract/{go-client,java,python}.test.ts",
+  "test/docs/{effects,pages}.test.ts",
+  "test/proxy/guard/clients.test.ts",
+  "test/monitoring/prometheus.test.ts",
+  "test/{bench,package,simulation}/**/*.test.ts",
+  "test/**/drill.test.ts",
+];
+
 /** Tests that need tools of others first; scripts/verify.ts fetches or builds them. */
 const CHART = ["test/chart/**/*.test.ts"];
 const IMAGE = ["test/image/**/*.test.ts"];
 const ADMISSION = ["test/admission/**/*.test.ts"];
 const PROXY = ["test/proxies/**/*.test.ts"];
-const NOT_SERVERS = [...QUICK, ...CHART, ...PROXY, ...IMAGE, ...ADMISSION];
+const NOT_SERVERS = [...QUICK, ...EXTENDED, ...CHART, ...PROXY, ...IMAGE, ...ADMISSION];
 
 export default defineConfig({
   test: {
@@ -37,6 +49,7 @@ export default defineConfig({
         extends: true,
         test: { name: "servers", include: ["test/**/*.test.ts"], exclude: NOT_SERVERS },
       },
+      { extends: true, test: { name: "extended", include: EXTENDED } },
       { extends: true, test: { name: "chart", include: CHART } },
       { extends: true, test: { name: "proxy", include: PROXY } },
       { extends: true, test: { name: "admission", include: ADMISSION } },

@@ -1,7 +1,4 @@
-/**
- * Installs a JDK and Maven for the tests of Java's client, where that is possible. Elsewhere those tests are skipped:
- * who works on the sidecar needs no Java.
- */
+/** Makes sure that the Java client's tests have a JDK and Maven. */
 import { spawnSync } from "node:child_process";
 import { canInstall, install, onPath } from "./support/apt.ts";
 
@@ -15,5 +12,6 @@ function areThere(): boolean {
 }
 
 if (!areThere() && !(canInstall() && install("default-jdk-headless", "maven") && areThere())) {
-  process.stderr.write(`Tests of Java's client are skipped: they need a JDK from ${JAVA_MAJOR_MIN} on, and Maven.\n`);
+  process.stderr.write(`Tests of the Java client need JDK ${JAVA_MAJOR_MIN} or later, and Maven.\n`);
+  process.exitCode = 1;
 }

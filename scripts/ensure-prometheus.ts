@@ -6,7 +6,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, globSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { aptGet, linkTool, onPath } from "./support/apt.ts";
+import { download, linkTool, onPath } from "./support/apt.ts";
 import { ROOT, run } from "./support/run.ts";
 
 const PROGRAMS = ["prometheus", "promtool"] as const;
@@ -30,7 +30,7 @@ function areThere(): boolean {
 function fetch(): boolean {
   rmSync(FOLDER, { recursive: true, force: true });
   mkdirSync(FOLDER, { recursive: true });
-  if (!aptGet(["download", "prometheus"], FOLDER)) return false;
+  if (!download("prometheus", FOLDER)) return false;
   const [file] = globSync("prometheus_*.deb", { cwd: FOLDER });
   if (file === undefined) return false;
   const unpack = run("dpkg-deb", ["--extract", file, "."], {

@@ -1,37 +1,39 @@
 /**
- * Makes sure that tests can start `redis-server` by name. Debian's package of that name would also start a service on
- * port 6379, at once or at the next boot; `redis-tools` holds the same program (it acts as what it is called) and
- * starts nothing. So a link called `redis-server` beside the other tools of the project is all that is needed.
+ * Makes sure that tests can start `redis-server` by name, without root and without changing the system. Debian's
+ * `redis-tools` contains the server as `redis-check-rdb`, which acts according to the name it is started under.
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { BIN, canInstall, install, linkTool, onPath } from "./support/apt.ts";
+import { BIN, linkTool, onPath } from "./support/apt.ts";
+import { type DebianProgram, Failed, unpack } from "./support/unpack.ts";
 
-/** The file in `redis-tools` that is the whole of Redis. */
-const TWIN = "redis-check-rdb";
+const REDIS = {
+  name: "redis-server",
+  file: "redis-check-rdb",
+  packages: [
+    ["redis-tools", "5:7.0.15-1~deb12u10"],
+    ["libatomic1", "12.2.0-14+deb12u1"],
+    ["libjemalloc2", "5.3.0-1"],
+    ["liblzf1", "3.6-3"],
+  ],
+} as const satisfies DebianProgram;
 
 /** Scripts and tests use what came with Redis 7. */
 const REDIS_MAJOR_MIN = 7;
 
-function isServer(file: string): boolean {
-  const { stdout } = spawnSync(file, ["--version"], { encoding: "utf8", timeout: 10_000 });
-  const major = /^(?:Redis|Valkey) server v=(\d+)\./.exec(stdout ?? "")?.[1];
-  return Number(major ?? 0) >= REDIS_MAJOR_MIN;
+/** Links the file as `redis-server`, and returns whether it then runs as a recent enough server. */
+function links(file: string | undefined): boolean {
+  if (file === undefined) return false;
+  linkTool(REDIS.name, file);
+  const { stdout } = spawnSync(join(BIN, REDIS.name), ["--version"], { encoding: "utf8", timeout: 10_000 });
+  return Number(/^(?:Redis|Valkey) server v=(\d+)\./.exec(stdout ?? "")?.[1] ?? 0) >= REDIS_MAJOR_MIN;
 }
 
-/** True when `redis-server` can now be started by name from any npm script. */
-function serverIsThere(): boolean {
-  const installed = onPath("redis-server");
-  if (installed !== undefined && isServer(installed)) return true;
-  const twin = onPath(TWIN);
-  if (twin === undefined) return false;
-  linkTool("redis-server", twin);
-  return isServer(join(BIN, "redis-server"));
-}
-
-if (!serverIsThere() && !(canInstall() && install("redis-tools") && serverIsThere())) {
-  process.stderr.write(
-    "Tests need redis-server 7 or later: install Debian's package redis-tools, or any redis-server.\n",
-  );
+try {
+  const isLinked = links(onPath(REDIS.name)) || links(onPath(REDIS.file)) || links(await unpack(REDIS));
+  if (!isLinked) throw new Failed("this system's redis-tools package is too old or does not run");
+} catch (error) {
+  if (!(error instanceof Failed)) throw error;
+  process.stderr.write(`${error.message}\n\nPut redis-server ${REDIS_MAJOR_MIN} or later on the PATH.\n`);
   process.exitCode = 1;
 }

@@ -1,9 +1,12 @@
 /**
- * `npm test` (all that any developer's machine can run), `npm run check` (`--quick`: no server is started), some parts
- * alone (`--only chart,admission`) and all that continuous integration runs (`--all`). First what can be said without
- * running the program, all of it even when an early part fails, then the tests, in one run of vitest whatever they are
- * made of: the last line is always "N passed, N failed" over everything.
+ * `npm test` (the sidecar and the TypeScript client), `npm run check` (`--quick`: no server is started), single parts
+ * (`--only chart,admission`) and everything that CI runs (`--all`). All static checks run first, even after one has
+ * failed, then the tests. The tests end with the line "N passed, N failed".
  */
+import { join } from "node:path";
+import manifest from "../package.json" with { type: "json" };
+import { oldestNodeFolder } from "../test/package/stranger.ts";
+import { hasTool } from "../test/support/tools.ts";
 import { run } from "./support/run.ts";
 
 interface Step {
@@ -22,7 +25,9 @@ const MARIADB: Step = { name: "a MariaDB to test with", command: "node", args: [
 
 const NATS: Step = { name: "a NATS server to test with", command: "node", args: ["scripts/ensure-nats.ts"] };
 
-const JAVA: Step = { name: "a JDK and Maven to test with, or none", command: "node", args: ["scripts/ensure-java.ts"] };
+const JAVA: Step = { name: "a JDK and Maven to test with", command: "node", args: ["scripts/ensure-java.ts"] };
+
+const GO: Step = { name: "Go to test with", command: "go", args: ["version"], remedy: "install Go 1.26" };
 
 const CHROMIUM: Step = { name: "a browser to test with", command: "node", args: ["scripts/ensure-chromium.ts"] };
 
@@ -55,14 +60,14 @@ const STATIC: readonly Step[] = [
     name: "format and lint",
     command: "biome",
     args: ["check", "--error-on-warnings", "--colors=off"],
-    remedy: "npm run format mends the format and the order of imports",
+    remedy: "npm run format fixes the format and the order of imports",
   },
   { name: "types", command: "tsc", args: ["--pretty", "false"] },
   {
     name: "format of proto/",
     command: "buf",
     args: ["format", "--diff", "--exit-code", "proto"],
-    remedy: "npm run format mends it",
+    remedy: "npm run format fixes it",
   },
   { name: "lint of proto/", command: "buf", args: ["lint", "proto"] },
   {
@@ -75,7 +80,7 @@ const STATIC: readonly Step[] = [
     name: "generated files unchanged",
     command: "node",
     args: ["scripts/generate.ts", "--check"],
-    remedy: "npm run generate writes them anew",
+    remedy: "npm run generate updates them",
   },
   { name: "nothing unused", command: "knip", args: ["--no-progress"] },
 ];
@@ -93,52 +98,79 @@ function holds(step: Step): boolean {
   return ok;
 }
 
-/** A part of the tests: what has to be there first, and its projects in vitest.config.ts. */
+/** A project of vitest.config.ts. */
 interface Part {
   readonly prepare: readonly Step[];
-  readonly projects: readonly string[];
+  /** What it tests and needs, for the list of skipped parts. */
+  readonly covers: string;
 }
 
 const PARTS = {
-  quick: { prepare: [], projects: ["quick"] },
-  servers: { prepare: [REDIS, POSTGRES, MARIADB, NATS, JAVA, CHROMIUM, PROMETHEUS], projects: ["servers"] },
-  chart: { prepare: [KUBERNETES], projects: ["chart"] },
-  proxy: { prepare: [REDIS, PROXIES], projects: ["proxy"] },
-  image: { prepare: [DOCKERFILE, IMAGE], projects: ["image"] },
-  admission: { prepare: [KUBERNETES, ADMISSION], projects: ["admission"] },
+  quick: { prepare: [], covers: "logic that needs no server" },
+  servers: { prepare: [REDIS], covers: "the running sidecar and the TypeScript client (needs redis-server 7)" },
+  extended: {
+    prepare: [REDIS, POSTGRES, MARIADB, NATS, JAVA, GO, CHROMIUM, PROMETHEUS],
+    covers: "Python, Go and Java clients, installation, docs, benchmarks, drills (needs those languages and databases)",
+  },
+  chart: { prepare: [KUBERNETES], covers: "the Helm charts (downloads Helm and kubectl)" },
+  proxy: { prepare: [REDIS, PROXIES], covers: "load balancers (downloads nginx, HAProxy and Envoy)" },
+  image: { prepare: [DOCKERFILE, IMAGE], covers: "the container image (needs root, or buildah and runc)" },
+  admission: { prepare: [KUBERNETES, ADMISSION], covers: "the charts in the Kubernetes API server's code (needs Go)" },
 } as const satisfies Record<string, Part>;
 type PartName = keyof typeof PARTS;
 
-/** `npm test`: no root and no other language's tools needed. */
-const USUAL: readonly PartName[] = ["quick", "servers", "chart", "proxy"];
-/** What continuous integration runs. */
-const ALL: readonly PartName[] = [...USUAL, "image", "admission"];
+const ALL = Object.keys(PARTS) as PartName[];
+/** Programs without which some tests of `servers` skip themselves. */
+const OPTIONAL_TOOLS = ["postgres", "mariadbd", "chromium"];
 
-interface Wanted {
-  readonly parts: readonly PartName[];
-  /** Whether what can be said without running the program is looked at too. */
-  readonly hasStatic: boolean;
+function prepareFor(parts: readonly PartName[]): Step[] {
+  return [...new Set(parts.flatMap((name): readonly Step[] => PARTS[name].prepare))];
 }
 
-function wanted(args: readonly string[]): Wanted {
-  if (args.includes("--quick")) return { parts: ["quick"], hasStatic: true };
-  if (args.includes("--all")) return { parts: ALL, hasStatic: true };
-  const only = args.includes("--only") ? (args[args.indexOf("--only") + 1] ?? "").split(",") : [];
-  const parts = ALL.filter((name) => only.includes(name));
-  return parts.length === 0 ? { parts: USUAL, hasStatic: true } : { parts, hasStatic: false };
+function allHold(steps: readonly Step[]): boolean {
+  const failed = steps.filter((step) => !holds(step)).map((step) => step.name);
+  if (failed.length === 0) return true;
+  process.stdout.write(`No test was run. Fix first: ${failed.join(", ")}.\n0 passed, ${failed.length} failed\n`);
+  return false;
 }
 
-const { parts, hasStatic } = wanted(process.argv.slice(2));
-const prepare: readonly Step[] = [...new Set(parts.flatMap((name): readonly Step[] => PARTS[name].prepare))];
-const steps = hasStatic ? [...prepare, ...STATIC] : prepare;
-const failed = steps.filter((step) => !holds(step)).map((step) => step.name);
-
-if (failed.length > 0) {
-  process.stdout.write(`No test was run; mend first: ${failed.join(", ")}.\n0 passed, ${failed.length} failed\n`);
-  process.exitCode = 1;
-} else {
-  const projects = parts.flatMap((name) => PARTS[name].projects).flatMap((name) => ["--project", name]);
+function testsPass(parts: readonly PartName[]): boolean {
+  const projects = parts.flatMap((name) => ["--project", name]);
   const tests = run("vitest", ["run", ...projects], { output: "inherit", minutesMax: TESTS_MINUTES_MAX });
   process.stdout.write(tests.output);
-  process.exitCode = tests.ok ? 0 : 1;
+  return tests.ok;
 }
+
+/** `npm test` changes nothing outside the checkout and its cache, and leaves out what this machine cannot run. */
+function verifyUsual(): boolean {
+  const parts: readonly PartName[] = holds(REDIS) ? ["quick", "servers"] : ["quick"];
+  const ok = allHold(STATIC) && testsPass(parts);
+  const skipped = ALL.filter((name) => !parts.includes(name)).map((name) => `${name}: ${PARTS[name].covers}`);
+  const missing = OPTIONAL_TOOLS.filter((name) => !hasTool(name));
+  if (missing.length > 0) skipped.push(`tests that need a program that is not on the PATH: ${missing.join(", ")}`);
+  process.stdout.write(`\nSkipped (npm run test:all runs everything):\n  ${skipped.join("\n  ")}\n`);
+  return ok;
+}
+
+/** The proxy's tests also run on the oldest supported Node, because `node:http` differs between versions. */
+async function verifyAll(): Promise<boolean> {
+  if (!allHold([...prepareFor(ALL), ...STATIC])) return false;
+  const onOldestNode = holds({
+    name: `the proxy's tests on the oldest Node of ${manifest.engines.node}`,
+    command: join(await oldestNodeFolder(manifest), "node"),
+    args: ["node_modules/vitest/vitest.mjs", "run", "--project", "servers", "test/proxy/"],
+  });
+  const ok = testsPass(ALL);
+  if (!onOldestNode) process.stdout.write("The proxy's tests failed on the oldest Node: see above.\n");
+  return ok && onOldestNode;
+}
+
+async function verify(args: readonly string[]): Promise<boolean> {
+  if (args.includes("--all")) return verifyAll();
+  if (args.includes("--quick")) return allHold(STATIC) && testsPass(["quick"]);
+  const only = args.includes("--only") ? (args[args.indexOf("--only") + 1] ?? "").split(",") : [];
+  const parts = ALL.filter((name) => only.includes(name));
+  return parts.length === 0 ? verifyUsual() : allHold(prepareFor(parts)) && testsPass(parts);
+}
+
+process.exitCode = (await verify(process.argv.slice(2))) ? 0 : 1;

@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 
-/** Where `npm test` puts links to what the machine keeps elsewhere. */
+/** Where `npm run test:all` puts links to what the machine keeps elsewhere. */
 const TOOLS = fileURLToPath(new URL("../../node_modules/.bin/", import.meta.url));
 /** No database server runs as root; this user has no rights on any system. */
 const NOBODY = 65_534;

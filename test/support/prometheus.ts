@@ -9,7 +9,7 @@ import { stringify } from "yaml";
 import { freePort } from "./redis-server.ts";
 import { freshFolder } from "./sidecar.ts";
 
-/** Where `npm test` puts links to the two programs. */
+/** Where `npm run test:all` puts links to the two programs. */
 const TOOLS = fileURLToPath(new URL("../../node_modules/.bin", import.meta.url));
 const PATH = [process.env.PATH ?? "", TOOLS].join(delimiter);
 const START_MS_MAX = 30_000;
