@@ -1,7 +1,8 @@
-/** The `http` and `webhooks` sections for `onceward config`, in the file's notation and with defaults filled in. */
+/** The proxy's and the inbox's sections for `onceward config`, in the file's notation and with defaults filled in. */
 import { valueAtPointer } from "../base/json-pointer.ts";
 import { type HttpRoute, showField } from "../config/http-routes.ts";
 import { type HttpScope, showScope } from "../config/http-scope.ts";
+import type { InboxLimits, TargetSettings } from "../config/inbox.ts";
 import type { Loaded } from "../config/load.ts";
 import { showDuration, showSize } from "../config/values.ts";
 import type { WebhookSettings } from "../config/webhooks.ts";
@@ -19,6 +20,43 @@ export function proxySections({ settings, proxyInFile }: Loaded): Section {
       ...(valueAtPointer(proxyInFile, ["webhooks", String(index)]) as Section),
       ...webhookSection(webhook),
     })),
+    ...inboxSections(settings),
+  };
+}
+
+/** Empty without an inbox. */
+function inboxSections({ webhooks, topics, targets }: Loaded["settings"]): Section {
+  if (topics.length === 0 && webhooks.every((webhook) => webhook.targets.length === 0)) return {};
+  return {
+    topics: topics.map((one) => ({ ...one, remember: showDuration(one.remember), inbox: limitsSection(one.inbox) })),
+    targets: Object.fromEntries([...targets].map(([name, target]) => [name, targetSection(target)])),
+  };
+}
+
+function limitsSection({ backlog_bytes, backlog_entries, keep, keep_bytes }: InboxLimits): Section {
+  return {
+    backlog_bytes: showSize(backlog_bytes),
+    backlog_entries,
+    keep: showDuration(keep),
+    keep_bytes: showSize(keep_bytes),
+  };
+}
+
+function targetSection(target: TargetSettings): Section {
+  const { url, ca, sign, secret_places: places, rate } = target;
+  const durations = ["timeout", "backoff_base", "backoff_cap", "breaker_pause", "breaker_pause_max"] as const;
+  return {
+    // Many receivers put a token in the path or query.
+    ...(url !== "" && { url: url.replace(/^(https?:\/\/[^/]+\/).+$/, "$1***") }),
+    ...(ca !== "" && { ca }),
+    sign,
+    ...(places.length > 0 && { secrets: places.map(({ kind, name }) => `${kind}:${name}`) }),
+    concurrency: target.concurrency,
+    ...(rate > 0 && { rate: Number.isInteger(rate) ? `${rate}/s` : `${Math.round(rate * 60)}/m` }),
+    max_attempts: target.max_attempts,
+    breaker_failures: target.breaker_failures,
+    unknown_streams: target.unknown_streams,
+    ...Object.fromEntries(durations.map((name) => [name, showDuration(target[name])])),
   };
 }
 
@@ -49,6 +87,7 @@ function webhookSection(webhook: WebhookSettings): Section {
     wait: showDuration(webhook.wait),
     remember: showDuration(webhook.remember),
     ...(webhook.stream && { order: webhook.order }),
+    ...(webhook.targets.length > 0 && { targets: webhook.targets, inbox: limitsSection(webhook.inbox) }),
   };
 }
 
@@ -69,5 +108,6 @@ export function proxyRows(loaded: Loaded): readonly SettingRow[] {
     const source = valueAtPointer(loaded.proxyInFile, pointer) === undefined ? "default" : "file";
     return [{ name: pointer.join(".").replace(/\.(\d+)/g, "[$1]"), text: String(value), source }];
   };
-  return rowsOf(proxySections(loaded), []);
+  const { settings } = loaded;
+  return rowsOf(settings.http_listen === "" ? inboxSections(settings) : proxySections(loaded), []);
 }

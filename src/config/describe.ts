@@ -1,5 +1,7 @@
+import { limitFields, targetFields, topicFields } from "./inbox.ts";
 import { INJECTOR_SETTINGS, injectorVariable } from "./injector-settings.ts";
 import { variableName } from "./load.ts";
+import type { Setting } from "./setting.ts";
 import { POLICIES, SETTINGS } from "./settings.ts";
 
 /** Describes every setting as a row of a Markdown table. */
@@ -16,6 +18,13 @@ function injectorSettingsTable(): string {
     return `| \`${injectorVariable(name)}\` | \`${fallback}\` | ${meaning} |`;
   });
   return ["| environment | default | meaning |", "|---|---|---|", ...rows].join("\n");
+}
+
+function fieldsTable(fields: Readonly<Record<string, Setting<unknown>>>): string {
+  const rows = Object.entries(fields).map(([name, { default: fallback, meaning }]) => {
+    return `| \`${name}\` | ${fallback === "" ? "–" : `\`${fallback}\``} | ${meaning} |`;
+  });
+  return ["| field | default | meaning |", "|---|---|---|", ...rows].join("\n");
 }
 
 /** Writes `docs/configuration.md` from the table of settings. */
@@ -50,6 +59,28 @@ namespaces:
 \`\`\`
 
 Webhooks are also configured in the file: [webhooks.md](webhooks.md#settings).
+
+## The inbox
+
+These fields exist only in the file. A webhook uses the inbox if it lists \`targets\`. Changes apply without a restart.
+
+### Targets
+
+\`targets\` maps names to destinations. \`upstream\`, the service behind the proxy, is built in.
+
+${fieldsTable(targetFields())}
+
+### Topics
+
+\`topics\` lists the names that Enqueue accepts. Topics need no HTTP listener.
+
+${fieldsTable(topicFields())}
+
+### Limits
+
+The \`inbox\` field of a webhook or topic limits what is stored for it.
+
+${fieldsTable(limitFields())}
 
 ## The injector
 

@@ -22,12 +22,20 @@ export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): read
         "service its own namespace, or set it to default to keep this service's existing records",
     );
   }
-  for (const [index, { stream, order, events, hmac }] of settings.webhooks.entries()) {
+  for (const [index, { stream, order, events, hmac, secrets, targets }] of settings.webhooks.entries()) {
     if (stream !== undefined && order === "newer" && events === undefined) {
       warn(
         `webhooks[${index}].events`,
         "is not set, so order: newer drops late events of every type, including comments and payments. List only " +
           "the types whose payload carries the complete state, such as events: [issues]",
+      );
+    }
+    const keepsSignature = targets.some((name) => settings.targets.get(name)?.sign === "sender");
+    if (keepsSignature && secrets.some(({ kind }) => kind === "public")) {
+      warn(
+        `webhooks[${index}].secrets`,
+        "has a public key, so the inbox cannot re-sign these webhooks, and a target that checks the timestamp " +
+          "rejects late deliveries. Give the target sign: standard and a secret of its own",
       );
     }
     if (hmac?.timestamp !== undefined && !hmac.signed.includes("{timestamp}")) {

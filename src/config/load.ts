@@ -3,6 +3,7 @@ import { invariant } from "../base/assert.ts";
 import { decodeText, readErrorReason } from "../base/file-text.ts";
 import { type HttpRoute, readHttp } from "./http-routes.ts";
 import { type ConfigWarning, proxyWarnings } from "./http-warnings.ts";
+import { readInbox } from "./inbox.ts";
 import { trimInput } from "./input-schema.ts";
 import { checkValue, readMapping, type Setting } from "./setting.ts";
 import { isNamespace, POLICIES, type Policies, SETTINGS, type SettingName, type Settings } from "./settings.ts";
@@ -12,7 +13,7 @@ import { readWebhooks } from "./webhooks.ts";
 
 const ENV_PREFIX = "ONCEWARD_";
 /** Parts of the settings file that are no settings of the process, and have no variable. */
-const FILE_PARTS = ["namespaces", "http", "webhooks"];
+const FILE_PARTS = ["namespaces", "http", "webhooks", "topics", "targets"];
 /** The variable that names the settings file. It is no setting itself. */
 const CONFIG_FILE_VARIABLE = "ONCEWARD_CONFIG";
 
@@ -36,7 +37,7 @@ export interface Loaded {
     Record<string, { readonly text: string; readonly source: "default" | "file" | "environment" }>
   >;
   /** These sections as they are written in the file, for `onceward config`. */
-  readonly proxyInFile: { readonly http: unknown; readonly webhooks: unknown };
+  readonly proxyInFile: Readonly<Record<"http" | "webhooks" | "topics" | "targets", unknown>>;
   /** Variables with our prefix that are no settings, and mostly misspelt. */
   readonly unknown: readonly string[];
   /** Hints for the operator, such as which setting an unknown variable may stand for. */
@@ -84,6 +85,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   const namespaces = readNamespaces(file.namespaces, problems);
   const http = readHttp(file.http, problems);
   const webhooks = readWebhooks(file.webhooks, environment, problems, String(values.http_namespace));
+  const inbox = readInbox(file, webhooks, environment, problems);
   checkTogether(values, problems);
   checkGuard({ ...values, http }, file, problems);
   checkObserved(values, http.routes, problems);
@@ -93,14 +95,15 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   }
   if (problems.length > 0) throw new ConfigError(problems);
   // Each value was checked just above by the schema of its setting.
-  const settings = { ...values, namespaces, http, webhooks } as unknown as Settings;
+  const settings = { ...values, namespaces, http, webhooks, ...inbox } as unknown as Settings;
   const unknown = unknownVariables(environment);
   const hints: ConfigWarning[] = unknown.map((name) => hintFor(name, environment[name]));
   if (path !== "" && Object.keys(file).length === 0) {
     hints.push({ name: CONFIG_FILE_VARIABLE, text: `${path} contains no settings` });
   }
   hints.push(...proxyWarnings(settings, sources.http_namespace?.source !== "default"));
-  return { settings, sources, proxyInFile: { http: file.http, webhooks: file.webhooks }, unknown, hints };
+  const proxyInFile = { http: file.http, webhooks: file.webhooks, topics: file.topics, targets: file.targets };
+  return { settings, sources, proxyInFile, unknown, hints };
 }
 
 export function variableName(name: string): string {

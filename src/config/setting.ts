@@ -46,7 +46,7 @@ export function readList(content: unknown, label: string, problems: string[]): r
 }
 
 type FieldTable = Readonly<Record<string, Setting<unknown>>>;
-type FieldValues<Table extends FieldTable> = { readonly [Name in keyof Table]: z.output<Table[Name]["schema"]> };
+export type FieldValues<Table extends FieldTable> = { readonly [Name in keyof Table]: z.output<Table[Name]["schema"]> };
 
 /**
  * Reads the fields of one mapping of a settings file; `nested` names members that the caller reads itself. What is

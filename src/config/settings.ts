@@ -12,6 +12,7 @@ import {
 import { LOG_FORMATS } from "../base/log-level.ts";
 import type { HttpSettings } from "./http-routes.ts";
 import { HTTP_SETTINGS } from "./http-settings.ts";
+import type { InboxSettings } from "./inbox.ts";
 import { inputSchema } from "./input-schema.ts";
 import { describeLeaseNodes, parseLeaseNodes } from "./lease-nodes-setting.ts";
 import { type Setting, setting } from "./setting.ts";
@@ -222,7 +223,7 @@ type Values<Table extends Record<string, Setting<unknown>>> = {
 };
 
 export type Policies = Values<typeof POLICIES>;
-export interface Settings extends Values<typeof SETTINGS> {
+export interface Settings extends Values<typeof SETTINGS>, InboxSettings {
   /** The settings that single namespaces override. */
   readonly namespaces: ReadonlyMap<string, Partial<Policies>>;
   /** The part `http` of the settings file. */

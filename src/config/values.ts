@@ -21,7 +21,7 @@ const KIB = 1024;
 const HOST_NAME = /^[a-z0-9_-]+(\.[a-z0-9_-]+)*$/i;
 const SIZE_UNITS: Units = {
   factors: { B: 1, KiB: KIB, MiB: KIB * KIB },
-  aliases: { byte: 1, bytes: 1, ki: KIB, mi: KIB * KIB },
+  aliases: { byte: 1, bytes: 1, ki: KIB, mi: KIB * KIB, gi: KIB ** 3, gib: KIB ** 3 },
 };
 
 interface Bounds {

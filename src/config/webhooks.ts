@@ -4,6 +4,7 @@ import type { JsonPointer } from "../base/json-pointer.ts";
 import { NAMESPACE_PATTERN, TOMBSTONE_MS_MAX, WAIT_MS_MAX } from "../base/limits.ts";
 import { type DurationMs, durationMs } from "../base/units.ts";
 import { optional } from "./http-routes.ts";
+import { type InboxLimits, readLimits, targetsField } from "./inbox.ts";
 import { inputSchema } from "./input-schema.ts";
 import { readFields, readList, readMapping, setting } from "./setting.ts";
 import { duration, oneOf } from "./values.ts";
@@ -57,6 +58,9 @@ interface DeliverySettings {
   readonly wait: DurationMs;
   /** How long an event is known after the service has taken it. */
   readonly remember: DurationMs;
+  /** Targets that receive each event from the inbox. If empty, events are forwarded while the sender waits. */
+  readonly targets: readonly string[];
+  readonly inbox: InboxLimits;
 }
 
 /** Senders that sign the time at which they send. */
@@ -90,6 +94,7 @@ function fieldsOfWebhook() {
     wait: setting(optional(duration({ min: 0, max: WAIT_MS_MAX })), "", "How long a blocked delivery waits."),
     remember: setting(duration({ min: HOUR, max: TOMBSTONE_MS_MAX }), "30d", "How long an event is deduplicated."),
     endpoint_id: setting(inputSchema(parseEndpointId), "", "The sender's id for this endpoint."),
+    targets: targetsField(),
   };
 }
 
@@ -104,12 +109,13 @@ export function readWebhooks(
     const label = `webhooks[${index}]`;
     const found = problems.length;
     const given = readMapping(one, label, problems);
-    const nested = Object.keys(hmacFields());
+    const nested = [...Object.keys(hmacFields()), "inbox"];
     const { scheme, ...fields } = readFields(fieldsOfWebhook(), given, { label, nested, problems });
     const signing =
       scheme === "hmac"
         ? { scheme, hmac: readFields(hmacFields(), given, { label, nested: Object.keys(given), problems }) }
         : { scheme };
+    const inbox = readLimits(given.inbox, fields.remember, `${label}.inbox`, problems);
     if (problems.length > found) return [];
     const secrets = fields.secrets.flatMap((place) => {
       try {
@@ -128,6 +134,7 @@ export function readWebhooks(
       isNamespaceSet: fields.namespace !== undefined,
       secrets,
       secret_places: fields.secrets,
+      inbox,
     };
     for (const conflict of conflictsIn(webhook, given)) problems.push(`${label}.${conflict}`);
     return [webhook];
@@ -149,6 +156,10 @@ function* conflictsIn(webhook: WebhookSettings, given: Readonly<Record<string, u
     if (sequence === undefined) yield "stream: needs sequence, the field with an increasing number or timestamp";
     if (hmac?.id.kind === "none") yield "stream: cannot order events with id: none. Remove stream, or change id";
     if ("events" in given && events === undefined) yield "events: must list at least one event type, such as [issues]";
+  }
+  if (webhook.targets.length === 0) {
+    if ("targets" in given) yield "targets: is empty. List a target, such as [upstream], or remove it";
+    else if ("inbox" in given) yield "inbox: needs targets, such as targets: [upstream]";
   }
   if ("endpoint_id" in given && scheme !== "standard") yield "endpoint_id: applies only to scheme: standard. Remove it";
   if (hmac === undefined) {

@@ -57,7 +57,7 @@ function tableOf(loaded: Loaded): string {
   for (const { namespace, name, text } of policiesOf(settings)) {
     rows.push([`namespaces.${namespace}.${name}`, paint("good", text), "file"]);
   }
-  for (const { name, text, source } of settings.http_listen === "" ? [] : proxyRows(loaded)) {
+  for (const { name, text, source } of proxyRows(loaded)) {
     rows.push([name, source === "default" ? printable(text) : paint("good", printable(text)), source]);
   }
   return table(["SETTING", "VALUE", "FROM"], rows);

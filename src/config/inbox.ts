@@ -1,0 +1,265 @@
+/** Settings of the inbox: `topics`, `targets`, and the `targets` and `inbox` fields of a webhook. */
+import { X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { readErrorReason } from "../base/file-text.ts";
+import { NAMESPACE_PATTERN, OPERATION_BYTES_MAX, RETRY_AFTER_MS_MAX, TOMBSTONE_MS_MAX } from "../base/limits.ts";
+import { type DurationMs, durationMs } from "../base/units.ts";
+import { optional } from "./http-routes.ts";
+import { inputSchema, plainInputSchema } from "./input-schema.ts";
+import { type FieldValues, readFields, readList, readMapping, setting } from "./setting.ts";
+import { didYouMean, suggestSetting } from "./suggest-setting.ts";
+import { duration, integer, oneOf, path, showDuration, size } from "./values.ts";
+import { parseSecretPlaces, readSecret, type SecretPlace, type WebhookSecret } from "./webhook-secret.ts";
+
+/** The built-in target: the service behind the proxy. */
+export const UPSTREAM = "upstream";
+
+const [KIB, HOUR] = [1024, 3_600_000];
+const NAME_RULE = "up to 63 lowercase letters, digits and . _ -";
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** The field tables are built on demand, because most sidecars have no inbox. */
+export function limitFields() {
+  const bytes = (min: number) => size({ min, max: KIB ** 4 });
+  return {
+    backlog_bytes: setting(bytes(4 * KIB), "256MiB", "Total size of events that a target still has to receive."),
+    backlog_entries: setting(integer({ min: 1, max: 1e8 }), "100000", "Pending deliveries, over all targets."),
+    keep: setting(duration({ min: 0, max: TOMBSTONE_MS_MAX }), "7d", "Replay window; at most `remember`."),
+    keep_bytes: setting(bytes(0), "64MiB", "Total size of delivered events. The oldest are deleted first."),
+  };
+}
+
+export function topicFields() {
+  return {
+    name: setting(inputSchema(parseName), "", "Name that clients pass to Enqueue. Required."),
+    targets: targetsField(),
+    order: setting(oneOf(["arrival", "next", "newer"]), "arrival", "Order in a stream: `arrival`, `next` or `newer`."),
+    namespace: setting(inputSchema(parseName), "default", "Namespace of the topic's events and records."),
+    remember: setting(duration({ min: HOUR, max: TOMBSTONE_MS_MAX }), "30d", "How long a key is deduplicated."),
+  };
+}
+
+export function targetsField() {
+  return setting(inputSchema(parseNames, { list: true }), "", "Targets that receive each event.");
+}
+
+export function targetFields() {
+  const time = (max: number) => duration({ min: 10, max });
+  const secrets = inputSchema((text) => (text === "" ? [] : parseSecretPlaces(text)), { list: true });
+  return {
+    url: setting(inputSchema(parseUrl), "", "http or https URL. Required, except for `upstream`."),
+    ca: setting(path, "", "PEM file with the CA certificates to trust instead of the default ones."),
+    sign: setting(
+      optional(oneOf(["standard", "sender", "none"])),
+      "",
+      "`standard` (default with `url`), `sender` (default for `upstream`) or `none`.",
+    ),
+    secrets: setting(secrets, "", "`env:NAME` or `file:PATH` of each `whsec_…` secret. Required by `standard`."),
+    timeout: setting(time(HOUR), "30s", "Time limit for one request."),
+    concurrency: setting(integer({ min: 1, max: 1000 }), "16", "Concurrent requests per sidecar."),
+    rate: setting(plainInputSchema(parseRate), "", "Limit for all sidecars together, such as `20/s` or `100/m`."),
+    max_attempts: setting(integer({ min: 0, max: 1e6 }), "60", "Attempts before a dead letter; 0 for no limit."),
+    backoff_base: setting(time(RETRY_AFTER_MS_MAX), "5s", "Longest delay before the first retry. It doubles."),
+    backoff_cap: setting(time(RETRY_AFTER_MS_MAX), "1h", "Longest delay before any retry, also for `Retry-After`."),
+    breaker_failures: setting(
+      integer({ min: 0, max: 1000 }),
+      "5",
+      "Different events that must fail in a row to open the circuit breaker; 0 turns it off.",
+    ),
+    breaker_pause: setting(time(HOUR), "1s", "First pause between probes while the breaker is open. It doubles."),
+    breaker_pause_max: setting(time(HOUR), "30s", "Longest pause between probes."),
+    unknown_streams: setting(
+      oneOf(["wait", "adopt"]),
+      "wait",
+      "With `order: next`, a new stream starts at 1 (`wait`) or at its first event (`adopt`).",
+    ),
+  };
+}
+
+export type InboxLimits = FieldValues<ReturnType<typeof limitFields>>;
+export type TopicSettings = FieldValues<ReturnType<typeof topicFields>> & { readonly inbox: InboxLimits };
+
+/** `url` is empty for `upstream`. `rate` is in requests per second; 0 means no limit. */
+export interface TargetSettings extends Omit<FieldValues<ReturnType<typeof targetFields>>, "sign" | "secrets"> {
+  readonly name: string;
+  readonly sign: "standard" | "sender" | "none";
+  readonly secrets: readonly WebhookSecret[];
+  readonly secret_places: readonly SecretPlace[];
+  /** Contents of the `ca` file. */
+  readonly certificates: string | undefined;
+}
+
+export interface InboxSettings {
+  readonly topics: readonly TopicSettings[];
+  /** Includes `upstream` if there is any webhook. */
+  readonly targets: ReadonlyMap<string, TargetSettings>;
+}
+
+/** Reads the `inbox` field of a webhook or topic. */
+export function readLimits(content: unknown, remember: DurationMs, label: string, problems: string[]): InboxLimits {
+  const limits = readFields(limitFields(), readMapping(content ?? {}, label, problems), { label, problems });
+  // Once its record has expired, a replay could not tell whether the target has had an event.
+  return { ...limits, keep: durationMs(Math.min(limits.keep, remember)) };
+}
+
+/** Reads `topics` and `targets`. If it adds to `problems`, the result must not be used. */
+export function readInbox(
+  file: Readonly<Record<string, unknown>>,
+  webhooks: readonly { readonly path: string; readonly targets: readonly string[] }[],
+  environment: Environment,
+  problems: string[],
+): InboxSettings {
+  const given = readMapping(file.targets ?? {}, "targets", problems);
+  const targets = new Map<string, TargetSettings>();
+  for (const [name, content] of Object.entries({ ...(webhooks.length > 0 && { [UPSTREAM]: {} }), ...given })) {
+    const target = readTarget(name, content, environment, problems);
+    if (target !== undefined) targets.set(name, target);
+  }
+  const known = [UPSTREAM, ...Object.keys(given)];
+  for (const webhook of webhooks) {
+    for (const problem of targetProblems(webhook.path, webhook.targets, known)) {
+      problems.push(`webhooks: targets of ${webhook.path}: ${problem}`);
+    }
+  }
+  const topics = readList(file.topics, "topics", problems).flatMap((content, index) => {
+    const label = `topics[${index}]`;
+    const topic = readTopic(content, label, problems);
+    if (topic === undefined) return [];
+    for (const problem of [...targetProblems(topic.name, topic.targets, known), ...topicProblems(topic, targets)]) {
+      problems.push(`${label}.targets: ${problem}`);
+    }
+    return [topic];
+  });
+  for (const [name, same] of Map.groupBy(topics, (topic) => topic.name)) {
+    if (same.length > 1) problems.push(`topics: ${name} appears ${same.length} times: give each topic its own name`);
+  }
+  return { topics, targets };
+}
+
+function readTopic(content: unknown, label: string, problems: string[]): TopicSettings | undefined {
+  const before = problems.length;
+  const given = readMapping(content, label, problems);
+  const fields = readFields(topicFields(), given, { label, nested: ["inbox"], problems });
+  const inbox = readLimits(given.inbox, fields.remember, `${label}.inbox`, problems);
+  return problems.length > before ? undefined : { ...fields, inbox };
+}
+
+function* targetProblems(source: string, names: readonly string[], known: readonly string[]): Generator<string> {
+  for (const name of names) {
+    if (!known.includes(name)) {
+      yield `${name} is not defined under targets${didYouMean(suggestSetting(name, known)) || ": add it with its url"}`;
+    } else if (Buffer.byteLength(name === UPSTREAM ? source : `${source}#${name}`) > OPERATION_BYTES_MAX) {
+      yield `${source}#${name} is longer than ${OPERATION_BYTES_MAX} bytes: shorten either name`;
+    }
+  }
+}
+
+function* topicProblems(topic: TopicSettings, targets: InboxSettings["targets"]): Generator<string> {
+  if (topic.targets.length === 0) yield "is required: list at least one target, such as [audit]";
+  for (const name of topic.targets) {
+    if (name === UPSTREAM) yield "upstream receives only webhooks: define a target with your service's url";
+    else if (targets.get(name)?.sign === "sender") {
+      yield `${name} has sign: sender, but a topic has no sender's signature: use sign: standard or none`;
+    }
+  }
+}
+
+function readTarget(
+  name: string,
+  content: unknown,
+  environment: Environment,
+  problems: string[],
+): TargetSettings | undefined {
+  const [label, before] = [`targets.${name}`, problems.length];
+  if (!NAMESPACE_PATTERN.test(name)) problems.push(`${label}: the name must be ${NAME_RULE}`);
+  const fields = readFields(targetFields(), readMapping(content ?? {}, label, problems), { label, problems });
+  if (problems.length > before) return undefined;
+  const read = <T>(field: string, reader: () => T): T[] => {
+    try {
+      return [reader()];
+    } catch (error) {
+      problems.push(`${label}.${field}: ${error instanceof Error ? error.message : "cannot be read"}`);
+      return [];
+    }
+  };
+  const target: TargetSettings = {
+    ...fields,
+    name,
+    sign: fields.sign ?? (name === UPSTREAM ? "sender" : "standard"),
+    secrets: fields.secrets.flatMap((place) => read("secrets", () => readSigningSecret(place, environment))),
+    secret_places: fields.secrets,
+    certificates: fields.ca === "" ? undefined : read("ca", () => readCertificates(fields.ca))[0],
+  };
+  for (const conflict of conflictsIn(target)) problems.push(`${label}.${conflict}`);
+  return target;
+}
+
+function* conflictsIn(target: TargetSettings): Generator<string> {
+  const { name, url, ca, sign, secret_places: places } = target;
+  if (name === UPSTREAM && url !== "") yield "url: upstream is ONCEWARD_HTTP_UPSTREAM. Remove url, or rename the target";
+  if (name !== UPSTREAM && url === "") yield "url: is required, such as https://audit.example/events";
+  if (ca !== "" && !url.startsWith("https:")) yield "ca: applies only to an https url. Remove it";
+  if (sign === "standard" && places.length === 0) {
+    yield "secrets: is required by sign: standard. Set env:NAME or file:PATH, or set sign: none";
+  }
+  if (sign !== "standard" && places.length > 0) yield "secrets: applies only to sign: standard. Remove it";
+  if (target.backoff_cap < target.backoff_base) {
+    yield `backoff_cap: must be at least backoff_base, ${showDuration(target.backoff_base)}`;
+  }
+  if (target.breaker_pause_max < target.breaker_pause) {
+    yield `breaker_pause_max: must be at least breaker_pause, ${showDuration(target.breaker_pause)}`;
+  }
+}
+
+/** Standard Webhooks libraries decode the secret from base64, so any other text could not be verified. */
+function readSigningSecret(place: SecretPlace, environment: Environment): WebhookSecret {
+  const secret = readSecret(place, "standard", environment);
+  if (secret.kind === "shared" && secret.textKey !== undefined) return secret;
+  const fix = 'generate one with: echo "whsec_$(openssl rand -base64 32)"';
+  throw new Error(`${place.kind}:${place.name} must be whsec_ followed by base64; ${fix}`);
+}
+
+function readCertificates(file: string): string {
+  let text: string;
+  try {
+    text = readFileSync(file, "utf8");
+  } catch (error) {
+    throw new Error(`cannot read ${file}: ${readErrorReason(error)}`);
+  }
+  try {
+    new X509Certificate(text);
+  } catch {
+    throw new Error(`${file} contains no PEM certificate: use the CA's .pem or .crt file`);
+  }
+  return text;
+}
+
+function parseName(text: string): string {
+  if (NAMESPACE_PATTERN.test(text)) return text;
+  throw new Error(`must be ${NAME_RULE}, such as orders`);
+}
+
+function parseNames(text: string): readonly string[] {
+  const names = text === "" ? [] : text.split(",").map((name) => name.trim());
+  if (names.every((name) => NAMESPACE_PATTERN.test(name))) return [...new Set(names)];
+  throw new Error("must list names, such as [upstream, audit]. Define each url in the top-level targets section");
+}
+
+/** Errors do not quote the URL, because it may contain a token. */
+function parseUrl(text: string): string {
+  if (text === "") return "";
+  const url = /^https?:\/\//i.test(text) ? URL.parse(text) : null;
+  if (url === null) throw new Error("must be an http or https URL, such as https://audit.example/events");
+  if (url.username !== "" || url.password !== "") {
+    throw new Error("must not contain a user name or password: authenticate deliveries with sign: standard");
+  }
+  return url.origin + url.pathname + url.search;
+}
+
+function parseRate(text: string): number {
+  if (text === "") return 0;
+  const [, count = "", unit = ""] = /^(\d{1,7}) ?\/ ?(s|sec|second|m|min|minute)$/i.exec(text) ?? [];
+  if (Number(count) > 0) return Number(count) / (/^s/i.test(unit) ? 1 : 60);
+  throw new Error("must be a positive whole number per second or minute, such as 20/s or 100/m. Omit it for no limit");
+}
