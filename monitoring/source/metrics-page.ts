@@ -1,5 +1,6 @@
 import { NOTABLE } from "../../src/telemetry/call-counters.ts";
 import { HTTP_ANSWERS } from "../../src/telemetry/http-answers.ts";
+import { ACCEPT_RESULTS, DELIVERY_RESULTS } from "../../src/telemetry/inbox-metrics.ts";
 import { ATTRIBUTES, METRICS, type Metric } from "../../src/telemetry/metrics.ts";
 import { prometheusLabel, prometheusName } from "../../src/telemetry/prometheus.ts";
 import { EVENTS, SPAN_ATTRIBUTES } from "../../src/telemetry/spans.ts";
@@ -83,6 +84,18 @@ ${rows(NOTABLE)}
 | result | meaning |
 |---|---|
 ${rows(WEBHOOK_RESULTS)}
+
+\`onceward.inbox.result\` is one of these in \`onceward.inbox.events\`:
+
+| result | meaning |
+|---|---|
+${rows(ACCEPT_RESULTS)}
+
+In \`onceward.inbox.deliveries\` it is one of:
+
+| result | meaning |
+|---|---|
+${rows(DELIVERY_RESULTS)}
 
 \`onceward.http.answer\` is one of:
 

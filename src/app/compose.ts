@@ -7,6 +7,7 @@ import { CensusJob } from "../service/admin/census.ts";
 import { Admission } from "../service/admission.ts";
 import { AnswerMemory } from "../service/answer-memory.ts";
 import type { ServiceDeps } from "../service/context.ts";
+import { InboxHub } from "../service/inbox/hub.ts";
 import { LeaseQueue } from "../service/lease/queue.ts";
 import { Waiters } from "../service/waiters.ts";
 import type { IdempotencyStore, LeaseStore } from "../store/port.ts";
@@ -108,6 +109,7 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
       logger,
       namespaces: () => [...new Set([...settings.namespaces.keys(), ...counters.namespaces()])],
     }),
+    inbox: new InboxHub(settings),
     version: readVersion(),
   };
 }

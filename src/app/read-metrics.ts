@@ -22,6 +22,7 @@ export function metricsReader(deps: ServiceDeps): MetricsReader {
       ...readTimes(deps),
       ...readStore(deps),
       ...readRecords(deps),
+      ...deps.inboxCounters.points(),
       ...readProcess(now, previous),
     };
     previous = now;

@@ -7,6 +7,9 @@ export const OPERATION_BYTES_MAX = 128;
 export const STREAM_BYTES_MAX = 256;
 export const KEY_BYTES_MAX = 512;
 
+/** The inbox's built-in target: the service behind the proxy. No other target can have this name. */
+export const UPSTREAM = "upstream";
+
 export const ATTEMPT_ID_BYTES_MAX = 64;
 export const OWNER_BYTES_MAX = 256;
 export const CHECKPOINT_NAME_BYTES_MAX = 256;

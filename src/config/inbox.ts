@@ -2,7 +2,13 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { readErrorReason } from "../base/file-text.ts";
-import { NAMESPACE_PATTERN, OPERATION_BYTES_MAX, RETRY_AFTER_MS_MAX, TOMBSTONE_MS_MAX } from "../base/limits.ts";
+import {
+  NAMESPACE_PATTERN,
+  OPERATION_BYTES_MAX,
+  RETRY_AFTER_MS_MAX,
+  TOMBSTONE_MS_MAX,
+  UPSTREAM,
+} from "../base/limits.ts";
 import { type DurationMs, durationMs } from "../base/units.ts";
 import { optional } from "./http-routes.ts";
 import { inputSchema, plainInputSchema } from "./input-schema.ts";
@@ -10,9 +16,6 @@ import { type FieldValues, readFields, readList, readMapping, setting } from "./
 import { didYouMean, suggestSetting } from "./suggest-setting.ts";
 import { duration, integer, oneOf, path, showDuration, size } from "./values.ts";
 import { parseSecretPlaces, readSecret, type SecretPlace, type WebhookSecret } from "./webhook-secret.ts";
-
-/** The built-in target: the service behind the proxy. */
-export const UPSTREAM = "upstream";
 
 const [KIB, HOUR] = [1024, 3_600_000];
 const NAME_RULE = "up to 63 lowercase letters, digits and . _ -";
@@ -197,7 +200,8 @@ function readTarget(
 
 function* conflictsIn(target: TargetSettings): Generator<string> {
   const { name, url, ca, sign, secret_places: places } = target;
-  if (name === UPSTREAM && url !== "") yield "url: upstream is ONCEWARD_HTTP_UPSTREAM. Remove url, or rename the target";
+  if (name === UPSTREAM && url !== "")
+    yield "url: upstream is ONCEWARD_HTTP_UPSTREAM. Remove url, or rename the target";
   if (name !== UPSTREAM && url === "") yield "url: is required, such as https://audit.example/events";
   if (ca !== "" && !url.startsWith("https:")) yield "ca: applies only to an https url. Remove it";
   if (sign === "standard" && places.length === 0) {

@@ -3,7 +3,7 @@
 import type { JsonPointer } from "../base/json-pointer.ts";
 import { NAMESPACE_PATTERN, TOMBSTONE_MS_MAX, WAIT_MS_MAX } from "../base/limits.ts";
 import { type DurationMs, durationMs } from "../base/units.ts";
-import { optional } from "./http-routes.ts";
+import { type HttpSettings, optional } from "./http-routes.ts";
 import { type InboxLimits, readLimits, targetsField } from "./inbox.ts";
 import { inputSchema } from "./input-schema.ts";
 import { readFields, readList, readMapping, setting } from "./setting.ts";
@@ -22,6 +22,8 @@ import {
 const SECOND = 1000;
 const HOUR = 3600 * SECOND;
 const PATH_LENGTH_MAX = 128;
+/** GitHub sends up to 25 MB and never retries, so a lower default would lose events. */
+const GITHUB_BODY_BYTES_MAX = 25 * 1024 * 1024;
 
 /** How a sender signs. `endpoint_id` is its id for this endpoint if it signs that too, or empty. */
 export type SigningSettings = { readonly endpoint_id: string } & (
@@ -144,6 +146,11 @@ export function readWebhooks(
       problems.push(`webhooks: ${path} appears ${same.length} times: keep one entry and list all secrets in it`);
   }
   return webhooks;
+}
+
+/** The longest body that a webhook accepts, bytes. */
+export function webhookBodyMax(http: HttpSettings, { scheme }: WebhookSettings): number {
+  return scheme === "github" && !http.isBodyMaxSet ? GITHUB_BODY_BYTES_MAX : http.body_max;
 }
 
 /** Checks fields that depend on each other. `given` is the entry as it is written in the file. */

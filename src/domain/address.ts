@@ -48,6 +48,12 @@ export function locationOf(address: RecordAddress): RecordLocation {
   return { id, digest, slot, streamId };
 }
 
+/** Replaces a string that is too long for a part of an address with its digest. */
+export function shortened(text: string, bytesMax: number): string {
+  const valid = text.toWellFormed();
+  return Buffer.byteLength(valid) <= bytesMax ? valid : `sha256:${hash("sha256", valid, "hex")}`;
+}
+
 /** Hashes the address of a stream. A stream lives in the same slot as its records. */
 export function streamLocationOf(address: StreamAddress): Location {
   const digest = digestOfStream(address);

@@ -43,3 +43,8 @@ export function fingerprintsOf(input: FingerprintInput, secrets: readonly Finger
     { algorithm: plain, digest: sha256(bytes) },
   ];
 }
+
+/** Marks a webhook's record with the subscription that received the event first. The result is stored. */
+export function subscriptionFingerprint(name: string): Fingerprint & { readonly digest: Buffer } {
+  return { algorithm: "subscription", digest: sha256(name) };
+}

@@ -10,6 +10,7 @@ import type { Telemetry } from "../telemetry/telemetry.ts";
 import type { CensusJob } from "./admin/census.ts";
 import type { Admission } from "./admission.ts";
 import type { AnswerMemory } from "./answer-memory.ts";
+import type { InboxHub } from "./inbox/hub.ts";
 import type { LeaseQueue } from "./lease/queue.ts";
 import type { Waiters } from "./waiters.ts";
 
@@ -25,6 +26,7 @@ export interface ServiceDeps extends Telemetry {
   readonly admission: Admission;
   readonly answers: AnswerMemory;
   readonly census: CensusJob;
+  readonly inbox: InboxHub;
   readonly clock: Clock;
   readonly version: string;
   /** Aborted when the process stops: calls that wait are answered then. */

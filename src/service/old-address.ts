@@ -19,7 +19,7 @@ const OWNER_MARK = "/proxy";
 export const MARKED_OWNER = hostname().slice(0, 64) + OWNER_MARK;
 
 /** A record without an owner cannot be attributed to an earlier build, so it counts as marked. */
-function isMarked(owner: string): boolean {
+export function isMarked(owner: string): boolean {
   return owner === "" || owner.endsWith(OWNER_MARK);
 }
 

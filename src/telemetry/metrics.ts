@@ -3,6 +3,8 @@
  * alerts and `docs/metrics.md`. Names and units are OpenTelemetry's. A key, owner, stream or fingerprint is never an
  * attribute. A namespace is the only attribute that callers choose, and only the first hundred are named.
  */
+import { INBOX_ATTRIBUTES, INBOX_METRICS } from "./inbox-metrics.ts";
+import { PROCESS_METRICS } from "./process-metrics.ts";
 
 type Kind = "counter" | "gauge" | "histogram";
 
@@ -40,6 +42,7 @@ export const ATTRIBUTES = {
   "onceward.sweep": "`swept`: deleted by the store; `expired`: by Redis, including other applications' keys.",
   "onceward.webhook.path": "The webhook's path, as configured in the settings file.",
   "onceward.webhook.result": "Result of the delivery, see below.",
+  ...INBOX_ATTRIBUTES,
   "onceward.warning": "Code of a warning about the store or its configuration.",
   "onceward.store": "Kind of the store: `embedded` or `redis`.",
   "onceward.version": "Version of onceward.",
@@ -257,42 +260,8 @@ export const METRICS = {
     meaning: "Known losses of acknowledged data. Each counts until the lost results would have expired.",
     attributes: [],
   },
-  buildInfo: {
-    name: "onceward.build_info",
-    kind: "gauge",
-    unit: "{build}",
-    meaning: "Always 1. The attributes give the versions and the store type.",
-    attributes: ["onceward.version", "nodejs.version", "onceward.store"],
-  },
-  uptime: {
-    name: "onceward.uptime",
-    kind: "gauge",
-    unit: "s",
-    meaning: "Time since this process started.",
-    attributes: [],
-  },
-  cpuTime: {
-    name: "process.cpu.time",
-    kind: "counter",
-    unit: "s",
-    meaning: "CPU time of this process.",
-    isCountedElsewhere: true,
-    attributes: ["cpu.mode"],
-  },
-  memory: {
-    name: "process.memory.usage",
-    kind: "gauge",
-    unit: "By",
-    meaning: "Resident memory of this process.",
-    attributes: [],
-  },
-  eventLoop: {
-    name: "nodejs.eventloop.utilization",
-    kind: "gauge",
-    unit: "1",
-    meaning: "Fraction of time the event loop was busy since the last reading. Near 1, the process is saturated.",
-    attributes: [],
-  },
+  ...INBOX_METRICS,
+  ...PROCESS_METRICS,
 } as const satisfies Record<string, Metric>;
 
 export type MetricKey = keyof typeof METRICS;

@@ -1,5 +1,6 @@
 import { CallCounters } from "./call-counters.ts";
 import { HttpAnswers } from "./http-answers.ts";
+import { InboxCounters } from "./inbox-counters.ts";
 import { LabelledHistogram } from "./labelled-histogram.ts";
 import { LeaseHoldTimes } from "./lease-hold-times.ts";
 import { METRICS } from "./metrics.ts";
@@ -18,6 +19,7 @@ export interface Telemetry {
   readonly waits: WaitTimes;
   readonly holds: LeaseHoldTimes;
   readonly webhooks: WebhookCounters;
+  readonly inboxCounters: InboxCounters;
   /** Duration of RPCs, by path and error code. The code is empty if there was no error. */
   readonly rpcs: LabelledHistogram;
   /** Duration of store operations, by transition and error code. The code is empty if there was no error. */
@@ -38,6 +40,7 @@ export function openTelemetry(tracer?: Tracer): Telemetry {
     waits: new WaitTimes(tracing),
     holds: new LeaseHoldTimes(),
     webhooks: new WebhookCounters(),
+    inboxCounters: new InboxCounters(),
     rpcs: new LabelledHistogram(METRICS.rpcDuration),
     transitions: new LabelledHistogram(METRICS.storeDuration),
   };

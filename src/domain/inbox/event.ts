@@ -14,6 +14,16 @@ export interface EventDetails {
   readonly subscription?: string | undefined;
   /** The stream's value as the sender gave it, without the source. */
   readonly stream?: string | undefined;
+  /** Set if the stream's name is too long for an address. It is then this digest, and `stream` may be truncated. */
+  readonly streamDigest?: string | undefined;
+  /** The source's order when the event was accepted; undefined if it is unordered or ordered by arrival. */
+  readonly order?: "next" | "newer" | undefined;
+  /** The sender's id alone, if the event has a subscription. */
+  readonly plainKey?: string | undefined;
+  /** What differs in the address at which earlier builds recorded this event. */
+  readonly oldAddress?: { readonly namespace: string; readonly stream: string } | undefined;
+  /** Identifies the secret that verified the sender's timestamped signature. */
+  readonly secretId?: string | undefined;
   /** The accept span, which delivery spans link to. */
   readonly traceparent?: string | undefined;
 }

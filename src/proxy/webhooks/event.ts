@@ -1,20 +1,17 @@
 /** Identifies the event in a verified delivery: its record's address and its position in a stream. */
-import { KEY_BYTES_MAX, STREAM_BYTES_MAX } from "../../base/limits.ts";
-import { sha256 } from "../../base/sha256.ts";
+import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
-import type { RecordAddress } from "../../domain/address.ts";
+import { type RecordAddress, shortened } from "../../domain/address.ts";
+import { type RecordPlaces, streamName } from "../../domain/inbox/records.ts";
 import { eventIdOf, eventTypeOf, idSourceOf, subscriptionOf } from "./event-id.ts";
 import { type ParsedBody, sequenceIn, textAt } from "./payload.ts";
 import type { Delivery } from "./schemes.ts";
 
-export interface WebhookEvent {
+/** The key of its `address` is the sender's event id. */
+export interface WebhookEvent extends RecordPlaces {
   readonly kind: "event";
-  /** Its key is the sender's event id. */
-  readonly address: RecordAddress;
-  /** Where earlier builds recorded the event; undefined if that is `address`. */
-  readonly oldAddress: RecordAddress | undefined;
-  /** `key` replaces the address's key if another subscription received the event first. */
-  readonly subscription: { readonly name: string; readonly key: string } | undefined;
+  /** The value of the `stream` field; undefined if the event is not ordered. */
+  readonly subject: string | undefined;
   /** Undefined if the event is not ordered. */
   readonly sequence: bigint | undefined;
 }
@@ -50,8 +47,7 @@ export function readEvent(
     return source.kind === "header" ? { kind: "id_missing", header: source.names[0] ?? "" } : { kind: "no_event" };
   }
   const subject = webhook.stream && textAt(payload, webhook.stream);
-  // A stream has no operation, so its name includes the path to keep senders apart.
-  const stream = subject === undefined ? "" : shortened(`${path} ${subject}`, STREAM_BYTES_MAX);
+  const stream = subject === undefined ? "" : streamName(path, subject);
   const isOrdered = stream !== "" && (events?.includes(eventTypeOf(scheme, delivery, payload) ?? "") ?? true);
   const sequence = isOrdered && webhook.sequence ? sequenceIn(textAt(payload, webhook.sequence) ?? "") : undefined;
   if (isOrdered && sequence === undefined) return { kind: "unordered" };
@@ -62,6 +58,7 @@ export function readEvent(
     address,
     oldAddress: oldAddressOf(webhook, address, isPlain ? stream : ""),
     subscription: name === undefined ? undefined : { name, key: shortened(`${id} ${name}`, KEY_BYTES_MAX) },
+    subject: isOrdered ? subject : undefined,
     sequence,
   };
 }
@@ -71,10 +68,4 @@ function oldAddressOf(webhook: WebhookSettings, address: RecordAddress, stream: 
   const namespace = webhook.isNamespaceSet ? address.namespace : "default";
   const hasMoved = namespace !== address.namespace || stream !== address.stream;
   return hasMoved && webhook.scheme !== "hmac" ? { ...address, namespace, stream } : undefined;
-}
-
-/** Replaces a string that is too long for a part of an address with its digest. */
-function shortened(text: string, bytesMax: number): string {
-  const valid = text.toWellFormed();
-  return Buffer.byteLength(valid) <= bytesMax ? valid : `sha256:${sha256(valid).toString("hex")}`;
 }

@@ -1,7 +1,7 @@
 /** The way of one delivery: read, verify, look up, hand to the service, answer. In this order, and never otherwise. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { sha256 } from "../../base/sha256.ts";
-import type { WebhookSettings } from "../../config/webhooks.ts";
+import { type WebhookSettings, webhookBodyMax } from "../../config/webhooks.ts";
 import { httpCallerOf } from "../../server/http/rpc-caller.ts";
 import type { BeginResult, GuardedAttempt } from "../../service/attempt.ts";
 import type { ServiceDeps } from "../../service/context.ts";
@@ -47,8 +47,6 @@ interface Read extends Exchange {
 const POSTPONED_MS = 10_000;
 /** How long the upstream may take, ms. The sender has timed out long before, but a late 2xx still counts. */
 const UPSTREAM_MS_MAX = 10 * 60_000;
-/** GitHub sends up to 25 MB and never retries, so a lower default would lose events. */
-const GITHUB_BODY_BYTES_MAX = 25 * 1024 * 1024;
 /** Longest unverified body that is parsed, bytes. Slack's certificate check has two short fields. */
 const SSL_CHECK_BYTES_MAX = 1024;
 const OWN_LENGTH: ReadonlySet<string> = new Set(["content-length", "trailer"]);
@@ -57,7 +55,7 @@ const OWN_LENGTH: ReadonlySet<string> = new Set(["content-length", "trailer"]);
 export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<void> {
   const { deps, memory } = intake;
   const { request, response, webhook } = exchange;
-  const limits = { max: bodyMaxOf(deps, webhook), memory, onPiece: () => {} };
+  const limits = { max: webhookBodyMax(deps.settings.http, webhook), memory, onPiece: () => {} };
   const body = await readGuardedBody(request, response, limits);
   if (body === undefined) return;
   if ("name" in body) {
@@ -115,10 +113,6 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   }
 }
 
-function bodyMaxOf({ settings: { http } }: ServiceDeps, { scheme }: WebhookSettings): number {
-  return scheme === "github" && !http.isBodyMaxSet ? GITHUB_BODY_BYTES_MAX : http.body_max;
-}
-
 /** Slack checks the certificate of a command's URL with an unsigned form, and expects an empty 200. */
 function isSlackSslCheck({ scheme }: WebhookSettings, { headers, body }: Delivery): boolean {
   if (scheme !== "slack" || !isUrlencoded(headers) || body.length > SSL_CHECK_BYTES_MAX) return false;
@@ -128,7 +122,7 @@ function isSlackSslCheck({ scheme }: WebhookSettings, { headers, body }: Deliver
 function parse({ deps, warn }: Intake, webhook: WebhookSettings, delivery: Delivery): ParsedBody | Problem {
   if (!needsPayload(webhook, delivery, deps.settings.http.body_max)) return { payload: undefined, isPlain: false };
   const { scheme, path } = webhook;
-  const parsed = parseBody(scheme, delivery, bodyMaxOf(deps, webhook));
+  const parsed = parseBody(scheme, delivery, webhookBodyMax(deps.settings.http, webhook));
   const isSlackCommand = scheme === "slack" && isUrlencoded(delivery.headers);
   if ("payload" in parsed && parsed.payload === undefined && !isSlackCommand) {
     warn(path, { webhook: path }, "a webhook body is not JSON; forwarding it without reading an id or stream from it");

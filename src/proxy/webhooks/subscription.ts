@@ -2,15 +2,12 @@
  * Begins an event once per subscription. The first subscription uses the plain event id as its key, so that existing
  * records and `onceward forget <id>` keep working. The others find its fingerprint there and use a key of their own.
  */
-import { sha256 } from "../../base/sha256.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
+import { subscriptionFingerprint } from "../../domain/fingerprint.ts";
 import { type AttemptRequest, type BeginResult, beginAttempt, getRecord } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
 import { policies, type ServiceDeps } from "../../service/context.ts";
 import type { WebhookEvent } from "./event.ts";
-
-/** Stored with the fingerprint, so it must never change. */
-const ALGORITHM = "subscription";
 
 interface EventRequest extends Pick<AttemptRequest, "waitMs" | "leaseMs" | "ordering"> {
   readonly event: WebhookEvent;
@@ -31,7 +28,7 @@ export async function beginForSubscription(
   const own = await getRecord(deps, ownAddress, caller, failsOpen ? 0 : undefined);
   if ("error" in own && !(failsOpen && own.error.reason === "STORE_UNAVAILABLE")) return own;
   if ("error" in own || !own.response.found) {
-    const fingerprint = { source: "digest", algorithm: ALGORITHM, digest: sha256(subscription.name) } as const;
+    const fingerprint = { source: "digest", ...subscriptionFingerprint(subscription.name) } as const;
     const first = await beginAttempt(deps, { ...request, oldAddress, fingerprint }, caller);
     if ("error" in first || first.response.outcome !== "MISMATCH") return first;
   }

@@ -1,0 +1,62 @@
+/** Stores an event for all targets of its source. Webhooks and Enqueue both use it. */
+import { UPSTREAM } from "../../base/limits.ts";
+import { showSize } from "../../config/values.ts";
+import { locationOf } from "../../domain/address.ts";
+import type { EventDetails, NewEvent } from "../../domain/inbox/event.ts";
+import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
+import type { AddOutcome, Full, InboxAccess } from "../../store/inbox-port.ts";
+import type { ServiceDeps } from "../context.ts";
+import type { SourceSettings } from "./hub.ts";
+
+/** How long a sender should wait after a full backlog, ms. */
+export const FULL_RETRY_MS = 30_000;
+
+type Deps = Pick<ServiceDeps, "inbox" | "inboxCounters"> & { readonly store: { readonly inbox: InboxAccess } };
+
+export interface IncomingEvent extends Pick<NewEvent, "digest" | "request" | "body"> {
+  /** `stream` may have any length; undefined means unordered. */
+  readonly details: Omit<EventDetails, "streamDigest" | "order">;
+  /** Required with a stream, unless the source's order is `arrival`. */
+  readonly sequence: bigint | undefined;
+}
+
+/**
+ * Resolves once the event is stored, counts the outcome and wakes the dispatcher.
+ * @throws {OncewardError} STORE_UNAVAILABLE if the outcome is unknown. Repeating the call is safe.
+ */
+export async function acceptEvent(
+  deps: Deps,
+  source: SourceSettings,
+  incoming: IncomingEvent,
+): Promise<{ readonly eventId: string; readonly outcome: AddOutcome }> {
+  const event = newEvent(source, incoming);
+  const { events } = deps.inboxCounters.source(source.source);
+  try {
+    const outcome = await (await deps.store.inbox.open()).add(source, event, source);
+    events[outcome.kind]++;
+    if (outcome.kind === "accepted" || outcome.kind === "duplicate") deps.inbox.nudge(source);
+    return { eventId: event.eventId, outcome };
+  } catch (error) {
+    events.unavailable++;
+    throw error;
+  }
+}
+
+function newEvent(settings: SourceSettings, { details: given, sequence, ...payload }: IncomingEvent): NewEvent {
+  const { namespace, source } = settings;
+  const order = given.stream === undefined || settings.order === "arrival" ? undefined : settings.order;
+  const details = given.stream === undefined ? given : { ...given, ...streamDetails(source, given.stream), order };
+  const { id, streamId = "" } = locationOf(ownAddress({ namespace, source, target: UPSTREAM }, details));
+  return { ...payload, details, eventId: id, streamId, sequence: order === undefined ? 0n : (sequence ?? 0n) };
+}
+
+/** Says which limit was reached and how to fix it. */
+export function describeFull({ limit }: Full, { source, limits }: SourceSettings): string {
+  if (limit === "memory") return "Redis uses over 80% of maxmemory. Raise maxmemory or free memory.";
+  if (limit === "disk") return "The store has less than 256MiB of free disk space. Free space or enlarge the volume.";
+  const value = limit === "backlog_bytes" ? showSize(limits.backlogBytes) : limits.backlogEntries;
+  return (
+    `The backlog of ${source} would exceed inbox.${limit} (${value}). ` +
+    "Check its targets with onceward inbox status, or raise the limit."
+  );
+}
