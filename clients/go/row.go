@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 
 	"github.com/onceward/onceward/clients/go/internal/codec"
@@ -32,7 +33,24 @@ type effectRow struct {
 	database string
 }
 
+// withoutBun returns the *sql.Tx of a Bun transaction. Bun formats queries itself and drops the values of $1 and $2.
+func withoutBun(tx Tx) Tx {
+	value := reflect.ValueOf(tx)
+	if _, plain := tx.(*sql.Tx); plain || !value.IsValid() || !value.MethodByName("NewRaw").IsValid() {
+		return tx
+	}
+	if value = reflect.Indirect(value); value.Kind() == reflect.Struct {
+		if field := value.FieldByName("Tx"); field.IsValid() {
+			if inner, found := field.Interface().(Tx); found {
+				return withoutBun(inner)
+			}
+		}
+	}
+	return tx
+}
+
 func insertRow(ctx context.Context, tx Tx, id string) (*effectRow, error) {
+	tx = withoutBun(tx)
 	row := &effectRow{tx: tx, id: id}
 	result, err := tx.ExecContext(ctx, `INSERT INTO onceward_effects (id) VALUES ($1) ON CONFLICT (id) DO NOTHING`, id)
 	if err != nil && strings.Contains(err.Error(), mysqlSyntaxError) {

@@ -2,10 +2,12 @@ package oncewardgrpc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
+	"github.com/onceward/onceward/clients/go/internal/shared"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	rpcstatus "google.golang.org/genproto/googleapis/rpc/status"
 	"google.golang.org/grpc"
@@ -39,6 +41,12 @@ type call struct {
 func (c *call) run(ctx context.Context, _ *onceward.Attempt) (onceward.Result, error) {
 	c.ran = true
 	c.response, c.err = c.handler(ctx, c.request)
+	// InTx marks every error, so only the handler's own Retryable overrides the status.
+	if marked := shared.Classified(nil); errors.As(c.err, &marked) {
+		if class := marked.Classification(); !class.Fatal && !class.Automatic {
+			return onceward.Result{}, onceward.RetryableAfter(c.err, max(class.Pause, atOnce))
+		}
+	}
 	switch code := status.Code(c.err); code {
 	case codes.OK:
 		message, found := c.response.(proto.Message)

@@ -28,7 +28,8 @@ func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.
 	}
 	if r.status == 0 && (err != nil || isFrameworkWriter(r.to)) {
 		g.warnings.Warn(request.Method, "the handler wrote no response inside the middleware, so the outcome is unknown: "+
-			"use oncewardecho or oncewardgin, and register middlewares that render errors after it")
+			"use oncewardecho or oncewardgin, and register middlewares that render errors after it; "+
+			"in Fiber, wrap the handler instead of using adaptor.HTTPMiddleware")
 		return onceward.Result{}, errors.New("the handler wrote no response")
 	}
 	r.WriteHeader(http.StatusOK)
@@ -58,13 +59,14 @@ func (g *guard) call(r *recorder, request *http.Request, next Handler) error {
 	return next(r, request, true)
 }
 
-// isFrameworkWriter reports whether w is or wraps the writer of echo or gin. Both can respond after the middleware has
-// returned, or past its writer, so a handler that wrote nothing does not imply 200.
+// isFrameworkWriter reports whether w is or wraps the writer of echo, gin or Fiber. They can respond after the
+// middleware has returned, or past its writer, so a handler that wrote nothing does not imply 200.
 func isFrameworkWriter(w http.ResponseWriter) bool {
 	if _, gin := w.(interface{ WriteHeaderNow() }); gin {
 		return true
 	}
-	if strings.HasPrefix(reflect.Indirect(reflect.ValueOf(w)).Type().PkgPath(), "github.com/labstack/echo") {
+	path := reflect.Indirect(reflect.ValueOf(w)).Type().PkgPath()
+	if strings.HasPrefix(path, "github.com/labstack/echo") || strings.HasPrefix(path, "github.com/valyala/fasthttp") {
 		return true
 	}
 	wrapper, wraps := w.(interface{ Unwrap() http.ResponseWriter })

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/gin-gonic/gin"
+	"github.com/gofiber/fiber/v3"
+	"github.com/gofiber/fiber/v3/middleware/adaptor"
 	"github.com/labstack/echo/v4"
 	"github.com/labstack/echo/v4/middleware"
 	"github.com/onceward/onceward/clients/go"
@@ -136,6 +138,19 @@ func TestGinReplaysWhatItsChainSends(t *testing.T) {
 	}), "402 declined", isHeld)
 	withoutKey, _ := s.post(t, "/declined", "user", "", "")
 	equal(t, withoutKey, "402 declined")
+}
+
+func TestFiberNeverStoresAResponseBeforeItsHandlerRuns(t *testing.T) {
+	app, once := fiber.New(), oncewardhttp.IdempotencyKey(dial(t, onceward.Wait(0)), oneUser)
+	s := serve(t, adaptor.FiberApp(app))
+	decline := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		s.charges.Add(1)
+		http.Error(w, "declined", http.StatusPaymentRequired)
+	})
+	app.Post("/handler", adaptor.HTTPHandler(once(decline)))
+	app.Post("/middleware", adaptor.HTTPMiddleware(once), adaptor.HTTPHandler(decline))
+	s.expectRetry(t, "/handler", "402 declined\n", isReplayed)
+	s.expectRetry(t, "/middleware", "402 declined\n", isHeld)
 }
 
 func TestATrailingSlashRedirectCanBeFollowed(t *testing.T) {

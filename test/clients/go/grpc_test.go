@@ -91,6 +91,21 @@ func TestARepeatedCallGetsTheFirstAnswer(t *testing.T) {
 	}
 }
 
+func TestARetryableStatusIsNotStored(t *testing.T) {
+	guard := oncewardgrpc.UnaryServerInterceptor(dial(t), oneUser, oncewardgrpc.Key((*healthv1.HealthCheckRequest).GetService))
+	request, info := &healthv1.HealthCheckRequest{Service: keyOf(t)}, &grpc.UnaryServerInfo{FullMethod: "/health/Check"}
+	calls := 0
+	for range 2 {
+		_, err := guard(t.Context(), request, info, func(context.Context, any) (any, error) {
+			calls++
+			return nil, onceward.Retryable(status.Error(codes.FailedPrecondition, "the account is locked"))
+		})
+		equal(t, status.Code(err), codes.FailedPrecondition)
+		time.Sleep(5 * time.Millisecond) // A released key has a backoff of 1 ms.
+	}
+	equal(t, calls, 2)
+}
+
 func TestAHandlerWithoutAnAnswerDoesNotEndTheProcess(t *testing.T) {
 	ada := func(context.Context) string { return "ada" }
 	guard := oncewardgrpc.UnaryServerInterceptor(oncewardtest.New(t), ada,

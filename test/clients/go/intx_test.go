@@ -14,6 +14,8 @@ import (
 	"github.com/onceward/onceward/clients/go/oncewardpgx"
 	"github.com/onceward/onceward/clients/go/oncewardtest"
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect/pgdialect"
 	"gorm.io/gorm"
 )
 
@@ -180,4 +182,24 @@ func TestGORMPreparesOneInsertForAllKeys(t *testing.T) {
 	}))
 	equal(t, strings.Count(fmt.Sprint(db.ConnPool.(*gorm.PreparedStmtDB).Stmts.Keys()), "INSERT"), 1)
 	equal(t, recordOf(t).GetState(), oncewardv1.Record_SUCCEEDED)
+}
+
+func TestOnceInAcceptsABunTransaction(t *testing.T) {
+	l, client := postgresLedger(t), dial(t, onceward.Repeatable())
+	db := bun.NewDB(l.DB, pgdialect.New())
+	pay := func(ctx context.Context, a *onceward.Attempt) (receipt int, err error) {
+		must(db.RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) (err error) {
+			receipt, err = onceward.OnceIn(ctx, a, tx, func(ctx context.Context) (int, error) {
+				return a.Number, l.write(ctx, tx)
+			})
+			return err
+		}))
+		if a.Number == 1 {
+			return 0, errBroken // After the commit, so the retry reads the row.
+		}
+		return receipt, nil
+	}
+	expect(t, fmt.Sprint(call(t, client, pay)), errBroken.Error())
+	equal(t, need(call(t, client, pay)), 1)
+	equal(t, l.rows(), 1)
 }
