@@ -149,3 +149,16 @@ def test_a_database_without_the_table(tmp_path: Path, client: onceward.Client, k
     connection = BLOCKING["sqlite3"]({"sqlite": str(tmp_path / "empty.db")})
     with pytest.raises(onceward.Retryable, match="see SCHEMA: no such table"):
         client.once("charge", key, lambda: onceward.attempt().first_time(connection), repeatable=True)
+
+
+@pytest.mark.parametrize("driver", ["asyncpg", "a session of SQLAlchemy"])
+async def test_statements_are_not_prepared_for_each_key(aclient, places, key, driver):
+    prepared = "SELECT COUNT(*) FROM pg_prepared_statements WHERE statement ~ 'onceward[_]effects'"
+    async with ASYNC[driver](places) as connection:
+
+        async def effect():
+            for part in "abcde":
+                await onceward.attempt().in_tx(connection, lambda: 1, part=part)
+
+        await aclient.once("parts", key, effect)
+        assert await ask_async(connection, prepared) == 2  # One INSERT and one UPDATE.

@@ -7,6 +7,7 @@ import time
 
 import pytest
 from django.contrib.auth import get_user_model
+from django.core import checks
 from django.core.asgi import get_asgi_application
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DatabaseError, connection, transaction
@@ -80,6 +81,22 @@ def test_rest_framework_authenticates_before_the_replay(serve, browser, key, row
     assert (post(authorization=wrong).status_code, rows()) == (403, 1)
 
 
+def test_options_are_found_under_api_view(serve, key, rows):
+    @api_view(["POST"])
+    @onceward.django.idempotent(required=True)
+    def view(request):
+        return Response({"id": create(key)})
+
+    assert (serve(view)(idempotency_key=None).status_code, rows()) == (400, 0)
+
+
+def test_a_system_check_reports_a_missing_middleware():
+    documented_view(create)
+    assert checks.run_checks(tags=["urls"]) == []
+    with override_settings(MIDDLEWARE=[]):
+        assert [found.id for found in checks.run_checks(tags=["urls"])] == ["onceward.W001"]
+
+
 def test_a_form_is_compared_without_its_csrf_token(serve, browser, key, rows):
     serve(lambda request: JsonResponse({"id": create(key), "file": request.FILES["file"].read().decode()}))
 
@@ -105,7 +122,7 @@ def test_a_retryable_view_runs_again_and_http404_passes_in_tx(serve):
 
     def view(request):
         if onceward.attempt().number == 1:
-            raise onceward.Retryable(after=0)
+            raise onceward.Retryable
         charge_missing = onceward.django.once("missing", key=lambda: request.path)(missing)
         return charge_missing()
 

@@ -178,7 +178,7 @@ def test_flask_runs_a_retryable_view_again_behind_a_redirect(app, key):
     @app.post("/pay/")
     def pay():
         if onceward.attempt().number == 1:
-            raise onceward.Retryable(after=0)
+            raise onceward.Retryable
         return {"attempt": onceward.attempt().number}
 
     def post():

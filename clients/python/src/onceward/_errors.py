@@ -164,6 +164,15 @@ def ending_of(error: BaseException | None) -> Retryable | Fatal | None:
     return error if isinstance(error, (Retryable, Fatal)) and not error._told else None
 
 
+def without_backoff(error: Retryable | Fatal) -> Retryable | Fatal:
+    """For a request handler, whose caller decides when to retry. The sidecar's backoff would reject that retry."""
+    if isinstance(error, Fatal) or error.after is not None:
+        return error
+    immediate = Retryable(str(error), after=0)
+    immediate.__cause__ = error.__cause__
+    return immediate
+
+
 def told(error: BaseException) -> BaseException:
     """The error of an effect for whoever asked for it."""
     if isinstance(error, (NotRun, NotStored)) or (isinstance(error, _Ending) and error._told):

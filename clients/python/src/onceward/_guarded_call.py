@@ -14,7 +14,7 @@ from google.protobuf.message import Message
 from google.rpc import error_details_pb2, status_pb2
 
 from ._attempt import attempt
-from ._errors import NotRun, Outcome, Retryable, ending_of
+from ._errors import NotRun, Outcome, Retryable, ending_of, without_backoff
 from ._options import Options
 from ._results.values import Result
 
@@ -158,7 +158,7 @@ class GuardedCall:
             return _result(body, self.response)
         attempt()._transactions.allow_rollback()
         if said := ending_of(failure.__cause__):
-            raise said
+            raise without_backoff(said)
         if failure.code in _RETRYABLE or (failure.code in _AMBIGUOUS and self._method.ambiguous == "retry"):
             raise Retryable(failure.text, after=_AT_ONCE)
         if failure.code in _AMBIGUOUS and self._method.ambiguous == "hold":

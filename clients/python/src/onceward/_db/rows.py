@@ -150,15 +150,20 @@ class Row:
 
     async def _execute(self, sql: str, result: str | None) -> tuple[int, Any]:
         reads = sql.startswith("SELECT")
+        bound = {} if result is None else {"result": result}
+        if self._style in ("asyncpg", "sqlalchemy") and self.id in sql:
+            # These cache a statement for each distinct text, so a literal id would evict the application's statements.
+            bound["id"] = self.id
+            sql = sql.replace(f"'{self.id}'", f"${len(bound)}" if self._style == "asyncpg" else ":id")
         if self._style == "asyncpg":
             if reads:
-                return 0, await self.tx.fetchrow(sql)
-            status: str = await self.tx.execute(sql, *([] if result is None else [result]))
+                return 0, await self.tx.fetchrow(sql, *bound.values())
+            status: str = await self.tx.execute(sql, *bound.values())
             return int(status.rpartition(" ")[2]), None
         if self._style == "sqlalchemy":
             from sqlalchemy import text  # noqa: PLC0415  # Whoever passes its connection has it.
 
-            answer = await now(self.tx.execute(text(sql), {} if result is None else {"result": result}))
+            answer = await now(self.tx.execute(text(sql), bound))
             return (0, answer.first()) if reads else (answer.rowcount, None)
         options = {}
         if "psycopg" in packages_of(self.tx):  # The connection's row factory may build the application's classes.

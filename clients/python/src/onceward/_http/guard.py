@@ -8,7 +8,7 @@ from urllib.parse import unquote, urljoin, urlsplit
 
 from .._attempt import Attempt, attempt
 from .._client import AsyncClient, Client
-from .._errors import NotRun, Outcome, ending_of
+from .._errors import NotRun, Outcome, ending_of, without_backoff
 from .._once import run_attempt, start
 from .._options import Settings, settings_of
 from .._pending import is_rolled_back
@@ -93,7 +93,9 @@ async def run_handler(started: Attempt, handler: Callable[[], Any]) -> None:
 
 def result_of(answer: Answer | None, error: BaseException | None, ambiguous: Ambiguous) -> Result:
     """What to store for a handler's response and the exception that led to it. Raises if nothing is stored."""
-    if error is not None and (ending_of(error) or (answer is None and ambiguous == "hold")):
+    if said := ending_of(error):
+        raise without_backoff(said)
+    if error is not None and answer is None and ambiguous == "hold":
         raise error
     if isinstance(error, NotRun) and error.outcome not in _FINAL and answer is not None and answer.status < 500:
         answer = None  # The 409 of an inner once must not become this request's permanent response.

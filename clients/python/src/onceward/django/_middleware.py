@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import contextlib
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from types import FunctionType
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from django.conf import settings
+from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpResponse
 from django.http.response import HttpResponseBase
+from django.urls import get_resolver
+from django.utils.module_loading import import_string
 
 from .._attempt import CURRENT, Attempt
 from .._errors import NotRun
@@ -27,6 +32,9 @@ if TYPE_CHECKING:
 View = TypeVar("View", bound=Callable[..., Any])
 _NAME = "onceward.django.IdempotencyKey"
 _CSRF = "django.middleware.csrf.CsrfViewMiddleware"
+_DECORATORS_MAX = 4
+_marked: set[str] = set()
+"""The names of the views that use `idempotent`."""
 
 
 @dataclass(frozen=True)
@@ -42,17 +50,42 @@ def idempotent(
     """Sets the middleware's options for one view function, view class or method of a view class."""
 
     def mark(view: Any) -> Any:
+        _marked.add(getattr(view, "__name__", "view"))
         view.onceward_options = _ViewOptions(required, ambiguous, options)
         return view
 
     return mark
 
 
+def _check_middleware(**_: Any) -> list[Any]:
+    """A system check: without the middleware, `idempotent` has no effect."""
+    if getattr(settings, "ROOT_URLCONF", None):
+        list(get_resolver().url_patterns)  # Imports the views.
+    installed = map(import_string, settings.MIDDLEWARE)
+    if not _marked or any(isinstance(kind, type) and issubclass(kind, IdempotencyKey) for kind in installed):
+        return []
+    text = f"@idempotent has no effect, so retries will run these views again: {', '.join(sorted(_marked))}"
+    return [checks.Warning(text, hint=f'Add "{_NAME}" to MIDDLEWARE.', id="onceward.W001")]
+
+
+checks.register(_check_middleware, checks.Tags.urls)
+
+
 def _options_of(view: Any, method: str) -> _ViewOptions:
     kind = getattr(view, "view_class", None) or getattr(view, "cls", None)
     handler = getattr(kind, (getattr(view, "actions", None) or {}).get(method, method), None)
-    marked: list[Any] = [place for place in (handler, view, kind) if hasattr(place, "onceward_options")]
+    places = (handler, view, kind, *_wrapped_by(handler), *_wrapped_by(view))
+    marked: list[Any] = [place for place in places if hasattr(place, "onceward_options")]
     return marked[0].onceward_options if marked else _ViewOptions()
+
+
+def _wrapped_by(view: Any, depth: int = _DECORATORS_MAX) -> Iterator[FunctionType]:
+    """The functions inside a decorator that does not copy their attributes, such as REST framework's `api_view`."""
+    for cell in (depth and getattr(view, "__closure__", None)) or ():
+        with contextlib.suppress(ValueError):  # An empty cell.
+            if type(inner := cell.cell_contents) is FunctionType:
+                yield inner
+                yield from _wrapped_by(inner, depth - 1)
 
 
 @dataclass
