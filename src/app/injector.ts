@@ -1,11 +1,11 @@
 import { systemClock } from "../base/clock.ts";
+import { type CheckedKeyPair, checkKeyPair, type KeyPair } from "../base/key-pair.ts";
+import { WatchedFiles } from "../base/watched-files.ts";
 import { type InjectorSettings, injectorVariable } from "../config/injector-settings.ts";
 import type { Environment } from "../config/load.ts";
-import { type CheckedKeyPair, checkKeyPair, type KeyPair } from "../injector/certificate.ts";
 import { InjectorCounters, type WatchedFile } from "../injector/metrics.ts";
 import { startInjectorOps } from "../injector/ops.ts";
 import { readTemplate, type Template } from "../injector/template.ts";
-import { WatchedFiles } from "../injector/watched-files.ts";
 import { startWebhook, type Webhook } from "../injector/webhook.ts";
 import type { Logger } from "../telemetry/logger.ts";
 import { Tracing } from "../telemetry/tracing.ts";
@@ -90,10 +90,11 @@ function watchTemplate(deps: WatchDeps): Promise<WatchedFiles<Template>> {
 
 function watchKeyPair(deps: WatchDeps, onChange: (pair: KeyPair) => void): Promise<WatchedFiles<CheckedKeyPair>> {
   const { certificate, private_key: privateKey } = deps.settings;
+  const names = { certificate: injectorVariable("certificate"), key: injectorVariable("private_key") };
   return WatchedFiles.open({
     ...watchOptions("certificate", deps),
-    paths: { [injectorVariable("certificate")]: certificate, [injectorVariable("private_key")]: privateKey },
-    make: ([certificate = "", key = ""]) => checkKeyPair({ certificate, key }),
+    paths: { [names.certificate]: certificate, [names.key]: privateKey },
+    make: ([certificate = "", key = ""]) => checkKeyPair({ certificate, key }, names),
     onChange: (next) => {
       onChange(next);
       logReload("certificate", deps, { not_after: new Date(next.notAfter).toISOString() });

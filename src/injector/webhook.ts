@@ -1,6 +1,7 @@
 /** The HTTPS server that the API server calls. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer } from "node:https";
+import type { KeyPair } from "../base/key-pair.ts";
 import { runAfter } from "../base/wait.ts";
 import { injectorVariable } from "../config/injector-settings.ts";
 import { listenWith } from "../server/listen.ts";
@@ -8,7 +9,6 @@ import type { Logger } from "../telemetry/logger.ts";
 import { SPANS } from "../telemetry/spans.ts";
 import { readTraceparent } from "../telemetry/traceparent.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
-import type { KeyPair } from "./certificate.ts";
 import type { InjectorCounters } from "./metrics.ts";
 import { answerReview, type ReviewResult } from "./review.ts";
 import type { Template } from "./template.ts";

@@ -5,7 +5,7 @@ import { fileVersion } from "../../base/file-version.ts";
 import type { HttpSettings } from "../../config/http-routes.ts";
 import { JWT_ALGORITHMS, readKeyFile, type VerificationKey } from "../../config/jwks.ts";
 import type { Logger } from "../../telemetry/logger.ts";
-import { type ThrottledWarn, throttledWarnings } from "../http/throttled-warnings.ts";
+import { type ThrottledWarn, throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 
 const CLOCK_TOLERANCE_S = 60;
 /** How much of a token's `alg` or `kid` is quoted in a message, characters. */

@@ -2,8 +2,8 @@
 import type { IncomingMessage } from "node:http";
 import type { HttpField, HttpRoute } from "../../config/http-routes.ts";
 import type { Logger } from "../../telemetry/logger.ts";
+import { throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 import { bodyText, isUrlencoded, parseJsonBody } from "../http/content.ts";
-import { throttledWarnings } from "../http/throttled-warnings.ts";
 
 /** `body` is undefined if it was not kept. Returns an empty string if the body is not needed or too large. */
 type BodyReader = (request: IncomingMessage, route: HttpRoute, body: Buffer | undefined) => string;

@@ -2,9 +2,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { ServiceDeps } from "../../service/context.ts";
+import { throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 import { BodyMemory } from "../http/body.ts";
 import { sendProblem } from "../http/problem.ts";
-import { throttledWarnings } from "../http/throttled-warnings.ts";
 import type { Upstream } from "../http/upstream.ts";
 import { takeDelivery } from "./intake.ts";
 import { webhookFinder } from "./paths.ts";

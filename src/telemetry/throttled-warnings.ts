@@ -1,5 +1,5 @@
-import { monotonicMs } from "../../base/clock.ts";
-import type { Logger } from "../../telemetry/logger.ts";
+import { monotonicMs } from "../base/clock.ts";
+import type { Logger } from "./logger.ts";
 
 const INTERVAL_MS = 60_000;
 

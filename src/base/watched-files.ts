@@ -1,7 +1,7 @@
 /** A value made from files that may be replaced at run time, as Kubernetes does with secrets and config maps. */
 import { readFile } from "node:fs/promises";
-import { readErrorReason } from "../base/file-text.ts";
-import { runEvery } from "../base/wait.ts";
+import { readErrorReason } from "./file-text.ts";
+import { runEvery } from "./wait.ts";
 
 interface Options<T> {
   /** The path of each file, by the variable that names it. Errors contain the variable. */
