@@ -1,3 +1,4 @@
+import { REJECTIONS } from "../../src/telemetry/access.ts";
 import { NOTABLE } from "../../src/telemetry/call-counters.ts";
 import { HTTP_ANSWERS } from "../../src/telemetry/http-answers.ts";
 import { ACCEPT_RESULTS, DELIVERY_RESULTS } from "../../src/telemetry/inbox-metrics.ts";
@@ -78,6 +79,12 @@ ${rows(ATTRIBUTES)}
 | event | meaning |
 |---|---|
 ${rows(NOTABLE)}
+
+\`onceward.rejection\` is one of:
+
+| reason | meaning |
+|---|---|
+${rows(REJECTIONS)}
 
 \`onceward.webhook.result\` is one of:
 

@@ -19,7 +19,7 @@ import type { Rule } from "./rule.ts";
 
 /** Errors that are not the caller's mistake. */
 const OURS = Object.keys(ERRORS)
-  .filter((code) => code !== "INVALID_ARGUMENT")
+  .filter((code) => !["INVALID_ARGUMENT", "UNAUTHENTICATED", "PERMISSION_DENIED"].includes(code))
   .join("|");
 
 function looking(range: string): Scope {

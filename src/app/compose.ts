@@ -3,6 +3,8 @@ import { systemRandom } from "../base/random.ts";
 import { type DurationMs, durationMs, longestOf } from "../base/units.ts";
 import { readVersion } from "../base/version.ts";
 import type { Settings } from "../config/settings.ts";
+import { Access } from "../service/access/access.ts";
+import type { AccessFiles } from "../service/access/files.ts";
 import { CensusJob } from "../service/admin/census.ts";
 import { Admission } from "../service/admission.ts";
 import { AnswerMemory } from "../service/answer-memory.ts";
@@ -82,13 +84,15 @@ interface Parts {
   readonly leases: LeaseStore;
   readonly logger: Logger;
   readonly stopping: AbortSignal;
+  /** The access file and the TLS files. Without them every caller has all rights. */
+  readonly accessFiles?: AccessFiles;
   /** Counters and tracing. By default everything is counted, and nothing traced. */
   readonly telemetry?: Telemetry;
 }
 
 /** Creates everything between the store and the servers. This is the only place that does. */
 export function compose(settings: Settings, parts: Parts): ServiceDeps {
-  const { telemetry = openTelemetry(), ...others } = parts;
+  const { telemetry = openTelemetry(), accessFiles: files, ...others } = parts;
   const { store, leases, logger } = others;
   const { counters, waits } = telemetry;
   const bounds = { total: settings.waiters, perRecord: settings.waiters_per_record };
@@ -101,6 +105,7 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
     clock: systemClock,
     waiting,
     leaseQueue: new LeaseQueue({ leases, places: waiting, waits, random: systemRandom }),
+    access: new Access({ settings, files, logger, clock: systemClock }),
     admission: new Admission(settings.in_flight),
     answers: new AnswerMemory(Math.max(settings.result_inline, settings.checkpoint_inline)),
     census: new CensusJob({

@@ -43,10 +43,10 @@ export async function startInjector(
     // The injector's metrics are served to Prometheus only.
     const exported = await openOtlpFromEnvironment({ ...environment, OTEL_METRICS_EXPORTER: "none" }, logger);
     if (exported !== undefined) opened.push(() => exported.close());
-    const template = await watchTemplate(watch);
+    const template = watchTemplate(watch);
     opened.push(() => template.close());
     let webhook: Webhook | undefined;
-    const pair = await watchKeyPair(watch, (next) => webhook?.show(next));
+    const pair = watchKeyPair(watch, (next) => webhook?.show(next));
     opened.push(() => pair.close());
     webhook = await startWebhook(
       { template: () => template.value, counters, logger, tracing: new Tracing(exported?.tracer) },
@@ -79,8 +79,8 @@ interface WatchDeps {
   readonly logger: Logger;
 }
 
-function watchTemplate(deps: WatchDeps): Promise<WatchedFiles<Template>> {
-  return WatchedFiles.open({
+function watchTemplate(deps: WatchDeps): WatchedFiles<Template> {
+  return new WatchedFiles({
     ...watchOptions("template", deps),
     paths: { [injectorVariable("template")]: deps.settings.template },
     make: ([text = ""]) => readTemplate(text),
@@ -88,10 +88,10 @@ function watchTemplate(deps: WatchDeps): Promise<WatchedFiles<Template>> {
   });
 }
 
-function watchKeyPair(deps: WatchDeps, onChange: (pair: KeyPair) => void): Promise<WatchedFiles<CheckedKeyPair>> {
+function watchKeyPair(deps: WatchDeps, onChange: (pair: KeyPair) => void): WatchedFiles<CheckedKeyPair> {
   const { certificate, private_key: privateKey } = deps.settings;
   const names = { certificate: injectorVariable("certificate"), key: injectorVariable("private_key") };
-  return WatchedFiles.open({
+  return new WatchedFiles({
     ...watchOptions("certificate", deps),
     paths: { [names.certificate]: certificate, [names.key]: privateKey },
     make: ([certificate = "", key = ""]) => checkKeyPair({ certificate, key }, names),
@@ -104,7 +104,7 @@ function watchKeyPair(deps: WatchDeps, onChange: (pair: KeyPair) => void): Promi
 
 function watchOptions(what: WatchedFile, { settings, counters, logger }: WatchDeps) {
   return {
-    everyMs: settings.reload,
+    withinMs: settings.reload,
     onFault: (error: unknown) => {
       counters.countReload(what, false);
       logger.error({ err: error }, `the ${what} was rejected; the last valid one stays in use`);

@@ -3,6 +3,7 @@ import { monotonicMs } from "../base/clock.ts";
 import { ERRORS, type ErrorCode } from "../base/errors.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import type { StateCount, Warning } from "../store/port.ts";
+import { REJECTIONS, type RejectionReason } from "../telemetry/access.ts";
 import { HTTP_ANSWERS, type HttpAnswer } from "../telemetry/http-answers.ts";
 import type { MetricsReader, Point } from "../telemetry/metric-snapshot.ts";
 import { METRICS, type MetricKey } from "../telemetry/metrics.ts";
@@ -23,6 +24,7 @@ export function metricsReader(deps: ServiceDeps): MetricsReader {
       ...readStore(deps),
       ...readRecords(deps),
       ...deps.inboxCounters.points(),
+      ...readAccess(deps),
       ...readProcess(now, previous),
     };
     previous = now;
@@ -136,6 +138,20 @@ function readRecords({ census, clock, counters, retries }: ServiceDeps) {
       value: Math.max(0, clock.now() - begun) / 1000,
     })),
     topDuplicates: [...top].map(([namespace, value]) => ({ attributes: { "onceward.namespace": namespace }, value })),
+  };
+}
+
+function readAccess({ access, clock }: ServiceDeps) {
+  const { files, openListeners } = access;
+  const ofFile = (file: string, value: number) => ({ attributes: { "onceward.file": file }, value });
+  return {
+    rejections: (Object.keys(REJECTIONS) as RejectionReason[]).map((reason) => ({
+      attributes: { "onceward.rejection": reason },
+      value: access.rejections(reason),
+    })),
+    openListeners: single(openListeners.length),
+    reloadFailed: [...(files?.failures ?? [])].map(([file, warning]) => ofFile(file, warning === undefined ? 0 : 1)),
+    certificateValidity: [...(files?.expiries() ?? [])].map(([file, at]) => ofFile(file, (at - clock.now()) / 1000)),
   };
 }
 

@@ -1,3 +1,4 @@
+import { systemClock } from "../base/clock.ts";
 import { sleep } from "../base/wait.ts";
 import type { Environment } from "../config/load.ts";
 import type { Settings } from "../config/settings.ts";
@@ -7,6 +8,7 @@ import { startGrpcServer } from "../server/grpc/server.ts";
 import { startOpsServer } from "../server/http/ops.ts";
 import type { RpcServer } from "../server/http/rpc.ts";
 import { setSocketMode } from "../server/listen-address.ts";
+import { AccessFiles } from "../service/access/files.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import { observedStore } from "../store/observed.ts";
 import type { Logger } from "../telemetry/logger.ts";
@@ -48,6 +50,8 @@ export async function startSidecar(settings: Settings, { logger, environment = {
   const [leaving, stopping] = [new AbortController(), new AbortController()];
   logLibraryMessages(logger);
   try {
+    const accessFiles = await AccessFiles.open({ settings, logger, clock: systemClock });
+    opened.push(async () => accessFiles.close());
     const exported = await openOtlpFromEnvironment(environment, logger);
     if (exported !== undefined) opened.push(() => exported.close());
     const telemetry = openTelemetry(exported?.tracer);
@@ -56,7 +60,8 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     const store = observedStore(openedStore, { durations: telemetry.transitions, tracing: telemetry.tracing });
     const leases = await openLeases(settings, { store, logger });
     opened.push(() => leases.close());
-    const deps = compose(settings, { store, leases, logger, telemetry, stopping: stopping.signal });
+    const deps = compose(settings, { store, leases, logger, telemetry, accessFiles, stopping: stopping.signal });
+    for (const { code, message } of deps.access.warnings()) logger.warn({ code }, message);
     await exported?.pushMetrics(metricsReader(deps));
     deps.census.start();
     opened.push(() => deps.census.close());

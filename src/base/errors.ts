@@ -10,6 +10,16 @@ export const ERRORS = {
     meaning: "One or more fields are missing, malformed, out of range or contradictory. Nothing was changed.",
     remedy: "Fix every field listed in `BadRequest`, then retry.",
   },
+  UNAUTHENTICATED: {
+    status: "UNAUTHENTICATED",
+    meaning: "The token or client certificate is missing, invalid or not in the access file. Nothing was changed.",
+    remedy: "Fix the credential as the message says. Retry a Complete until it is accepted: its effect has run.",
+  },
+  PERMISSION_DENIED: {
+    status: "PERMISSION_DENIED",
+    meaning: "The caller's role does not allow the call, or the namespace is not granted. Nothing was changed.",
+    remedy: "Run `onceward whoami` to see what is granted. Change the caller's entry in the access file.",
+  },
   STORE_UNAVAILABLE: {
     status: "UNAVAILABLE",
     meaning:

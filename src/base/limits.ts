@@ -52,3 +52,6 @@ export const PAGE_SIZE_DEFAULT = 100;
 export const RESULT_BYTES_MAX = 1024 * 1024;
 /** Longest message in either direction. It is gRPC's default, so no caller has to raise it. */
 export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
+
+/** The namespace of a request that names none. */
+export const DEFAULT_NAMESPACE = "default";

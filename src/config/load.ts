@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { invariant } from "../base/assert.ts";
 import { decodeText, readErrorReason } from "../base/file-text.ts";
+import { CLIENT_VARIABLES, checkAccessSettings } from "./access/settings.ts";
 import { type HttpRoute, readHttp } from "./http-routes.ts";
 import { type ConfigWarning, proxyWarnings } from "./http-warnings.ts";
 import { readInbox } from "./inbox.ts";
@@ -87,6 +88,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   const webhooks = readWebhooks(file.webhooks, environment, problems, String(values.http_namespace));
   const inbox = readInbox(file, webhooks, environment, problems);
   checkTogether(values, problems);
+  checkAccessSettings(values, problems);
   checkGuard({ ...values, http }, file, problems);
   checkObserved(values, http.routes, problems);
   for (const name of Object.keys(file).filter((one) => !Object.hasOwn(SETTINGS, one) && !FILE_PARTS.includes(one))) {
@@ -217,6 +219,7 @@ const NOT_SETTINGS = new Set([
   ...[CONFIG_FILE_VARIABLE, "ONCEWARD_ADDRESS", "ONCEWARD_SEED", "ONCEWARD_RUNS"],
   ...["ONCEWARD_NAMESPACE", "ONCEWARD_RESOURCE", "ONCEWARD_LEASE_ID", "ONCEWARD_FENCING_TOKEN"],
   ...["ONCEWARD_OPERATION", "ONCEWARD_STREAM", "ONCEWARD_KEY", "ONCEWARD_MAYBE_EXECUTED"],
+  ...CLIENT_VARIABLES,
 ]);
 
 /** Matches a variable that people set to a port. The ones that Kubernetes sets contain an address. */

@@ -10,6 +10,7 @@ import {
   WAIT_MS_MAX,
 } from "../base/limits.ts";
 import { LOG_FORMATS } from "../base/log-level.ts";
+import { ACCESS_SETTINGS } from "./access/settings.ts";
 import type { HttpSettings } from "./http-routes.ts";
 import { HTTP_SETTINGS } from "./http-settings.ts";
 import type { InboxSettings } from "./inbox.ts";
@@ -97,6 +98,7 @@ export const SETTINGS = {
     "Comma-separated extra host names that `web_listen` accepts, such as a Service name. It always accepts " +
       "localhost, its IP addresses and the name in `web_listen`. Other names are rejected to prevent DNS rebinding.",
   ),
+  ...ACCESS_SETTINGS,
   ...HTTP_SETTINGS,
   socket_mode: setting(
     fileMode,

@@ -7,6 +7,7 @@ const MISTAKES: Partial<Readonly<Record<ErrorCode, string>>> = {
   TAB_AS_INDENT: "is indented with a tab: use spaces",
   DUPLICATE_KEY: "has a duplicate key: remove one of the two",
   MULTIPLE_DOCS: "begins a second document: remove the line ---",
+  BAD_ALIAS: "has a value that begins with *: put it in quotes",
   BAD_DQ_ESCAPE: "has an invalid \\ escape in double quotes: write \"…\" as '…'",
   BAD_SCALAR_START: "has a value that starts with a reserved YAML character: put it in quotes",
   BLOCK_AS_IMPLICIT_KEY: "has a second colon followed by a space: put the value in quotes",

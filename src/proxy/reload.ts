@@ -1,13 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { fileVersion } from "../base/file-version.ts";
-import { runEvery } from "../base/wait.ts";
+import { watchFiles } from "../base/watched-files.ts";
 import { trimInput } from "../config/input-schema.ts";
 import { type Environment, readSettings } from "../config/load.ts";
 import type { Settings } from "../config/settings.ts";
 import type { Logger } from "../telemetry/logger.ts";
-
-/** How often the settings file is checked, ms. A change applies after two checks. */
-const CHECK_MS = 500;
 
 interface Watched {
   readonly environment: Environment;
@@ -25,15 +21,7 @@ type Apply = (reloaded: Pick<Settings["http"], "routes"> & Pick<Settings, "webho
 export function watchSettingsFile(watched: Watched, apply: Apply): () => void {
   const path = trimInput(watched.environment.ONCEWARD_CONFIG ?? "");
   if (path === "") return () => {};
-  let loaded = fileVersion(path);
-  let previous = loaded;
-  return runEvery(CHECK_MS, () => {
-    const version = fileVersion(path);
-    // A half-written file can be valid and lack its webhooks, so wait until it stops changing.
-    const isStable = version === previous;
-    previous = version;
-    if (!isStable || version === loaded) return;
-    loaded = version;
+  return watchFiles([path], () => {
     reload(watched, path, apply).catch((error: unknown) => {
       watched.logger.error(
         { path, err: error },

@@ -97,7 +97,7 @@ interface BeginCall extends Pick<AttemptRequest, "oldAddress"> {
 async function askBegin(deps: ServiceDeps, begin: BeginCall, forMs: number): Promise<CallResult<BeginResponse>> {
   const store = begin.oldAddress === undefined ? deps.store : withOldAddress(deps.store, begin.oldAddress);
   const rpc: Rpc<BeginRequest__Output, BeginResponse> = {
-    priority: RPC.Begin.priority,
+    ...RPC.Begin,
     run: (_, request, caller) => RPC.Begin.run(deps, request, caller, store),
   };
   return untilAnswered(() => call(deps, ["Begin", rpc], begin), { forMs, stopping: deps.stopping });

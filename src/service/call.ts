@@ -1,6 +1,8 @@
 /** The way of every call through the process, whatever protocol it came by. */
 import { invalidUtf8Fields } from "../api/invalid-utf8.ts";
 import { invalidArgument, OncewardError } from "../base/errors.ts";
+import type { Role } from "../config/access/grant.ts";
+import type { Scope } from "./access/scope.ts";
 import type { CallPriority } from "./admission.ts";
 import { learnFrom, resultsFor } from "./answer-bytes.ts";
 import type { AnswerRoom } from "./answer-memory.ts";
@@ -14,6 +16,9 @@ type RpcHandler<Request, Response> = (deps: ServiceDeps, request: Request, calle
 
 export interface Rpc<Request, Response> {
   readonly priority: CallPriority;
+  /** The lowest role that may call it. */
+  readonly role: Role;
+  readonly scope: Scope<Request>;
   readonly run: RpcHandler<Request, Response>;
 }
 
@@ -37,8 +42,8 @@ export interface IncomingCall<Request, Response> {
 export type CallResult<Response> = { readonly response: Response } | { readonly error: ErrorStatus };
 
 /**
- * Runs one call: checks its text, takes a place among the calls in flight, times and traces it. Never rejects: whatever
- * is thrown becomes the status that the caller gets.
+ * Runs one call: authorizes it, checks its text, takes a place among the calls in flight, times and traces it. Never
+ * rejects: whatever is thrown becomes the status that the caller gets.
  */
 export async function runCall<Request extends object, Response>(
   deps: ServiceDeps,
@@ -66,6 +71,7 @@ async function admitted<Request extends object, Response>(
   caller: Caller,
 ): Promise<Response> {
   if (rpc === undefined) throw invalidArgument([{ field: "call", problem: "is required" }]);
+  deps.access.authorize(caller.identity, rpc.role, rpc.scope(request));
   checkUtf8(message);
   deps.admission.enter(rpc.priority);
   try {

@@ -1,5 +1,8 @@
+import type { Identity } from "./access/identity.ts";
+
 /** The caller of one RPC, as far as the protocol it came by knows it. */
 export interface Caller {
+  readonly identity: Identity;
   /** Milliseconds left until the caller's deadline; Infinity = it gave none. */
   readonly timeLeft: () => number;
   /** Aborted when the caller is gone, or the process stops. Made on first use: few calls wait. */

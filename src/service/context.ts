@@ -7,6 +7,7 @@ import type { Retention } from "../domain/record.ts";
 import type { IdempotencyStore, LeaseStore } from "../store/port.ts";
 import type { Logger } from "../telemetry/logger.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
+import type { Access } from "./access/access.ts";
 import type { CensusJob } from "./admin/census.ts";
 import type { Admission } from "./admission.ts";
 import type { AnswerMemory } from "./answer-memory.ts";
@@ -23,6 +24,7 @@ export interface ServiceDeps extends Telemetry {
   readonly random: Random;
   readonly waiting: Waiters;
   readonly logger: Logger;
+  readonly access: Access;
   readonly admission: Admission;
   readonly answers: AnswerMemory;
   readonly census: CensusJob;

@@ -3,6 +3,7 @@ import type { Result__Output } from "../api/gen/onceward/v1/Result.ts";
 import { invalidArgument, type Violation } from "../base/errors.ts";
 import {
   CONTENT_TYPE_BYTES_MAX,
+  DEFAULT_NAMESPACE,
   KEY_BYTES_MAX,
   METADATA_BYTES_MAX,
   OPERATION_BYTES_MAX,
@@ -30,7 +31,6 @@ const CONTENT_TYPE: Bounds = { min: 0, max: CONTENT_TYPE_BYTES_MAX };
 const REFERENCE: Bounds = { min: 0, max: REFERENCE_BYTES_MAX };
 const METADATA: Bounds = { min: 0, max: METADATA_BYTES_MAX };
 
-const DEFAULT_NAMESPACE = "default";
 const NOWHERE: RecordAddress = { namespace: DEFAULT_NAMESPACE, operation: "", stream: "", key: "" };
 
 /** Reads the fields of one request, and collects everything that is wrong with them before anybody acts on them. */

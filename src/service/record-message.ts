@@ -26,6 +26,8 @@ export interface RecordView {
   readonly checkpoint?: boolean;
   /** For whoever may settle the record: who lost the race for an attempt must not learn its token. */
   readonly token?: boolean;
+  /** For the role `observer`: the result and the checkpoint are described, but their content is left out. */
+  readonly redacted?: boolean;
 }
 
 const STATE = {
@@ -56,19 +58,19 @@ export function recordMessage(record: StoredRecord, now: EpochMs, view: RecordVi
     finishedAt: finished === undefined ? null : timestamp(finished.finishedAt),
     expiresAt: timestamp(record.expiresAt),
     owner: record.owner,
-    checkpoint: view.checkpoint === true && "checkpoint" in record ? checkpointMessage(record.checkpoint) : null,
+    checkpoint: view.checkpoint === true && "checkpoint" in record ? checkpointShown(record.checkpoint, view) : null,
     lastError: record.lastError,
     duplicates: record.duplicates,
     traceparent: record.traceparent,
-    resultOmitted: finished !== undefined && isBodyOmitted(finished, now),
+    resultOmitted: finished !== undefined && isBodyOmitted(finished, now, view),
     leaseUntil: record.state === "in_progress" ? timestamp(record.leaseUntil) : null,
     fencingToken: view.token === true ? String(record.token) : 0,
   };
 }
 
-export function isBodyOmitted(record: FinishedRecord, now: EpochMs): boolean {
+export function isBodyOmitted(record: FinishedRecord, now: EpochMs, { redacted }: RecordView = {}): boolean {
   const result = resultAt(record, now);
-  return result !== undefined && result.body === undefined && result.bodySize > 0;
+  return result !== undefined && (result.body === undefined || redacted === true) && result.bodySize > 0;
 }
 
 export function attemptMessage(outcome: BeginOutcome & { kind: "started" }): Attempt {
@@ -99,8 +101,20 @@ function checkpointMessage(checkpoint: Checkpoint | undefined): CheckpointMessag
   return { name, step: String(step), data, savedAt: timestamp(savedAt) };
 }
 
+function checkpointShown(checkpoint: Checkpoint | undefined, { redacted }: RecordView): CheckpointMessage | null {
+  const message = checkpointMessage(checkpoint);
+  return redacted === true && message !== null ? { ...message, data: Buffer.alloc(0) } : message;
+}
+
+/** What is left out is listed, so that it is not mistaken for an empty result. */
+function redactedResult({ contentType, bodySize, metadata, reference, omitted }: StoredResult): ResultMessage {
+  const present = { body: bodySize > 0, reference: reference !== "", metadata: [...metadata].length > 0 };
+  const hidden = Object.entries(present).flatMap(([field, isPresent]) => (isPresent ? [field] : []));
+  return { contentType, bodySize, omitted: [...hidden, ...omitted] };
+}
+
 function resultShown(result: StoredResult | undefined, view: RecordView): ResultMessage | null {
-  if (view.result === true) return result === undefined ? {} : resultMessage(result);
+  if (view.result === true) return result === undefined ? {} : (view.redacted ? redactedResult : resultMessage)(result);
   if (view.omitted !== true || result === undefined || result.omitted.length === 0) return null;
   return { omitted: omittedFrom(result) };
 }

@@ -1,4 +1,6 @@
-/** Every RPC of `proto/`, by service and name: what it does, and whether it goes first when the process is busy. */
+/** Every RPC of `proto/`, by service and name: its priority under load, who may call it, and what it does. */
+import type { Role } from "../config/access/grant.ts";
+import { byAddress, byNamespace, inHandler } from "./access/scope.ts";
 import { forget } from "./admin/forget.ts";
 import { getServerInfo } from "./admin/get-server-info.ts";
 import { getStats } from "./admin/get-stats.ts";
@@ -25,41 +27,44 @@ import { resetSequence } from "./sequence/reset.ts";
 import { skipSequence } from "./sequence/skip.ts";
 
 /** A stream of messages. Each protocol has its own way with one; what the messages mean is in the RPC's file. */
-export const STREAM = "stream";
+export interface StreamRpc {
+  readonly stream: true;
+  readonly role: Role;
+}
 
 export const RPCS = {
   IdempotencyService: {
-    Begin: { priority: "normal", run: begin },
-    BeginBatch: { priority: "normal", run: beginBatch },
-    Get: { priority: "normal", run: get },
-    Complete: { priority: "high", run: complete },
-    CompleteBatch: { priority: "high", run: completeBatch },
-    Renew: { priority: "high", run: renew },
-    Checkpoint: { priority: "high", run: checkpoint },
-    Release: { priority: "high", run: release },
-    Session: STREAM,
+    Begin: { priority: "normal", role: "caller", scope: byAddress, run: begin },
+    BeginBatch: { priority: "normal", role: "caller", scope: inHandler, run: beginBatch },
+    Get: { priority: "normal", role: "observer", scope: byAddress, run: get },
+    Complete: { priority: "high", role: "caller", scope: byAddress, run: complete },
+    CompleteBatch: { priority: "high", role: "caller", scope: inHandler, run: completeBatch },
+    Renew: { priority: "high", role: "caller", scope: byAddress, run: renew },
+    Checkpoint: { priority: "high", role: "caller", scope: byAddress, run: checkpoint },
+    Release: { priority: "high", role: "caller", scope: byAddress, run: release },
+    Session: { stream: true, role: "caller" },
   },
   SequenceService: {
-    Advance: { priority: "normal", run: advanceSequence },
-    Get: { priority: "normal", run: getSequence },
-    Reset: { priority: "normal", run: resetSequence },
-    Skip: { priority: "normal", run: skipSequence },
+    Advance: { priority: "normal", role: "caller", scope: byNamespace, run: advanceSequence },
+    Get: { priority: "normal", role: "observer", scope: byNamespace, run: getSequence },
+    Reset: { priority: "normal", role: "operator", scope: byNamespace, run: resetSequence },
+    Skip: { priority: "normal", role: "operator", scope: byNamespace, run: skipSequence },
   },
   LeaseService: {
-    Acquire: { priority: "normal", run: acquireLease },
-    Renew: { priority: "high", run: renewLease },
-    Release: { priority: "high", run: releaseLease },
-    KeepAlive: STREAM,
-    Inspect: { priority: "normal", run: inspectLease },
-    List: { priority: "normal", run: listLeases },
-    ForceRelease: { priority: "normal", run: forceReleaseLease },
-    CheckFence: { priority: "normal", run: checkFence },
+    Acquire: { priority: "normal", role: "caller", scope: byNamespace, run: acquireLease },
+    Renew: { priority: "high", role: "caller", scope: byNamespace, run: renewLease },
+    Release: { priority: "high", role: "caller", scope: byNamespace, run: releaseLease },
+    KeepAlive: { stream: true, role: "caller" },
+    Inspect: { priority: "normal", role: "observer", scope: byNamespace, run: inspectLease },
+    List: { priority: "normal", role: "observer", scope: byNamespace, run: listLeases },
+    ForceRelease: { priority: "normal", role: "operator", scope: byNamespace, run: forceReleaseLease },
+    CheckFence: { priority: "normal", role: "observer", scope: byNamespace, run: checkFence },
   },
   AdminService: {
-    ListRecords: { priority: "normal", run: listRecords },
-    Resolve: { priority: "normal", run: resolve },
-    Forget: { priority: "normal", run: forget },
-    GetServerInfo: { priority: "normal", run: getServerInfo },
-    GetStats: { priority: "normal", run: getStats },
+    ListRecords: { priority: "normal", role: "observer", scope: byNamespace, run: listRecords },
+    Resolve: { priority: "normal", role: "operator", scope: byAddress, run: resolve },
+    Forget: { priority: "normal", role: "operator", scope: byAddress, run: forget },
+    GetServerInfo: { priority: "normal", role: "observer", scope: inHandler, run: getServerInfo },
+    GetStats: { priority: "normal", role: "observer", scope: inHandler, run: getStats },
   },
 } as const;

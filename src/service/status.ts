@@ -32,9 +32,11 @@ function statusMessage(text: string): string {
 /** Numbers of the statuses, as gRPC and `google.rpc.Code` have them. */
 const STATUS_CODE = {
   INVALID_ARGUMENT: 3,
+  PERMISSION_DENIED: 7,
   RESOURCE_EXHAUSTED: 8,
   INTERNAL: 13,
   UNAVAILABLE: 14,
+  UNAUTHENTICATED: 16,
 } as const satisfies Record<(typeof ERRORS)[ErrorCode]["status"], number>;
 
 /** What a caller gets in place of an answer: `google.rpc.Status`, and what protocols need beside it. */

@@ -3,6 +3,7 @@
  * alerts and `docs/metrics.md`. Names and units are OpenTelemetry's. A key, owner, stream or fingerprint is never an
  * attribute. A namespace is the only attribute that callers choose, and only the first hundred are named.
  */
+import { ACCESS_ATTRIBUTES, ACCESS_METRICS } from "./access.ts";
 import { INBOX_ATTRIBUTES, INBOX_METRICS } from "./inbox-metrics.ts";
 import { PROCESS_METRICS } from "./process-metrics.ts";
 
@@ -43,6 +44,7 @@ export const ATTRIBUTES = {
   "onceward.webhook.path": "The webhook's path, as configured in the settings file.",
   "onceward.webhook.result": "Result of the delivery, see below.",
   ...INBOX_ATTRIBUTES,
+  ...ACCESS_ATTRIBUTES,
   "onceward.warning": "Code of a warning about the store or its configuration.",
   "onceward.store": "Kind of the store: `embedded` or `redis`.",
   "onceward.version": "Version of onceward.",
@@ -261,6 +263,7 @@ export const METRICS = {
     attributes: [],
   },
   ...INBOX_METRICS,
+  ...ACCESS_METRICS,
   ...PROCESS_METRICS,
 } as const satisfies Record<string, Metric>;
 

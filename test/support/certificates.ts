@@ -1,11 +1,25 @@
 /** Certificates of a test's own, made anew by each: the few fields of X.509 that TLS looks at, in DER. */
 import { createSign, generateKeyPairSync, type KeyObject } from "node:crypto";
+import { isIPv4 } from "node:net";
 
 export interface Identity {
   /** PEM. */
   readonly certificate: string;
   /** PEM. */
   readonly privateKey: string;
+}
+
+interface Issued {
+  /** Alternative names: DNS names, URIs or IPv4 addresses. By default the subject. */
+  readonly names?: readonly string[];
+  /** By default the end of 2049. */
+  readonly notAfter?: Date;
+}
+
+export interface Authority extends Identity {
+  issue(subject: string, options?: Issued): Identity;
+  /** A CA signed by this one. */
+  intermediate(name: string): Authority;
 }
 
 interface Signer extends Identity {
@@ -20,37 +34,51 @@ const BIT_STRING = 0x03;
 const OCTET_STRING = 0x04;
 const OID = 0x06;
 const UTF8 = 0x0c;
-const TIME = 0x18;
+const UTC_TIME = 0x17;
+const DNS_NAME = 0x82;
+const URI_NAME = 0x86;
+const IP_NAME = 0x87;
 const BOOLEAN_TRUE = Buffer.from([0x01, 0x01, 0xff]);
 
 function der(tag: number, ...parts: readonly Buffer[]): Buffer {
   const content = Buffer.concat(parts);
-  const long = content.length > 127;
-  const length = long ? [0x82, content.length >> 8, content.length & 255] : [content.length];
+  const size = content.length;
+  const length = size > 255 ? [0x82, size >> 8, size & 255] : size > 127 ? [0x81, size] : [size];
   return Buffer.concat([Buffer.from([tag, ...length]), content]);
 }
 
 const oid = (hex: string) => der(OID, Buffer.from(hex, "hex"));
 const ECDSA_SHA256 = der(SEQUENCE, oid("2a8648ce3d040302"));
 const nameOf = (name: string) => der(SEQUENCE, der(SET, der(SEQUENCE, oid("550403"), der(UTF8, Buffer.from(name)))));
-const VALIDITY = der(SEQUENCE, der(TIME, Buffer.from("20200101000000Z")), der(TIME, Buffer.from("21200101000000Z")));
+const timeOf = (date: Date) => der(UTC_TIME, Buffer.from(`${date.toISOString().replace(/\D/g, "").slice(2, 14)}Z`));
 const extension = (id: string, value: Buffer, critical = false) =>
   der(SEQUENCE, oid(id), ...(critical ? [BOOLEAN_TRUE] : []), der(OCTET_STRING, value));
 
 let serial = 0;
 
-function sign(name: string, by: Signer | undefined): Signer {
+function alternativeName(name: string): Buffer {
+  if (isIPv4(name)) return der(IP_NAME, Buffer.from(name.split(".").map(Number)));
+  return der(name.includes("://") ? URI_NAME : DNS_NAME, Buffer.from(name));
+}
+
+/** Without `names` the certificate is a CA's. */
+function sign(name: string, by: Signer | undefined, { names, notAfter = new Date("2049-12-31") }: Issued): Signer {
   const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });
   serial += 1;
   const own =
-    by === undefined
+    names === undefined
       ? extension("551d13", der(SEQUENCE, BOOLEAN_TRUE), true) // a CA
-      : extension("551d11", der(SEQUENCE, der(0x82, Buffer.from(name)))); // its host's name
+      : extension("551d11", der(SEQUENCE, ...names.map(alternativeName)));
   const body = der(
     SEQUENCE,
     der(0xa0, der(INTEGER, Buffer.from([2]))),
     der(INTEGER, Buffer.from([1, serial >> 8, serial & 255])),
-    ...[ECDSA_SHA256, nameOf(by?.name ?? name), VALIDITY, nameOf(name)],
+    ...[
+      ECDSA_SHA256,
+      nameOf(by?.name ?? name),
+      der(SEQUENCE, timeOf(new Date("2020-01-01")), timeOf(notAfter)),
+      nameOf(name),
+    ],
     publicKey.export({ type: "spki", format: "der" }),
     der(0xa3, der(SEQUENCE, own)),
   );
@@ -58,7 +86,7 @@ function sign(name: string, by: Signer | undefined): Signer {
     .update(body)
     .sign(by?.key ?? privateKey);
   const whole = der(SEQUENCE, body, ECDSA_SHA256, der(BIT_STRING, Buffer.from([0]), signature));
-  const lines = whole.toString("base64").replace(/.{64}/g, "$&\n");
+  const lines = whole.toString("base64").replace(/.{64}(?=.)/g, "$&\n");
   return {
     certificate: `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`,
     privateKey: privateKey.export({ type: "pkcs8", format: "pem" }).toString(),
@@ -66,8 +94,16 @@ function sign(name: string, by: Signer | undefined): Signer {
   };
 }
 
-/** A CA, and what it signs: a certificate for one host. */
-export function authority(name: string): Identity & { readonly issue: (host: string) => Identity } {
-  const own = sign(name, undefined);
-  return { certificate: own.certificate, privateKey: own.privateKey, issue: (host) => sign(host, own) };
+/** A self-signed CA. */
+export function authority(name: string): Authority {
+  return authorityOf(sign(name, undefined, {}));
+}
+
+function authorityOf(own: Signer): Authority {
+  return {
+    certificate: own.certificate,
+    privateKey: own.privateKey,
+    issue: (subject, options) => sign(subject, own, { names: [subject], ...options }),
+    intermediate: (name) => authorityOf(sign(name, own, {})),
+  };
 }

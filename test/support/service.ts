@@ -6,6 +6,7 @@ import { compose } from "../../src/app/compose.ts";
 import { uniqueId } from "../../src/base/random.ts";
 import { type Environment, loadSettings } from "../../src/config/load.ts";
 import type { Policies } from "../../src/config/settings.ts";
+import { ANYONE } from "../../src/service/access/identity.ts";
 import type { Caller } from "../../src/service/caller.ts";
 import type { IdempotencyStore, LeaseStore } from "../../src/store/port.ts";
 import { RecordLeases } from "../../src/store/record-leases.ts";
@@ -34,7 +35,7 @@ export function serviceOver(store: IdempotencyStore, given: Given = {}) {
 
 /** A caller without a deadline who stays, unless the test says otherwise. */
 export function caller({ timeLeft = Number.POSITIVE_INFINITY, signal = new AbortController().signal } = {}): Caller {
-  return { timeLeft: () => timeLeft, signal: () => signal, traceparent: "", tracestate: () => "" };
+  return { identity: ANYONE, timeLeft: () => timeLeft, signal: () => signal, traceparent: "", tracestate: () => "" };
 }
 
 type Services = ReturnType<typeof protos>["onceward"]["v1"];

@@ -1,6 +1,6 @@
 import { Metadata } from "@grpc/grpc-js";
 import { describe, expect, it } from "vitest";
-import { callerOf } from "../../src/server/grpc/caller.ts";
+import { callerOf, type GrpcDeps } from "../../src/server/grpc/caller.ts";
 import { readTraceparent } from "../../src/telemetry/traceparent.ts";
 
 const IDS = "0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331";
@@ -38,7 +38,14 @@ describe("the trace context of a caller", () => {
   it("comes with the metadata of a call", () => {
     const metadata = new Metadata();
     metadata.set("traceparent", `01-${IDS}-01`);
-    const call = { metadata, getDeadline: () => Number.POSITIVE_INFINITY, on: () => {}, cancelled: false };
-    expect(callerOf(call, new AbortController().signal).traceparent).toBe(`00-${IDS}-01`);
+    const call = {
+      metadata,
+      getDeadline: () => Number.POSITIVE_INFINITY,
+      on: () => {},
+      cancelled: false,
+      getPeer: () => "",
+    };
+    const deps = { access: { isEnforced: false } } as GrpcDeps; // nothing else is read
+    expect(callerOf(call, deps).traceparent).toBe(`00-${IDS}-01`);
   });
 });

@@ -4,6 +4,7 @@ import type { MessageTypeDefinition } from '@grpc/proto-loader';
 import type { Timestamp as _google_protobuf_Timestamp, Timestamp__Output as _google_protobuf_Timestamp__Output } from './google/protobuf/Timestamp.ts';
 import type { AdminServiceClient as _onceward_v1_AdminServiceClient, AdminServiceDefinition as _onceward_v1_AdminServiceDefinition } from './onceward/v1/AdminService.ts';
 import type { Attempt as _onceward_v1_Attempt, Attempt__Output as _onceward_v1_Attempt__Output } from './onceward/v1/Attempt.ts';
+import type { CallerInfo as _onceward_v1_CallerInfo, CallerInfo__Output as _onceward_v1_CallerInfo__Output } from './onceward/v1/CallerInfo.ts';
 import type { Checkpoint as _onceward_v1_Checkpoint, Checkpoint__Output as _onceward_v1_Checkpoint__Output } from './onceward/v1/Checkpoint.ts';
 import type { Defaults as _onceward_v1_Defaults, Defaults__Output as _onceward_v1_Defaults__Output } from './onceward/v1/Defaults.ts';
 import type { Fingerprint as _onceward_v1_Fingerprint, Fingerprint__Output as _onceward_v1_Fingerprint__Output } from './onceward/v1/Fingerprint.ts';
@@ -48,6 +49,7 @@ export interface ProtoGrpcType {
     v1: {
       AdminService: SubtypeConstructor<typeof grpc.Client, _onceward_v1_AdminServiceClient> & { service: _onceward_v1_AdminServiceDefinition }
       Attempt: MessageTypeDefinition<_onceward_v1_Attempt, _onceward_v1_Attempt__Output>
+      CallerInfo: MessageTypeDefinition<_onceward_v1_CallerInfo, _onceward_v1_CallerInfo__Output>
       Checkpoint: MessageTypeDefinition<_onceward_v1_Checkpoint, _onceward_v1_Checkpoint__Output>
       Defaults: MessageTypeDefinition<_onceward_v1_Defaults, _onceward_v1_Defaults__Output>
       Fingerprint: MessageTypeDefinition<_onceward_v1_Fingerprint, _onceward_v1_Fingerprint__Output>

@@ -167,6 +167,11 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":5,"name":"expectedSequence","type":"uint64"},
     {"number":6,"name":"streamEpoch","type":"uint64"},
   ],
+  "onceward.v1.CallerInfo": [
+    {"number":1,"name":"name","type":"string"},
+    {"number":2,"name":"role","type":"string"},
+    {"number":3,"name":"namespaces","type":"string","is":"repeated"},
+  ],
   "onceward.v1.CheckFenceRequest": [
     {"number":1,"name":"namespace","type":"string"},
     {"number":2,"name":"resource","type":"string"},
@@ -350,6 +355,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":7,"name":"warnings","type":"onceward.v1.Warning","is":"repeated"},
     {"number":8,"name":"gapWindows","type":"onceward.v1.GapWindow","is":"repeated"},
     {"number":9,"name":"leases","type":"onceward.v1.LeaseInfo"},
+    {"number":10,"name":"caller","type":"onceward.v1.CallerInfo"},
   ],
   "onceward.v1.GetStatsRequest": [
   ],

@@ -2,6 +2,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { BeginResponse } from "../../api/gen/onceward/v1/BeginResponse.ts";
 import { type HttpRoute, showField } from "../../config/http-routes.ts";
+import { httpCaller } from "../../server/http/rpc-caller.ts";
+import { INTERNAL } from "../../service/access/identity.ts";
 import { bytesIn } from "../../service/answer-bytes.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { type ThrottledWarn, throttledWarnings } from "../../telemetry/throttled-warnings.ts";
@@ -12,7 +14,6 @@ import { valuesOf } from "../http/headers.ts";
 import type { Problem } from "../http/problem.ts";
 import type { Upstream } from "../http/upstream.ts";
 import { beginRequest } from "./begin.ts";
-import { httpCaller } from "./caller.ts";
 import { carryOut, type Exchange, type ServiceTools } from "./carry-out.ts";
 import { jsonFingerprint, RequestDigest } from "./fingerprint.ts";
 import { keyInBody, keyInHeader } from "./key.ts";
@@ -70,7 +71,7 @@ async function serveRoute(tools: GuardTools, exchange: Exchange, route: HttpRout
     if (typeof key === "object") return refuse(exchange, key);
     if ("detail" in scope) return refuse(exchange, scope);
     const fingerprint = route.preset === "acp" ? jsonFingerprint(request, body) : digest.fingerprint();
-    const caller = httpCaller(exchange, deps.stopping);
+    const caller = httpCaller(exchange, { identity: INTERNAL, stopping: deps.stopping });
     const begun = await beginRequest(deps, { request, route, scope, key, fingerprint }, caller);
     if ("error" in begun) refuse(exchange, problemOfError(begun.error));
     else if (begun.attempt !== undefined) await carryOut(tools, exchange, { route, body, attempt: begun.attempt });

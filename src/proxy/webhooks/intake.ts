@@ -2,7 +2,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { sha256 } from "../../base/sha256.ts";
 import { type WebhookSettings, webhookBodyMax } from "../../config/webhooks.ts";
-import { httpCallerOf } from "../../server/http/rpc-caller.ts";
+import { httpCaller } from "../../server/http/rpc-caller.ts";
+import { INTERNAL } from "../../service/access/identity.ts";
 import type { BeginResult, GuardedAttempt } from "../../service/attempt.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import type { ThrottledWarn } from "../../telemetry/throttled-warnings.ts";
@@ -98,7 +99,7 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
     return status === undefined ? "failed" : "unrecorded";
   }
   if (event.kind !== "event") return refuse(deps, read, event);
-  const caller = httpCallerOf({ request, response }, { timeoutMs: undefined, stopping: deps.stopping });
+  const caller = httpCaller({ request, response }, { identity: INTERNAL, stopping: deps.stopping });
   const begun = await beginInTurn(deps, { webhook, event, waiters }, caller);
   if ("error" in begun) {
     const detail = "The store is unavailable, so the event was not delivered. Retry later.";

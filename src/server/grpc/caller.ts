@@ -1,25 +1,44 @@
 import type * as grpc from "@grpc/grpc-js";
 import { systemClock } from "../../base/clock.ts";
+import type { PeerCertificate } from "../../service/access/authenticate.ts";
+import { ANYONE, type Identity } from "../../service/access/identity.ts";
 import type { Caller } from "../../service/caller.ts";
+import type { ServiceDeps } from "../../service/context.ts";
 import { readTraceparent } from "../../telemetry/traceparent.ts";
 
 interface ServerCall {
   readonly metadata: grpc.Metadata;
+  getPeer(): string;
   getDeadline(): grpc.Deadline;
   on(event: "cancelled", listener: () => void): unknown;
   readonly cancelled: boolean;
 }
 
+export interface GrpcDeps extends ServiceDeps {
+  /** The client certificate of a connection, by the call's `getPeer`. */
+  readonly certificateOf: (peer: string) => PeerCertificate | undefined;
+}
+
+/** Checks the call's credential against the current access file. */
+export function identityOf(call: ServerCall, { access, certificateOf }: GrpcDeps): Identity {
+  if (!access.isEnforced) return ANYONE;
+  return access.identify({
+    authorization: () => call.metadata.get("authorization")[0]?.toString(),
+    certificate: () => certificateOf(call.getPeer()),
+  });
+}
+
 /** Describes the caller by gRPC's metadata, deadline and cancellation. */
-export function callerOf(call: ServerCall, stopping: AbortSignal): Caller {
+export function callerOf(call: ServerCall, deps: GrpcDeps): Caller {
   const [given] = call.metadata.get("traceparent");
   let signal: AbortSignal | undefined;
   return {
+    identity: identityOf(call, deps),
     traceparent: readTraceparent(given?.toString()),
     tracestate: () => call.metadata.get("tracestate").join(),
     timeLeft: () => Number(call.getDeadline()) - systemClock.now(),
     signal: () => {
-      signal ??= AbortSignal.any([cancellationOf(call), stopping]);
+      signal ??= AbortSignal.any([cancellationOf(call), deps.stopping]);
       return signal;
     },
   };

@@ -6,12 +6,12 @@ import { OncewardError } from "../../base/errors.ts";
 import { durationMs } from "../../base/units.ts";
 import { checkUtf8 } from "../../service/call.ts";
 import { endSpan, startSpan } from "../../service/call-span.ts";
-import type { ServiceDeps } from "../../service/context.ts";
 import { LeaseHeartbeat, type LeaseUpdate } from "../../service/heartbeat.ts";
 import { keepAliveResponse, readKeepAlive, readNextKeepAlive } from "../../service/lease/keep-alive.ts";
+import { RPCS } from "../../service/rpcs.ts";
 import { toErrorStatus } from "../../service/status.ts";
 import type { Span } from "../../telemetry/tracing.ts";
-import { callerOf } from "./caller.ts";
+import { callerOf, type GrpcDeps, identityOf } from "./caller.ts";
 import { toServiceError } from "./status.ts";
 
 type Call = grpc.ServerDuplexStream<KeepAliveRequest__Output, KeepAliveResponse>;
@@ -21,17 +21,20 @@ type Call = grpc.ServerDuplexStream<KeepAliveRequest__Output, KeepAliveResponse>
  * gets the latest of them once it does.
  */
 export function serveKeepAlive(
-  deps: ServiceDeps,
+  deps: GrpcDeps,
 ): grpc.handleBidiStreamingCall<KeepAliveRequest__Output, KeepAliveResponse> {
   return (call) => {
     const out = new Outlet(call);
-    const span = deps.tracing.active ? startSpan(deps, call.getPath(), callerOf(call, deps.stopping)) : undefined;
+    const span = deps.tracing.active ? startSpan(deps, call.getPath(), callerOf(call, deps)) : undefined;
     let heartbeat: LeaseHeartbeat | undefined;
     let over = false;
+    let namespace: string | undefined;
+    const authorize = () => deps.access.authorize(identityOf(call, deps), RPCS.LeaseService.KeepAlive.role, namespace);
     const close = (endOf = (open: Span) => open.end()) => {
       if (!over && span !== undefined) endOf(span);
       over = true;
       heartbeat?.close();
+      stopWatching?.();
       deps.stopping.removeEventListener("abort", stop);
     };
     const fail = (error: unknown) => {
@@ -45,21 +48,26 @@ export function serveKeepAlive(
       const why = "the sidecar is stopping: the lease is no longer renewed and will expire";
       fail(new OncewardError("SHUTTING_DOWN", why));
     };
-    call.on("data", (request: KeepAliveRequest__Output) => {
-      // What was under way when the stream ended.
-      if (over) return;
+    const guarded = (work: () => void) => {
       try {
-        checkUtf8(request);
-        if (heartbeat !== undefined) return heartbeat.renewNow(readNextKeepAlive(deps, request));
-        heartbeat = new LeaseHeartbeat(deps, readKeepAlive(deps, request), {
-          report: (update) => out.send(update),
-          fail,
-        });
-        heartbeat.start();
+        if (!over) work();
       } catch (error) {
         fail(error);
       }
-    });
+    };
+    const stopWatching = deps.access.files?.onChange(() => guarded(authorize));
+    const receive = (request: KeepAliveRequest__Output) => {
+      checkUtf8(request);
+      if (heartbeat !== undefined) return heartbeat.renewNow(readNextKeepAlive(deps, request));
+      namespace = request.namespace;
+      authorize();
+      heartbeat = new LeaseHeartbeat(deps, readKeepAlive(deps, request), {
+        report: (update) => out.send(update),
+        fail,
+      });
+      heartbeat.start();
+    };
+    call.on("data", (request: KeepAliveRequest__Output) => guarded(() => receive(request)));
     call.on("error", (error) => deps.logger.debug({ err: error }, "a KeepAlive was aborted"));
     call.on("cancelled", () => close());
     call.on("close", () => close());
@@ -69,6 +77,7 @@ export function serveKeepAlive(
     });
     if (deps.stopping.aborted) stop();
     else deps.stopping.addEventListener("abort", stop, { once: true });
+    guarded(authorize);
   };
 }
 

@@ -8,8 +8,10 @@ import { runAfter } from "../../base/wait.ts";
 import { variableName } from "../../config/load.ts";
 import type { Rpc } from "../../service/call.ts";
 import type { ServiceDeps } from "../../service/context.ts";
-import { RPCS, STREAM } from "../../service/rpcs.ts";
+import { RPCS, type StreamRpc } from "../../service/rpcs.ts";
 import { openListener } from "../listen.ts";
+import { usesTls } from "../tls/listener.ts";
+import type { GrpcDeps } from "./caller.ts";
 import { serveHealth } from "./health.ts";
 import { useHighChurnTables } from "./http2-stream-tables.ts";
 import { serveKeepAlive } from "./keep-alive.ts";
@@ -18,6 +20,7 @@ import { grpcMethods } from "./methods.ts";
 import { pingWhileClosing } from "./ping-while-closing.ts";
 import { addReflection } from "./reflection.ts";
 import { serveSession } from "./session.ts";
+import { tlsListenerFor } from "./tls.ts";
 import { serveUnary } from "./unary.ts";
 
 /**
@@ -47,11 +50,14 @@ export async function startGrpcServer(deps: ServiceDeps, listen: string): Promis
     // Without a time of grace: what runs on a connection then may take as long as it likes.
     ...(ageMax > 0 && { "grpc.max_connection_age_ms": ageMax }),
   });
-  for (const service of Object.keys(SERVICES)) addService(server, deps, service as keyof typeof SERVICES);
+  const tls = usesTls(deps.access, listen) ? tlsListenerFor(server, deps.access) : undefined;
+  const grpcDeps: GrpcDeps = { ...deps, certificateOf: (peer) => tls?.certificateOf(peer) };
+  for (const service of Object.keys(SERVICES)) addService(server, grpcDeps, service as keyof typeof SERVICES);
   const health = serveHealth(server, deps);
   addReflection(server, deps.stopping);
   const wanted = { listen, setting: variableName("listen") };
-  const address = await openListener(wanted, (attainable) => bind(server, attainable)).catch((error: unknown) => {
+  const listening = tls?.listen(wanted) ?? openListener(wanted, (attainable) => bind(server, attainable));
+  const address = await listening.catch((error: unknown) => {
     health.stop();
     throw error;
   });
@@ -63,14 +69,14 @@ export async function startGrpcServer(deps: ServiceDeps, listen: string): Promis
     announceStop: () => health.stop(),
     async stop(drainMs) {
       health.stop();
-      await shutDown(server, drainMs);
+      await Promise.all([shutDown(server, drainMs), tls?.close(drainMs)]);
     },
   };
 }
 
 /** An RPC of one request and one answer, or a stream: the type that its row in {@link RPCS} has to have. */
 type RowOf<Handler> =
-  Handler extends grpc.handleUnaryCall<infer Request, infer Response> ? Rpc<Request, Response> : typeof STREAM;
+  Handler extends grpc.handleUnaryCall<infer Request, infer Response> ? Rpc<Request, Response> : StreamRpc;
 /** The generated handlers of a service, without the index signature that grpc-js wants. */
 type Rows<Handlers> = {
   readonly [Name in keyof Handlers as string extends Name ? never : Name]: RowOf<Handlers[Name]>;
@@ -84,12 +90,12 @@ const SERVICES: {
   readonly AdminService: Rows<AdminServiceHandlers>;
 } = RPCS;
 
-function addService(server: grpc.Server, deps: ServiceDeps, service: keyof typeof SERVICES): void {
+function addService(server: grpc.Server, deps: GrpcDeps, service: keyof typeof SERVICES): void {
   const streams: grpc.UntypedServiceImplementation = { Session: serveSession(deps), KeepAlive: serveKeepAlive(deps) };
   const handlers: grpc.UntypedServiceImplementation = {};
-  const rows = SERVICES[service] as Readonly<Record<string, Rpc<object, object> | typeof STREAM>>;
+  const rows = SERVICES[service] as Readonly<Record<string, Rpc<object, object> | StreamRpc>>;
   for (const [name, rpc] of Object.entries(rows)) {
-    const handler = rpc === STREAM ? streams[name] : serveUnary(deps, `/onceward.v1.${service}/${name}`, rpc);
+    const handler = "stream" in rpc ? streams[name] : serveUnary(deps, `/onceward.v1.${service}/${name}`, rpc);
     if (handler === undefined) throw new Error(`nothing serves the stream ${name}`);
     handlers[name] = handler;
   }

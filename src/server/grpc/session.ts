@@ -5,10 +5,11 @@ import { OncewardError } from "../../base/errors.ts";
 import { bytesIn } from "../../service/answer-bytes.ts";
 import { StreamRoom } from "../../service/answer-memory.ts";
 import { type CallResult, runCall } from "../../service/call.ts";
+import type { Caller } from "../../service/caller.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { callWithin, sessionResponse } from "../../service/idempotency/session.ts";
 import { toErrorStatus } from "../../service/status.ts";
-import { callerOf } from "./caller.ts";
+import { callerOf, type GrpcDeps, identityOf } from "./caller.ts";
 import { toServiceError } from "./status.ts";
 
 type Call = grpc.ServerDuplexStream<SessionRequest__Output, SessionResponse>;
@@ -19,21 +20,22 @@ const OUTSTANDING_MAX = 1024;
 /**
  * Serves calls and batches on one stream, an answer each in whatever order they settle. The stream is not read while
  * too many calls run, while the caller does not take its answers or they would take too much memory, and once the
- * process stops.
+ * process stops or the credential is no longer valid.
  */
-export function serveSession(deps: ServiceDeps): grpc.handleBidiStreamingCall<SessionRequest__Output, SessionResponse> {
+export function serveSession(deps: GrpcDeps): grpc.handleBidiStreamingCall<SessionRequest__Output, SessionResponse> {
   return (call) => {
     const path = call.getPath();
-    const caller = callerOf(call, deps.stopping);
+    let caller = callerOf(call, deps);
     const room = new StreamRoom(deps.answers);
     let outstanding = 0;
     let hasEnded = false;
     let isBlocked = false;
     const isFull = () => isBlocked || outstanding >= OUTSTANDING_MAX || room.full;
+    const mustEnd = () => deps.stopping.aborted || caller.identity.rejection !== undefined;
     const goOn = () => {
       if (outstanding === 0 && hasEnded) call.end();
-      else if (outstanding === 0 && deps.stopping.aborted) breakOff(deps, call);
-      else if (!isFull() && !deps.stopping.aborted) call.resume();
+      else if (outstanding === 0 && mustEnd()) breakOff(deps, call, caller);
+      else if (!isFull() && !mustEnd()) call.resume();
     };
     const answer = (correlationId: string, part: string, result: CallResult<object>) => {
       outstanding--;
@@ -69,18 +71,24 @@ export function serveSession(deps: ServiceDeps): grpc.handleBidiStreamingCall<Se
       goOn();
     });
     deps.stopping.addEventListener("abort", stop, { once: true });
+    const stopWatching = deps.access.files?.onChange(() => {
+      if (mustEnd() || call.cancelled) return;
+      caller = { ...caller, identity: identityOf(call, deps) };
+      if (mustEnd()) stop();
+    });
     call.on("close", () => {
       deps.stopping.removeEventListener("abort", stop);
+      stopWatching?.();
       room.close();
     });
+    if (caller.identity.rejection !== undefined) stop();
   };
 }
 
 /** Ends a session that the caller has not ended: calls that are still on their way are not taken. */
-function breakOff(deps: ServiceDeps, call: Call): void {
-  const fault = new OncewardError(
-    "SHUTTING_DOWN",
-    "the sidecar is stopping: calls without a response were not accepted",
-  );
+function breakOff(deps: ServiceDeps, call: Call, { identity }: Caller): void {
+  const fault =
+    deps.access.rejectionOf(identity) ??
+    new OncewardError("SHUTTING_DOWN", "the sidecar is stopping: calls without a response were not accepted");
   call.emit("error", Object.assign(fault, toServiceError(toErrorStatus(deps, fault))));
 }

@@ -2,18 +2,18 @@ import type * as grpc from "@grpc/grpc-js";
 import { bytesIn } from "../../service/answer-bytes.ts";
 import { type Rpc, runCall } from "../../service/call.ts";
 import type { ServiceDeps } from "../../service/context.ts";
-import { callerOf } from "./caller.ts";
+import { callerOf, type GrpcDeps } from "./caller.ts";
 import { toServiceError } from "./status.ts";
 
 /** Serves an RPC of one request and one answer. `path` = `/package.Service/Method`. */
 export function serveUnary<Request extends object, Response extends object>(
-  deps: ServiceDeps,
+  deps: GrpcDeps,
   path: string,
   rpc: Rpc<Request, Response>,
 ): grpc.handleUnaryCall<Request, Response> {
   return (call, callback) => {
     const { request } = call;
-    const caller = callerOf(call, deps.stopping);
+    const caller = callerOf(call, deps);
     void runCall(deps, { path, rpc, message: request, request, room: deps.answers, caller }).then((result) => {
       if ("error" in result) return callback(toServiceError(result.error));
       holdUntilTaken(deps, call, result.response);

@@ -12,6 +12,8 @@ export interface RpcAnswer {
 /** Our errors in Connect's words. */
 const CODES = {
   INVALID_ARGUMENT: { code: "invalid_argument", status: 400 },
+  UNAUTHENTICATED: { code: "unauthenticated", status: 401 },
+  PERMISSION_DENIED: { code: "permission_denied", status: 403 },
   RESOURCE_EXHAUSTED: { code: "resource_exhausted", status: 429 },
   INTERNAL: { code: "internal", status: 500 },
   UNAVAILABLE: { code: "unavailable", status: 503 },
@@ -21,7 +23,8 @@ export function errorAnswer({ reason, message, retryAfterMs, ...status }: ErrorS
   const { code, status: httpStatus } = CODES[ERRORS[reason].status];
   const details = status.details as readonly PackedMessage[]; // the type of Any says too little
   const headers = retryAfterMs === undefined ? {} : { "retry-after": String(Math.ceil(retryAfterMs / 1000)) };
-  return jsonAnswer(httpStatus, { code, message, details: details.map(detailShown) }, headers);
+  const challenge = reason === "UNAUTHENTICATED" ? { "www-authenticate": "Bearer" } : {};
+  return jsonAnswer(httpStatus, { code, message, details: details.map(detailShown) }, { ...headers, ...challenge });
 }
 
 /** `debug` says the same as `value`, for people. */

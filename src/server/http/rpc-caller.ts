@@ -1,37 +1,39 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { monotonicMs } from "../../base/clock.ts";
+import type { Identity } from "../../service/access/identity.ts";
 import type { Caller } from "../../service/caller.ts";
 import { readTraceparent } from "../../telemetry/traceparent.ts";
 
-export interface HttpCaller extends Caller {
-  /** Aborted when nobody takes the answer any more. */
-  readonly gone: AbortSignal;
-}
-
 interface Circumstances {
-  /** How long the caller waits, ms; undefined = it does not say. */
-  readonly timeoutMs: number | undefined;
+  readonly identity: Identity;
+  /** How long the caller waits, ms; undefined = it has no deadline. */
+  readonly timeoutMs?: number | undefined;
   readonly stopping: AbortSignal;
 }
 
-/** The caller as headers tell it, and its connection. */
-export function httpCallerOf(
+/** Describes the caller of an HTTP request. Its signal is created only for calls that wait. */
+export function httpCaller(
   { request, response }: { readonly request: IncomingMessage; readonly response: ServerResponse },
-  { timeoutMs = Number.POSITIVE_INFINITY, stopping }: Circumstances,
-): HttpCaller {
+  { identity, timeoutMs = Number.POSITIVE_INFINITY, stopping }: Circumstances,
+): Caller {
+  const { traceparent, tracestate } = request.headers;
   const until = monotonicMs() + timeoutMs;
-  const gone = new AbortController();
-  // It comes after an answer, too, when nobody listens any more.
-  response.once("close", () => gone.abort());
   let signal: AbortSignal | undefined;
   return {
-    traceparent: readTraceparent(request.headers.traceparent?.toString()),
-    tracestate: () => request.headers.tracestate?.toString() ?? "",
+    identity,
+    traceparent: readTraceparent(traceparent?.toString()),
+    tracestate: () => tracestate?.toString() ?? "",
     timeLeft: () => until - monotonicMs(),
-    gone: gone.signal,
     signal: () => {
-      signal ??= AbortSignal.any([gone.signal, stopping]);
+      signal ??= AbortSignal.any([whenClosed(response), stopping]);
       return signal;
     },
   };
+}
+
+function whenClosed(response: ServerResponse): AbortSignal {
+  const gone = new AbortController();
+  if (response.closed) gone.abort();
+  else response.once("close", () => gone.abort());
+  return gone.signal;
 }

@@ -3,7 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { METHODS } from "../../api/gen/messages.ts";
 import { OncewardError } from "../../base/errors.ts";
 import type { Rpc } from "../../service/call.ts";
-import { RPCS, STREAM } from "../../service/rpcs.ts";
+import { RPCS, type StreamRpc } from "../../service/rpcs.ts";
 import { grpcMethods, type ServiceName } from "../grpc/methods.ts";
 import { readJsonMessage } from "./json-reader.ts";
 import { toJson } from "./json-writer.ts";
@@ -24,8 +24,8 @@ export interface Route {
 
 export const ROUTES: ReadonlyMap<string, Route> = new Map(
   Object.entries(RPCS).flatMap(([service, rpcs]) =>
-    Object.entries(rpcs as Readonly<Record<string, Rpc<object, object> | typeof STREAM>>).flatMap(([name, rpc]) => {
-      if (rpc === STREAM) return [];
+    Object.entries(rpcs as Readonly<Record<string, Rpc<object, object> | StreamRpc>>).flatMap(([name, rpc]) => {
+      if ("stream" in rpc) return [];
       const path = `/onceward.v1.${service}/${name}`;
       const formats = new Map([
         ["application/json", jsonOf(path.slice(1))],

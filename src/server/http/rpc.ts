@@ -2,17 +2,21 @@
  * Every RPC of one request and one answer by HTTP, as the unary part of the Connect protocol has it: a POST with JSON,
  * which any language can send, or with protobuf.
  */
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { runAfter } from "../../base/wait.ts";
 import { variableName } from "../../config/load.ts";
+import type { Access } from "../../service/access/access.ts";
+import type { Identity } from "../../service/access/identity.ts";
 import { bytesIn } from "../../service/answer-bytes.ts";
 import { runCall } from "../../service/call.ts";
+import type { Caller } from "../../service/caller.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { toErrorStatus } from "../../service/status.ts";
 import { listenWith } from "../listen.ts";
+import { ONLY_TLS, peerName, TlsListener, usesTls } from "../tls/listener.ts";
 import { errorAnswer, type RpcAnswer, rejectedCall } from "./rpc-answer.ts";
 import { mayBeLong, readBody } from "./rpc-body.ts";
-import { type HttpCaller, httpCallerOf } from "./rpc-caller.ts";
+import { httpCaller } from "./rpc-caller.ts";
 import { knownHosts, refuseStranger } from "./rpc-hosts.ts";
 import { type RequestHead, readHead } from "./rpc-request.ts";
 
@@ -26,6 +30,8 @@ const TOO_LATE = rejectedCall(
   "Connect-Timeout-Ms expired, and the outcome of the call is unknown: retry with the same arguments",
 );
 
+const PLAINTEXT = rejectedCall({ status: 400, code: "unauthenticated" }, ONLY_TLS);
+
 export interface RpcServer {
   /** `host:port` or `unix:/path`, the port being the real one. */
   readonly address: string;
@@ -36,26 +42,43 @@ export interface RpcServer {
 /** Binds and serves. Rejects when the address cannot be bound. */
 export async function startRpcServer(deps: ServiceDeps, listen: string): Promise<RpcServer> {
   const known = knownHosts(listen, deps.settings.web_hosts);
+  const identityOf = ({ headers, socket }: IncomingMessage) =>
+    deps.access.identify({
+      authorization: () => headers.authorization,
+      certificate: () => tls?.certificateOf(peerName(socket)),
+    });
   const serve = (request: IncomingMessage, response: ServerResponse) => {
     const head = refuseStranger(request, known) ?? readHead(request);
     if ("status" in head) send(deps, { request, response }, head);
-    else void serveCall(deps, { request, response }, head);
+    else void serveCall(deps, { request, response }, head, identityOf(request));
   };
   const server = createServer({ keepAliveTimeout: IDLE_MS_MAX }, serve);
   // Who asks first whether to send its body is told by readBody.
   server.on("checkContinue", serve);
-  const address = await listenWith(server, { listen, setting: variableName("web_listen") });
+  const tls = usesTls(deps.access, listen) ? tlsListenerFor(server, deps.access) : undefined;
+  const wanted = { listen, setting: variableName("web_listen") };
+  const address = await (tls?.listen(wanted) ?? listenWith(server, wanted));
+  // An HTTP server enforces its timeouts, and finds idle connections, only after this event.
+  if (tls !== undefined) server.emit("listening");
   return {
     address,
-    stop: (drainMs) =>
-      new Promise((resolve) => {
-        const callOff = runAfter(drainMs, () => server.closeAllConnections());
-        server.close(() => {
-          callOff();
-          resolve();
-        });
-      }),
+    async stop(drainMs) {
+      const callOff = runAfter(drainMs, () => server.closeAllConnections());
+      await Promise.all([new Promise((resolve) => server.close(resolve)), tls?.close(drainMs)]);
+      callOff();
+    },
   };
+}
+
+function tlsListenerFor(server: Server, access: Access): TlsListener {
+  const plaintext = createServer((_request, response) => {
+    response.writeHead(PLAINTEXT.status, { ...PLAINTEXT.headers, connection: "close" }).end(PLAINTEXT.body);
+  });
+  return new TlsListener(access, {
+    name: "http/1.1",
+    serve: (socket) => server.emit("connection", socket),
+    rejectPlaintext: (socket) => plaintext.emit("connection", socket),
+  });
 }
 
 interface Exchange {
@@ -63,9 +86,12 @@ interface Exchange {
   readonly response: ServerResponse;
 }
 
-async function serveCall(deps: ServiceDeps, exchange: Exchange, head: RequestHead): Promise<void> {
+async function serveCall(deps: ServiceDeps, exchange: Exchange, head: RequestHead, identity: Identity): Promise<void> {
   const { request, response } = exchange;
-  const caller = httpCallerOf(exchange, { timeoutMs: head.timeoutMs, stopping: deps.stopping });
+  // The body of an unauthenticated request is not read.
+  const rejection = deps.access.rejectionOf(identity);
+  if (rejection !== undefined) return send(deps, exchange, errorAnswer(toErrorStatus(deps, rejection)));
+  const caller = httpCaller(exchange, { identity, timeoutMs: head.timeoutMs, stopping: deps.stopping });
   if (head.timeoutMs !== undefined) {
     const callOff = runAfter(head.timeoutMs, () => send(deps, exchange, TOO_LATE));
     response.once("close", callOff);
@@ -73,7 +99,7 @@ async function serveCall(deps: ServiceDeps, exchange: Exchange, head: RequestHea
   try {
     const message = head.format.read(await readBody(request, response));
     // An attempt that began for nobody would hold its lease for nothing.
-    if (caller.gone.aborted || caller.timeLeft() <= 0) return;
+    if (response.closed || caller.timeLeft() <= 0) return;
     send(deps, exchange, await run(deps, head, { message, caller, response }));
   } catch (thrown) {
     // Where the caller broke its request off, that is what was thrown.
@@ -83,7 +109,7 @@ async function serveCall(deps: ServiceDeps, exchange: Exchange, head: RequestHea
 
 interface Call {
   readonly message: object;
-  readonly caller: HttpCaller;
+  readonly caller: Caller;
   readonly response: ServerResponse;
 }
 

@@ -4,6 +4,8 @@ import { ERROR_BYTES_MAX, OWNER_BYTES_MAX } from "../../base/limits.ts";
 import { longestOf } from "../../base/units.ts";
 import { locationOf } from "../../domain/address.ts";
 import type { ForgetOutcome } from "../../domain/forget.ts";
+import { auditedCredential } from "../access/identity.ts";
+import type { Caller } from "../caller.ts";
 import { policies, type ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { observe } from "../observe.ts";
@@ -15,7 +17,11 @@ const OUTCOME = { forgotten: "FORGOTTEN", fenced: "FENCED", not_found: "NOT_FOUN
 >;
 
 /** An operator lets an effect run anew. One log line keeps who did it and why. */
-export async function forget(deps: ServiceDeps, request: ForgetRequest__Output): Promise<ForgetResponse> {
+export async function forget(
+  deps: ServiceDeps,
+  request: ForgetRequest__Output,
+  caller: Caller,
+): Promise<ForgetResponse> {
   const fields = new FieldChecks();
   const address = fields.address(request.address);
   const token = fields.token("fencing_token", request.fencingToken, true);
@@ -34,6 +40,7 @@ export async function forget(deps: ServiceDeps, request: ForgetRequest__Output):
       lookedAt: String(token),
       outcome: outcome.kind,
       actor,
+      credential: auditedCredential(caller.identity),
       reason,
     },
     "an operator forgot a record",

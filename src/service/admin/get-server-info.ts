@@ -1,3 +1,4 @@
+import type { CallerInfo } from "../../api/gen/onceward/v1/CallerInfo.ts";
 import type { Defaults } from "../../api/gen/onceward/v1/Defaults.ts";
 import type { GetServerInfoResponse } from "../../api/gen/onceward/v1/GetServerInfoResponse.ts";
 import type { LeaseInfo } from "../../api/gen/onceward/v1/LeaseInfo.ts";
@@ -7,11 +8,17 @@ import type { Shard } from "../../api/gen/onceward/v1/Shard.ts";
 import * as limits from "../../base/limits.ts";
 import { SLOT_COUNT } from "../../base/units.ts";
 import type { LeaseNodeStatus, LeaseStoreStatus, ShardStatus } from "../../store/port.ts";
+import type { Identity } from "../access/identity.ts";
+import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { timestamp } from "../record-message.ts";
 
 /** What serves here, with which limits and defaults, and what does an operator have to know? */
-export async function getServerInfo(deps: ServiceDeps): Promise<GetServerInfoResponse> {
+export async function getServerInfo(
+  deps: ServiceDeps,
+  _request: object,
+  { identity }: Caller,
+): Promise<GetServerInfoResponse> {
   const status = deps.store.status();
   const leases = deps.leases.status();
   return {
@@ -21,7 +28,7 @@ export async function getServerInfo(deps: ServiceDeps): Promise<GetServerInfoRes
     limits: limitsMessage(deps),
     defaults: defaultsMessage(deps),
     durability: status.durability,
-    warnings: [...status.warnings, ...leases.warnings].map((warning) => ({
+    warnings: [...status.warnings, ...leases.warnings, ...deps.access.warnings()].map((warning) => ({
       ...warning,
       since: timestamp(warning.since),
     })),
@@ -31,7 +38,12 @@ export async function getServerInfo(deps: ServiceDeps): Promise<GetServerInfoRes
       noticedAt: timestamp(to),
     })),
     leases: leaseInfo(leases),
+    caller: deps.access.isEnforced ? callerInfo(identity) : null,
   };
+}
+
+function callerInfo({ name, role, namespaces }: Identity): CallerInfo {
+  return { name, role, namespaces: namespaces === "*" ? ["*"] : [...namespaces] };
 }
 
 const SHARD_STATE = { serving: "SERVING", unavailable: "UNAVAILABLE", refused: "REFUSED" } as const;

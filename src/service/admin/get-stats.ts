@@ -1,6 +1,8 @@
 import type { GetStatsResponse } from "../../api/gen/onceward/v1/GetStatsResponse.ts";
 import type { NamespaceStats } from "../../api/gen/onceward/v1/NamespaceStats.ts";
 import { monotonicMs } from "../../base/clock.ts";
+import { isGranted } from "../access/identity.ts";
+import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { stateName, timestamp } from "../record-message.ts";
 
@@ -8,14 +10,16 @@ import { stateName, timestamp } from "../record-message.ts";
 const RETRIED_MAX = 20;
 
 /** What has been answered since the start, and what is asked for again and again? */
-export async function getStats(deps: ServiceDeps): Promise<GetStatsResponse> {
+export async function getStats(deps: ServiceDeps, _request: object, { identity }: Caller): Promise<GetStatsResponse> {
+  const isVisible = ({ namespace }: { readonly namespace: string }) => isGranted(identity, namespace);
   return {
-    namespaces: namespaces(deps),
+    namespaces: namespaces(deps).filter(isVisible),
     uptimeMs: Math.round(monotonicMs()),
     inFlight: deps.admission.inFlight,
     waiters: deps.waiting.waiting,
     retriedOperations: deps.retries
       .operations()
+      .filter(({ target }) => isVisible(target))
       .slice(0, RETRIED_MAX)
       .map(({ target, ...often }) => ({
         ...{ namespace: target.namespace, operation: target.operation, duplicates: often.most },
@@ -23,6 +27,7 @@ export async function getStats(deps: ServiceDeps): Promise<GetStatsResponse> {
       })),
     retriedRecords: deps.retries
       .records()
+      .filter(({ target }) => isVisible(target))
       .slice(0, RETRIED_MAX)
       .map(({ target, most, least }) => ({
         ...{ address: target, duplicates: most, duplicatesAtLeast: least },
@@ -30,7 +35,7 @@ export async function getStats(deps: ServiceDeps): Promise<GetStatsResponse> {
   };
 }
 
-function namespaces({ counters, census }: ServiceDeps): NamespaceStats[] {
+function namespaces({ counters, census }: ServiceDeps): (NamespaceStats & { readonly namespace: string })[] {
   const counts = Map.groupBy(counters.calls(), ({ namespace }) => namespace);
   return [...new Set([...counts.keys(), ...census.namespaces()])].map((namespace) => {
     const unfinished = census.latest(namespace);

@@ -3,6 +3,8 @@ import type { ListRecordsResponse } from "../../api/gen/onceward/v1/ListRecordsR
 import { MESSAGE_BYTES_MAX, TOMBSTONE_MS_MAX } from "../../base/limits.ts";
 import type { RecordAsOf, UnfinishedRecord } from "../../domain/record.ts";
 import type { ListPage, ListQuery } from "../../store/port.ts";
+import { hasRole } from "../access/identity.ts";
+import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { recordMessage } from "../record-message.ts";
@@ -24,6 +26,7 @@ const FIXED_BYTES_MAX = 512;
 export async function listRecords(
   deps: ServiceDeps,
   request: ListRecordsRequest__Output,
+  { identity }: Caller,
 ): Promise<ListRecordsResponse> {
   const fields = new FieldChecks();
   const limit = fields.pageSize(request.pageSize);
@@ -38,7 +41,9 @@ export async function listRecords(
   };
   fields.check();
   const page = await readPage(deps, query);
-  const records = page.records.map(({ record, now }) => recordMessage(record, now, { checkpoint: true, token: true }));
+  // A fencing token is all that Complete needs, so only an operator sees it.
+  const view = { checkpoint: true, token: hasRole(identity, "operator"), redacted: !hasRole(identity, "caller") };
+  const records = page.records.map(({ record, now }) => recordMessage(record, now, view));
   return { records: records.filter((record) => record !== null), nextPageToken: page.next };
 }
 

@@ -4,6 +4,8 @@ import { ERROR_BYTES_MAX, OWNER_BYTES_MAX, RETENTION_MS_MIN, TOMBSTONE_MS_MAX } 
 import { locationOf } from "../../domain/address.ts";
 import type { ResolveOutcome } from "../../domain/resolve.ts";
 import { toStoredResult } from "../../domain/result.ts";
+import { auditedCredential } from "../access/identity.ts";
+import type { Caller } from "../caller.ts";
 import { policies, retentionOf, type ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { observe } from "../observe.ts";
@@ -19,7 +21,11 @@ const OUTCOME = {
 } as const satisfies Record<ResolveOutcome["kind"], ResolveResponse["outcome"]>;
 
 /** An operator settles what no attempt is going to settle. One log line keeps who did it and why. */
-export async function resolve(deps: ServiceDeps, request: ResolveRequest__Output): Promise<ResolveResponse> {
+export async function resolve(
+  deps: ServiceDeps,
+  request: ResolveRequest__Output,
+  caller: Caller,
+): Promise<ResolveResponse> {
   const fields = new FieldChecks();
   const resolution = fields.choice("resolution", request.resolution, RESOLUTION);
   const isFinal = resolution !== "retry";
@@ -48,6 +54,7 @@ export async function resolve(deps: ServiceDeps, request: ResolveRequest__Output
       resolution,
       outcome: outcome.kind,
       actor,
+      credential: auditedCredential(caller.identity),
       reason,
     },
     "an operator resolved a record",

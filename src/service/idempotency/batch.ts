@@ -4,6 +4,8 @@ import type { CompleteResponse } from "../../api/gen/onceward/v1/CompleteRespons
 import type { Record as RecordMessage } from "../../api/gen/onceward/v1/Record.ts";
 import { invalidArgument, OncewardError } from "../../base/errors.ts";
 import { BATCH_ITEMS_MAX, MESSAGE_BYTES_MAX } from "../../base/limits.ts";
+import type { Identity } from "../access/identity.ts";
+import { byAddress } from "../access/scope.ts";
 import { checkUtf8 } from "../call.ts";
 import type { ServiceDeps } from "../context.ts";
 import { type ErrorStatus, toErrorStatus } from "../status.ts";
@@ -11,8 +13,12 @@ import { type ErrorStatus, toErrorStatus } from "../status.ts";
 /** What an item takes of the message at the least, answer or error, without the texts and bodies of its record. */
 const ITEM_BYTES = 768;
 
+type Addressed = Parameters<typeof byAddress>[0];
+
 /** What the single call does, in two steps. */
 interface ItemCall<Request, Prepared, Response> {
+  /** Each item is authorized for its own namespace. */
+  readonly identity: Identity;
   /** @throws {OncewardError} INVALID_ARGUMENT */
   prepare(item: Request): Prepared;
   run(deps: ServiceDeps, many: readonly Prepared[]): Promise<PromiseSettledResult<Response>[]>;
@@ -22,10 +28,10 @@ interface ItemCall<Request, Prepared, Response> {
  * Does what the single call does with every item; they reach the store in their order. A bad item is an error of its
  * own and stops no other. `items` is empty afterwards.
  */
-export async function runBatch<Request extends object, Prepared, Response extends BeginResponse | CompleteResponse>(
+export async function runBatch<Request extends Addressed, Prepared, Response extends BeginResponse | CompleteResponse>(
   deps: ServiceDeps,
   items: Request[],
-  { prepare, run }: ItemCall<Request, Prepared, Response>,
+  { identity, prepare, run }: ItemCall<Request, Prepared, Response>,
 ): Promise<ItemAnswer<Response>[]> {
   if (items.length === 0 || items.length > BATCH_ITEMS_MAX) {
     throw invalidArgument([
@@ -37,6 +43,7 @@ export async function runBatch<Request extends object, Prepared, Response extend
   let position = 0;
   for (const item of items) {
     try {
+      deps.access.authorize(identity, "caller", byAddress(item));
       checkUtf8(item);
       prepared.push(prepare(item));
     } catch (thrown) {

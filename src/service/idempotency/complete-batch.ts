@@ -1,6 +1,7 @@
 import type { CompleteBatchRequest__Output } from "../../api/gen/onceward/v1/CompleteBatchRequest.ts";
 import type { CompleteBatchResponse } from "../../api/gen/onceward/v1/CompleteBatchResponse.ts";
 import type { CompleteRequest__Output } from "../../api/gen/onceward/v1/CompleteRequest.ts";
+import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { runBatch } from "./batch.ts";
 import { completeMany, prepareComplete } from "./complete.ts";
@@ -9,7 +10,8 @@ import { completeMany, prepareComplete } from "./complete.ts";
 export async function completeBatch(
   deps: ServiceDeps,
   { items }: CompleteBatchRequest__Output,
+  { identity }: Caller,
 ): Promise<CompleteBatchResponse> {
   const prepare = (item: CompleteRequest__Output) => prepareComplete(deps, item);
-  return { items: await runBatch(deps, items, { prepare, run: completeMany }) };
+  return { items: await runBatch(deps, items, { identity, prepare, run: completeMany }) };
 }

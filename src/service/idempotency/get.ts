@@ -1,6 +1,7 @@
 import type { GetRequest__Output } from "../../api/gen/onceward/v1/GetRequest.ts";
 import type { GetResponse } from "../../api/gen/onceward/v1/GetResponse.ts";
 import { isFinished } from "../../domain/record.ts";
+import { hasRole } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
@@ -20,5 +21,6 @@ export async function get(deps: ServiceDeps, request: GetRequest__Output, caller
   });
   observeGet(deps, address, outcome);
   if (outcome.kind === "not_found") return { found: false };
-  return { found: true, record: recordMessage(outcome.record, outcome.now, { result: true, checkpoint: true }) };
+  const view = { result: true, checkpoint: true, redacted: !hasRole(caller.identity, "caller") };
+  return { found: true, record: recordMessage(outcome.record, outcome.now, view) };
 }

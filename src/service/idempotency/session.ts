@@ -3,7 +3,8 @@ import type { SessionResponse } from "../../api/gen/onceward/v1/SessionResponse.
 import type { CallResult, Rpc } from "../call.ts";
 import { RPCS } from "../rpcs.ts";
 
-const { Begin, BeginBatch, Checkpoint, Complete, CompleteBatch, Get, Release, Renew } = RPCS.IdempotencyService;
+const { Begin, BeginBatch, Checkpoint, Complete, CompleteBatch, Get, Release, Renew, Session } =
+  RPCS.IdempotencyService;
 
 /** The RPCs that a session takes, by the member of `SessionRequest` that asks for each. */
 const CALLS = {
@@ -12,7 +13,7 @@ const CALLS = {
   checkpoint: Checkpoint,
   complete: Complete,
   completeBatch: CompleteBatch,
-  get: Get,
+  get: { ...Get, role: Session.role },
   release: Release,
   renew: Renew,
 } as const satisfies Record<NonNullable<SessionRequest__Output["call"]>, unknown>;

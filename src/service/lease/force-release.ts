@@ -3,6 +3,8 @@ import type { ForceReleaseResponse } from "../../api/gen/onceward/v1/ForceReleas
 import { ERROR_BYTES_MAX, OWNER_BYTES_MAX } from "../../base/limits.ts";
 import { locationOf } from "../../domain/address.ts";
 import { type ForceReleaseOutcome, leaseRecordAddress } from "../../domain/lease.ts";
+import { auditedCredential } from "../access/identity.ts";
+import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { observe } from "../observe.ts";
@@ -17,6 +19,7 @@ const OUTCOME = { released: "RELEASED", fenced: "FENCED", not_held: "NOT_HELD" }
 export async function forceReleaseLease(
   deps: ServiceDeps,
   request: ForceReleaseRequest__Output,
+  caller: Caller,
 ): Promise<ForceReleaseResponse> {
   const fields = new FieldChecks();
   const address = readLeaseAddress(fields, request);
@@ -34,6 +37,7 @@ export async function forceReleaseLease(
       lookedAt: String(token),
       outcome: outcome.kind,
       actor,
+      credential: auditedCredential(caller.identity),
       reason,
     },
     "an operator revoked a lease",

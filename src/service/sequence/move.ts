@@ -2,6 +2,8 @@ import type { ResetRequest__Output } from "../../api/gen/onceward/v1/ResetReques
 import { ERROR_BYTES_MAX, OWNER_BYTES_MAX } from "../../base/limits.ts";
 import { streamLocationOf } from "../../domain/address.ts";
 import type { ResetOutcome } from "../../domain/reset.ts";
+import { auditedCredential } from "../access/identity.ts";
+import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { observe } from "../observe.ts";
@@ -22,6 +24,7 @@ const MOVES = {
 export async function moveSequence(
   deps: ServiceDeps,
   request: MoveRequest,
+  caller: Caller,
   kind: keyof typeof MOVES,
 ): Promise<ResetOutcome> {
   const onlyKnown = kind === "skip";
@@ -46,6 +49,7 @@ export async function moveSequence(
       to: String(to),
       outcome: outcome.kind,
       actor,
+      credential: auditedCredential(caller.identity),
       reason,
     },
     message,

@@ -1,6 +1,7 @@
 import type { SkipRequest__Output } from "../../api/gen/onceward/v1/SkipRequest.ts";
 import type { SkipResponse } from "../../api/gen/onceward/v1/SkipResponse.ts";
 import type { ResetOutcome } from "../../domain/reset.ts";
+import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { lastMessage } from "./fields.ts";
 import { moveSequence } from "./move.ts";
@@ -11,7 +12,11 @@ const OUTCOME = { reset: "SKIPPED", conflict: "CONFLICT", not_found: "NOT_FOUND"
 >;
 
 /** An operator gives up places that will never come. */
-export async function skipSequence(deps: ServiceDeps, request: SkipRequest__Output): Promise<SkipResponse> {
-  const { kind, last } = await moveSequence(deps, request, "skip");
+export async function skipSequence(
+  deps: ServiceDeps,
+  request: SkipRequest__Output,
+  caller: Caller,
+): Promise<SkipResponse> {
+  const { kind, last } = await moveSequence(deps, request, caller, "skip");
   return { outcome: OUTCOME[kind], ...lastMessage(last) };
 }

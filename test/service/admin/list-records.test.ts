@@ -3,7 +3,7 @@ import { listRecords } from "../../../src/service/admin/list-records.ts";
 import { address, beginCommand, checkpointCommand } from "../../support/commands.ts";
 import { interposed } from "../../support/interposed.ts";
 import { openReference } from "../../support/reference-store.ts";
-import { received, serviceOver } from "../../support/service.ts";
+import { caller, received, serviceOver } from "../../support/service.ts";
 
 const RECORDS = 1000;
 
@@ -25,7 +25,7 @@ async function filled(data: Buffer) {
 
 function pageOf(deps: Awaited<ReturnType<typeof filled>>["deps"], cursor = "") {
   const asked = { namespace: address().namespace, pageSize: RECORDS, pageToken: cursor };
-  return listRecords(deps, received("AdminService", "ListRecords", asked));
+  return listRecords(deps, received("AdminService", "ListRecords", asked), caller());
 }
 
 describe("a page of unfinished records", () => {

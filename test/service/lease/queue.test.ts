@@ -252,7 +252,7 @@ describe("calls that wait for a lease of a store that tells nobody of its end", 
     const second = progress(acquireLease(deps, call({ waitMs: WAIT }), caller()));
     await settle();
     if (way === "release") await giveLeaseBack(deps, handle);
-    else await forceReleaseLease(deps, received("LeaseService", "ForceRelease", { ...AT, reason: "stuck" }));
+    else await forceReleaseLease(deps, received("LeaseService", "ForceRelease", { ...AT, reason: "stuck" }), caller());
     await settle();
     expect(first.now).toMatchObject({ outcome: "ACQUIRED" });
     expect(second.now).toBe("waiting");

@@ -147,6 +147,11 @@ export interface Messages {
     readonly expectedSequence: Uint64;
     readonly streamEpoch: Uint64;
   };
+  CallerInfo: {
+    readonly namespaces: readonly string[];
+    readonly name: string;
+    readonly role: string;
+  };
   CheckFenceRequest: {
     readonly namespace: string;
     readonly resource: string;
@@ -340,6 +345,7 @@ export interface Messages {
     readonly defaults: Messages["Defaults"] | undefined;
     readonly durability: string;
     readonly leases: Messages["LeaseInfo"] | undefined;
+    readonly caller: Messages["CallerInfo"] | undefined;
   };
   GetStatsRequest: {
   };
@@ -758,6 +764,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   BeginBatchResponse: [[1,"items","BeginBatchItem","repeated"]],
   BeginRequest: [[1,"address","RecordAddress"], [2,"fingerprint","Fingerprint"], [3,"attemptId","string"], [4,"owner","string"], [5,"leaseMs","uint64"], [6,"waitMs","uint64"], [7,"retentionMs","uint64"], [8,"lapsePolicy",["LAPSE_POLICY_UNSPECIFIED","TAKE_OVER","HOLD"]], [9,"maxAttempts","uint32"], [10,"ordering","Ordering"]],
   BeginResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","STARTED","REPLAY","IN_PROGRESS","MISMATCH","UNRESOLVED","BACKING_OFF","STALE","GAP","CONFLICT"]], [2,"attempt","Attempt"], [3,"record","Record"], [4,"retryAfterMs","uint64"], [5,"expectedSequence","uint64"], [6,"streamEpoch","uint64"]],
+  CallerInfo: [[3,"namespaces","string","repeated"], [1,"name","string"], [2,"role","string"]],
   CheckFenceRequest: [[1,"namespace","string"], [2,"resource","string"], [3,"fencingToken","uint64"]],
   CheckFenceResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","CURRENT","STALE"]]],
   Checkpoint: [[1,"name","string"], [2,"data","bytes"], [3,"savedAt","instant"], [4,"step","uint64"]],
@@ -786,7 +793,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   GetRequest: [[1,"address","RecordAddress"], [2,"waitMs","uint64"]],
   GetResponse: [[1,"found","bool"], [2,"record","Record"]],
   GetServerInfoRequest: [],
-  GetServerInfoResponse: [[7,"warnings","Warning","repeated"], [8,"gapWindows","GapWindow","repeated"], [1,"version","string"], [2,"storeKind","string"], [3,"topology","Topology"], [4,"limits","Limits"], [5,"defaults","Defaults"], [6,"durability","string"], [9,"leases","LeaseInfo"]],
+  GetServerInfoResponse: [[7,"warnings","Warning","repeated"], [8,"gapWindows","GapWindow","repeated"], [1,"version","string"], [2,"storeKind","string"], [3,"topology","Topology"], [4,"limits","Limits"], [5,"defaults","Defaults"], [6,"durability","string"], [9,"leases","LeaseInfo"], [10,"caller","CallerInfo"]],
   GetStatsRequest: [],
   GetStatsResponse: [[1,"namespaces","NamespaceStats","repeated"], [5,"retriedOperations","RetriedOperation","repeated"], [6,"retriedRecords","RetriedRecord","repeated"], [2,"uptimeMs","uint64"], [3,"inFlight","uint32"], [4,"waiters","uint32"]],
   InboxQueue: [[1,"source","string"], [2,"target","string"], [3,"waiting","uint64"], [4,"parked","uint64"], [5,"dead","uint64"], [6,"configured","bool"], [7,"breakerOpen","bool"]],

@@ -257,7 +257,7 @@ func (x LeaseNode_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LeaseNode_State.Descriptor instead.
 func (LeaseNode_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{9, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{10, 0}
 }
 
 // Whether the shard is used.
@@ -317,7 +317,7 @@ func (x Shard_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Shard_State.Descriptor instead.
 func (Shard_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{11, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{12, 0}
 }
 
 // Which unfinished records to list.
@@ -408,7 +408,7 @@ func (x *ListRecordsRequest) GetPageToken() string {
 // One page of unfinished records.
 type ListRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The records, `fencing_token` included.
+	// The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`.
 	Records []*Record `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	// Asks for the next page. Opaque. Empty = this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
@@ -808,7 +808,9 @@ type GetServerInfoResponse struct {
 	// as long as results of then would be kept, restarts or not. Empty = none noticed.
 	GapWindows []*GapWindow `protobuf:"bytes,8,rep,name=gap_windows,json=gapWindows,proto3" json:"gap_windows,omitempty"`
 	// Where leases are kept, and what keeps their tokens rising.
-	Leases        *LeaseInfo `protobuf:"bytes,9,opt,name=leases,proto3" json:"leases,omitempty"`
+	Leases *LeaseInfo `protobuf:"bytes,9,opt,name=leases,proto3" json:"leases,omitempty"`
+	// The caller that the request's credential identifies. Not set = the server has no access control.
+	Caller        *CallerInfo `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -906,6 +908,77 @@ func (x *GetServerInfoResponse) GetLeases() *LeaseInfo {
 	return nil
 }
 
+func (x *GetServerInfoResponse) GetCaller() *CallerInfo {
+	if x != nil {
+		return x.Caller
+	}
+	return nil
+}
+
+// A caller and what it may do.
+type CallerInfo struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its name in the access file, or without that file the first name in its certificate.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// `observer`, `caller` or `operator`. Each role includes the ones before it.
+	Role string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
+	// The granted namespaces. The single entry `*` = all.
+	Namespaces    []string `protobuf:"bytes,3,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CallerInfo) Reset() {
+	*x = CallerInfo{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CallerInfo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CallerInfo) ProtoMessage() {}
+
+func (x *CallerInfo) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CallerInfo.ProtoReflect.Descriptor instead.
+func (*CallerInfo) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *CallerInfo) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CallerInfo) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *CallerInfo) GetNamespaces() []string {
+	if x != nil {
+		return x.Namespaces
+	}
+	return nil
+}
+
 // Where the leases of LeaseService are kept.
 type LeaseInfo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -926,7 +999,7 @@ type LeaseInfo struct {
 
 func (x *LeaseInfo) Reset() {
 	*x = LeaseInfo{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	mi := &file_onceward_v1_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -938,7 +1011,7 @@ func (x *LeaseInfo) String() string {
 func (*LeaseInfo) ProtoMessage() {}
 
 func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	mi := &file_onceward_v1_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -951,7 +1024,7 @@ func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseInfo.ProtoReflect.Descriptor instead.
 func (*LeaseInfo) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{8}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *LeaseInfo) GetKind() string {
@@ -1004,7 +1077,7 @@ type LeaseNode struct {
 
 func (x *LeaseNode) Reset() {
 	*x = LeaseNode{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[9]
+	mi := &file_onceward_v1_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1016,7 +1089,7 @@ func (x *LeaseNode) String() string {
 func (*LeaseNode) ProtoMessage() {}
 
 func (x *LeaseNode) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[9]
+	mi := &file_onceward_v1_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1029,7 +1102,7 @@ func (x *LeaseNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseNode.ProtoReflect.Descriptor instead.
 func (*LeaseNode) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{9}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LeaseNode) GetAddress() string {
@@ -1066,7 +1139,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[10]
+	mi := &file_onceward_v1_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1078,7 +1151,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[10]
+	mi := &file_onceward_v1_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1091,7 +1164,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{10}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Topology) GetShards() []*Shard {
@@ -1126,7 +1199,7 @@ type Shard struct {
 
 func (x *Shard) Reset() {
 	*x = Shard{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[11]
+	mi := &file_onceward_v1_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1138,7 +1211,7 @@ func (x *Shard) String() string {
 func (*Shard) ProtoMessage() {}
 
 func (x *Shard) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[11]
+	mi := &file_onceward_v1_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1151,7 +1224,7 @@ func (x *Shard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shard.ProtoReflect.Descriptor instead.
 func (*Shard) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Shard) GetName() string {
@@ -1264,7 +1337,7 @@ type Limits struct {
 
 func (x *Limits) Reset() {
 	*x = Limits{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[12]
+	mi := &file_onceward_v1_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1276,7 +1349,7 @@ func (x *Limits) String() string {
 func (*Limits) ProtoMessage() {}
 
 func (x *Limits) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[12]
+	mi := &file_onceward_v1_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1289,7 +1362,7 @@ func (x *Limits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limits.ProtoReflect.Descriptor instead.
 func (*Limits) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{12}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Limits) GetLeaseMinMs() uint64 {
@@ -1552,7 +1625,7 @@ type Defaults struct {
 
 func (x *Defaults) Reset() {
 	*x = Defaults{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[13]
+	mi := &file_onceward_v1_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1564,7 +1637,7 @@ func (x *Defaults) String() string {
 func (*Defaults) ProtoMessage() {}
 
 func (x *Defaults) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[13]
+	mi := &file_onceward_v1_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1577,7 +1650,7 @@ func (x *Defaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Defaults.ProtoReflect.Descriptor instead.
 func (*Defaults) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Defaults) GetLeaseMs() uint64 {
@@ -1658,7 +1731,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[14]
+	mi := &file_onceward_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1670,7 +1743,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[14]
+	mi := &file_onceward_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1683,7 +1756,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Warning) GetCode() string {
@@ -1723,7 +1796,7 @@ type GapWindow struct {
 
 func (x *GapWindow) Reset() {
 	*x = GapWindow{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[15]
+	mi := &file_onceward_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1735,7 +1808,7 @@ func (x *GapWindow) String() string {
 func (*GapWindow) ProtoMessage() {}
 
 func (x *GapWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[15]
+	mi := &file_onceward_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1748,7 +1821,7 @@ func (x *GapWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GapWindow.ProtoReflect.Descriptor instead.
 func (*GapWindow) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *GapWindow) GetShard() string {
@@ -1781,7 +1854,7 @@ type GetStatsRequest struct {
 
 func (x *GetStatsRequest) Reset() {
 	*x = GetStatsRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[16]
+	mi := &file_onceward_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1793,7 +1866,7 @@ func (x *GetStatsRequest) String() string {
 func (*GetStatsRequest) ProtoMessage() {}
 
 func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[16]
+	mi := &file_onceward_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1806,7 +1879,7 @@ func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsRequest.ProtoReflect.Descriptor instead.
 func (*GetStatsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 // Counts of the process that answers, and of the store.
@@ -1832,7 +1905,7 @@ type GetStatsResponse struct {
 
 func (x *GetStatsResponse) Reset() {
 	*x = GetStatsResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[17]
+	mi := &file_onceward_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1844,7 +1917,7 @@ func (x *GetStatsResponse) String() string {
 func (*GetStatsResponse) ProtoMessage() {}
 
 func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[17]
+	mi := &file_onceward_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1857,7 +1930,7 @@ func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsResponse.ProtoReflect.Descriptor instead.
 func (*GetStatsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GetStatsResponse) GetNamespaces() []*NamespaceStats {
@@ -1919,7 +1992,7 @@ type RetriedOperation struct {
 
 func (x *RetriedOperation) Reset() {
 	*x = RetriedOperation{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[18]
+	mi := &file_onceward_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1931,7 +2004,7 @@ func (x *RetriedOperation) String() string {
 func (*RetriedOperation) ProtoMessage() {}
 
 func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[18]
+	mi := &file_onceward_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,7 +2017,7 @@ func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedOperation.ProtoReflect.Descriptor instead.
 func (*RetriedOperation) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RetriedOperation) GetNamespace() string {
@@ -1990,7 +2063,7 @@ type RetriedRecord struct {
 
 func (x *RetriedRecord) Reset() {
 	*x = RetriedRecord{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[19]
+	mi := &file_onceward_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2002,7 +2075,7 @@ func (x *RetriedRecord) String() string {
 func (*RetriedRecord) ProtoMessage() {}
 
 func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[19]
+	mi := &file_onceward_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2015,7 +2088,7 @@ func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedRecord.ProtoReflect.Descriptor instead.
 func (*RetriedRecord) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RetriedRecord) GetAddress() *RecordAddress {
@@ -2058,7 +2131,7 @@ type NamespaceStats struct {
 
 func (x *NamespaceStats) Reset() {
 	*x = NamespaceStats{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[20]
+	mi := &file_onceward_v1_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2070,7 +2143,7 @@ func (x *NamespaceStats) String() string {
 func (*NamespaceStats) ProtoMessage() {}
 
 func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[20]
+	mi := &file_onceward_v1_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2083,7 +2156,7 @@ func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceStats.ProtoReflect.Descriptor instead.
 func (*NamespaceStats) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{20}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *NamespaceStats) GetNamespace() string {
@@ -2129,7 +2202,7 @@ type OutcomeCount struct {
 
 func (x *OutcomeCount) Reset() {
 	*x = OutcomeCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[21]
+	mi := &file_onceward_v1_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2141,7 +2214,7 @@ func (x *OutcomeCount) String() string {
 func (*OutcomeCount) ProtoMessage() {}
 
 func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[21]
+	mi := &file_onceward_v1_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2154,7 +2227,7 @@ func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutcomeCount.ProtoReflect.Descriptor instead.
 func (*OutcomeCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{21}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *OutcomeCount) GetRpc() string {
@@ -2191,7 +2264,7 @@ type UnfinishedCount struct {
 
 func (x *UnfinishedCount) Reset() {
 	*x = UnfinishedCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[22]
+	mi := &file_onceward_v1_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2203,7 +2276,7 @@ func (x *UnfinishedCount) String() string {
 func (*UnfinishedCount) ProtoMessage() {}
 
 func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[22]
+	mi := &file_onceward_v1_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2216,7 +2289,7 @@ func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfinishedCount.ProtoReflect.Descriptor instead.
 func (*UnfinishedCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UnfinishedCount) GetState() Record_State {
@@ -2290,7 +2363,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\tNOT_FOUND\x10\x02\x12\n" +
 	"\n" +
 	"\x06FENCED\x10\x03\"\x16\n" +
-	"\x14GetServerInfoRequest\"\x9e\x03\n" +
+	"\x14GetServerInfoRequest\"\xcf\x03\n" +
 	"\x15GetServerInfoResponse\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1d\n" +
 	"\n" +
@@ -2304,7 +2377,16 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\bwarnings\x18\a \x03(\v2\x14.onceward.v1.WarningR\bwarnings\x127\n" +
 	"\vgap_windows\x18\b \x03(\v2\x16.onceward.v1.GapWindowR\n" +
 	"gapWindows\x12.\n" +
-	"\x06leases\x18\t \x01(\v2\x16.onceward.v1.LeaseInfoR\x06leases\"\x95\x01\n" +
+	"\x06leases\x18\t \x01(\v2\x16.onceward.v1.LeaseInfoR\x06leases\x12/\n" +
+	"\x06caller\x18\n" +
+	" \x01(\v2\x17.onceward.v1.CallerInfoR\x06caller\"T\n" +
+	"\n" +
+	"CallerInfo\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1e\n" +
+	"\n" +
+	"namespaces\x18\x03 \x03(\tR\n" +
+	"namespaces\"\x95\x01\n" +
 	"\tLeaseInfo\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aserving\x18\x02 \x01(\bR\aserving\x12\x16\n" +
@@ -2450,7 +2532,7 @@ func file_onceward_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_onceward_v1_admin_proto_goTypes = []any{
 	(ResolveRequest_Resolution)(0), // 0: onceward.v1.ResolveRequest.Resolution
 	(ResolveResponse_Outcome)(0),   // 1: onceward.v1.ResolveResponse.Outcome
@@ -2465,73 +2547,75 @@ var file_onceward_v1_admin_proto_goTypes = []any{
 	(*ForgetResponse)(nil),         // 10: onceward.v1.ForgetResponse
 	(*GetServerInfoRequest)(nil),   // 11: onceward.v1.GetServerInfoRequest
 	(*GetServerInfoResponse)(nil),  // 12: onceward.v1.GetServerInfoResponse
-	(*LeaseInfo)(nil),              // 13: onceward.v1.LeaseInfo
-	(*LeaseNode)(nil),              // 14: onceward.v1.LeaseNode
-	(*Topology)(nil),               // 15: onceward.v1.Topology
-	(*Shard)(nil),                  // 16: onceward.v1.Shard
-	(*Limits)(nil),                 // 17: onceward.v1.Limits
-	(*Defaults)(nil),               // 18: onceward.v1.Defaults
-	(*Warning)(nil),                // 19: onceward.v1.Warning
-	(*GapWindow)(nil),              // 20: onceward.v1.GapWindow
-	(*GetStatsRequest)(nil),        // 21: onceward.v1.GetStatsRequest
-	(*GetStatsResponse)(nil),       // 22: onceward.v1.GetStatsResponse
-	(*RetriedOperation)(nil),       // 23: onceward.v1.RetriedOperation
-	(*RetriedRecord)(nil),          // 24: onceward.v1.RetriedRecord
-	(*NamespaceStats)(nil),         // 25: onceward.v1.NamespaceStats
-	(*OutcomeCount)(nil),           // 26: onceward.v1.OutcomeCount
-	(*UnfinishedCount)(nil),        // 27: onceward.v1.UnfinishedCount
-	(Record_State)(0),              // 28: onceward.v1.Record.State
-	(*Record)(nil),                 // 29: onceward.v1.Record
-	(*RecordAddress)(nil),          // 30: onceward.v1.RecordAddress
-	(*Result)(nil),                 // 31: onceward.v1.Result
-	(*timestamppb.Timestamp)(nil),  // 32: google.protobuf.Timestamp
+	(*CallerInfo)(nil),             // 13: onceward.v1.CallerInfo
+	(*LeaseInfo)(nil),              // 14: onceward.v1.LeaseInfo
+	(*LeaseNode)(nil),              // 15: onceward.v1.LeaseNode
+	(*Topology)(nil),               // 16: onceward.v1.Topology
+	(*Shard)(nil),                  // 17: onceward.v1.Shard
+	(*Limits)(nil),                 // 18: onceward.v1.Limits
+	(*Defaults)(nil),               // 19: onceward.v1.Defaults
+	(*Warning)(nil),                // 20: onceward.v1.Warning
+	(*GapWindow)(nil),              // 21: onceward.v1.GapWindow
+	(*GetStatsRequest)(nil),        // 22: onceward.v1.GetStatsRequest
+	(*GetStatsResponse)(nil),       // 23: onceward.v1.GetStatsResponse
+	(*RetriedOperation)(nil),       // 24: onceward.v1.RetriedOperation
+	(*RetriedRecord)(nil),          // 25: onceward.v1.RetriedRecord
+	(*NamespaceStats)(nil),         // 26: onceward.v1.NamespaceStats
+	(*OutcomeCount)(nil),           // 27: onceward.v1.OutcomeCount
+	(*UnfinishedCount)(nil),        // 28: onceward.v1.UnfinishedCount
+	(Record_State)(0),              // 29: onceward.v1.Record.State
+	(*Record)(nil),                 // 30: onceward.v1.Record
+	(*RecordAddress)(nil),          // 31: onceward.v1.RecordAddress
+	(*Result)(nil),                 // 32: onceward.v1.Result
+	(*timestamppb.Timestamp)(nil),  // 33: google.protobuf.Timestamp
 }
 var file_onceward_v1_admin_proto_depIdxs = []int32{
-	28, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
-	29, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
-	30, // 2: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
+	29, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
+	30, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
+	31, // 2: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
 	0,  // 3: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
-	31, // 4: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
+	32, // 4: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
 	1,  // 5: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
-	30, // 6: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
+	31, // 6: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
 	2,  // 7: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
-	29, // 8: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
-	15, // 9: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
-	17, // 10: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
-	18, // 11: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
-	19, // 12: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
-	20, // 13: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
-	13, // 14: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
-	14, // 15: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
-	3,  // 16: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
-	16, // 17: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
-	4,  // 18: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
-	32, // 19: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
-	32, // 20: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
-	32, // 21: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
-	25, // 22: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
-	23, // 23: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
-	24, // 24: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
-	30, // 25: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
-	26, // 26: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
-	27, // 27: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
-	32, // 28: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
-	28, // 29: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
-	5,  // 30: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
-	7,  // 31: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
-	9,  // 32: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
-	11, // 33: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
-	21, // 34: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
-	6,  // 35: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
-	8,  // 36: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
-	10, // 37: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
-	12, // 38: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
-	22, // 39: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
-	35, // [35:40] is the sub-list for method output_type
-	30, // [30:35] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	30, // 8: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
+	16, // 9: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
+	18, // 10: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
+	19, // 11: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
+	20, // 12: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
+	21, // 13: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
+	14, // 14: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
+	13, // 15: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
+	15, // 16: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
+	3,  // 17: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
+	17, // 18: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
+	4,  // 19: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
+	33, // 20: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
+	33, // 21: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
+	33, // 22: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
+	26, // 23: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
+	24, // 24: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
+	25, // 25: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
+	31, // 26: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
+	27, // 27: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
+	28, // 28: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
+	33, // 29: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
+	29, // 30: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
+	5,  // 31: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
+	7,  // 32: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
+	9,  // 33: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
+	11, // 34: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
+	22, // 35: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
+	6,  // 36: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
+	8,  // 37: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
+	10, // 38: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
+	12, // 39: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
+	23, // 40: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
+	36, // [36:41] is the sub-list for method output_type
+	31, // [31:36] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_admin_proto_init() }
@@ -2546,7 +2630,7 @@ func file_onceward_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_admin_proto_rawDesc), len(file_onceward_v1_admin_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -71,7 +71,7 @@ class ListRecordsResponse(google.protobuf.message.Message):
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
     @property
     def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
-        """The records, `fencing_token` included."""
+        """The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`."""
     next_page_token: builtins.str
     """Asks for the next page. Opaque. Empty = this is the last page."""
     def __init__(
@@ -342,6 +342,7 @@ class GetServerInfoResponse(google.protobuf.message.Message):
     WARNINGS_FIELD_NUMBER: builtins.int
     GAP_WINDOWS_FIELD_NUMBER: builtins.int
     LEASES_FIELD_NUMBER: builtins.int
+    CALLER_FIELD_NUMBER: builtins.int
     version: builtins.str
     """Version of the server, a semantic version such as `1.4.0`."""
     store_kind: builtins.str
@@ -370,6 +371,9 @@ class GetServerInfoResponse(google.protobuf.message.Message):
     @property
     def leases(self) -> global___LeaseInfo:
         """Where leases are kept, and what keeps their tokens rising."""
+    @property
+    def caller(self) -> global___CallerInfo:
+        """The caller that the request's credential identifies. Not set = the server has no access control."""
     def __init__(
         self,
         *,
@@ -382,11 +386,39 @@ class GetServerInfoResponse(google.protobuf.message.Message):
         warnings: collections.abc.Iterable[global___Warning] | None = ...,
         gap_windows: collections.abc.Iterable[global___GapWindow] | None = ...,
         leases: global___LeaseInfo | None = ...,
+        caller: global___CallerInfo | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing_extensions.Literal["defaults", b"defaults", "leases", b"leases", "limits", b"limits", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["defaults", b"defaults", "durability", b"durability", "gap_windows", b"gap_windows", "leases", b"leases", "limits", b"limits", "store_kind", b"store_kind", "topology", b"topology", "version", b"version", "warnings", b"warnings"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["caller", b"caller", "defaults", b"defaults", "leases", b"leases", "limits", b"limits", "topology", b"topology"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["caller", b"caller", "defaults", b"defaults", "durability", b"durability", "gap_windows", b"gap_windows", "leases", b"leases", "limits", b"limits", "store_kind", b"store_kind", "topology", b"topology", "version", b"version", "warnings", b"warnings"]) -> None: ...
 
 global___GetServerInfoResponse = GetServerInfoResponse
+
+@typing_extensions.final
+class CallerInfo(google.protobuf.message.Message):
+    """A caller and what it may do."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: builtins.int
+    ROLE_FIELD_NUMBER: builtins.int
+    NAMESPACES_FIELD_NUMBER: builtins.int
+    name: builtins.str
+    """Its name in the access file, or without that file the first name in its certificate."""
+    role: builtins.str
+    """`observer`, `caller` or `operator`. Each role includes the ones before it."""
+    @property
+    def namespaces(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The granted namespaces. The single entry `*` = all."""
+    def __init__(
+        self,
+        *,
+        name: builtins.str = ...,
+        role: builtins.str = ...,
+        namespaces: collections.abc.Iterable[builtins.str] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["name", b"name", "namespaces", b"namespaces", "role", b"role"]) -> None: ...
+
+global___CallerInfo = CallerInfo
 
 @typing_extensions.final
 class LeaseInfo(google.protobuf.message.Message):

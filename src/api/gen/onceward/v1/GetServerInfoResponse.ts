@@ -6,6 +6,7 @@ import type { Defaults as _onceward_v1_Defaults, Defaults__Output as _onceward_v
 import type { Warning as _onceward_v1_Warning, Warning__Output as _onceward_v1_Warning__Output } from '../../onceward/v1/Warning.ts';
 import type { GapWindow as _onceward_v1_GapWindow, GapWindow__Output as _onceward_v1_GapWindow__Output } from '../../onceward/v1/GapWindow.ts';
 import type { LeaseInfo as _onceward_v1_LeaseInfo, LeaseInfo__Output as _onceward_v1_LeaseInfo__Output } from '../../onceward/v1/LeaseInfo.ts';
+import type { CallerInfo as _onceward_v1_CallerInfo, CallerInfo__Output as _onceward_v1_CallerInfo__Output } from '../../onceward/v1/CallerInfo.ts';
 
 export interface GetServerInfoResponse {
   'version'?: (string);
@@ -17,6 +18,7 @@ export interface GetServerInfoResponse {
   'warnings'?: (_onceward_v1_Warning)[];
   'gapWindows'?: (_onceward_v1_GapWindow)[];
   'leases'?: (_onceward_v1_LeaseInfo | null);
+  'caller'?: (_onceward_v1_CallerInfo | null);
 }
 
 export interface GetServerInfoResponse__Output {
@@ -29,4 +31,5 @@ export interface GetServerInfoResponse__Output {
   'warnings': (_onceward_v1_Warning__Output)[];
   'gapWindows': (_onceward_v1_GapWindow__Output)[];
   'leases': (_onceward_v1_LeaseInfo__Output | null);
+  'caller': (_onceward_v1_CallerInfo__Output | null);
 }

@@ -1,0 +1,29 @@
+import { createServer } from "node:http2";
+import * as grpc from "@grpc/grpc-js";
+import type { Access } from "../../service/access/access.ts";
+import { ONLY_TLS, TlsListener } from "../tls/listener.ts";
+
+const ONLY_TLS_RESPONSE = {
+  ":status": 200,
+  "content-type": "application/grpc",
+  "grpc-status": grpc.status.UNAUTHENTICATED,
+  "grpc-message": ONLY_TLS,
+};
+
+/**
+ * A TLS listener that passes its connections to a gRPC server. The TLS of grpc-js cannot accept a connection without a
+ * valid client certificate and report why.
+ */
+export function tlsListenerFor(server: grpc.Server, access: Access): TlsListener {
+  const injector = server.createConnectionInjector(grpc.ServerCredentials.createInsecure());
+  const plaintext = createServer();
+  plaintext.on("stream", (stream) => {
+    stream.on("error", () => stream.destroy()).resume();
+    if (!stream.closed) stream.respond(ONLY_TLS_RESPONSE, { endStream: true });
+  });
+  return new TlsListener(access, {
+    name: "h2",
+    serve: (socket) => injector.injectConnection(socket),
+    rejectPlaintext: (socket) => plaintext.emit("connection", socket),
+  });
+}

@@ -1,0 +1,105 @@
+import { isIPv4 } from "node:net";
+import { type Clock, utcText } from "../../base/clock.ts";
+import { OncewardError } from "../../base/errors.ts";
+import { DEFAULT_NAMESPACE } from "../../base/limits.ts";
+import type { Role } from "../../config/access/grant.ts";
+import { variableName } from "../../config/load.ts";
+import { isNamespace, type Settings } from "../../config/settings.ts";
+import type { Warning } from "../../store/port.ts";
+import type { RejectionReason } from "../../telemetry/access.ts";
+import type { Logger } from "../../telemetry/logger.ts";
+import { type ThrottledWarn, throttledWarnings } from "../../telemetry/throttled-warnings.ts";
+import { authenticate, type Credential } from "./authenticate.ts";
+import type { AccessFiles } from "./files.ts";
+import { ANYONE, hasRole, type Identity, isGranted } from "./identity.ts";
+
+interface Deps {
+  readonly settings: Settings;
+  readonly files: AccessFiles | undefined;
+  readonly logger: Logger;
+  readonly clock: Clock;
+}
+
+/** Decides who may call what, for every protocol, and counts and logs the rejections. */
+export class Access {
+  /** False if every caller has all rights. */
+  readonly isEnforced: boolean;
+  readonly files: AccessFiles | undefined;
+  /** The variables of the listeners that other hosts can use without a credential. */
+  readonly openListeners: readonly string[];
+  readonly #clock: Clock;
+  readonly #warn: ThrottledWarn;
+  readonly #rejections = new Map<RejectionReason, number>();
+  readonly #openWarnings: readonly Warning[];
+
+  constructor({ settings, files, logger, clock }: Deps) {
+    this.files = files;
+    this.#clock = clock;
+    this.#warn = throttledWarnings(logger);
+    this.isEnforced = files?.callers !== undefined || files?.clientCas !== undefined;
+    const listeners = this.isEnforced ? [] : (["listen", "web_listen"] as const);
+    this.openListeners = listeners.filter((name) => isExposed(settings[name])).map(variableName);
+    const message =
+      `anyone who can connect to ${this.openListeners.join(" or ")} can read and delete every record: ` +
+      `set ${variableName("access")} (see docs/security.md), or listen on 127.0.0.1`;
+    this.#openWarnings = this.openListeners.length > 0 ? [{ code: "OPEN_LISTENER", message, since: clock.now() }] : [];
+  }
+
+  /** Never throws: a bad credential gives an identity that every check rejects. */
+  identify(credential: Credential): Identity {
+    if (!this.isEnforced) return ANYONE;
+    return authenticate(credential, this.files?.callers, this.files?.clientCas !== undefined);
+  }
+
+  /** The UNAUTHENTICATED error for a bad credential, counted as a rejection; undefined for a valid one. */
+  rejectionOf({ rejection }: Identity): OncewardError | undefined {
+    if (rejection === undefined) return undefined;
+    this.noteRejection(rejection.reason, rejection.message);
+    return new OncewardError("UNAUTHENTICATED", rejection.message);
+  }
+
+  /**
+   * @param namespace as the request gives it; undefined checks only the role
+   * @throws {OncewardError} UNAUTHENTICATED or PERMISSION_DENIED
+   */
+  authorize(identity: Identity, role: Role, namespace: string | undefined): void {
+    if (identity.rejection !== undefined) throw this.rejectionOf(identity);
+    const name = namespace === "" ? DEFAULT_NAMESPACE : namespace;
+    const isRoleGranted = hasRole(identity, role);
+    if (isRoleGranted && (name === undefined || isGranted(identity, name))) return;
+    const where = name === undefined ? "" : ` in ${isNamespace(name) ? `namespace ${name}` : "an invalid namespace"}`;
+    const message = isRoleGranted
+      ? `${identity.name} (role ${identity.role}) has no access${where}: check its namespaces in the access file`
+      : `${identity.name} has the role ${identity.role}, but this call${where} needs ${role}`;
+    this.noteRejection(isRoleGranted ? "namespace" : "role", message);
+    throw new OncewardError("PERMISSION_DENIED", message);
+  }
+
+  /** Counts a rejection, and logs at most one a minute for each reason. */
+  noteRejection(reason: RejectionReason, message: string): void {
+    const total = this.rejections(reason) + 1;
+    this.#rejections.set(reason, total);
+    this.#warn(reason, { rejection: reason, total }, `rejected a caller: ${message}`);
+  }
+
+  rejections(reason: RejectionReason): number {
+    return this.#rejections.get(reason) ?? 0;
+  }
+
+  warnings(): readonly Warning[] {
+    const failures = [...(this.files?.failures.values() ?? [])].filter((warning) => warning !== undefined);
+    const expired = [...(this.files?.expiries() ?? [])]
+      .filter(([, at]) => at <= this.#clock.now())
+      .map(([file, since]) => {
+        const message = `${variableName(file)} expired at ${utcText(since / 1000)} UTC: replace the file`;
+        return { code: "CERTIFICATE_EXPIRED", message, since };
+      });
+    return [...this.#openWarnings, ...failures, ...expired];
+  }
+}
+
+function isExposed(listen: string): boolean {
+  if (listen === "" || listen.startsWith("unix:")) return false;
+  const host = listen.slice(0, listen.lastIndexOf(":")).toLowerCase();
+  return !(host === "localhost" || host === "[::1]" || (isIPv4(host) && host.startsWith("127.")));
+}

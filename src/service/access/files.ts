@@ -1,0 +1,138 @@
+import { X509Certificate } from "node:crypto";
+import { createSecureContext } from "node:tls";
+import type { Clock } from "../../base/clock.ts";
+import { type CheckedKeyPair, checkKeyPair } from "../../base/key-pair.ts";
+import { type EpochMs, epochMs } from "../../base/units.ts";
+import { WatchedFiles } from "../../base/watched-files.ts";
+import type { Callers } from "../../config/access/grant.ts";
+import { ConfigError, variableName } from "../../config/load.ts";
+import type { Settings } from "../../config/settings.ts";
+import type { Warning } from "../../store/port.ts";
+import type { Logger } from "../../telemetry/logger.ts";
+
+type FileSetting = "access" | "tls_certificate" | "tls_client_ca";
+
+interface Deps {
+  readonly settings: Settings;
+  readonly logger: Logger;
+  readonly clock: Clock;
+}
+
+const KEY_PAIR = { certificate: variableName("tls_certificate"), key: variableName("tls_private_key") };
+const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?/g;
+
+/** The access file and the TLS files. An invalid replacement is reported, and the last valid version stays in use. */
+export class AccessFiles {
+  readonly #deps: Deps;
+  readonly #listeners = new Set<() => void>();
+  /** Each file in use, with the warning about its last reload if that failed. */
+  readonly #failures = new Map<FileSetting, Warning | undefined>();
+  #callers: WatchedFiles<Callers> | undefined;
+  #keyPair: WatchedFiles<CheckedKeyPair> | undefined;
+  #clientCas: WatchedFiles<readonly X509Certificate[]> | undefined;
+
+  /** Reads the files that the settings name. Rejects with a {@link ConfigError} if one is invalid. */
+  static async open(deps: Deps): Promise<AccessFiles> {
+    const { access, tls_certificate: certificate, tls_private_key: key, tls_client_ca: ca } = deps.settings;
+    const files = new AccessFiles(deps);
+    try {
+      if (certificate !== "") {
+        const paths = { [KEY_PAIR.certificate]: certificate, [KEY_PAIR.key]: key };
+        files.#keyPair = files.#watch("tls_certificate", parseKeyPair, paths);
+      }
+      if (ca !== "") files.#clientCas = files.#watch("tls_client_ca", ([text = ""]) => parseCas(text));
+      if (access !== "") {
+        // Most sidecars never need the YAML parser.
+        const { parseAccessFile } = await import("../../config/access/file.ts");
+        files.#callers = files.#watch("access", ([text = ""]) => parseAccessFile(text, { hasClientCa: ca !== "" }));
+      }
+      return files;
+    } catch (error) {
+      files.close();
+      throw error instanceof ConfigError ? error : new ConfigError([messageOf(error)]);
+    }
+  }
+
+  private constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  get callers(): Callers | undefined {
+    return this.#callers?.value;
+  }
+
+  get keyPair(): CheckedKeyPair | undefined {
+    return this.#keyPair?.value;
+  }
+
+  get clientCas(): readonly X509Certificate[] | undefined {
+    return this.#clientCas?.value;
+  }
+
+  get failures(): ReadonlyMap<FileSetting, Warning | undefined> {
+    return this.#failures;
+  }
+
+  /** When the server certificate and the last client CA expire. An old CA may expire while a new one replaces it. */
+  expiries(): ReadonlyMap<FileSetting, EpochMs> {
+    const expiries = new Map<FileSetting, EpochMs>();
+    if (this.keyPair !== undefined) expiries.set("tls_certificate", this.keyPair.notAfter);
+    const times = this.clientCas?.map((ca) => ca.validToDate.getTime());
+    if (times !== undefined) expiries.set("tls_client_ca", epochMs(Math.max(...times)));
+    return expiries;
+  }
+
+  /** Calls `listener` after each successful reload, until the returned function is called. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  close(): void {
+    for (const watched of [this.#callers, this.#keyPair, this.#clientCas]) watched?.close();
+  }
+
+  #watch<T>(
+    file: FileSetting,
+    make: (texts: readonly string[]) => T,
+    paths = { [variableName(file)]: this.#deps.settings[file] },
+  ): WatchedFiles<T> {
+    const { logger, clock } = this.#deps;
+    this.#failures.set(file, undefined);
+    const onChange = () => {
+      this.#failures.set(file, undefined);
+      for (const listener of this.#listeners) listener();
+      logger.info({ file }, `reloaded ${variableName(file)}`);
+    };
+    const onFault = (error: unknown) => {
+      const message = `${messageOf(error).replaceAll("\n", "; ")}; the last valid version stays in use`;
+      this.#failures.set(file, { code: "RELOAD_FAILED", message, since: clock.now() });
+      logger.warn({ file, code: "RELOAD_FAILED" }, message);
+    };
+    return new WatchedFiles({ paths, make, onChange, onFault });
+  }
+}
+
+function parseKeyPair([certificate = "", key = ""]: readonly string[]): CheckedKeyPair {
+  const pair = checkKeyPair({ certificate, key }, KEY_PAIR);
+  try {
+    // This finds what only TLS rejects, such as a short key or a truncated intermediate certificate.
+    createSecureContext({ cert: certificate, key });
+  } catch (cause) {
+    throw new Error(`${KEY_PAIR.certificate}: cannot be used for TLS: ${messageOf(cause)}`, { cause });
+  }
+  return pair;
+}
+
+function parseCas(text: string): readonly X509Certificate[] {
+  try {
+    // Without a block the whole text is parsed, which fails. TLS itself would silently trust nobody.
+    return (text.match(PEM_CERTIFICATE) ?? [text]).map((pem) => new X509Certificate(pem));
+  } catch (cause) {
+    throw new Error(`${variableName("tls_client_ca")} must point to a PEM file with CA certificates`, { cause });
+  }
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
