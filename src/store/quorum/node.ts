@@ -6,11 +6,12 @@ import type { LeaseNodeStatus } from "../port.ts";
 import { Connection, isTimeout, RETRY_AFTER_MS, refusalIn } from "../redis-client/connection.ts";
 import type { DriverDeps } from "../redis-client/driver.ts";
 import type { Argument } from "../redis-client/encoded.ts";
+import { checkPermissions } from "../redis-client/permissions.ts";
 import type { Refusal } from "../redis-client/refusal.ts";
 import type { RedisEndpoint } from "../redis-client/url.ts";
 import type { NodeView } from "./decide-voters.ts";
 import { markerAfter, type NodeMarkerKind } from "./marker.ts";
-import { inspectNode, type NodeProbe, pairs } from "./probe.ts";
+import { inspectNode, NODE_PERMISSIONS, type NodeProbe, pairs } from "./probe.ts";
 import { FENCE_KEY, FORGOTTEN_KEY, MARKER_KEY, NEW_KEY, WEAKENED_KEY } from "./scripts/keys.ts";
 import type { NodeScriptName, NodeScripts } from "./scripts/load.ts";
 
@@ -141,6 +142,7 @@ export class LeaseNode {
     } catch (fault) {
       this.#fault = causeOf(fault);
       if (refusalIn(fault)?.code === "NOSCRIPT") this.#distrust("its script cache was cleared");
+      if (refusalIn(fault)?.code === "NOPERM") this.#clearProbe(this.#fault, "NOPERM");
       throw fault;
     }
     if (String(reply[0]) !== "marker_changed") return reply;
@@ -198,7 +200,9 @@ export class LeaseNode {
     if (!this.#connected) return;
     try {
       // This comes first: Redis cuts off clients that send much before they are logged in.
-      const probe = await inspectNode(this.#connection);
+      const needed = this.votes ? [] : NODE_PERMISSIONS;
+      const { probe, denied } = await checkPermissions(this.#connection, needed, inspectNode(this.#connection));
+      if (denied !== undefined) throw denied;
       const unloaded = this.votes ? [] : Object.values(this.#deps.scripts); // a node that votes has them
       await Promise.all(unloaded.map((script) => this.#connection.load(script)));
       if (epoch === this.#epoch) this.#setProbe(probe);

@@ -1,8 +1,23 @@
 /** Asks a lease node's server for its settings and its marker, and finds what an operator should know. */
 
 import { type Connection, refusalIn } from "../redis-client/connection.ts";
+import type { Permission } from "../redis-client/permissions.ts";
 import { type NodeMarker, parseMarker } from "./marker.ts";
 import { MARKER_KEY, NEW_KEY, WEAKENED_KEY } from "./scripts/keys.ts";
+
+/** What the scripts need. No lock has this key, because a lock's key ends in a namespace and a resource. */
+export const NODE_PERMISSIONS: readonly Permission[] = [
+  {
+    pattern: "~onceward:lease:*",
+    key: "onceward:lease:lock:",
+    commands: ["get", "set", "del", "pexpire", "pttl", "hget", "hgetall", "hmget", "hset"],
+  },
+  {
+    pattern: "~onceward:lease:*",
+    key: "onceward:lease:index:",
+    commands: ["zadd", "zrem", "zrangebylex", "zrangebyscore"],
+  },
+];
 
 interface Finding {
   readonly code: "MAXMEMORY_POLICY" | "NOT_MASTER" | "NOT_AOF_ALWAYS" | "NOT_INSPECTED";

@@ -82,9 +82,20 @@ function unknownHost(code: string): Sentence {
     `the name ${endpoint.options.host} cannot be resolved (${code}): fix it in ${setting}`;
 }
 
+const DENIED_COMMAND = /no permissions to run the '([a-z|]+)' command/;
+/** Inside a script, Redis reports a missing permission with the code ERR. The wording changed in 7.2. */
+const DENIED_IN_SCRIPT = /The user executing the script can't|ACL failure in script/;
+
+/** `rules` are in the notation of ACL SETUSER. */
+export function lackingPermission(rules: string): Refusal {
+  return new Refusal("NOPERM", `the Redis user lacks a permission (NOPERM): grant ${rules}`);
+}
+
 /** `message` is an error reply, to a command or from within a script. */
 export function refusalOf(message: string, server: ServerRef): Refusal {
-  const code = codeIn(message);
+  const [, command] = DENIED_COMMAND.exec(message) ?? [];
+  if (command) return lackingPermission(`+${command}`);
+  const code = DENIED_IN_SCRIPT.test(message) ? "NOPERM" : codeIn(message);
   const known = Object.hasOwn(ANSWERS, code) ? ANSWERS[code] : undefined;
   if (known !== undefined) return new Refusal(code, known(server));
   // After an unknown code there may be anything, a key too; after ERR there is a description.

@@ -27,6 +27,9 @@ export const RUN_KEY = "onceward:run";
 export const HERE_KEY = "onceward:here";
 export const LEASES_KEY = "onceward:leases";
 export const ACCEPT_LOSS_KEY = "onceward:accept-loss";
+/** Keys that never exist, for checking the ACL. */
+export const UNUSED_KEY = "onceward:unused";
+export const UNUSED_RECORD_KEY = "{ow0000}r";
 
 /**
  * Number of places where sidecars store the number of their last write. Each sidecar picks one at random; two that

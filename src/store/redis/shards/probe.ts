@@ -4,6 +4,7 @@ import { OncewardError } from "../../../base/errors.ts";
 import type { Random } from "../../../base/random.ts";
 import { type EpochMs, epochMs } from "../../../base/units.ts";
 import { type Connection, isTimeout, refusalIn } from "../../redis-client/connection.ts";
+import { checkPermissions, type Permission } from "../../redis-client/permissions.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
 import {
   ACCEPT_LOSS_KEY,
@@ -13,6 +14,9 @@ import {
   LOSSES_KEY,
   RUN_KEY,
   TOKENS_KEY,
+  UNUSED_KEY,
+  UNUSED_RECORD_KEY,
+  unfinishedKey,
 } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
 import { type LastWrites, readLastWrites } from "./last-writes.ts";
@@ -29,6 +33,13 @@ import type { ShardTable } from "./shard-table.ts";
 
 /** Length of a header: the stamp, then the last token. */
 const HEADER_BYTES = 24;
+
+/** What the scripts need. PUBLISH and SUBSCRIBE are optional: without them, waiting calls poll. */
+const STORE_PERMISSIONS: readonly Permission[] = [
+  { pattern: "~{ow*", key: UNUSED_RECORD_KEY, commands: ["get", "mget", "set", "setrange", "pexpireat", "del"] },
+  { pattern: "~onceward:*", key: UNUSED_KEY, commands: ["get", "getrange", "set", "setrange", "del"] },
+  { pattern: "~onceward:*", key: unfinishedKey("default"), commands: ["zadd", "zrem", "zrange"] },
+];
 
 interface InspectDeps {
   readonly connection: Connection;
@@ -146,6 +157,13 @@ function configOf(replies: readonly unknown[]): ReadonlyMap<string, string> | un
  * a marker is truly gone; a marker that comes after it was read is noticed when the shard is stamped.
  */
 export async function probeShard(deps: ProbeDeps): Promise<ShardProbe> {
+  const { probe, denied } = await checkPermissions(deps.connection, STORE_PERMISSIONS, readShard(deps));
+  // A shard that is already in use keeps serving the calls that the ACL allows, but the sidecar is not ready.
+  if (denied !== undefined && probe.identity.kind !== "ours") throw denied;
+  return { ...probe, refusal: refusalIn(denied) ?? probe.refusal };
+}
+
+async function readShard(deps: ProbeDeps): Promise<ShardProbe> {
   const { connection, table, name, sidecarIndex, random } = deps;
   const [server, header, numbers, present] = await Promise.all([
     inspectServer(deps),
