@@ -11,11 +11,11 @@ import {
 } from "../../base/limits.ts";
 import { uniqueId } from "../../base/random.ts";
 import { type DurationMs, durationMs, timeLeft } from "../../base/units.ts";
-import type { RecordAddress } from "../../domain/address.ts";
+import { type RecordAddress, streamLocationOf } from "../../domain/address.ts";
 import { duplicateRetryAfter } from "../../domain/backoff.ts";
 import type { BeginCommand, BeginOutcome } from "../../domain/begin.ts";
-import { fingerprintsOf } from "../../domain/fingerprint.ts";
-import type { RunningRecord } from "../../domain/record.ts";
+import { fingerprintsOf, sameFingerprint } from "../../domain/fingerprint.ts";
+import { isFinished, type RunningRecord } from "../../domain/record.ts";
 import type { OutOfTurn } from "../../domain/stream.ts";
 import type { Caller } from "../caller.ts";
 import { policies, retentionOf, type ServiceDeps } from "../context.ts";
@@ -52,7 +52,7 @@ export async function begin(
   try {
     return answered(deps, prepared.at, await beginOrWait({ store, waiting: deps.waiting }, prepared, caller, progress));
   } catch (error) {
-    return unguardedStart(deps, prepared, error, progress.answered);
+    return afterStoreError(deps, prepared, error, progress.answered);
   }
 }
 
@@ -62,17 +62,19 @@ export async function beginMany(
   many: readonly PreparedBegin[],
 ): Promise<PromiseSettledResult<BeginResponse>[]> {
   const outcomes = await deps.store.beginMany(many);
-  return many.map((prepared, n) => {
+  const results: PromiseSettledResult<BeginResponse>[] = [];
+  const recovering: Promise<unknown>[] = [];
+  for (const [n, prepared] of many.entries()) {
     const outcome = outcomes[n] ?? { status: "rejected", reason: new Error("an item was left out of the answers") };
     if (outcome.status === "fulfilled") {
-      return { status: "fulfilled", value: answered(deps, prepared.at, outcome.value) };
+      results[n] = { status: "fulfilled", value: answered(deps, prepared.at, outcome.value) };
+      continue;
     }
-    try {
-      return { status: "fulfilled", value: unguardedStart(deps, prepared, outcome.reason, false) };
-    } catch (reason) {
-      return { status: "rejected", reason };
-    }
-  });
+    const recovered = Promise.allSettled([afterStoreError(deps, prepared, outcome.reason, false)]);
+    recovering.push(recovered.then(([result]) => (results[n] = result)));
+  }
+  if (recovering.length > 0) await Promise.all(recovering);
+  return results;
 }
 
 /** @throws {OncewardError} INVALID_ARGUMENT naming every field that is out of bounds. */
@@ -123,6 +125,29 @@ function beginOrWait(
     const isRunning = outcome.kind === "in_progress";
     return { answer: outcome, standsForMs: isRunning ? timeLeft(outcome.record.leaseUntil, outcome.now) : undefined };
   });
+}
+
+/**
+ * Responds to a Begin that the store failed, if that is safe. A finished event needs no stream for its replay.
+ * @throws `error` otherwise.
+ */
+async function afterStoreError(
+  deps: ServiceDeps,
+  prepared: PreparedBegin,
+  error: unknown,
+  wasAnswered: boolean,
+): Promise<BeginResponse> {
+  const { at, command } = prepared;
+  const isDamaged = error instanceof OncewardError && error.code === "STORE_DAMAGED";
+  if (!isDamaged || at.stream === "") return unguardedStart(deps, prepared, error, wasAnswered);
+  // This fails too if the record is corrupt rather than the stream.
+  const found = await deps.store.get(at);
+  if (found.kind !== "found") throw error;
+  const { record, now } = found;
+  if (!isFinished(record) || !sameFingerprint(record.fingerprint, command.fingerprints)) throw error;
+  const fields = { namespace: at.namespace, stream: streamLocationOf(at).id, reason: error.message };
+  deps.logger.warn(fields, "replayed an event of an unreadable stream; repair it with onceward sequence reset");
+  return answered(deps, at, { kind: "replay", record, now });
 }
 
 /**

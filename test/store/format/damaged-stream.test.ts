@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { streamLocationOf } from "../../../src/domain/address.ts";
 import { streamKey as embeddedKey } from "../../../src/store/embedded/keys.ts";
 import { streamKey } from "../../../src/store/redis/scripts/keys.ts";
@@ -6,6 +6,7 @@ import type { Harness } from "../../conformance/harness.ts";
 import { openEmbedded } from "../../support/embedded-harness.ts";
 import { streamOf } from "../../support/ordered.ts";
 import { openRedis } from "../../support/redis-harness.ts";
+import { serveStore } from "../../support/sidecar.ts";
 
 type At = Parameters<typeof streamLocationOf>[0];
 
@@ -43,6 +44,32 @@ describe.each(Object.entries(STORES))("a stream that cannot be read: %s", (_name
     await expect(stream.skip(undefined, 1n)).rejects.toMatchObject(damaged);
     expect(await stream.reset(undefined, 1n)).toMatchObject({ kind: "reset", last: 1n });
     expect(await stream.effect(2n).begin()).toMatchObject({ kind: "started" });
+  });
+
+  it("does not prevent the replay of a finished event, alone or in a batch, and is logged", async () => {
+    const { damage, ...opened } = await open();
+    harness = opened.harness;
+    const warn = vi.fn();
+    const { client, stop } = await serveStore(harness.store, { logger: { debug() {}, info() {}, warn, error() {} } });
+    onTestFinished(() => void stop());
+    const eventOf = (sequence: number, payload = "paid") => ({
+      address: { namespace: "default", operation: "apply", stream: "account-1", key: `event-${sequence}` },
+      ordering: { sequence, mode: "STRICT_NEXT" } as const,
+      fingerprint: { payload: Buffer.from(payload) },
+    });
+    const { address } = eventOf(1);
+    const { attempt } = await client.begin(eventOf(1));
+    const result = { body: Buffer.from("receipt") };
+    await client.complete({ address, fencingToken: attempt?.fencingToken ?? "", kind: "SUCCEEDED", result });
+    await damage(address);
+
+    const replay = { outcome: "REPLAY", record: { result } };
+    expect(await client.begin(eventOf(1))).toMatchObject(replay);
+    expect(warn.mock.calls).toEqual([[expect.anything(), expect.stringContaining("onceward sequence reset")]]);
+    expect(await client.begin(eventOf(1, "refunded"))).toMatchObject({ outcome: "MISMATCH" });
+    await expect(client.begin(eventOf(2))).rejects.toThrow("INTERNAL");
+    const { items } = await client.beginBatch({ items: [eventOf(2), eventOf(1)] });
+    expect(items).toMatchObject([{ error: { code: 13 } }, { response: replay }]);
   });
 
   it("keeps no record from being forgotten", async () => {
