@@ -29,7 +29,7 @@ export const OUTCOMES = {
   SequenceAdvance: ["advanced", "duplicate", "stale", "gap", "conflict", "fenced"],
   SequenceGet: ["found", "not_found"],
   SequenceReset: ["reset", "conflict", "not_found"],
-  SequenceSkip: ["reset", "conflict", "not_found"],
+  SequenceSkip: ["skipped", "conflict", "not_found"],
 } as const satisfies Record<string, readonly string[]>;
 
 export type CallName = keyof typeof OUTCOMES;

@@ -39,7 +39,8 @@ export async function moveSequence(
   const epoch = request.epoch === undefined ? undefined : BigInt(request.epoch);
   const outcome = await deps.store.sequences.reset(address, { expectedLast, to, onlyKnown, epoch });
   const { rpc, audit, message } = MOVES[kind];
-  observe(deps, address, rpc, outcome.kind);
+  const reported = onlyKnown && outcome.kind === "reset" ? "skipped" : outcome.kind;
+  observe(deps, address, rpc, reported);
   deps.logger.info(
     {
       audit,
@@ -47,7 +48,7 @@ export async function moveSequence(
       stream: streamLocationOf(address).id,
       expectedLast: expectedLast === undefined ? undefined : String(expectedLast),
       to: String(to),
-      outcome: outcome.kind,
+      outcome: reported,
       actor,
       credential: auditedCredential(caller.identity),
       reason,

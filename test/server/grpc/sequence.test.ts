@@ -89,11 +89,14 @@ describe("Reset and Skip", () => {
       ["sequence_skip", "not_found", undefined, "4", "kim"],
       ["sequence_reset", "reset", undefined, "4", "kim"],
       ["sequence_skip", "conflict", "3", "9", "kim"],
-      ["sequence_skip", "reset", "4", "9", "kim"],
+      ["sequence_skip", "skipped", "4", "9", "kim"],
       ["sequence_reset", "conflict", "4", "0", "kim"],
       ["sequence_reset", "reset", "9", "0", "kim"],
     ]);
     expect(JSON.stringify(logged)).not.toContain(stream);
+    const { namespaces } = await wire.client.getStats({});
+    const counted = namespaces.flatMap(({ outcomes }) => outcomes).filter(({ rpc }) => rpc === "SequenceSkip");
+    expect(counted.map(({ outcome }) => outcome).sort()).toEqual(["CONFLICT", "NOT_FOUND", "SKIPPED"]);
   });
 
   it("puts a lost stream back into its producer's epoch", async () => {
