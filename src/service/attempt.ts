@@ -189,6 +189,8 @@ export class GuardedAttempt {
     if (token === undefined) return;
     const request = { address, fencingToken: token, name: why, data: NOTHING, leaseMs: "100", step: "1" };
     await call(this.#deps, ["Checkpoint", RPC.Checkpoint], { request, caller });
+    // Otherwise a retry would wait for the rest of the lease, although nothing is running.
+    await call(this.#deps, ["Renew", RPC.Renew], { request: { ...request, endLease: true }, caller });
   }
 
   /** The request has not been sent: as if it had never begun. */

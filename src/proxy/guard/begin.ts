@@ -11,7 +11,7 @@ import { operationOf } from "./route.ts";
 import type { RequestScope } from "./scope.ts";
 import { storedRedirect } from "./stored-answer.ts";
 
-/** Longest lease, ms. After an unknown outcome, duplicates see "in progress" until the lease lapses. */
+/** Longest lease, ms. After a crash of the sidecar, duplicates see "in progress" until the lease lapses. */
 const LEASE_MS_MAX = 10_000;
 /** Bytes of the scope's hash in a record's key, as in the middlewares of the clients. */
 const SCOPE_BYTES = 16;

@@ -5,8 +5,6 @@ import { type Guarded, openGuarded, openService, type Seen, type Service } from 
 
 /** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000 };
-/** Longer than the lease of a request whose fate nobody knows, ms. */
-const LAPSE_MS = 11_000;
 
 let answer: (request: Seen, response: ServerResponse) => void;
 let service: Service;
@@ -106,10 +104,9 @@ describe("a request with an Idempotency-Key", () => {
     expect(bob).not.toBe(alice);
   });
 
-  it.each([500, 503])("is held after %i, since nobody knows whether it was carried out", async (status) => {
+  it.each([500, 503])("is held after %i, and a retry gets 409 without waiting for the lease", async (status) => {
     answer = (_, response) => void response.writeHead(status).end("sorry");
     expect(await read(guard.post("/charges", "k"))).toMatchObject({ status, text: "sorry" });
-    await guard.advance(LAPSE_MS);
     const { status: next, headers, problem } = await read(guard.post("/charges", "k"));
     expect([next, typeOf(problem), problem.retryable, headers.has("retry-after")]).toEqual([
       ...[409, "outcome-unknown", false, false],
