@@ -29,6 +29,19 @@ store:
 
 replicas: 0
 
+tls:
+  secret: ""
+  clientCaSecret: ""
+access:
+  secret: ""
+caller:
+  tokenSecret: ""
+  caSecret: ""
+  certificateSecret: ""
+config:
+  configMaps: []
+  secrets: []
+
 failOpen: false
 readiness: auto
 logLevel: info
@@ -66,3 +79,5 @@ egress:
   otlpPorts:
     - 4317
     - 4318
+  targets: []
+  targetPorts: []

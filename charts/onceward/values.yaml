@@ -58,7 +58,20 @@ shared:
   persistence:
     size: 8Gi
     storageClass: ""
+  tls:
+    secret: ""
+    issuerRef: {}
+    dnsNames: []
+    caSecret: ""
+    clientCaSecret: ""
+  access:
+    secret: ""
+  config:
+    file: {}
+    configMaps: []
+    secrets: []
   drainSeconds: 5
+  stopSeconds: 15
   connectionAgeMax: 5m
   resources: {}
   podLabels: {}

@@ -114,6 +114,18 @@ export const ANNOTATIONS = {
     nameOf("volume of the pod"),
     "A volume of the pod, such as a ConfigMap, with a settings file `onceward.yaml`.",
   ),
+  "tls-secret": annotation(
+    nameOf("secret"),
+    "Secret with the sidecar's `tls.crt` and `tls.key`, valid for `localhost`.",
+  ),
+  "client-ca-secret": annotation(nameOf("secret"), "Secret whose `ca.crt` signs client certificates."),
+  "access-secret": annotation(nameOf("secret"), "Secret with the access file, `access.yaml`."),
+  "caller-token-secret": annotation(nameOf("secret"), "Secret with the application's `token`."),
+  "caller-ca-secret": annotation(
+    nameOf("secret"),
+    "Secret whose `ca.crt` verifies the sidecar. Default: `tls-secret`.",
+  ),
+  "caller-certificate-secret": annotation(nameOf("secret"), "Secret with the application's `tls.crt` and `tls.key`."),
   "log-level": annotation(logLevel, "The sidecar's minimum log level."),
   "cpu-request": annotation(cpu, "The sidecar's CPU request."),
   "cpu-limit": annotation(cpu, "The sidecar's CPU limit."),

@@ -1,5 +1,6 @@
 /** Decides what to do with a pod. It has no side effects, so that a table of pods can test it. */
 import { INJECT_LABEL, type PodOptions, PREFIX, readAnnotations, STATUS_ANNOTATION } from "./annotations.ts";
+import { callerPartsOf } from "./credentials.ts";
 import { guardedPortOf, guardPort } from "./guard.ts";
 import { addOperation, addToList, addToMap, type PatchOperation } from "./patch.ts";
 import { type Container, isForWindows, isSidecarContainer, type Pod, readPod } from "./pod.ts";
@@ -32,7 +33,7 @@ export function decidePod(object: unknown, template: Template): PodDecision {
   if (presence === "whole") return { kind: "leave", why: "injected already", warnings: [] };
   const { options, warnings, errors } = readAnnotations(pod.metadata?.annotations ?? {});
   const sidecar = buildSidecar(template, options, guardedPortOf(pod, options));
-  const problems = [...errors, ...findObstacles(pod, options, sidecar)];
+  const problems = [...errors, ...findObstacles(pod, options, sidecar, template)];
   if (problems.length > 0) return startWithout(pod, problems.join("; "));
   const patch = createPatch(pod, options, sidecar, template);
   return { kind: "inject", patch, warnings: [...warnings, ...findDoubts(pod, options, sidecar, template)] };
@@ -69,15 +70,18 @@ function startWithout({ metadata }: Pod, why: string): PodDecision {
 }
 
 /** Finds reasons why a pod cannot have its sidecar. */
-function findObstacles(pod: Pod, options: PodOptions, { variant }: SidecarSpec): string[] {
+function findObstacles(pod: Pod, options: PodOptions, { container }: SidecarSpec, template: Template): string[] {
   const { spec } = pod;
   const found: string[] = [];
   if (isForWindows(pod)) found.push("onceward runs on Linux only");
-  if (spec.hostNetwork === true && variant.appVolumeMounts.length === 0) {
+  if (spec.hostNetwork === true && (options.transport ?? template.transport) !== "uds") {
     found.push(
       "a pod with hostNetwork shares the node's loopback, where sidecar ports would conflict: " +
         `add the annotation ${PREFIX}transport: uds`,
     );
+  }
+  if (options["client-ca-secret"] && !container.env.some(({ name }) => name === "ONCEWARD_TLS_CERTIFICATE")) {
+    found.push(`${PREFIX}client-ca-secret needs TLS: add the annotation ${PREFIX}tls-secret`);
   }
   for (const annotation of ["data-volume", "config-volume"] as const) {
     const volume = options[annotation];
@@ -113,15 +117,12 @@ function createPatch(pod: Pod, options: PodOptions, sidecar: SidecarSpec, templa
 }
 
 /** Adds what a container needs to call the sidecar. */
-function addAccess(
-  steps: readonly (string | number)[],
-  { env, volumeMounts }: Container,
-  variant: Variant,
-): PatchOperation[] {
+function addAccess(steps: readonly (string | number)[], container: Container, variant: Variant): PatchOperation[] {
+  const { env, mounts } = callerPartsOf(container, variant);
   return [
     // These variables come first, so that the container's own ones may refer to them.
-    ...addToList([...steps, "env"], env, variant.appEnv, "head"),
-    ...addToList([...steps, "volumeMounts"], volumeMounts, variant.appVolumeMounts, "end"),
+    ...addToList([...steps, "env"], container.env, env, "head"),
+    ...addToList([...steps, "volumeMounts"], container.volumeMounts, mounts, "end"),
   ];
 }
 

@@ -1,5 +1,6 @@
 /** The sidecar for one pod: the template's, changed by the options of the pod. */
 import type { PodOptions } from "./annotations.ts";
+import { override, withCredentials } from "./credentials.ts";
 import type { SidecarContainer, Template, Variant } from "./template.ts";
 
 export interface SidecarSpec {
@@ -17,7 +18,7 @@ const CONFIG_FOLDER = "/etc/onceward/config";
 
 /** Builds the sidecar for a pod. `guardedPort` is the app's port that it guards, if any. */
 export function buildSidecar(template: Template, options: PodOptions, guardedPort?: number): SidecarSpec {
-  const variant = template.variants[options.transport ?? template.transport];
+  const variant = withCredentials(template.variants[options.transport ?? template.transport], options);
   const isNative = options["native-sidecar"] ?? template.native;
   const isEmbedded = storesInPod(template, options);
   const base = isNative ? variant.sidecar : variant.legacySidecar;
@@ -69,12 +70,6 @@ function mountConfig(mounts: Mounts, { "config-volume": name }: PodOptions): Mou
 }
 
 type Variable = SidecarContainer["env"][number];
-
-/** Replaces variables where they stand, and adds those that are missing. */
-function override(env: readonly Variable[], entries: readonly Variable[]): Variable[] {
-  const missing = entries.filter(({ name }) => !env.some((one) => one.name === name));
-  return [...env.map((one) => entries.find(({ name }) => name === one.name) ?? one), ...missing];
-}
 
 function overrideStore(template: Template, options: PodOptions, isEmbedded: boolean): Variable[] {
   const name = "ONCEWARD_STORE";

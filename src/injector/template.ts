@@ -15,6 +15,7 @@ const sidecar = z.looseObject({
     limits: z.record(z.string(), z.string()).optional(),
   }),
   volumeMounts: z.array(named).optional(),
+  lifecycle: z.looseObject({ postStart: z.object({ exec: z.object({ command: z.array(z.string()) }) }) }).optional(),
   securityContext: z.looseObject({ runAsUser: z.number().optional() }).optional(),
 });
 const variant = z.strictObject({

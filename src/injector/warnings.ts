@@ -1,5 +1,6 @@
 /** Finds possible problems of a pod that gets its sidecar. The pod's creator sees them as warnings. */
 import type { PodOptions } from "./annotations.ts";
+import { hasOwnAddress } from "./credentials.ts";
 import { findWaysPastGuard, guardedPortOf } from "./guard.ts";
 import type { Pod } from "./pod.ts";
 import { runsBesideSidecar, sidecarPositionOf } from "./position.ts";
@@ -40,11 +41,11 @@ function findSharedPorts({ spec }: Pod, { container }: SidecarSpec, others: read
  * Finds init containers that end before the sidecar starts. A container with its own address for onceward calls another
  * one, and is fine.
  */
-function findTooEarlyContainers(pod: Pod, options: PodOptions, { isNative, variant }: SidecarSpec): string[] {
+function findTooEarlyContainers(pod: Pod, options: PodOptions, { isNative }: SidecarSpec): string[] {
   const position = sidecarPositionOf(pod, options, isNative);
   const names = (pod.spec.initContainers ?? [])
     .filter((one, index) => !runsBesideSidecar(one, index, position))
-    .filter(({ env }) => !variant.appEnv.some(({ name }) => env?.some((own) => own.name === name)))
+    .filter((one) => !hasOwnAddress(one))
     .map(({ name }) => name);
   if (names.length === 0) return [];
   return [`the init containers of this pod end before onceward starts and cannot call it: ${names.join(", ")}`];

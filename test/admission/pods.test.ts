@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { decidePod } from "../../src/injector/decide.ts";
 import { readTemplate } from "../../src/injector/template.ts";
-import { PRIVATE } from "../chart/support/cases.ts";
+import { PRIVATE, SECURED } from "../chart/support/cases.ts";
 import { Charts, type Manifest } from "../chart/support/helm.ts";
 import { anyPod } from "../injector/any-pod.ts";
 import { apply, type Json } from "../injector/apply.ts";
@@ -112,6 +112,7 @@ describe.each([
   ["as an ordinary container", { nativeSidecar: false }],
   ["with records in the pod", { store: { acknowledgePerPodScope: true } }],
   ["with a registry and a CA of one's own", PRIVATE],
+  ["with TLS and access control", SECURED],
   ["with much said", { failOpen: true, settings: { retention: "48h" }, extraEnv: [{ name: "X", value: `"\\\n<é` }] }],
 ])("the API server with the policy: a sidecar %s", (_what, sidecar) => {
   beforeAll(() => installBoth(sidecar));

@@ -1,5 +1,6 @@
 import { createServer, type Server } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { ANNOTATIONS } from "../../src/injector/annotations.ts";
 import { CASES } from "../chart/support/cases.ts";
 import { Charts, type Manifest, only } from "../chart/support/helm.ts";
 import { ALLOWS_LINUX, EXCLUDES_LINUX } from "../injector/placements.ts";
@@ -131,6 +132,15 @@ describe("onceward.dev/guarded-port in mode policy", () => {
     const initContainers = [{ name: "onceward", image: "mine", restartPolicy: "Always" }];
     expect(await fate("apps", guarded("enabled", { initContainers }))).toBe("injected");
   });
+});
+
+it("mode policy rejects each annotation for access control, which it would ignore", async () => {
+  await server.setUp((await installed("policy")).cluster);
+  for (const name of Object.keys(ANNOTATIONS).filter((one) => one.endsWith("-secret") && one !== "store-secret")) {
+    const one = labelled("enabled");
+    one.metadata.annotations = { [`onceward.dev/${name}`]: "mine" };
+    expect(await fate("apps", one), name).toMatch(/^refused: .*sidecar\.access/);
+  }
 });
 
 it.each(["webhook", "policy"] as const)("mode %s injects the volume for the observation log", async (mode) => {

@@ -39,6 +39,9 @@
 - name: ONCEWARD_HTTP_OBSERVATIONS
   value: /var/log/onceward/$(OBSERVED_POD).log
 {{- end }}
+{{- with include "onceward.v1.files" (list . "sidecar" "env") }}
+{{ . }}
+{{- end }}
 {{- range $name, $value := $o.settings }}
 - name: ONCEWARD_{{ upper $name }}
   value: {{ $value | toString | quote }}
@@ -111,6 +114,9 @@ readinessProbe:
 - name: {{ $o.observations.volume | default "onceward-observations" | quote }}
   mountPath: /var/log/onceward
 {{- end }}
+{{- with include "onceward.v1.files" (list . "sidecar" "volumeMounts") }}
+{{ . }}
+{{- end }}
 {{- with $o.extraVolumeMounts }}
 {{ toYaml . }}
 {{- end }}
@@ -162,7 +168,13 @@ has ended, which is when the sidecar is ready. At the end it outlives the app's 
 */}}
 {{- define "onceward.v1.legacySidecar" -}}
 {{- $o := include "onceward.v1.values" . | fromYaml -}}
-{{ include "onceward.v1.base" . }}
+{{- /* The postStart hook calls the sidecar, so it needs the CA. */ -}}
+{{- range $field, $value := dict "env" "extraEnv" "volumeMounts" "extraVolumeMounts" -}}
+{{- with include "onceward.v1.files" (list $ "hook" $field) -}}
+{{- $_ := set $o $value (concat (fromYamlArray .) (get $o $value | default list)) -}}
+{{- end -}}
+{{- end -}}
+{{ include "onceward.v1.base" (dict "onceward" $o "Capabilities" .Capabilities) }}
 lifecycle:
   postStart:
     exec:

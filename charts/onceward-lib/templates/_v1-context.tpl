@@ -52,6 +52,8 @@ The values, as YAML. Every template below takes the root context of a chart that
 {{- define "onceward.v1.address" -}}
 {{- $o := include "onceward.v1.values" . | fromYaml -}}
 {{- if eq $o.transport "uds" -}}unix:/run/onceward/onceward.sock
+{{- else if include "onceward.v1.isTls" . -}}
+https://{{ ternary "localhost" $o.apiHost (has $o.apiHost (list "0.0.0.0" "[::]" "127.0.0.1" "[::1]")) }}:{{ $o.ports.api }}
 {{- else -}}{{ ternary "127.0.0.1" $o.apiHost (has $o.apiHost (list "0.0.0.0" "[::]")) }}:{{ $o.ports.api }}{{- end -}}
 {{- end -}}
 
@@ -90,4 +92,5 @@ replicas would each run what the other has run.
 {{- if and $o.guardedPort (or (hasKey $settings "http_listen") (hasKey $settings "http_upstream")) -}}
 {{- fail "onceward: guardedPort conflicts with settings.http_listen and settings.http_upstream: remove those settings" -}}
 {{- end -}}
+{{- include "onceward.v1.checkFiles" . -}}
 {{- end -}}

@@ -7,7 +7,7 @@ Where the guard listens; empty where nothing is guarded. Under the name of the a
 {{- end -}}
 
 {{/*
-Entries for the egress of a NetworkPolicy of the pod: DNS, the store, and where telemetry goes. A policy looks at the port
+Entries for the egress of a NetworkPolicy of the pod: DNS, the store, the collector and inbox targets. A policy looks at the port
 of the pod that answers, not at that of its service: OpenShift's DNS has another.
 */}}
 {{- define "onceward.v1.egress" -}}
@@ -23,7 +23,7 @@ of the pod that answers, not at that of its service: OpenShift's DNS has another
     - port: 5353
       protocol: TCP
     {{- end }}
-{{- range $name := list "redis" "otlp" }}
+{{- range $name := list "redis" "otlp" "target" }}
 {{- $ports := get $o.egress (printf "%sPorts" $name) }}
 {{- if and $ports (or (ne $name "redis") (not (include "onceward.v1.isEmbedded" $))) }}
 - ports:
@@ -31,7 +31,7 @@ of the pod that answers, not at that of its service: OpenShift's DNS has another
     - port: {{ int . }}
       protocol: TCP
     {{- end }}
-  {{- with get $o.egress $name }}
+  {{- with get $o.egress (ternary "targets" $name (eq $name "target")) }}
   to:
     {{- toYaml . | nindent 4 }}
   {{- end }}

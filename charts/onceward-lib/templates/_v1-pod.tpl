@@ -16,6 +16,14 @@
 
 {{/* Entries for volumes; may be empty. */}}
 {{- define "onceward.v1.volumes" -}}
+{{- with include "onceward.v1.files" (list . "caller" "volumes") -}}
+{{ . }}
+{{ end -}}
+{{- include "onceward.v1.sidecarVolumes" . -}}
+{{- end -}}
+
+{{/* The same without the caller's credentials, for a pod that has no application. */}}
+{{- define "onceward.v1.sidecarVolumes" -}}
 {{- $o := include "onceward.v1.values" . | fromYaml -}}
 {{- if eq $o.transport "uds" -}}
 {{ include "onceward.v1.runVolume" . }}
@@ -27,6 +35,9 @@
 - name: onceward-observations
   emptyDir:
     sizeLimit: {{ $o.observations.sizeLimit | default "1Gi" | quote }}
+{{ end -}}
+{{- with include "onceward.v1.files" (list . "sidecar" "volumes") -}}
+{{ . }}
 {{ end -}}
 {{- with $o.extraVolumes -}}
 {{ toYaml . }}
@@ -58,15 +69,19 @@
 {{- define "onceward.v1.appEnv" -}}
 - name: ONCEWARD_ADDRESS
   value: {{ include "onceward.v1.address" . | quote }}
+{{- with include "onceward.v1.files" (list . "caller" "env") }}
+{{ . }}
+{{- end }}
 {{- end -}}
 
-{{/* Entries for the volumeMounts of each container of the app; empty unless the transport is uds. */}}
+{{/* Entries for the volumeMounts of each container of the app; may be empty. */}}
 {{- define "onceward.v1.appVolumeMounts" -}}
 {{- $o := include "onceward.v1.values" . | fromYaml -}}
 {{- if eq $o.transport "uds" -}}
 - name: onceward-run
   mountPath: /run/onceward
-{{- end -}}
+{{ end -}}
+{{- include "onceward.v1.files" (list . "caller" "volumeMounts") -}}
 {{- end -}}
 
 {{/* Labels of the pod: what the PodMonitor selects, and a word to the injector that nothing is left to do. */}}

@@ -32,9 +32,13 @@ spec:
       {{- end }}
   egress:
     {{- $_ := set $injector.onceward.egress "redisPorts" list }}
+    {{- $_ := set $injector.onceward.egress "targetPorts" list }}
     {{- include "onceward.v1.egress" $injector | nindent 4 }}
 {{- end }}
 {{- if .Values.shared.enabled }}
+{{- if and ((.Values.shared.config).file).targets (not .Values.sidecar.egress.targetPorts) }}
+{{- fail "onceward: the NetworkPolicy would block deliveries to the targets in shared.config.file: list their ports in sidecar.egress.targetPorts" }}
+{{- end }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -74,13 +74,18 @@ spec:
     {{- end }}
     # Whoever runs while the sidecar does is told where it is: also init containers, unless they have ended before.
     {{- range $list, $meetsIt := dict "containers" "" "initContainers" $initMeetsIt }}
-    {{- range $field, $entries := dict "env" $env "volumeMounts" $mounts }}
-    {{- range $entry := $entries }}
+    {{- /* A container with its own address gets no credentials, so the address is added last. Each variable is prepended. */}}
+    {{- range $field := list "volumeMounts" "env" }}
+    {{- range $entry := ternary (reverse $env) $mounts (eq $field "env") }}
+    {{- $isCredential := not (has $entry.name (list "ONCEWARD_ADDRESS" "onceward-run")) }}
     {{- $type := printf "Object.spec.%s.%s" $list $field }}
     - patchType: JSONPatch
       jsonPatch:
         expression: |-
           {{ ternary "variables.inits" "object.spec.containers" (eq $list "initContainers") }}.transformList(i, c,
+            {{- if $isCredential }}
+            (!has(c.env) || !c.env.exists(e, e.name == 'ONCEWARD_ADDRESS')) &&
+            {{- end }}
             {{ $meetsIt }}(!has(c.{{ $field }}) || !c.{{ $field }}.exists(e, e.name == {{ include "onceward.celString" $entry.name }})),
             has(c.{{ $field }}) ?
               JSONPatch{op: "add", path: "/spec/{{ $list }}/" + string(i) + "/{{ $field }}/{{ ternary "0" "-" (eq $field "env") }}",
@@ -158,6 +163,14 @@ spec:
       message: >-
         mode policy does not support onceward.dev/guarded-port, so requests would bypass the guard: install the chart
         with mode webhook, or remove the annotation
+      reason: Forbidden
+    - expression: >-
+        !['tls', 'client-ca', 'access', 'caller-ca', 'caller-token', 'caller-certificate'].exists(name,
+        object.metadata.?annotations[?('onceward.dev/' + name + '-secret')].hasValue()) ||
+        !object.metadata.?annotations[?'onceward.dev/status'].orValue('').contains('"policy":')
+      message: >-
+        mode policy does not support annotations for TLS, access control or credentials: remove them, and set sidecar.tls,
+        sidecar.access and sidecar.caller in the chart's values
       reason: Forbidden
 {{- range $binding := list "pods" "namespaces" }}
 {{- if or (eq $binding "pods") $.Values.policy.namespaceOptIn }}

@@ -6,10 +6,8 @@
 {{- if and $embedded (gt (int $shared.replicas) 1) }}
 {{- fail "onceward: shared.replicas above 1 needs a store that they share: set sidecar.store.url or sidecar.store.secret.name to a Redis, or shared.replicas to 1" }}
 {{- end }}
-{{- $own := dict "transport" "tcp" "apiHost" "[::]" "store" (dict "data" (dict "volume" "onceward-data")) }}
-{{- $_ := set $own "settings" (dict "connection_age_max" $shared.connectionAgeMax) }}
-{{- with $shared.resources }}{{- $_ := set $own "resources" . }}{{- end }}
-{{- $context := mergeOverwrite (deepCopy $given) (dict "onceward" $own) }}
+{{- $context := include "onceward.shared" . | fromYaml }}
+{{- include "onceward.v1.checkFiles" $context }}
 {{- $container := include "onceward.v1.base" $context | fromYaml }}
 ---
 apiVersion: v1
@@ -36,7 +34,7 @@ spec:
     - name: grpc
       port: {{ int $shared.service.port }}
       targetPort: grpc
-      appProtocol: kubernetes.io/h2c
+      appProtocol: {{ ternary "https" "kubernetes.io/h2c" (eq (include "onceward.v1.isTls" $context) "true") }}
       protocol: TCP
 ---
 apiVersion: apps/v1
@@ -65,7 +63,12 @@ spec:
         {{- with $shared.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with $shared.podAnnotations }}
+      {{- $annotations := deepCopy ($shared.podAnnotations | default dict) }}
+      {{- with ($shared.config).file }}
+      {{- /* Not every setting is reloaded. */}}
+      {{- $_ := set $annotations "checksum/config" (toYaml . | sha256sum) }}
+      {{- end }}
+      {{- with $annotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -79,7 +82,7 @@ spec:
         {{- end }}
         seccompProfile:
           type: RuntimeDefault
-      terminationGracePeriodSeconds: {{ add 15 (int $shared.drainSeconds) }}
+      terminationGracePeriodSeconds: {{ add (int ($shared.stopSeconds | default 15)) (int $shared.drainSeconds) }}
       containers:
         - {{ toYaml $container | nindent 10 | trim }}
           {{- if gt (int $shared.drainSeconds) 0 }}
@@ -96,7 +99,7 @@ spec:
                   - {{ printf "setTimeout(() => {}, %d)" (mul 1000 (int $shared.drainSeconds)) | quote }}
               {{- end }}
           {{- end }}
-      {{- with include "onceward.v1.volumes" $context | trim }}
+      {{- with include "onceward.v1.sidecarVolumes" $context | trim }}
       volumes:
         {{- . | nindent 8 }}
       {{- end }}

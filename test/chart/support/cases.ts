@@ -33,6 +33,14 @@ export const PRIVATE = {
   extraEnv: [{ name: "NODE_EXTRA_CA_CERTS", value: "/etc/ca/ca.crt" }],
 };
 
+/** TLS, access control and the application's credentials. */
+export const SECURED = {
+  ...SIDECAR,
+  tls: { secret: "sidecar-tls", clientCaSecret: "clients-ca" },
+  access: { secret: "callers" },
+  caller: { tokenSecret: "app-token", certificateSecret: "app-tls" },
+};
+
 export const CASES: readonly Case[] = [
   { name: "as it comes", values: { sidecar: SIDECAR }, versions: [...OLD, ...NEW], kinds: WEBHOOK },
   {
@@ -184,6 +192,20 @@ export const CASES: readonly Case[] = [
     values: { mode: "policy", sidecar: PRIVATE },
     versions: ["1.36"],
     kinds: [...POLICY, ...GUARD],
+  },
+  {
+    name: "with TLS, access control and an inbox",
+    values: {
+      sidecar: { ...SECURED, egress: { targetPorts: [443] } },
+      shared: {
+        enabled: true,
+        tls: { issuerRef: { name: "internal", kind: "ClusterIssuer" } },
+        config: { file: { topics: [{ name: "orders", targets: ["audit"] }] }, secrets: ["audit"] },
+      },
+      networkPolicy: { enabled: true },
+    },
+    versions: [OLDEST, "1.36"],
+    kinds: [...WEBHOOK, ...SHARED, "Certificate", "ConfigMap", "NetworkPolicy", "NetworkPolicy"],
   },
   {
     name: "with all that watches and fences it",

@@ -1,5 +1,7 @@
 {{- if .Values.tests.enabled }}
 {{- $given := include "onceward.sidecar" . | fromYaml }}
+{{- /* Health checks need no credential, so the application's Secrets need not exist in this namespace. */}}
+{{- $_ := set $given.onceward "caller" (pick ($given.onceward.caller | default dict) "caSecret") }}
 {{- $image := include "onceward.v1.image" $given }}
 {{- $program := $given.onceward.image.program }}
 {{- if and (ne .Values.mode "none") (include "onceward.v1.isNative" $given) }}
@@ -51,6 +53,7 @@ spec:
   {{- end }}
 {{- end }}
 {{- if .Values.shared.enabled }}
+{{- $shared := include "onceward.shared" . | fromYaml }}
 ---
 # Does the service answer, and does it reach its store?
 apiVersion: v1
@@ -82,10 +85,18 @@ spec:
         - --timeout
         - 30s
         - --address
-        - {{ printf "%s.%s.svc:%d" (include "onceward.fullname" .) .Release.Namespace (int .Values.shared.service.port) }}
+        - {{ include "onceward.sharedAddress" . }}
       resources:
         {{- toYaml $given.onceward.resources | nindent 8 }}
       securityContext:
         {{- include "onceward.v1.securityContext" $given | nindent 8 }}
+      {{- with include "onceward.v1.files" (list $shared "hook" "env") }}
+      env:
+        {{- . | nindent 8 }}
+      volumeMounts:
+        {{- include "onceward.v1.files" (list $shared "hook" "volumeMounts") | nindent 8 }}
+  volumes:
+    {{- include "onceward.v1.files" (list $shared "hook" "volumes") | nindent 4 }}
+      {{- end }}
 {{- end }}
 {{- end }}

@@ -1,0 +1,110 @@
+{{/*
+Secrets and ConfigMaps that are mounted as files. Each is mounted as a directory, because the kubelet does not update a
+subPath mount. src/injector/credentials.ts does the same for annotations, and a test compares the two.
+*/}}
+
+{{/* "true" if the gRPC port accepts only TLS. */}}
+{{- define "onceward.v1.isTls" -}}
+{{- $o := include "onceward.v1.values" . | fromYaml -}}
+{{- if or ($o.tls).secret ($o.settings).tls_certificate -}}true{{- end -}}
+{{- end -}}
+
+{{/*
+One Secret as its volume, mount and variables. Takes a dict with "name" (the volume's suffix), "secret", and "keys",
+which maps variables to keys. Other keys are not mounted, so an application never sees the sidecar's private key.
+*/}}
+{{- define "onceward.v1.secretFiles" -}}
+{{- if .secret -}}
+volumes:
+  - name: onceward-{{ .name }}
+    secret:
+      secretName: {{ .secret | quote }}
+      items:
+        {{- range $key := .keys }}
+        - key: {{ $key }}
+          path: {{ $key }}
+        {{- end }}
+volumeMounts:
+  - name: onceward-{{ .name }}
+    mountPath: /etc/onceward/{{ .name }}
+    readOnly: true
+env:
+  {{- range $variable, $key := .keys }}
+  - name: {{ $variable }}
+    value: /etc/onceward/{{ $.name }}/{{ $key }}
+  {{- end }}
+{{- end -}}
+{{- end -}}
+
+{{/* The settings file and the files that it refers to, in one directory. */}}
+{{- define "onceward.v1.configFiles" -}}
+{{- if or .configMaps .secrets -}}
+volumes:
+  - name: onceward-settings
+    projected:
+      sources:
+        {{- range .configMaps }}
+        - configMap:
+            name: {{ . | quote }}
+        {{- end }}
+        {{- range .secrets }}
+        - secret:
+            name: {{ . | quote }}
+        {{- end }}
+volumeMounts:
+  - name: onceward-settings
+    mountPath: /etc/onceward/config
+    readOnly: true
+env:
+  - name: ONCEWARD_CONFIG
+    value: /etc/onceward/config/onceward.yaml
+{{- end -}}
+{{- end -}}
+
+{{/*
+List entries for mounted files; may be empty. Takes (list <context> <user> <field>). The user is "sidecar", "caller",
+or "hook" for a health check, which needs only the CA. The field is "volumes", "volumeMounts" or "env".
+*/}}
+{{- define "onceward.v1.files" -}}
+{{- $o := include "onceward.v1.values" (index . 0) | fromYaml -}}
+{{- $caSecret := ($o.caller).caSecret | default (ternary ($o.tls).secret "" (eq $o.transport "tcp")) -}}
+{{- $ca := dict "name" "caller-ca" "secret" $caSecret "keys" (dict "ONCEWARD_CALLER_CA" "ca.crt") -}}
+{{- $secrets := dict
+  "sidecar" (list
+    (dict "name" "tls" "secret" ($o.tls).secret "keys" (dict "ONCEWARD_TLS_CERTIFICATE" "tls.crt" "ONCEWARD_TLS_PRIVATE_KEY" "tls.key"))
+    (dict "name" "client-ca" "secret" ($o.tls).clientCaSecret "keys" (dict "ONCEWARD_TLS_CLIENT_CA" "ca.crt"))
+    (dict "name" "access" "secret" ($o.access).secret "keys" (dict "ONCEWARD_ACCESS" "access.yaml")))
+  "caller" (list
+    $ca
+    (dict "name" "caller-token" "secret" ($o.caller).tokenSecret "keys" (dict "ONCEWARD_TOKEN_FILE" "token"))
+    (dict "name" "caller-certificate" "secret" ($o.caller).certificateSecret "keys" (dict "ONCEWARD_CALLER_CERTIFICATE" "tls.crt" "ONCEWARD_CALLER_PRIVATE_KEY" "tls.key")))
+  "hook" (list $ca) -}}
+{{- $parts := list -}}
+{{- range get $secrets (index . 1) -}}
+{{- $parts = append $parts (include "onceward.v1.secretFiles" .) -}}
+{{- end -}}
+{{- if eq (index . 1) "sidecar" -}}
+{{- $parts = append $parts (include "onceward.v1.configFiles" ($o.config | default dict)) -}}
+{{- end -}}
+{{- $entries := list -}}
+{{- range compact $parts -}}
+{{- $entries = concat $entries (get (fromYaml .) (index $ 2)) -}}
+{{- end -}}
+{{- with $entries -}}{{ toYaml . }}{{- end -}}
+{{- end -}}
+
+{{/* Rejects a client CA without TLS, and a file that is configured twice. */}}
+{{- define "onceward.v1.checkFiles" -}}
+{{- $o := include "onceward.v1.values" . | fromYaml -}}
+{{- if and ($o.tls).clientCaSecret (not (include "onceward.v1.isTls" .)) -}}
+{{- fail "onceward: tls.clientCaSecret needs TLS: set tls.secret too" -}}
+{{- end -}}
+{{- $names := list -}}
+{{- range $o.extraEnv -}}{{- $names = append $names .name -}}{{- end -}}
+{{- range $name, $_ := $o.settings -}}{{- $names = append $names (printf "ONCEWARD_%s" (upper $name)) -}}{{- end -}}
+{{- range include "onceward.v1.files" (list . "sidecar" "env") | default "[]" | fromYamlArray -}}
+{{- if has .name $names -}}
+{{- fail (printf "onceward: %s is already set to %s by tls, access or config: remove it from settings or extraEnv" .name .value) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,38 @@
+{{/* The Secret with the shared deployment's certificate; empty if it uses that of the sidecars, or none. */}}
+{{- define "onceward.sharedTlsSecret" -}}
+{{- $tls := .Values.shared.tls | default dict -}}
+{{- $tls.secret | default (ternary (printf "%s-tls" (include "onceward.fullname" .)) "" (not (empty $tls.issuerRef))) -}}
+{{- end -}}
+
+{{/*
+The library's context for the shared deployment: the values of the sidecars, overridden by those under `shared`.
+Credentials that `shared` does not set are inherited, so that access control is never silently left out.
+*/}}
+{{- define "onceward.shared" -}}
+{{- $shared := .Values.shared -}}
+{{- $context := include "onceward.sidecar" . | fromYaml -}}
+{{- $own := dict "transport" "tcp" "apiHost" "[::]" "store" (dict "data" (dict "volume" "onceward-data")) -}}
+{{- $_ := set $own "settings" (dict "connection_age_max" $shared.connectionAgeMax) -}}
+{{- with $shared.resources -}}{{- $_ := set $own "resources" . -}}{{- end -}}
+{{- $tls := dict -}}
+{{- with include "onceward.sharedTlsSecret" . -}}{{- $_ := set $tls "secret" . -}}{{- end -}}
+{{- with ($shared.tls).clientCaSecret -}}{{- $_ := set $tls "clientCaSecret" . -}}{{- end -}}
+{{- $_ := set $own "tls" $tls -}}
+{{- with ($shared.access).secret -}}{{- $_ := set $own "access" (dict "secret" .) -}}{{- end -}}
+{{- $o := mergeOverwrite $context.onceward $own -}}
+{{- /* Only `helm test` calls from here, and it needs no credential. */ -}}
+{{- $caSecret := ($shared.tls).caSecret | default $tls.secret | default ($o.caller).caSecret -}}
+{{- $_ := set $o "caller" (dict "caSecret" $caSecret) -}}
+{{- $config := $shared.config | default dict -}}
+{{- if or $config.file $config.configMaps $config.secrets -}}
+{{- $generated := ternary (list (include "onceward.fullname" .)) list (not (empty $config.file)) -}}
+{{- $_ := set $o "config" (dict "configMaps" (concat $generated ($config.configMaps | default list)) "secrets" $config.secrets) -}}
+{{- end -}}
+{{- set $context "onceward" $o | toYaml -}}
+{{- end -}}
+
+{{/* The address of the shared deployment inside the cluster. */}}
+{{- define "onceward.sharedAddress" -}}
+{{- if include "onceward.v1.isTls" (include "onceward.shared" . | fromYaml) }}https://{{ end -}}
+{{ include "onceward.fullname" . }}.{{ .Release.Namespace }}.svc:{{ int .Values.shared.service.port }}
+{{- end -}}
