@@ -208,3 +208,61 @@ groups:
         annotations:
           summary: The guard at {{ $labels.instance }} has received no request since it started over an hour ago
           description: Traffic may be bypassing the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN.
+  - name: onceward inbox
+    rules:
+      - alert: OncewardInboxRejecting
+        expr: sum by (job, namespace, onceward_inbox_source) (increase(onceward_inbox_events_total{onceward_inbox_result=~"full|unavailable"}[15m])) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: The inbox rejected events for {{ $labels.onceward_inbox_source }}
+          description: "The backlog, the disk or Redis is full, or the store is unavailable: see `onceward inbox status` and `onceward info`. Afterwards, redeliver the events of senders that do not retry, such as GitHub."
+      - alert: OncewardInboxFilling
+        expr: max by (job, namespace, onceward_inbox_source) (onceward_inbox_fill_ratio) > 0.8
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The backlog of {{ $labels.onceward_inbox_source }} is more than 80% full
+          description: At 100%, new events are rejected for all targets. Find the slow target with `onceward inbox status` and fix it, or raise `backlog_bytes` and `backlog_entries`.
+      - alert: OncewardInboxDeadLetters
+        expr: max by (job, namespace, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_entries{onceward_inbox_state=~"dead"}) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: Events of {{ $labels.onceward_inbox_source }} have no attempts left for {{ $labels.onceward_inbox_target }}
+          description: See their errors with `onceward inbox list --state dead`. Fix the target and run `onceward inbox redrive`, or run `onceward inbox discard`. Dead letters expire with `unfinished_retention`.
+      - alert: OncewardInboxExpired
+        expr: sum by (job, namespace, onceward_inbox_source, onceward_inbox_target) (increase(onceward_inbox_deliveries_total{onceward_inbox_result=~"expired"}[15m])) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: Dead letters of {{ $labels.onceward_inbox_source }} expired without reaching {{ $labels.onceward_inbox_target }}
+          description: The sidecar's error log names each event. Redrive the remaining dead letters before they expire too.
+      - alert: OncewardInboxLagging
+        expr: max by (job, namespace, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_lag_seconds) > 900
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Deliveries of {{ $labels.onceward_inbox_source }} to {{ $labels.onceward_inbox_target }} are more than 15 minutes behind
+          description: Events arrive faster than the target accepts them. If `onceward inbox status` shows an open breaker, fix the target. Otherwise raise its `concurrency` or `rate`.
+      - alert: OncewardInboxBreakerOpen
+        expr: max by (instance, onceward_inbox_target) (onceward_inbox_breaker_open) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Deliveries from {{ $labels.instance }} to {{ $labels.onceward_inbox_target }} have been failing for 15 minutes
+          description: Events are kept, and delivery resumes automatically when a probe succeeds. The sidecar's log has the cause. Check the target, its `url` and `ca`, and any NetworkPolicy.
+      - alert: OncewardInboxParked
+        expr: max by (job, namespace, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_entries{onceward_inbox_state=~"parked"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Events of {{ $labels.onceward_inbox_source }} for {{ $labels.onceward_inbox_target }} have been waiting for earlier events for 15 minutes
+          description: "`onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the `onceward sequence skip` command that it prints."

@@ -758,3 +758,192 @@ tests:
       - eval_time: 90m
         alertname: OncewardHttpNoRequests
         exp_alerts: []
+  - name: "OncewardInboxRejecting: one event finds the backlog full"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_events_total{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_result="full"}
+        values: 0x5 1x15
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardInboxRejecting
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              job: onceward
+              onceward_inbox_source: orders
+            exp_annotations:
+              summary: The inbox rejected events for orders
+              description: "The backlog, the disk or Redis is full, or the store is unavailable: see `onceward inbox status` and `onceward info`. Afterwards, redeliver the events of senders that do not retry, such as GitHub."
+  - name: "OncewardInboxRejecting: a sender repeats its events"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_events_total{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_result="full"}
+        values: "0x20"
+      - series: onceward_inbox_events_total{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_result="duplicate"}
+        values: 0+60x20
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardInboxRejecting
+        exp_alerts: []
+  - name: "OncewardInboxFilling: the backlog grows"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_fill_ratio{instance="a",job="onceward",onceward_inbox_source="orders"}
+        values: 0+0.05x20
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncewardInboxFilling
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: onceward
+              onceward_inbox_source: orders
+            exp_annotations:
+              summary: The backlog of orders is more than 80% full
+              description: At 100%, new events are rejected for all targets. Find the slow target with `onceward inbox status` and fix it, or raise `backlog_bytes` and `backlog_entries`.
+  - name: "OncewardInboxFilling: two sidecars report the same half-full backlog"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_fill_ratio{instance="a",job="onceward",onceward_inbox_source="orders"}
+        values: 0.5x20
+      - series: onceward_inbox_fill_ratio{instance="b",job="onceward",onceward_inbox_source="orders"}
+        values: 0.5x20
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncewardInboxFilling
+        exp_alerts: []
+  - name: "OncewardInboxDeadLetters: two sidecars report the same dead letter"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_entries{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit",onceward_inbox_state="dead"}
+        values: 0x5 1x15
+      - series: onceward_inbox_entries{instance="b",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit",onceward_inbox_state="dead"}
+        values: 0x5 1x15
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardInboxDeadLetters
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: onceward
+              onceward_inbox_source: orders
+              onceward_inbox_target: audit
+            exp_annotations:
+              summary: Events of orders have no attempts left for audit
+              description: See their errors with `onceward inbox list --state dead`. Fix the target and run `onceward inbox redrive`, or run `onceward inbox discard`. Dead letters expire with `unfinished_retention`.
+  - name: "OncewardInboxDeadLetters: the dead letter was redriven"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_entries{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit",onceward_inbox_state="dead"}
+        values: 1x5 0x15
+      - series: onceward_inbox_entries{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit",onceward_inbox_state="waiting"}
+        values: 9x20
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardInboxDeadLetters
+        exp_alerts: []
+  - name: "OncewardInboxExpired: a dead letter expires"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_deliveries_total{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit",onceward_inbox_result="expired"}
+        values: 0x5 1x15
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardInboxExpired
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              job: onceward
+              onceward_inbox_source: orders
+              onceward_inbox_target: audit
+            exp_annotations:
+              summary: Dead letters of orders expired without reaching audit
+              description: The sidecar's error log names each event. Redrive the remaining dead letters before they expire too.
+  - name: "OncewardInboxExpired: deliveries fail and are retried"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_deliveries_total{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit",onceward_inbox_result="expired"}
+        values: "0x20"
+      - series: onceward_inbox_deliveries_total{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit",onceward_inbox_result="failed"}
+        values: 0+5x20
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardInboxExpired
+        exp_alerts: []
+  - name: "OncewardInboxLagging: the first event gets older"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_lag_seconds{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit"}
+        values: 0+60x30
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncewardInboxLagging
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: onceward
+              onceward_inbox_source: orders
+              onceward_inbox_target: audit
+            exp_annotations:
+              summary: Deliveries of orders to audit are more than 15 minutes behind
+              description: Events arrive faster than the target accepts them. If `onceward inbox status` shows an open breaker, fix the target. Otherwise raise its `concurrency` or `rate`.
+  - name: "OncewardInboxLagging: an old event is due for a retry during one scrape"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_lag_seconds{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit"}
+        values: 0x9 3600 0x10
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardInboxLagging
+        exp_alerts: []
+  - name: "OncewardInboxBreakerOpen: the target stays down"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_breaker_open{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit"}
+        values: 1x30
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncewardInboxBreakerOpen
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: a
+              onceward_inbox_target: audit
+            exp_annotations:
+              summary: Deliveries from a to audit have been failing for 15 minutes
+              description: Events are kept, and delivery resumes automatically when a probe succeeds. The sidecar's log has the cause. Check the target, its `url` and `ca`, and any NetworkPolicy.
+  - name: "OncewardInboxBreakerOpen: the target recovers in between"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_breaker_open{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit"}
+        values: 1x10 0 1x10
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncewardInboxBreakerOpen
+        exp_alerts: []
+  - name: "OncewardInboxParked: an event never arrives"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_entries{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit",onceward_inbox_state="parked"}
+        values: 3x30
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncewardInboxParked
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: onceward
+              onceward_inbox_source: orders
+              onceward_inbox_target: audit
+            exp_annotations:
+              summary: Events of orders for audit have been waiting for earlier events for 15 minutes
+              description: "`onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the `onceward sequence skip` command that it prints."
+  - name: "OncewardInboxParked: the missing event arrives late"
+    interval: 1m
+    input_series:
+      - series: onceward_inbox_entries{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit",onceward_inbox_state="parked"}
+        values: 3x10 0x20
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncewardInboxParked
+        exp_alerts: []

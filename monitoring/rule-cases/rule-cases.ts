@@ -1,6 +1,7 @@
 /** When each alert fires and when it does not, as series written by hand. `a+bxn`: from a on, b more n times. */
 import { EFFECTS } from "./effect-cases.ts";
 import { HTTP_CASES } from "./http-cases.ts";
+import { INBOX_CASES } from "./inbox-cases.ts";
 import { begins, bucket, error, event, PROCESS, pay, type RuleCase, shard } from "./rule-case.ts";
 
 const STORE: readonly RuleCase[] = [
@@ -201,4 +202,4 @@ const REST: readonly RuleCase[] = [
   },
 ];
 
-export const RULE_CASES: readonly RuleCase[] = [...EFFECTS, ...STORE, ...REST, ...HTTP_CASES];
+export const RULE_CASES: readonly RuleCase[] = [...EFFECTS, ...STORE, ...REST, ...HTTP_CASES, ...INBOX_CASES];

@@ -1,6 +1,7 @@
 /** `monitoring/grafana-dashboard.json`: the classic model, which every Grafana since version 8 imports. */
 import { NAMESPACE, type Scope, select } from "./expressions.ts";
-import { type Panel, ROWS } from "./panels.ts";
+import type { Panel } from "./panel.ts";
+import { ROWS } from "./panels.ts";
 
 const DATASOURCE = { type: "prometheus", uid: "$datasource" } as const;
 /** A row of the grid is so wide; panels are laid out from left to right. */

@@ -8,33 +8,11 @@ import {
   notable,
   quantile,
   rate,
-  type Scope,
   select,
   unfinished,
 } from "./expressions.ts";
-
-export interface Panel {
-  readonly title: string;
-  readonly meaning: string;
-  /** Grafana's name of the unit. */
-  readonly unit: string;
-  readonly kind?: "timeseries" | "stat" | "table";
-  /** Width in columns. A row has 24. */
-  readonly width?: number;
-  readonly max?: number;
-  readonly queries: ReadonlyArray<{ readonly expression: string; readonly legend: string }>;
-}
-
-const ALL = 'job=~"$job",instance=~"$instance"';
-const HERE: Scope = { all: ALL, namespaced: `${ALL},${NAMESPACE}=~"$namespace"`, range: "$__rate_interval" };
-function query(expression: string, legend = "") {
-  return { expression, legend };
-}
-
-function perSecond(by: string, ...of: Parameters<typeof rate>) {
-  const labels = by.split(", ").map((label) => `{{${label}}}`);
-  return query(`sum by (${by}) (${rate(...of)})`, labels.join(" "));
-}
+import { INBOX } from "./inbox-panels.ts";
+import { HERE, type Panel, perSecond, query } from "./panel.ts";
 
 const OUTCOME = "onceward_outcome";
 
@@ -292,5 +270,6 @@ export const ROWS: ReadonlyArray<{ readonly title: string; readonly panels: read
   { title: "Duplicates", panels: IDEMPOTENCY },
   { title: "Crashes and retries", panels: CRASHES },
   { title: "Waiting, leases, order", panels: WAITING },
+  { title: "Inbox", panels: INBOX },
   { title: "Store and process", panels: [...STORE, ...HTTP] },
 ];

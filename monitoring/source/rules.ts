@@ -15,6 +15,7 @@ import {
   webhooksRefusedShare,
 } from "./expressions.ts";
 import { HTTP } from "./http-rules.ts";
+import { INBOX } from "./inbox-rules.ts";
 import type { Rule } from "./rule.ts";
 
 /** Errors that are not the caller's mistake. */
@@ -260,6 +261,7 @@ const PROCESS: readonly Rule[] = [
 const GROUPS = {
   ...{ "onceward effects": EFFECTS, "onceward store": STORE, "onceward process": PROCESS },
   "onceward http": HTTP,
+  "onceward inbox": INBOX,
 } as const;
 
 export const RULES: readonly Rule[] = Object.values(GROUPS).flat();

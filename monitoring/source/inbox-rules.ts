@@ -1,0 +1,104 @@
+import type { AcceptResult, DeliveryResult } from "../../src/telemetry/inbox-metrics.ts";
+import { increase, type Scope, select } from "./expressions.ts";
+import type { Rule } from "./rule.ts";
+
+const QUARTER: Scope = { all: "", namespaced: "", range: "15m" };
+/** Services can have the same path. `namespace` is the Kubernetes namespace, if Prometheus adds it. */
+const BY_SOURCE = "by (job, namespace, onceward_inbox_source)";
+const BY_QUEUE = "by (job, namespace, onceward_inbox_source, onceward_inbox_target)";
+const SOURCE = "{{ $labels.onceward_inbox_source }}";
+const TARGET = "{{ $labels.onceward_inbox_target }}";
+
+function results(...names: readonly (AcceptResult | DeliveryResult)[]) {
+  return { "onceward.inbox.result": names.join("|") };
+}
+
+/** Sidecars that share a store report the same entries, so they are not added up. */
+function entries(state: "parked" | "dead"): string {
+  return `max ${BY_QUEUE} (${select("inboxEntries", QUARTER, { "onceward.inbox.state": state })})`;
+}
+
+export const INBOX: readonly Rule[] = [
+  {
+    name: "OncewardInboxRejecting",
+    measure: `sum ${BY_SOURCE} (${increase("inboxEvents", QUARTER, results("full", "unavailable"))})`,
+    comparison: ">",
+    threshold: 0,
+    lasts: "0m",
+    severity: "critical",
+    summary: `The inbox rejected events for ${SOURCE}`,
+    remedy:
+      "The backlog, the disk or Redis is full, or the store is unavailable: see `onceward inbox status` and " +
+      "`onceward info`. Afterwards, redeliver the events of senders that do not retry, such as GitHub.",
+  },
+  {
+    name: "OncewardInboxFilling",
+    measure: `max ${BY_SOURCE} (${select("inboxFill", QUARTER)})`,
+    comparison: ">",
+    threshold: 0.8,
+    lasts: "2m",
+    severity: "warning",
+    summary: `The backlog of ${SOURCE} is more than 80% full`,
+    remedy:
+      "At 100%, new events are rejected for all targets. Find the slow target with `onceward inbox status` and fix " +
+      "it, or raise `backlog_bytes` and `backlog_entries`.",
+  },
+  {
+    name: "OncewardInboxDeadLetters",
+    measure: entries("dead"),
+    comparison: ">",
+    threshold: 0,
+    lasts: "0m",
+    severity: "warning",
+    summary: `Events of ${SOURCE} have no attempts left for ${TARGET}`,
+    remedy:
+      "See their errors with `onceward inbox list --state dead`. Fix the target and run `onceward inbox redrive`, or " +
+      "run `onceward inbox discard`. Dead letters expire with `unfinished_retention`.",
+  },
+  {
+    name: "OncewardInboxExpired",
+    measure: `sum ${BY_QUEUE} (${increase("inboxDeliveries", QUARTER, results("expired"))})`,
+    comparison: ">",
+    threshold: 0,
+    lasts: "0m",
+    severity: "critical",
+    summary: `Dead letters of ${SOURCE} expired without reaching ${TARGET}`,
+    remedy: "The sidecar's error log names each event. Redrive the remaining dead letters before they expire too.",
+  },
+  {
+    name: "OncewardInboxLagging",
+    measure: `max ${BY_QUEUE} (${select("inboxLag", QUARTER)})`,
+    comparison: ">",
+    threshold: 900,
+    lasts: "2m",
+    severity: "warning",
+    summary: `Deliveries of ${SOURCE} to ${TARGET} are more than 15 minutes behind`,
+    remedy:
+      "Events arrive faster than the target accepts them. If `onceward inbox status` shows an open breaker, fix the " +
+      "target. Otherwise raise its `concurrency` or `rate`.",
+  },
+  {
+    name: "OncewardInboxBreakerOpen",
+    measure: `max by (instance, onceward_inbox_target) (${select("inboxBreaker", QUARTER)})`,
+    comparison: ">",
+    threshold: 0,
+    lasts: "15m",
+    severity: "warning",
+    summary: `Deliveries from {{ $labels.instance }} to ${TARGET} have been failing for 15 minutes`,
+    remedy:
+      "Events are kept, and delivery resumes automatically when a probe succeeds. The sidecar's log has the cause. " +
+      "Check the target, its `url` and `ca`, and any NetworkPolicy.",
+  },
+  {
+    name: "OncewardInboxParked",
+    measure: entries("parked"),
+    comparison: ">",
+    threshold: 0,
+    lasts: "15m",
+    severity: "warning",
+    summary: `Events of ${SOURCE} for ${TARGET} have been waiting for earlier events for 15 minutes`,
+    remedy:
+      "`onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the " +
+      "`onceward sequence skip` command that it prints.",
+  },
+];
