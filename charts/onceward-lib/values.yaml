@@ -23,6 +23,7 @@ store:
     name: ""
     key: store
   acknowledgePerPodScope: false
+  acknowledgeEventLoss: false
   data:
     volume: ""
     sizeLimit: 1Gi

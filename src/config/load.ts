@@ -89,6 +89,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   const inbox = readInbox(file, webhooks, environment, problems);
   checkTogether(values, problems);
   checkAccessSettings(values, problems);
+  checkDurable({ ...values, webhooks, ...inbox }, problems);
   checkGuard({ ...values, http }, file, problems);
   checkObserved(values, http.routes, problems);
   for (const name of Object.keys(file).filter((one) => !Object.hasOwn(SETTINGS, one) && !FILE_PARTS.includes(one))) {
@@ -129,6 +130,20 @@ function checkTogether(values: Readonly<Record<string, unknown>>, problems: stri
   const { lease_ttl: ttl, lease_ttl_max: max } = values as Partial<Settings>;
   if (ttl === undefined || max === undefined || ttl <= max) return;
   problems.push(`${variableName("lease_ttl")}: must be at most ${variableName("lease_ttl_max")}, ${showDuration(max)}`);
+}
+
+/** Rejects an inbox whose acknowledged events would be deleted with the pod. */
+function checkDurable(
+  { ephemeral_store, store, webhooks = [], topics = [] }: Partial<Settings>,
+  problems: string[],
+): void {
+  const source = topics[0]?.name ?? webhooks.find(({ targets }) => targets.length > 0)?.path;
+  if (!ephemeral_store || store?.kind !== "embedded" || source === undefined) return;
+  problems.push(
+    `${variableName("ephemeral_store")}: the store is deleted with the pod, so the inbox of ${source} would lose ` +
+      "acknowledged events. Use Redis or a persistent volume, or accept the loss with the chart value " +
+      'store.acknowledgeEventLoss or the annotation onceward.dev/acknowledge-event-loss: "true"',
+  );
 }
 
 /** Checks that observed requests are noted somewhere: who waits a week for a report learns of it now. */

@@ -112,6 +112,12 @@ export const SETTINGS = {
       "independent shards (a=redis://h1,b=redis://h2).",
     describeStore,
   ),
+  ephemeral_store: setting(
+    flag,
+    "false",
+    "Declares that the embedded store is deleted with its pod or container. The sidecar then rejects settings for an " +
+      "inbox, which would lose acknowledged events. The Helm charts set it for an emptyDir.",
+  ),
   ...POLICIES,
   result_inline: setting(
     size({ min: 0, max: RESULT_BYTES_MAX }),

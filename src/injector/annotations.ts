@@ -95,6 +95,10 @@ export const ANNOTATIONS = {
     nameOf("volume of the pod"),
     "Pod volume for an embedded store, such as a StatefulSet's claim, instead of an emptyDir.",
   ),
+  "acknowledge-event-loss": annotation(
+    flag,
+    "`true` allows an [inbox](#the-inbox) on a volume that is deleted with the pod.",
+  ),
   "guarded-port": annotation(
     port,
     "The app's port that the sidecar guards, by its name: [see above](#the-guard-in-front-of-the-app).",

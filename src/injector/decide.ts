@@ -1,7 +1,7 @@
 /** Decides what to do with a pod. It has no side effects, so that a table of pods can test it. */
 import { INJECT_LABEL, type PodOptions, PREFIX, readAnnotations, STATUS_ANNOTATION } from "./annotations.ts";
 import { callerPartsOf } from "./credentials.ts";
-import { guardedPortOf, guardPort } from "./guard.ts";
+import { guardPort } from "./guard.ts";
 import { addOperation, addToList, addToMap, type PatchOperation } from "./patch.ts";
 import { type Container, isForWindows, isSidecarContainer, type Pod, readPod } from "./pod.ts";
 import { runsBesideSidecar, sidecarPositionOf } from "./position.ts";
@@ -32,7 +32,7 @@ export function decidePod(object: unknown, template: Template): PodDecision {
   if (presence === "stripped") return restoreRestartPolicy(pod);
   if (presence === "whole") return { kind: "leave", why: "injected already", warnings: [] };
   const { options, warnings, errors } = readAnnotations(pod.metadata?.annotations ?? {});
-  const sidecar = buildSidecar(template, options, guardedPortOf(pod, options));
+  const sidecar = buildSidecar(template, options, pod);
   const problems = [...errors, ...findObstacles(pod, options, sidecar, template)];
   if (problems.length > 0) return startWithout(pod, problems.join("; "));
   const patch = createPatch(pod, options, sidecar, template);

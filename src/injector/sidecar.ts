@@ -1,6 +1,8 @@
 /** The sidecar for one pod: the template's, changed by the options of the pod. */
 import type { PodOptions } from "./annotations.ts";
 import { override, withCredentials } from "./credentials.ts";
+import { guardedPortOf } from "./guard.ts";
+import type { Pod } from "./pod.ts";
 import type { SidecarContainer, Template, Variant } from "./template.ts";
 
 export interface SidecarSpec {
@@ -16,8 +18,8 @@ const EMBEDDED = "embedded";
 /** Where the volume with the settings file of a pod is mounted. */
 const CONFIG_FOLDER = "/etc/onceward/config";
 
-/** Builds the sidecar for a pod. `guardedPort` is the app's port that it guards, if any. */
-export function buildSidecar(template: Template, options: PodOptions, guardedPort?: number): SidecarSpec {
+export function buildSidecar(template: Template, options: PodOptions, pod: Pod): SidecarSpec {
+  const guardedPort = guardedPortOf(pod, options);
   const variant = withCredentials(template.variants[options.transport ?? template.transport], options);
   const isNative = options["native-sidecar"] ?? template.native;
   const isEmbedded = storesInPod(template, options);
@@ -29,6 +31,7 @@ export function buildSidecar(template: Template, options: PodOptions, guardedPor
     env: override(base.env, [
       ...overrideStore(template, options, isEmbedded),
       ...overrideSettings(options),
+      ...(isEmbedded ? ephemeralSetting(template, options, pod) : []),
       ...(guardedPort === undefined ? [] : guardSettings(template.guardPort, guardedPort)),
     ]),
     resources: {
@@ -87,6 +90,15 @@ function overrideSettings(options: PodOptions): Variable[] {
     ONCEWARD_CONFIG: options["config-volume"] && `${CONFIG_FOLDER}/onceward.yaml`,
   };
   return Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [{ name, value }]));
+}
+
+/** Tells the sidecar that its embedded store is deleted with the pod, so that it rejects an inbox. */
+function ephemeralSetting(template: Template, options: PodOptions, { spec }: Pod): Variable[] {
+  if (options["acknowledge-event-loss"] ?? template.acknowledgedEventLoss) return [];
+  const volume = spec.volumes?.find(({ name }) => name === options["data-volume"]);
+  const isTemporary = volume === undefined || "emptyDir" in volume || "ephemeral" in volume;
+  const isInDataVolume = /^embedded:\/var\/lib\/onceward(\/|$)/.test(embeddedStoreUrl(template, options));
+  return isTemporary && isInDataVolume ? [{ name: "ONCEWARD_EPHEMERAL_STORE", value: "true" }] : [];
 }
 
 function guardSettings(guardPort: number, guardedPort: number): Variable[] {

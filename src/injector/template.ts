@@ -35,6 +35,8 @@ const template = z.strictObject({
   isEmbedded: z.boolean(),
   /** True if the platform's owner knows that each pod has its own embedded store. Pods then get no warning about it. */
   acknowledgedPerPod: z.boolean(),
+  /** True if an inbox may use a volume that is deleted with the pod. */
+  acknowledgedEventLoss: z.boolean().default(false),
   /** Where the guard listens, in pods that ask for it. */
   guardPort: z.number().default(7603),
   podLabels: z.record(z.string(), z.string()),

@@ -51,6 +51,10 @@
 {{- with $o.extraEnv }}
 {{ toYaml . }}
 {{- end }}
+{{- if and (include "onceward.v1.isEphemeral" .) (not $o.store.acknowledgeEventLoss) }}
+- name: ONCEWARD_EPHEMERAL_STORE
+  value: "true"
+{{- end }}
 {{- end -}}
 
 {{/* What the "restricted" Pod Security Standard asks of a container, and a root file system that stays as it was. */}}

@@ -34,6 +34,17 @@ The values, as YAML. Every template below takes the root context of a chart that
 {{- if not (or $o.store.secret.name (and $o.store.url (not (hasPrefix "embedded:" $o.store.url)))) -}}true{{- end -}}
 {{- end -}}
 
+{{/* "true" if the embedded store is known to be on a volume that is deleted with the pod. */}}
+{{- define "onceward.v1.isEphemeral" -}}
+{{- $o := include "onceward.v1.values" . | fromYaml -}}
+{{- $isInDataVolume := regexMatch "^(embedded:/var/lib/onceward(/.*)?)?$" ($o.store.url | default "") -}}
+{{- $isTemporary := not $o.store.data.volume -}}
+{{- range $o.extraVolumes -}}
+{{- if and (eq .name $o.store.data.volume) (or (hasKey . "emptyDir") (hasKey . "ephemeral")) -}}{{- $isTemporary = true -}}{{- end -}}
+{{- end -}}
+{{- if and (include "onceward.v1.isEmbedded" .) $isInDataVolume $isTemporary -}}true{{- end -}}
+{{- end -}}
+
 {{/* "true" on OpenShift, which says itself which user and group a pod has, and refuses pods that ask for others. */}}
 {{- define "onceward.v1.isOpenShift" -}}
 {{- if has "security.openshift.io/v1" (.Capabilities.APIVersions | default list) -}}true{{- end -}}

@@ -78,6 +78,7 @@ of the embedded store lie beside them, since a pod may choose that too.
 {{- if not $embedded -}}{{- $_ := set $data "url" "embedded:/var/lib/onceward/store" -}}{{- end -}}
 {{- $more := dict -}}
 {{- with $given.onceward.imagePullSecrets -}}{{- $more = dict "imagePullSecrets" . -}}{{- end -}}
+{{- if $given.onceward.store.acknowledgeEventLoss -}}{{- $_ := set $more "acknowledgedEventLoss" true -}}{{- end -}}
 {{- $guard := $given.onceward.ports.guard | default 7603 | int -}}
 {{- if ne $guard 7603 -}}{{- $_ := set $more "guardPort" $guard -}}{{- end -}}
 {{- dict
