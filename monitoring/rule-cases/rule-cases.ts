@@ -1,4 +1,6 @@
 /** When each alert fires and when it does not, as series written by hand. `a+bxn`: from a on, b more n times. */
+
+import { ACCESS_CASES } from "./access-cases.ts";
 import { EFFECTS } from "./effect-cases.ts";
 import { HTTP_CASES } from "./http-cases.ts";
 import { INBOX_CASES } from "./inbox-cases.ts";
@@ -202,4 +204,11 @@ const REST: readonly RuleCase[] = [
   },
 ];
 
-export const RULE_CASES: readonly RuleCase[] = [...EFFECTS, ...STORE, ...REST, ...HTTP_CASES, ...INBOX_CASES];
+export const RULE_CASES: readonly RuleCase[] = [
+  ...EFFECTS,
+  ...STORE,
+  ...REST,
+  ...HTTP_CASES,
+  ...INBOX_CASES,
+  ...ACCESS_CASES,
+];

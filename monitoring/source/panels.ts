@@ -1,4 +1,5 @@
 /** What the dashboard shows: a row for each question that an operator comes with. */
+import { ACCESS } from "./access-panels.ts";
 import {
   calls,
   DUPLICATES,
@@ -271,5 +272,6 @@ export const ROWS: ReadonlyArray<{ readonly title: string; readonly panels: read
   { title: "Crashes and retries", panels: CRASHES },
   { title: "Waiting, leases, order", panels: WAITING },
   { title: "Inbox", panels: INBOX },
+  { title: "Access control", panels: ACCESS },
   { title: "Store and process", panels: [...STORE, ...HTTP] },
 ];

@@ -1,5 +1,6 @@
 import { stringify } from "yaml";
 import { ERRORS } from "../../src/base/errors.ts";
+import { ACCESS } from "./access-rules.ts";
 import {
   calls,
   duplicatesPerStart,
@@ -262,6 +263,7 @@ const GROUPS = {
   ...{ "onceward effects": EFFECTS, "onceward store": STORE, "onceward process": PROCESS },
   "onceward http": HTTP,
   "onceward inbox": INBOX,
+  "onceward access": ACCESS,
 } as const;
 
 export const RULES: readonly Rule[] = Object.values(GROUPS).flat();
