@@ -947,3 +947,105 @@ tests:
       - eval_time: 20m
         alertname: OncewardInboxParked
         exp_alerts: []
+  - name: "OncewardCredentialsRejected: a client keeps using a removed token"
+    interval: 1m
+    input_series:
+      - series: onceward_access_rejections_total{job="onceward",instance="a",onceward_rejection="unknown_token"}
+        values: 0+5x20
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardCredentialsRejected
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: a
+              onceward_rejection: unknown_token
+            exp_annotations:
+              summary: "a rejected more than 10 calls in 15 minutes: unknown_token"
+              description: These calls were not executed; see the sidecar's log. Run `onceward whoami` with the client's environment. After a rotation, check that the client has the new credential and that the access file lists it.
+  - name: "OncewardCredentialsRejected: a rotation costs two calls, and a load balancer checks the port"
+    interval: 1m
+    input_series:
+      - series: onceward_access_rejections_total{job="onceward",instance="a",onceward_rejection="unknown_token"}
+        values: 0x5 2x15
+      - series: onceward_access_rejections_total{job="onceward",instance="a",onceward_rejection="handshake"}
+        values: 0+12x20
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardCredentialsRejected
+        exp_alerts: []
+  - name: "OncewardCertificateExpiring: six days are left"
+    interval: 1m
+    input_series:
+      - series: onceward_tls_certificate_validity_seconds{job="onceward",instance="a",onceward_file="tls_certificate"}
+        values: 518400-60x30
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncewardCertificateExpiring
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: a
+              onceward_file: tls_certificate
+            exp_annotations:
+              summary: The tls_certificate of a expires in less than 7 days
+              description: Replace the file; no restart is needed. With cert-manager, check the Certificate's status. If you issue short-lived certificates, silence this alert and rely on OncewardCertificateExpired.
+  - name: "OncewardCertificateExpiring: the certificate is renewed"
+    interval: 1m
+    input_series:
+      - series: onceward_tls_certificate_validity_seconds{job="onceward",instance="a",onceward_file="tls_certificate"}
+        values: 518400-60x10 7776000-60x20
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncewardCertificateExpiring
+        exp_alerts: []
+  - name: "OncewardCertificateExpired: the certificate has expired"
+    interval: 1m
+    input_series:
+      - series: onceward_tls_certificate_validity_seconds{job="onceward",instance="a",onceward_file="tls_certificate"}
+        values: 600-60x30
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncewardCertificateExpired
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: a
+              onceward_file: tls_certificate
+            exp_annotations:
+              summary: The tls_certificate of a has expired or expires within 15 minutes
+              description: New connections fail after the expiry. Replace the file; no restart is needed.
+  - name: "OncewardCertificateExpired: a one-hour certificate is renewed halfway"
+    interval: 1m
+    input_series:
+      - series: onceward_tls_certificate_validity_seconds{job="onceward",instance="a",onceward_file="tls_certificate"}
+        values: 3600-60x30 3600-60x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: OncewardCertificateExpired
+        exp_alerts: []
+  - name: "OncewardReloadFailed: the access file stays invalid"
+    interval: 1m
+    input_series:
+      - series: onceward_access_reload_failed{job="onceward",instance="a",onceward_file="access"}
+        values: 0x5 1x15
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: OncewardReloadFailed
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: a
+              onceward_file: access
+            exp_annotations:
+              summary: a cannot reload its access file
+              description: The last valid version stays in use, so removed callers still have access, and a restart would fail. `onceward info` shows what is wrong with the file.
+  - name: "OncewardReloadFailed: the file is fixed within two minutes"
+    interval: 1m
+    input_series:
+      - series: onceward_access_reload_failed{job="onceward",instance="a",onceward_file="access"}
+        values: 0x5 1 1 0x15
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: OncewardReloadFailed
+        exp_alerts: []

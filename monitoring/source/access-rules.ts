@@ -1,4 +1,4 @@
-import { REJECTIONS } from "../../src/telemetry/access-metrics.ts";
+import { REJECTIONS } from "../../src/telemetry/access.ts";
 import { increase, type Scope, select } from "./expressions.ts";
 import type { Rule } from "./rule.ts";
 

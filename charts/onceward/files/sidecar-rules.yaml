@@ -266,3 +266,37 @@ groups:
         annotations:
           summary: Events of {{ $labels.onceward_inbox_source }} for {{ $labels.onceward_inbox_target }} have been waiting for earlier events for 15 minutes
           description: "`onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the `onceward sequence skip` command that it prints."
+  - name: onceward access
+    rules:
+      - alert: OncewardCredentialsRejected
+        expr: sum by (instance, onceward_rejection) (increase(onceward_access_rejections_total{onceward_rejection=~"no_credential|unknown_token|invalid_certificate|unknown_certificate|role|namespace|plaintext"}[15m])) > 10
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} rejected more than 10 calls in 15 minutes: {{ $labels.onceward_rejection }}"
+          description: These calls were not executed; see the sidecar's log. Run `onceward whoami` with the client's environment. After a rotation, check that the client has the new credential and that the access file lists it.
+      - alert: OncewardCertificateExpiring
+        expr: min by (instance, onceward_file) (onceward_tls_certificate_validity_seconds) < 604800
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.onceward_file }} of {{ $labels.instance }} expires in less than 7 days
+          description: Replace the file; no restart is needed. With cert-manager, check the Certificate's status. If you issue short-lived certificates, silence this alert and rely on OncewardCertificateExpired.
+      - alert: OncewardCertificateExpired
+        expr: min by (instance, onceward_file) (onceward_tls_certificate_validity_seconds) < 900
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: The {{ $labels.onceward_file }} of {{ $labels.instance }} has expired or expires within 15 minutes
+          description: New connections fail after the expiry. Replace the file; no restart is needed.
+      - alert: OncewardReloadFailed
+        expr: max by (instance, onceward_file) (onceward_access_reload_failed) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot reload its {{ $labels.onceward_file }} file"
+          description: The last valid version stays in use, so removed callers still have access, and a restart would fail. `onceward info` shows what is wrong with the file.
