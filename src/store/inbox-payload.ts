@@ -1,6 +1,7 @@
 /** Splits an event's payload into chunks, and reads it back. The first chunk starts with the request as JSON. */
 import { crc32 } from "node:zlib";
 import { OncewardError } from "../base/errors.ts";
+import { epochMs } from "../base/units.ts";
 import type { InboxSource } from "../domain/inbox/entry.ts";
 import { CHUNK_BYTES, chunkCount, type EventHead, type EventRequest, type NewEvent } from "../domain/inbox/event.ts";
 import type { InboxStore } from "./inbox-port.ts";
@@ -20,6 +21,13 @@ export function encodePayload({ request, body }: Pick<NewEvent, "request" | "bod
   for (let at = CHUNK_BYTES; at < body.length; at += CHUNK_BYTES) chunks.push(body.subarray(at, at + CHUNK_BYTES));
   const checksum = chunks.reduce((sum, chunk) => crc32(chunk, sum), 0);
   return { chunks, bodyBytes: body.length, payloadBytes: bodyOffset + body.length, checksum };
+}
+
+/** The head of an event before the store assigns its arrival number, accept time and entries. */
+export function newHead(event: NewEvent, payload: Omit<EncodedPayload, "chunks"> & { uploadId: string }): EventHead {
+  const { streamId, sequence, eventId, details, digest } = event;
+  const position = { streamId, sequence, arrival: 0, eventId };
+  return { position, acceptedAt: epochMs(0), details, digest, openEntries: 0, ...payload };
 }
 
 /** A stored event, and where to read it. */

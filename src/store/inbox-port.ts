@@ -12,6 +12,8 @@ import type { EventHead, NewEvent } from "../domain/inbox/event.ts";
 
 /** How long a claim hides an entry from other claims, ms. */
 export const CLAIM_MS = 10_000;
+/** Entries are claimed by score: the arrival number if untried, which is below this, or else the due time in µs. */
+export const UNTRIED_SCORE_MAX = 2 ** 48;
 /** A rate limit lets this much unused time be spent at once, ms. */
 export const RATE_BURST_MS = 100;
 /** How far events that may close a gap can exceed `backlogEntries`. */
@@ -32,7 +34,10 @@ export interface InboxAccess {
   open(): Promise<InboxStore>;
   /** For operator calls. Creates nothing and leaves the status alone; undefined if there is certainly no inbox. */
   find(): Promise<InboxStore | undefined>;
-  /** Whether the source ever stored an event. Creates nothing and needs no extra Redis permission. */
+  /**
+   * Whether the source ever stored an event. Creates nothing and needs no extra Redis permission. Rejects with
+   * `STORE_UNAVAILABLE` while Redis is down.
+   */
   hasSource(source: InboxSource): Promise<boolean>;
 }
 

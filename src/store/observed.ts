@@ -34,6 +34,7 @@ export function observedStore(store: IdempotencyStore, observers: Observers): Id
     forget: (at, command) => observe("forget", at, () => store.forget(at, command)),
     get: (at, options) => observe("get", at, () => store.get(at, options)),
     sequences: observedSequences(store.sequences, observe),
+    inbox: store.inbox,
     list: (query) => store.list(query),
     census: (query) => store.census(query),
     watch: (at, wake) => store.watch(at, wake),

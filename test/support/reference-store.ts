@@ -16,6 +16,7 @@ import { streamStanding } from "../../src/domain/standing.ts";
 import type { Stream } from "../../src/domain/stream.ts";
 import { recordNow, type TransitionContext } from "../../src/domain/transition-context.ts";
 import { censusByList } from "../../src/store/census.ts";
+import { LazyInbox } from "../../src/store/inbox-access.ts";
 import type {
   CensusPage,
   CensusQuery,
@@ -44,6 +45,7 @@ class ReferenceStore implements IdempotencyStore {
   readonly #nowUs: () => EpochUs;
   #lastToken = fencingToken(0n);
   #losses: readonly Loss[] = [];
+  readonly inbox = new LazyInbox({ mayExist: () => false, load: () => Promise.reject(new Error("it has no inbox")) });
 
   constructor(deps: { readonly nowUs: () => EpochUs }) {
     this.#nowUs = deps.nowUs;

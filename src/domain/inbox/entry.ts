@@ -1,5 +1,5 @@
 /** Identifies the inbox's sources, queues and entries. */
-import { ID_LENGTH } from "../address.ts";
+import { ID_LENGTH, streamLocationOf } from "../address.ts";
 
 /** Where events come from: a webhook path or a topic. */
 export interface InboxSource {
@@ -11,6 +11,11 @@ export interface InboxSource {
 /** The events of one source that one target still has to receive. */
 export interface InboxQueue extends InboxSource {
   readonly target: string;
+}
+
+/** The id under which a source's data is stored. */
+export function sourceIdOf({ namespace, source }: InboxSource): string {
+  return streamLocationOf({ namespace, stream: source }).id;
 }
 
 /** An event's place in its source. Events are delivered in the order of these fields. */
@@ -41,12 +46,9 @@ export const POSITION_LENGTH = EVENT_ID_OFFSET + ID_LENGTH;
 /** @param run the name of a replay run, in the namespace pattern; empty for a regular delivery */
 export function entryOf(position: Position, run = ""): Entry {
   const arrival = position.arrival.toString(16).padStart(ARRIVAL_DIGITS, "0");
-  return `${orderPrefixOf(position)}${arrival}${position.eventId}${run}`;
-}
-
-/** The part of an entry that precedes the arrival number. */
-export function orderPrefixOf({ streamId, sequence }: Pick<Position, "streamId" | "sequence">): string {
-  return `${streamId || NO_STREAM}${sequence.toString(16).padStart(SEQUENCE_DIGITS, "0")}`;
+  const sequence = position.sequence.toString(16).padStart(SEQUENCE_DIGITS, "0");
+  // Unlike concatenation, `join` returns a flat string, which takes less than half the memory.
+  return [position.streamId || NO_STREAM, sequence, arrival, position.eventId, run].join("");
 }
 
 export function positionOf(entry: Entry): Position {
@@ -69,6 +71,11 @@ export function arrivalOf(entry: Entry): number {
 
 export function eventIdIn(entry: Entry): string {
   return entry.slice(EVENT_ID_OFFSET, POSITION_LENGTH);
+}
+
+/** The entry without its run name. */
+export function positionIn(entry: Entry): Entry {
+  return entry.slice(0, POSITION_LENGTH);
 }
 
 /** Empty unless the entry belongs to a replay run. */

@@ -68,3 +68,8 @@ export interface EventHead {
 export function chunkCount(bodyBytes: number): number {
   return Math.max(1, Math.ceil(bodyBytes / CHUNK_BYTES));
 }
+
+/** What an event counts towards the byte limits. */
+export function countedBytes({ payloadBytes }: Pick<EventHead, "payloadBytes">): number {
+  return payloadBytes + EVENT_OVERHEAD_BYTES;
+}

@@ -15,6 +15,8 @@ const FLUSH_BYTES_MAX = 4 * 1024 * 1024;
  * Entries from which a flush takes no more changes. Handing over a thousand entries takes about 1 ms of the event loop.
  */
 const FLUSH_ENTRIES_MAX = 4000;
+/** Longest time that a write to disk may take before its callers receive an error, ms. */
+export const WRITE_MS_MAX = 10_000;
 /** Bytes that the database adds to each entry, approximately. */
 const ENTRY_BYTES = 32;
 
@@ -79,7 +81,7 @@ export interface GroupCommitDeps {
   /** Longest time that a write may take, ms. */
   readonly writeMsMax: number;
   /** Cache of running records, which is updated with every record that reaches the disk. */
-  readonly running: RunningRecordCache;
+  readonly running?: RunningRecordCache;
 }
 
 /**
@@ -136,6 +138,13 @@ export class GroupCommit {
   /** Adds writes that change no record. */
   cleanUp(writes: readonly Write[]): void {
     this.#enqueue(writes);
+  }
+
+  /** Adds writes whose caller keeps track of what is pending. */
+  addWrites(writes: readonly Write[], lastToken: FencingToken): Flush {
+    const flush = this.#enqueue(writes);
+    flush.lastToken = lastToken;
+    return flush;
   }
 
   /** Settles with the flush that holds the latest change; at once if there is none. */
@@ -201,7 +210,7 @@ export class GroupCommit {
       const pending = this.#pending.get(id);
       if (pending?.flush !== flush) continue;
       this.#pending.delete(id);
-      this.#deps.running.update(id, pending.entry);
+      this.#deps.running?.update(id, pending.entry);
     }
     for (const id of flush.streamIds) if (this.#streams.get(id)?.flush === flush) this.#streams.delete(id);
     flush.resolve();
@@ -216,7 +225,7 @@ export class GroupCommit {
     this.#writing = undefined;
     this.#pending.clear();
     this.#streams.clear();
-    this.#deps.running.clear();
+    this.#deps.running?.clear();
     const error = this.#deps.toError(cause);
     for (const dropped of droppedFlushes) dropped.reject(error);
     this.#deps.onFailure(cause);

@@ -1,18 +1,21 @@
-import { resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
 import type { Clock } from "../../base/clock.ts";
 import { RETENTION_MS_MAX } from "../../base/limits.ts";
-import { type DurationMs, durationMs, epochMs, type FencingToken, fencingToken } from "../../base/units.ts";
+import { type DurationMs, durationMs } from "../../base/units.ts";
 import type { Logger } from "../../telemetry/logger.ts";
-import { type IdempotencyStore, StoreOpenError } from "../port.ts";
-import { checkDirectory, settleLosses } from "./check-directory.ts";
-import { makeDirectory, OwnDirectory } from "./directory.ts";
-import { DISK_LAYOUT_VERSION, EVERY_KEY, LAYOUT_KEY, TOKEN_KEY } from "./keys.ts";
-import { type Database, type OpenDatabase, openDatabase } from "./leveldb/database.ts";
-import { withRemedy } from "./leveldb/root-cause.ts";
+import { LazyInbox } from "../inbox-access.ts";
+import type { IdempotencyStore } from "../port.ts";
+import type { InboxTestOptions } from "./inbox/open.ts";
+import { type OpenDatabase, openDatabase } from "./leveldb/database.ts";
 import { KnownLosses } from "./losses.ts";
+import { openChecked, openDirectory } from "./open-database.ts";
 import type { RunningRecordCache } from "./running-cache.ts";
 import { EmbeddedStore } from "./store.ts";
 import { SWEEP_EVERY_MS } from "./sweep.ts";
+
+/** The subdirectory with the inbox's database. LevelDB ignores it, and so do versions without an inbox. */
+const INBOX_DIRECTORY = "inbox";
 
 /** Options of {@link openEmbeddedStore}. All optional ones but `strict` and `retentionMax` are for tests. */
 export interface EmbeddedOptions {
@@ -31,6 +34,7 @@ export interface EmbeddedOptions {
   readonly running?: RunningRecordCache;
   /** The known losses, so that a test can add one while the store serves. */
   readonly losses?: KnownLosses;
+  readonly inbox?: InboxTestOptions;
 }
 
 /**
@@ -45,95 +49,19 @@ export async function openEmbeddedStore(options: EmbeddedOptions): Promise<Idemp
   const { losses = new KnownLosses({ clock, retentionMax }) } = options;
   const own = openDirectory(resolve(options.directory));
   const open = () => openChecked({ own, losses, logger, strict, openDatabase: options.openDatabase ?? openDatabase });
+  const directory = join(own.path, INBOX_DIRECTORY);
+  const inbox = new LazyInbox({
+    mayExist: () => existsSync(directory),
+    load: async () => {
+      const { openEmbeddedInbox } = await import("./inbox/open.ts");
+      return openEmbeddedInbox({ ...options.inbox, parent: own, directory, clock, logger, strict, retentionMax });
+    },
+  });
   try {
-    return new EmbeddedStore({ own, clock, logger, running, sweepEveryMs, losses, ...(await open()), reopen: open });
+    const opened = await open();
+    return new EmbeddedStore({ own, clock, logger, running, sweepEveryMs, losses, inbox, ...opened, reopen: open });
   } catch (cause) {
     own.close();
     throw cause;
   }
-}
-
-function openDirectory(path: string): OwnDirectory {
-  try {
-    makeDirectory(path);
-  } catch (cause) {
-    throw new StoreOpenError(`cannot create the directory ${path}: ${withRemedy(cause)}`, { cause });
-  }
-  try {
-    return new OwnDirectory(path);
-  } catch (cause) {
-    throw new StoreOpenError(openFailure(path, cause), { cause });
-  }
-}
-
-interface OpenContext {
-  readonly own: OwnDirectory;
-  readonly losses: KnownLosses;
-  readonly logger: Logger;
-  readonly strict: boolean;
-  readonly openDatabase: OpenDatabase;
-}
-
-interface OpenedDatabase {
-  readonly database: Database;
-  /** The last fencing token that was minted in this database. */
-  readonly lastToken: FencingToken;
-}
-
-/** Opens the database once its directory has been checked, and records what is missing. */
-async function openChecked(opening: OpenContext): Promise<OpenedDatabase> {
-  const { own, losses, strict, openDatabase } = opening;
-  let database: Database | undefined;
-  try {
-    const { isNew, lost } = checkDirectory(own.path, strict);
-    database = await openDatabase(own.path, { create: isNew });
-    own.noteOpened();
-    const isEmpty = await checkLayout(own.path, database);
-    const token = fencingToken(database.read(TOKEN_KEY)?.readBigUInt64BE(0) ?? 0n);
-    losses.read(database);
-    if (isEmpty) await losses.add(database, { what: "", from: epochMs(0) });
-    for (const { what, after = token } of lost) await recordLoss({ what, after }, database, opening);
-    settleLosses(own.path);
-    return { database, lastToken: token > losses.lastToken ? token : losses.lastToken };
-  } catch (cause) {
-    await database?.close();
-    own.noteClosed();
-    throw cause instanceof StoreOpenError ? cause : new StoreOpenError(openFailure(own.path, cause), { cause });
-  }
-}
-
-/** Records a loss in the database and logs it. Writes acknowledged until the token `after` are not lost. */
-async function recordLoss(
-  { what, after }: { readonly what: string; readonly after: FencingToken },
-  database: Database,
-  { own, losses, logger }: OpenContext,
-): Promise<void> {
-  await losses.add(database, { what, from: epochMs(Number(after / 1000n)) });
-  logger.error({ directory: own.path }, `acknowledged records are lost: ${what}`);
-}
-
-/** Checks that this version can read the database. Returns true for a new database, which it marks with the version. */
-async function checkLayout(directory: string, database: Database): Promise<boolean> {
-  const found = database.read(LAYOUT_KEY)?.toString();
-  if (found === String(DISK_LAYOUT_VERSION)) return false;
-  if (found !== undefined) {
-    const versions = `layout ${found}, and this one reads layout ${DISK_LAYOUT_VERSION}`;
-    const remedy = "use that version, or another directory: records are not migrated";
-    throw new StoreOpenError(`${directory} was written by another version of onceward (${versions}): ${remedy}`);
-  }
-  const isNew = (await database.keys(EVERY_KEY, 1)).length === 0;
-  // The version is the first entry that is ever written, so damage at the beginning of the log may have removed it.
-  if (!isNew && database.read(TOKEN_KEY) === undefined) {
-    throw new StoreOpenError(`${directory} holds a database that is not onceward's: use another directory`);
-  }
-  await database.write([{ key: LAYOUT_KEY, value: Buffer.from(String(DISK_LAYOUT_VERSION)) }]);
-  return isNew;
-}
-
-function openFailure(directory: string, cause: unknown): string {
-  const inner = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause;
-  if (inner instanceof Error && "code" in inner && inner.code === "LEVEL_LOCKED") {
-    return `another onceward has ${directory} open: one process owns a directory, so stop it or use another directory`;
-  }
-  return `cannot open the database in ${directory}: ${withRemedy(inner)}`;
 }

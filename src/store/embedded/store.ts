@@ -14,6 +14,7 @@ import { decideResolve, type ResolveCommand } from "../../domain/resolve.ts";
 import type { TransitionContext } from "../../domain/transition-context.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { censusByList } from "../census.ts";
+import type { LazyInbox } from "../inbox-access.ts";
 import type {
   CensusPage,
   CensusQuery,
@@ -29,7 +30,7 @@ import type {
 import type { OwnDirectory } from "./directory.ts";
 import { DuplicateCounter } from "./duplicates.ts";
 import { firstSweepTime, writeChange } from "./entry.ts";
-import { type Flush, GroupCommit } from "./group-commit.ts";
+import { type Flush, GroupCommit, WRITE_MS_MAX } from "./group-commit.ts";
 import type { Database, Write } from "./leveldb/database.ts";
 import { ReopeningDatabase, SHARD } from "./leveldb/reopening-database.ts";
 import { listUnfinished } from "./list.ts";
@@ -40,9 +41,6 @@ import { EmbeddedSequences } from "./sequences.ts";
 import { StreamReader, streamWrite } from "./streams.ts";
 import { Sweep } from "./sweep.ts";
 import { Watchers } from "./watchers.ts";
-
-/** Longest time that a write to disk may take before its callers receive an error, ms. */
-const WRITE_MS_MAX = 10_000;
 
 export interface EmbeddedDeps {
   readonly own: OwnDirectory;
@@ -55,6 +53,7 @@ export interface EmbeddedDeps {
   readonly losses: KnownLosses;
   /** Opens the database again after a failure. */
   readonly reopen: () => Promise<{ readonly database: Database; readonly lastToken: FencingToken }>;
+  readonly inbox: LazyInbox;
   readonly sweepEveryMs: number;
   readonly running?: RunningRecordCache | undefined;
 }
@@ -76,6 +75,7 @@ interface Transition<Outcome> {
  */
 export class EmbeddedStore implements IdempotencyStore {
   readonly sequences: SequenceStore;
+  readonly inbox: LazyInbox;
   readonly #directory: string;
   readonly #clock: Clock;
   readonly #losses: KnownLosses;
@@ -92,6 +92,7 @@ export class EmbeddedStore implements IdempotencyStore {
 
   constructor(deps: EmbeddedDeps) {
     const { clock, logger, running = new RunningRecordCache() } = deps;
+    this.inbox = deps.inbox;
     this.#directory = deps.own.path;
     this.#clock = clock;
     this.#losses = deps.losses;
@@ -194,7 +195,7 @@ export class EmbeddedStore implements IdempotencyStore {
     const shard = { name: SHARD, address: this.#directory, state, reason, slots: SLOT_COUNT } as const;
     const { gaps, warnings } = this.#losses.report();
     const diskWarning = trouble && { code: "DISK_TROUBLE", message: trouble.reason, since: trouble.since };
-    return {
+    return this.inbox.addHealth({
       kind: "embedded",
       serving,
       reason,
@@ -202,7 +203,7 @@ export class EmbeddedStore implements IdempotencyStore {
       durability: "group commit, synced to disk before each answer",
       warnings: diskWarning === undefined ? warnings : [diskWarning, ...warnings],
       gaps,
-    };
+    });
   }
 
   async close(): Promise<void> {
@@ -270,6 +271,7 @@ export class EmbeddedStore implements IdempotencyStore {
   }
 
   async #closeAll(): Promise<void> {
+    await this.inbox.close();
     await this.#sweep.close();
     if (this.#disk.trouble() === undefined) this.#counts.close();
     await this.#commit.settled().catch(() => {}); // its callers have received the error

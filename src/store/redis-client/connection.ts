@@ -141,11 +141,11 @@ export class Connection {
   }
 
   /** Sends the commands of `act` in one write, so that the server mostly reads them in one. */
-  corked(act: () => void): void {
+  corked<T>(act: () => T): T {
     const { stream } = this.#redis; // another one after each reconnection
     stream?.cork();
     try {
-      act();
+      return act();
     } finally {
       stream?.uncork();
     }

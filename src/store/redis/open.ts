@@ -1,4 +1,5 @@
 import type { DurationMs } from "../../base/units.ts";
+import { LazyInbox } from "../inbox-access.ts";
 import { type IdempotencyStore, StoreOpenError } from "../port.ts";
 import { type RedisFiles, secretsFrom } from "../redis-client/files.ts";
 import { readStoreScripts } from "./scripts/load.ts";
@@ -25,9 +26,24 @@ export async function openRedisStore(options: RedisStoreOptions): Promise<Idempo
   const shards = new ShardSet({ ...options, secrets, scripts: readStoreScripts(options.clockSnippet) });
   await shards.open(options.firstVerifyTimeout);
   const { conflict } = shards;
-  if (conflict === undefined) return new RedisStore(shards);
+  if (conflict === undefined) return new RedisStore(shards, lazyInbox(shards, options));
   await shards.close();
   const { identity } = conflict.monitor;
   const what = identity.kind === "foreign" ? identity.what : "it carries another stamp";
   throw new StoreOpenError(`shard ${conflict.name}: ${what}`);
+}
+
+function lazyInbox(shards: ShardSet, options: RedisStoreOptions): LazyInbox {
+  return new LazyInbox({
+    mayExist: () => true,
+    load: async () => {
+      const { RedisInbox } = await import("./inbox/store.ts");
+      return new RedisInbox(shards, options);
+    },
+    hasSource: async (source) => {
+      const { SourceKeys } = await import("./inbox/keys.ts");
+      const { slot, counts } = new SourceKeys(source);
+      return (await shards.shardOf(slot).send("exists", counts)) === 1;
+    },
+  });
 }

@@ -8,6 +8,7 @@ import type { GetOutcome } from "../../domain/get.ts";
 import type { ReleaseCommand, ReleaseOutcome } from "../../domain/release.ts";
 import type { RenewCommand, RenewOutcome } from "../../domain/renew.ts";
 import type { ResolveCommand, ResolveOutcome } from "../../domain/resolve.ts";
+import type { LazyInbox } from "../inbox-access.ts";
 import type {
   CensusPage,
   CensusQuery,
@@ -35,9 +36,11 @@ import type { ShardSet } from "./shards/shard-set.ts";
 /** Records in one Redis or in several. Each call runs one script, on the shard that holds the record's slot. */
 export class RedisStore implements IdempotencyStore {
   readonly sequences: SequenceStore;
+  readonly inbox: LazyInbox;
   readonly #shards: ShardSet;
 
-  constructor(shards: ShardSet) {
+  constructor(shards: ShardSet, inbox: LazyInbox) {
+    this.inbox = inbox;
     this.#shards = shards;
     this.sequences = new RedisSequences(shards);
   }
@@ -119,7 +122,7 @@ export class RedisStore implements IdempotencyStore {
       .filter(({ state }) => state !== "serving")
       .map(({ name, reason }) => `shard ${name}: ${reason}`);
     const monitors = this.#shards.all.map(({ monitor }) => monitor);
-    return {
+    return this.inbox.addHealth({
       kind: "redis",
       serving,
       reason: serving ? "" : reasons.join("; "),
@@ -128,11 +131,12 @@ export class RedisStore implements IdempotencyStore {
       durability: this.#durability(),
       warnings: monitors.flatMap(({ warnings }) => warnings),
       gaps: monitors.flatMap(({ gaps }) => gaps),
-    };
+    });
   }
 
-  close(): Promise<void> {
-    return this.#shards.close();
+  async close(): Promise<void> {
+    await this.inbox.close();
+    await this.#shards.close();
   }
 
   /** The shard that holds a slot, served or not. */

@@ -23,6 +23,8 @@ export interface Database {
   write(writes: readonly Write[]): Promise<void>;
   /** Moves entries from memory and the log into tables, so that the next start need not do it. */
   flush(): Promise<void>;
+  /** Rewrites the tables of a range, which frees the disk space of deleted entries. */
+  compact(range: KeyRange): Promise<void>;
   /** Closes the database after the calls in progress; safe to call twice. */
   close(): Promise<void>;
 }
@@ -81,6 +83,7 @@ export const openDatabase: OpenDatabase = async (directory, { create }) => {
     },
     // LevelDB flushes before it compacts a range, even an empty one.
     flush: () => level.compactRange(NO_KEY, NO_KEY),
+    compact: ({ gte, lt }) => level.compactRange(gte, lt),
     close: () => level.close(),
   };
 };

@@ -1,5 +1,6 @@
 /**
- * All keys of the store. Keys of one record or one stream have the hash tag of its slot, `{ow0000}` to `{ow4095}`.
+ * All keys of the store, except those in `inbox/keys.ts`.
+ * Keys of one record or one stream have the hash tag of its slot, `{ow0000}` to `{ow4095}`.
  *
  * | key | holds |
  * |---|---|
@@ -45,7 +46,7 @@ export const ENDED_CHANNEL = "onceward:ended";
 const TAGS = new Array<string | undefined>(SLOT_COUNT);
 
 /** Returns the first characters of all keys of a slot. */
-function slotTag(slot: Slot): string {
+export function slotTag(slot: Slot): string {
   TAGS[slot] ??= `{ow${String(slot).padStart(4, "0")}}`;
   return TAGS[slot];
 }

@@ -1,0 +1,104 @@
+/** Adds events and entries to the embedded inbox. */
+import { invariant } from "../../../base/assert.ts";
+import type { Clock } from "../../../base/clock.ts";
+import type { EventHead, NewEvent } from "../../../domain/inbox/event.ts";
+import { UPLOAD_ID_LENGTH, unpackHead } from "../../format/event-head.ts";
+import { encodePayload, newHead } from "../../inbox-payload.ts";
+import type { AddOptions, AddOutcome, ReplayOutcome } from "../../inbox-port.ts";
+import { type InboxDisk, Writes } from "./disk.ts";
+import type { FreeSpace } from "./free-space.ts";
+import { chunkKey, headKey, uploadKey } from "./keys.ts";
+import { deleteUpload } from "./load.ts";
+import type { Addition, Source } from "./source.ts";
+
+export interface AddContext {
+  readonly disk: InboxDisk;
+  readonly source: Source;
+  readonly space: FreeSpace;
+  readonly clock: Clock;
+  /** Throws if the database was reopened meanwhile, which deletes unfinished uploads. */
+  readonly assertCurrent: () => void;
+}
+
+export async function addEvent(context: AddContext, event: NewEvent, options: AddOptions): Promise<AddOutcome> {
+  const { disk, source, space } = context;
+  const { chunks, ...payload } = encodePayload(event);
+  // Ascending ids put new chunks at the end of their range, so LevelDB rarely rewrites them.
+  const uploadId = disk.nextToken().toString(16).padStart(UPLOAD_ID_LENGTH, "0");
+  const template = newHead(event, { ...payload, uploadId });
+  const writes = new Writes();
+  let decision = decide(context, writes, { template, options });
+  const isUploaded = decision.kind === "new" && chunks.length > 1;
+  if (isUploaded) {
+    await upload(context, uploadId, chunks);
+    decision = decide(context, writes, { template, options });
+    if (decision.kind === "new") writes.delete(uploadKey(uploadId));
+    else deleteUpload(writes, uploadId, chunks.length);
+  }
+  if (decision.kind === "new") {
+    writes.set(chunkKey(uploadId, 0), chunks[0]);
+    source.addEvent(writes, decision.head, decision.addition);
+    space.use(payload.payloadBytes);
+  }
+  source.save(writes);
+  await disk.commit(writes);
+  return decision.kind === "new" ? { kind: "accepted" } : decision;
+}
+
+export async function replayEvent(
+  context: AddContext,
+  eventId: string,
+  options: AddOptions & { readonly run: string },
+): Promise<ReplayOutcome> {
+  const { disk, source } = context;
+  const head = unpackHead(disk.readHead(headKey(source.id, eventId)));
+  const writes = new Writes();
+  const outcome: ReplayOutcome =
+    head === undefined ? { kind: "missing" } : addEntries(context, writes, { head, options });
+  source.save(writes);
+  await disk.commit(writes);
+  return outcome;
+}
+
+/** Writes all chunks but the first, one per flush, so that other events are stored in between. */
+async function upload({ disk, assertCurrent }: AddContext, uploadId: string, chunks: readonly Buffer[]) {
+  for (let index = 1; index < chunks.length; index++) {
+    const writes = new Writes();
+    if (index === 1) writes.set(uploadKey(uploadId), Buffer.from(String(chunks.length)));
+    writes.set(chunkKey(uploadId, index), chunks[index]);
+    await disk.commit(writes);
+    assertCurrent();
+  }
+}
+
+/** Handles a duplicate completely. For a new event it changes nothing. */
+function decide(
+  context: AddContext,
+  writes: Writes,
+  { template, options }: { readonly template: EventHead; readonly options: AddOptions },
+): AddOutcome | { readonly kind: "new"; readonly head: EventHead; readonly addition: Addition } {
+  const { disk, source, space, clock } = context;
+  const stored = unpackHead(disk.readHead(headKey(source.id, template.position.eventId)));
+  if (stored !== undefined) {
+    if (stored.digest !== "" && template.digest !== "" && stored.digest !== template.digest)
+      return { kind: "mismatch" };
+    addEntries(context, writes, { head: stored, options: { ...options, run: "" } });
+    return { kind: "duplicate" };
+  }
+  const position = { ...template.position, arrival: source.record.arrival + 1 };
+  const head = { ...template, position, acceptedAt: clock.now() };
+  const plan = source.plan(head, { ...options, run: "", shortage: space.shortage(head.payloadBytes) });
+  invariant(plan.kind !== "present", "a new event has a target");
+  return plan.kind === "room" ? { kind: "new", head, addition: plan } : plan;
+}
+
+function addEntries(
+  { source, space }: AddContext,
+  writes: Writes,
+  { head, options }: { readonly head: EventHead; readonly options: AddOptions & { readonly run: string } },
+): ReplayOutcome {
+  const plan = source.plan(head, { ...options, shortage: space.shortage() });
+  if (plan.kind !== "room") return plan;
+  source.reopenEvent(writes, head, plan);
+  return { kind: "added" };
+}

@@ -1,0 +1,64 @@
+import type { Clock } from "../../../base/clock.ts";
+import type { DurationMs } from "../../../base/units.ts";
+import type { Logger } from "../../../telemetry/logger.ts";
+import type { LoadedInbox } from "../../inbox-access.ts";
+import { StoreOpenError } from "../../port.ts";
+import type { OwnDirectory } from "../directory.ts";
+import { type OpenDatabase, openDatabase } from "../leveldb/database.ts";
+import { withRemedy } from "../leveldb/root-cause.ts";
+import { KnownLosses } from "../losses.ts";
+import { openChecked, openDirectory } from "../open-database.ts";
+import { FreeSpace, readFreeBytes } from "./free-space.ts";
+import { loadSources } from "./load.ts";
+import { EmbeddedInbox, type LoadedDatabase } from "./store.ts";
+
+/** Lets a test stand between the inbox and its disk. */
+export interface InboxTestOptions {
+  readonly openDatabase?: OpenDatabase;
+  readonly readFreeBytes?: () => number;
+}
+
+interface InboxOptions extends InboxTestOptions {
+  /** The directory of the records. */
+  readonly parent: OwnDirectory;
+  readonly directory: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly strict: boolean;
+  readonly retentionMax: DurationMs;
+}
+
+/**
+ * Opens or creates the inbox's database, with the same checks as the records' database.
+ * @throws {StoreOpenError}
+ */
+export async function openEmbeddedInbox(options: InboxOptions): Promise<LoadedInbox> {
+  const { directory, clock, logger, strict, retentionMax } = options;
+  const replaced = options.parent.findReplaced();
+  if (replaced !== undefined) throw new StoreOpenError(`${replaced} was removed or replaced: restart this sidecar`);
+  const own = openDirectory(directory);
+  const losses = new KnownLosses({ clock, retentionMax });
+  const open = async (): Promise<LoadedDatabase> => {
+    const opened = await openChecked({
+      own,
+      losses,
+      logger,
+      strict,
+      openDatabase: options.openDatabase ?? openDatabase,
+    });
+    try {
+      return { ...opened, sources: await loadSources(opened.database) };
+    } catch (cause) {
+      await opened.database.close();
+      own.noteClosed();
+      throw new StoreOpenError(`cannot load the inbox in ${directory}: ${withRemedy(cause)}`, { cause });
+    }
+  };
+  const space = new FreeSpace(options.readFreeBytes ?? (() => readFreeBytes(directory)), clock);
+  try {
+    return new EmbeddedInbox(await open(), { own, clock, logger, losses, space, reopen: open });
+  } catch (cause) {
+    own.close();
+    throw cause;
+  }
+}

@@ -1,0 +1,138 @@
+import { arrivalOf, type Entry, streamIdOf } from "../../../domain/inbox/entry.ts";
+import type { IndexRange, IndexRow } from "../../inbox-page.ts";
+import { type EntryResult, type EntrySet, type EntryState, UNTRIED_SCORE_MAX } from "../../inbox-port.ts";
+import { SortedList } from "./sorted-list.ts";
+
+/** The score of an entry that is parked or waits behind another one. */
+const UNSCHEDULED = 0;
+
+export interface Item {
+  readonly entry: Entry;
+  /** The arrival number if the entry is untried or woken, otherwise its due time in µs. */
+  score: number;
+}
+
+/** What a result changed on disk. `scheduled` changes only memory. */
+export type Change = "none" | "scheduled" | "died" | "revived" | "removed";
+
+const byEntry = (a: Item, b: Item) => a.entry < b.entry;
+const byScore = (a: Item, b: Item) => (a.score === b.score ? a.entry < b.entry : a.score < b.score);
+const itemOf = (entry: Entry): Item => ({ entry, score: UNSCHEDULED });
+
+/** A queue's entries in memory. `redis/scripts/inbox/step.lua` implements the same rules. */
+export class Queue {
+  /** Counts the steps that tried to claim. */
+  steps = 0;
+  readonly #line = new SortedList(byEntry);
+  readonly #dead = new SortedList(byEntry);
+  /** Two disjoint subsets of the line. */
+  readonly #scheduled = new SortedList(byScore);
+  readonly #parked = new SortedList(byEntry);
+
+  get counts(): Record<EntryState, number> {
+    return { waiting: this.#line.size - this.#parked.size, parked: this.#parked.size, dead: this.#dead.size };
+  }
+
+  /** The scheduled entry with the lowest score. */
+  get next(): Readonly<Item> | undefined {
+    return this.#scheduled.first;
+  }
+
+  has(entry: Entry): boolean {
+    return find(this.#line, entry) !== undefined || find(this.#dead, entry) !== undefined;
+  }
+
+  /** Whether a later entry of the same stream is parked. */
+  precedesParked(entry: Entry): boolean {
+    const streamId = streamIdOf(entry);
+    return streamId !== "" && this.#parked.firstFrom(itemOf(entry))?.entry.startsWith(streamId) === true;
+  }
+
+  add(entry: Entry): void {
+    const item = itemOf(entry);
+    this.#line.add(item);
+    const streamId = streamIdOf(entry);
+    if (streamId === "" || this.#line.firstFrom(itemOf(streamId)) === item) this.#schedule(item, arrivalOf(entry));
+  }
+
+  addDead(entry: Entry): void {
+    this.#dead.add(itemOf(entry));
+  }
+
+  apply(result: EntryResult, nowUs: number): Change {
+    const { entry } = result;
+    const item = find(this.#line, entry);
+    if (item === undefined) return this.#applyToDead(result);
+    if ("claim" in result && result.claim !== undefined && result.claim !== item.score) return "none";
+    switch (result.kind) {
+      case "later":
+        this.#schedule(item, nowUs + Math.ceil(result.delayMs * 1000));
+        return "scheduled";
+      case "parked":
+        this.#unschedule(item);
+        this.#parked.add(item);
+        return "scheduled";
+      case "wake":
+        if (find(this.#parked, entry) === undefined) return "none";
+        this.#schedule(item, arrivalOf(entry));
+        return "scheduled";
+      default:
+        this.#unschedule(item);
+        this.#line.delete(item);
+        if (result.kind === "dead") this.#dead.add(item);
+        this.#wakeFirstOfStream(entry);
+        return result.kind === "dead" ? "died" : "removed";
+    }
+  }
+
+  /** Claims one due entry by moving it to `untilUs`. */
+  claim({ nowUs, untilUs, probe }: { nowUs: number; untilUs: number; probe: boolean }): Entry | undefined {
+    const newestUntried = probe ? this.#scheduled.lastBefore({ entry: "", score: UNTRIED_SCORE_MAX }) : undefined;
+    const item = newestUntried ?? this.#scheduled.first;
+    if (item === undefined || item.score > nowUs) return undefined;
+    this.#schedule(item, untilUs);
+    return item.entry;
+  }
+
+  rows(set: EntrySet, { after, before, limit }: IndexRange): IndexRow[] {
+    const list = { line: this.#line, waiting: this.#line, parked: this.#parked, dead: this.#dead }[set];
+    const items = list.slice(itemOf(`${after}\0`), limit).filter(({ entry }) => entry < before);
+    return items.map(({ entry }) => {
+      return { entry, state: set === "dead" ? set : find(this.#parked, entry) === undefined ? "waiting" : "parked" };
+    });
+  }
+
+  #applyToDead({ kind, entry }: EntryResult): Change {
+    const item = itemOf(entry);
+    if ((kind !== "done" && kind !== "wake") || !this.#dead.delete(item)) return "none";
+    if (kind === "done") {
+      this.#wakeFirstOfStream(entry);
+      return "removed";
+    }
+    this.#line.add(item);
+    this.#schedule(item, arrivalOf(entry));
+    return "revived";
+  }
+
+  #wakeFirstOfStream(entry: Entry): void {
+    const streamId = streamIdOf(entry);
+    const first = streamId === "" ? undefined : this.#line.firstFrom(itemOf(streamId));
+    if (first?.entry.startsWith(streamId)) this.#schedule(first, arrivalOf(first.entry));
+  }
+
+  #schedule(item: Item, score: number): void {
+    this.#unschedule(item);
+    item.score = score;
+    this.#scheduled.add(item);
+  }
+
+  #unschedule(item: Item): void {
+    (item.score === UNSCHEDULED ? this.#parked : this.#scheduled).delete(item);
+    item.score = UNSCHEDULED;
+  }
+}
+
+function find(list: SortedList<Item>, entry: Entry): Item | undefined {
+  const item = list.firstFrom(itemOf(entry));
+  return item?.entry === entry ? item : undefined;
+}

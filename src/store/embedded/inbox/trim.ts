@@ -1,0 +1,45 @@
+/** Reads and deletes a source's delivered events, the oldest first. */
+
+import { TRIM_EVENTS_MAX, type TrimOutcome } from "../../inbox-port.ts";
+import { isTrimmable, type TrimRule } from "../../inbox-retention.ts";
+import { type InboxDisk, Writes } from "./disk.ts";
+import { keptKey, keptPrefix, parseKeptKey, rangeOf } from "./keys.ts";
+import type { Source } from "./source.ts";
+
+export async function oldestKept(disk: InboxDisk, source: Source, limit: number) {
+  if (source.record.keptEvents === 0) return [];
+  const keys = await disk.keys(rangeOf(keptPrefix(source.id), keptKey(source.id, source.keptFrom, "")), limit);
+  return keys.map(parseKeptKey);
+}
+
+/**
+ * Only one trim of a source may run at a time.
+ * @param assertCurrent throws if the database was reopened meanwhile
+ */
+export async function trimSource(
+  disk: InboxDisk,
+  source: Source,
+  { rule, assertCurrent }: { readonly rule: TrimRule; readonly assertCurrent: () => void },
+): Promise<TrimOutcome> {
+  const { record } = source;
+  const isDue = (acceptedAt: number) => isTrimmable(rule, { acceptedAt, keptBytes: record.keptBytes });
+  if (record.keptEvents === 0 || !isDue(source.keptFrom)) return { deleted: 0, more: false };
+  source.newlyKeptFrom = Infinity;
+  const oldest = await oldestKept(disk, source, TRIM_EVENTS_MAX);
+  assertCurrent();
+  const heads = oldest.map(({ position }) => source.headOf(disk, position));
+  const writes = new Writes();
+  let [deleted, stoppedEarly, keptFrom] = [0, false, source.keptFrom];
+  for (const [n, kept] of oldest.entries()) {
+    keptFrom = kept.acceptedAt;
+    stoppedEarly = !isDue(kept.acceptedAt);
+    if (stoppedEarly) break;
+    if (heads[n]?.openEntries) continue; // a duplicate or replay has just added an entry
+    source.deleteEvent(writes, kept, heads[n]);
+    deleted += 1;
+  }
+  source.keptFrom = Math.min(keptFrom, source.newlyKeptFrom);
+  source.save(writes);
+  await disk.commit(writes);
+  return { deleted, more: !stoppedEarly && oldest.length === TRIM_EVENTS_MAX };
+}

@@ -1,0 +1,96 @@
+/** Opens a LevelDB directory after checking it for damage. The records and the inbox each have one. */
+import { epochMs, type FencingToken, fencingToken } from "../../base/units.ts";
+import type { Logger } from "../../telemetry/logger.ts";
+import { StoreOpenError } from "../port.ts";
+import { checkDirectory, settleLosses } from "./check-directory.ts";
+import { makeDirectory, OwnDirectory } from "./directory.ts";
+import { DISK_LAYOUT_VERSION, EVERY_KEY, LAYOUT_KEY, TOKEN_KEY } from "./keys.ts";
+import type { Database, OpenDatabase } from "./leveldb/database.ts";
+import { withRemedy } from "./leveldb/root-cause.ts";
+import type { KnownLosses } from "./losses.ts";
+
+/** Creates the directory if it is missing. @throws {StoreOpenError} */
+export function openDirectory(path: string): OwnDirectory {
+  try {
+    makeDirectory(path);
+  } catch (cause) {
+    throw new StoreOpenError(`cannot create the directory ${path}: ${withRemedy(cause)}`, { cause });
+  }
+  try {
+    return new OwnDirectory(path);
+  } catch (cause) {
+    throw new StoreOpenError(openFailure(path, cause), { cause });
+  }
+}
+
+interface OpenContext {
+  readonly own: OwnDirectory;
+  readonly losses: KnownLosses;
+  readonly logger: Logger;
+  readonly strict: boolean;
+  readonly openDatabase: OpenDatabase;
+}
+
+export interface OpenedDatabase {
+  readonly database: Database;
+  /** The last fencing token that was minted in this database. */
+  readonly lastToken: FencingToken;
+}
+
+/** Opens the database once its directory has been checked, and records what is missing. */
+export async function openChecked(opening: OpenContext): Promise<OpenedDatabase> {
+  const { own, losses, strict, openDatabase } = opening;
+  let database: Database | undefined;
+  try {
+    const { isNew, lost } = checkDirectory(own.path, strict);
+    database = await openDatabase(own.path, { create: isNew });
+    own.noteOpened();
+    const isEmpty = await checkLayout(own.path, database);
+    const token = fencingToken(database.read(TOKEN_KEY)?.readBigUInt64BE(0) ?? 0n);
+    losses.read(database);
+    if (isEmpty) await losses.add(database, { what: "", from: epochMs(0) });
+    for (const { what, after = token } of lost) await recordLoss({ what, after }, database, opening);
+    settleLosses(own.path);
+    return { database, lastToken: token > losses.lastToken ? token : losses.lastToken };
+  } catch (cause) {
+    await database?.close();
+    own.noteClosed();
+    throw cause instanceof StoreOpenError ? cause : new StoreOpenError(openFailure(own.path, cause), { cause });
+  }
+}
+
+/** Records a loss in the database and logs it. Writes acknowledged until the token `after` are not lost. */
+async function recordLoss(
+  { what, after }: { readonly what: string; readonly after: FencingToken },
+  database: Database,
+  { own, losses, logger }: OpenContext,
+): Promise<void> {
+  await losses.add(database, { what, from: epochMs(Number(after / 1000n)) });
+  logger.error({ directory: own.path }, `acknowledged records are lost: ${what}`);
+}
+
+/** Checks that this version can read the database. Returns true for a new database, which it marks with the version. */
+async function checkLayout(directory: string, database: Database): Promise<boolean> {
+  const found = database.read(LAYOUT_KEY)?.toString();
+  if (found === String(DISK_LAYOUT_VERSION)) return false;
+  if (found !== undefined) {
+    const versions = `layout ${found}, and this one reads layout ${DISK_LAYOUT_VERSION}`;
+    const remedy = "use that version, or another directory: records are not migrated";
+    throw new StoreOpenError(`${directory} was written by another version of onceward (${versions}): ${remedy}`);
+  }
+  const isNew = (await database.keys(EVERY_KEY, 1)).length === 0;
+  // The version is the first entry that is ever written, so damage at the beginning of the log may have removed it.
+  if (!isNew && database.read(TOKEN_KEY) === undefined) {
+    throw new StoreOpenError(`${directory} holds a database that is not onceward's: use another directory`);
+  }
+  await database.write([{ key: LAYOUT_KEY, value: Buffer.from(String(DISK_LAYOUT_VERSION)) }]);
+  return isNew;
+}
+
+function openFailure(directory: string, cause: unknown): string {
+  const inner = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause;
+  if (inner instanceof Error && "code" in inner && inner.code === "LEVEL_LOCKED") {
+    return `another onceward has ${directory} open: one process owns a directory, so stop it or use another directory`;
+  }
+  return `cannot open the database in ${directory}: ${withRemedy(inner)}`;
+}

@@ -1,0 +1,66 @@
+import type { Clock } from "../../../base/clock.ts";
+import { runEvery } from "../../../base/wait.ts";
+import type { Logger } from "../../../telemetry/logger.ts";
+import type { InboxHealth } from "../../inbox-access.ts";
+import type { Warning } from "../../port.ts";
+import { DURABILITY } from "../shards/server-info.ts";
+import type { InboxShard } from "./shard.ts";
+
+const CHECK_EVERY_MS = 1000;
+const PERMISSION_CODE = "INBOX_PERMISSION";
+const DURABILITY_CODE = "INBOX_NOT_DURABLE";
+
+/** Checks each second that every shard permits the inbox's commands and keeps acknowledged events. */
+export class InboxChecks {
+  readonly #shards: readonly InboxShard[];
+  readonly #deps: { readonly clock: Clock; readonly logger: Logger };
+  /** By message. */
+  #warnings = new Map<string, Warning>();
+  #firstCheck: Promise<void> | undefined;
+  #stop = () => {};
+
+  constructor(shards: readonly InboxShard[], deps: { readonly clock: Clock; readonly logger: Logger }) {
+    this.#shards = shards;
+    this.#deps = deps;
+  }
+
+  /** Resolves after the first check. */
+  start(): Promise<void> {
+    if (this.#firstCheck === undefined) this.#stop = runEvery(CHECK_EVERY_MS, () => void this.#check());
+    this.#firstCheck ??= this.#check();
+    return this.#firstCheck;
+  }
+
+  health(): InboxHealth {
+    const warnings = [...this.#warnings.values()];
+    const problems = warnings.filter(({ code }) => code === PERMISSION_CODE).map(({ message }) => message);
+    return { problem: problems.join("; "), warnings, gaps: [] };
+  }
+
+  close(): void {
+    this.#stop();
+  }
+
+  async #check(): Promise<void> {
+    // A shard that does not respond reports that itself.
+    await Promise.allSettled(this.#shards.map((shard) => shard.checkPermissions()));
+    const before = this.#warnings;
+    this.#warnings = new Map();
+    for (const shard of this.#shards) {
+      const found = { [PERMISSION_CODE]: shard.permissionProblem, [DURABILITY_CODE]: durabilityProblem(shard) };
+      for (const [code, message] of Object.entries(found)) {
+        if (message === "") continue;
+        if (!before.has(message)) this.#deps.logger.warn({ shard: shard.shard.name, code }, message);
+        this.#warnings.set(message, before.get(message) ?? { code, message, since: this.#deps.clock.now() });
+      }
+    }
+  }
+}
+
+function durabilityProblem({ shard }: InboxShard): string {
+  const persistence = shard.monitor.facts?.persistence;
+  if (persistence === undefined || persistence === "aof_always") return "";
+  const fix = persistence === "aof_paused" ? "no-appendfsync-on-rewrite no" : "appendonly yes and appendfsync always";
+  const risk = "the inbox can lose events that their senders will not send again";
+  return `shard ${shard.name}: ${risk} (${DURABILITY[persistence]}); set ${fix}`;
+}

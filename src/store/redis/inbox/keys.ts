@@ -1,0 +1,70 @@
+/**
+ * The inbox's keys. All keys of a namespace have the hash tag of one slot, so one script can change them together.
+ *
+ * | key | holds |
+ * |---|---|
+ * | `{owNNNN}q<namespace>` | the namespace's queues, as `<target> <source>`: a sorted set |
+ * | `{owNNNN}t<namespace>:<target>` | the earliest time of the target's next claim, if it has a rate |
+ * | `{owNNNN}i<source id>:` and: | |
+ * | `n` | the source's counts: see `scripts/inbox/lib/counts.lua` |
+ * | `e<event id>` | a head |
+ * | `p<upload id><index>` | a chunk |
+ * | `events` | the positions of all events: a sorted set |
+ * | `kept` | the positions of delivered events, by accept time |
+ * | `<target>:line`, `<target>:dead` | entries: sorted sets |
+ * | `<target>:due`, `<target>:parked` | two disjoint subsets of the line; `due` has the scores |
+ */
+import type { Slot } from "../../../base/units.ts";
+import { streamLocationOf } from "../../../domain/address.ts";
+import { type InboxSource, sourceIdOf } from "../../../domain/inbox/entry.ts";
+import { chunkCount, type EventHead } from "../../../domain/inbox/event.ts";
+import { slotTag } from "../scripts/keys.ts";
+
+/** The slot of a namespace's inbox, and the key that lists its queues. */
+export function namespaceKeys(namespace: string): { readonly slot: Slot; readonly queues: string } {
+  const { slot } = streamLocationOf({ namespace, stream: "" });
+  return { slot, queues: `${slotTag(slot)}q${namespace}` };
+}
+
+export class SourceKeys {
+  readonly at: InboxSource;
+  readonly slot: Slot;
+  readonly queues: string;
+  readonly counts: string;
+  readonly events: string;
+  readonly kept: string;
+  readonly #prefix: string;
+
+  constructor(at: InboxSource) {
+    const { slot, queues } = namespaceKeys(at.namespace);
+    this.at = at;
+    this.slot = slot;
+    this.queues = queues;
+    this.#prefix = `${slotTag(slot)}i${sourceIdOf(at)}:`;
+    this.counts = `${this.#prefix}n`;
+    this.events = `${this.#prefix}events`;
+    this.kept = `${this.#prefix}kept`;
+  }
+
+  head(eventId: string): string {
+    return `${this.#prefix}e${eventId}`;
+  }
+
+  chunk(uploadId: string, index: number): string {
+    return `${this.#prefix}p${uploadId}${index}`;
+  }
+
+  chunks({ uploadId, bodyBytes }: EventHead): string[] {
+    return Array.from({ length: chunkCount(bodyBytes) }, (_, index) => this.chunk(uploadId, index));
+  }
+
+  /** In the order in which the scripts take them. */
+  queue(target: string): readonly [line: string, dead: string, due: string, parked: string] {
+    const prefix = `${this.#prefix}${target}`;
+    return [`${prefix}:line`, `${prefix}:dead`, `${prefix}:due`, `${prefix}:parked`];
+  }
+
+  rate(target: string): string {
+    return `${slotTag(this.slot)}t${this.at.namespace}:${target}`;
+  }
+}

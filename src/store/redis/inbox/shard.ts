@@ -1,0 +1,118 @@
+import { monotonicMs } from "../../../base/clock.ts";
+import { OncewardError } from "../../../base/errors.ts";
+import { type Entry, eventIdIn } from "../../../domain/inbox/entry.ts";
+import type { EventHead } from "../../../domain/inbox/event.ts";
+import { unpackHead } from "../../format/event-head.ts";
+import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
+import type { Argument } from "../../redis-client/encoded.ts";
+import type { Script } from "../../redis-client/script.ts";
+import { HEADER_KEY, TOKEN_BYTES, TOKENS_KEY } from "../scripts/keys.ts";
+import type { Shard } from "../shards/shard.ts";
+import { TurnBatches } from "./batches.ts";
+import type { SourceKeys } from "./keys.ts";
+
+/** The share of `maxmemory` that the inbox may fill. The rest is left to records. */
+const MEMORY_SHARE = 0.8;
+const MEMORY_READ_EVERY_MS = 1000;
+/** A key that is never written. */
+const UNUSED_KEY = "onceward:inbox-permissions";
+
+export type InboxScripts = Readonly<Record<"add" | "step" | "status" | "trim" | "permissions", Script>>;
+
+/** The inbox's access to one shard. Every call rejects with STORE_UNAVAILABLE while the shard is not served. */
+export class InboxShard {
+  readonly shard: Shard;
+  readonly #scripts: InboxScripts;
+  readonly #stamp: Buffer;
+  readonly #reads = new TurnBatches<string, Buffer | null>((keys) => this.#getMany(keys));
+  #deniedCommands: readonly string[] = [];
+  #memory: Promise<{ roomBytes: number }> | undefined;
+  #memoryReadAt = 0;
+
+  constructor(shard: Shard, { scripts, stamp }: { readonly scripts: InboxScripts; readonly stamp: Buffer }) {
+    this.shard = shard;
+    this.#scripts = scripts;
+    this.#stamp = stamp;
+  }
+
+  /** Names the permissions that the last check found missing; empty if there are none. */
+  get permissionProblem(): string {
+    if (this.#deniedCommands.length === 0) return "";
+    const rules = this.#deniedCommands.map((command) => `+${command}`).join(" ");
+    return `shard ${this.shard.name}: the Redis user lacks permissions for the inbox: add ${rules} with ACL SETUSER`;
+  }
+
+  async checkPermissions(): Promise<void> {
+    const denied = await this.#connection().run(this.#scripts.permissions, [UNUSED_KEY], []);
+    this.#deniedCommands = (denied as readonly Buffer[]).map(String); // as the script's header says
+  }
+
+  /** Runs a script that begins with `start.lua`, and returns its reply. */
+  async run(name: Exclude<keyof InboxScripts, "permissions">, keys: readonly string[], args: readonly Argument[]) {
+    const { monitor } = this.shard;
+    const connection = this.#connection();
+    if (this.#deniedCommands.length > 0) throw this.unavailable(this.permissionProblem);
+    const state = Buffer.concat([this.#stamp], this.#stamp.length + TOKEN_BYTES);
+    state.writeBigUInt64BE(BigInt(monitor.lastServed.nextWrite()), this.#stamp.length);
+    const allArgs = [state, monitor.sidecarIndex * TOKEN_BYTES, ...args];
+    try {
+      const result = await connection.run(this.#scripts[name], [HEADER_KEY, TOKENS_KEY, ...keys], allArgs);
+      if (result === null) throw monitor.noteWrongStamp();
+      const [writeNumber, reply] = result as [number, unknown]; // as `finish` returns it
+      monitor.lastServed.noteWrite(writeNumber);
+      return reply;
+    } catch (error) {
+      if (error instanceof OncewardError && error.refusal !== undefined) monitor.noteRefusal(error);
+      throw error;
+    }
+  }
+
+  /** Reads a value with the other reads of this turn. `bytes` is its expected size. */
+  get(key: string, bytes = 0): Promise<Buffer | null> {
+    return this.#reads.add(key, { bytes });
+  }
+
+  async heads(keys: SourceKeys, entries: readonly Entry[]): Promise<ReadonlyArray<EventHead | undefined>> {
+    if (entries.length === 0) return [];
+    const values = await this.#getMany(entries.map((entry) => keys.head(eventIdIn(entry))));
+    return entries.map((entry, n) => unpackHead(values[n], entry));
+  }
+
+  /** Runs ZRANGE, and returns the members as text. */
+  async range(key: string, ...args: readonly Argument[]): Promise<string[]> {
+    return ((await this.shard.send("zrange", key, ...args)) as readonly Buffer[]).map(String); // a list of members
+  }
+
+  /** The memory that the inbox may still use. Callers subtract what they store until it is read again. */
+  memory(): Promise<{ roomBytes: number }> {
+    if (this.#memory === undefined || monotonicMs() - this.#memoryReadAt >= MEMORY_READ_EVERY_MS) {
+      this.#memoryReadAt = monotonicMs();
+      // Some servers do not allow INFO. If the shard is down, the next command says so.
+      const info = this.shard.send("info", "memory").catch(() => "");
+      this.#memory = info.then((text) => ({ roomBytes: roomBytesIn(String(text)) }));
+    }
+    return this.#memory;
+  }
+
+  unavailable(message: string): OncewardError {
+    return new OncewardError("STORE_UNAVAILABLE", message, { shard: this.shard.name, retryAfterMs: RETRY_AFTER_MS });
+  }
+
+  async #getMany(keys: readonly string[]) {
+    return (await this.shard.send("mget", ...keys)) as ReadonlyArray<Buffer | null>; // one value per key
+  }
+
+  #connection() {
+    const { monitor } = this.shard;
+    if (!monitor.isServed) throw monitor.notServed();
+    return monitor.connection;
+  }
+}
+
+function roomBytesIn(info: string): number {
+  const field = (name: string) => Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)?.[1] ?? 0);
+  const maxmemory = field("maxmemory");
+  return maxmemory === 0
+    ? Infinity
+    : MEMORY_SHARE * maxmemory - field("used_memory") + field("mem_not_counted_for_evict");
+}

@@ -1,0 +1,155 @@
+import { invariant } from "../../../base/assert.ts";
+import type { Clock } from "../../../base/clock.ts";
+import { epochMs, type Slot } from "../../../base/units.ts";
+import { type Entry, eventIdIn, type InboxQueue, type InboxSource } from "../../../domain/inbox/entry.ts";
+import { CHUNK_BYTES, type EventHead, type NewEvent } from "../../../domain/inbox/event.ts";
+import type { Logger } from "../../../telemetry/logger.ts";
+import { unpackHead } from "../../format/event-head.ts";
+import type { LoadedInbox } from "../../inbox-access.ts";
+import { type IndexRange, type IndexRow, readEntryPage, readEventPage } from "../../inbox-page.ts";
+import type { AddOptions, EntrySet, Retention, Selection, StepOutcome, StepRequest } from "../../inbox-port.ts";
+import type { Argument } from "../../redis-client/encoded.ts";
+import { ScriptLoader, scriptOf } from "../../redis-client/script.ts";
+import type { ShardSet } from "../shards/shard-set.ts";
+import { Adder, type Destination } from "./add.ts";
+import { InboxChecks } from "./checks.ts";
+import { namespaceKeys, SourceKeys } from "./keys.ts";
+import { type InboxScripts, InboxShard } from "./shard.ts";
+import { readSources, trimNamespace } from "./status.ts";
+
+/** What `step.lua` says under Returns. */
+type StepReply = readonly [now: number, claim: number, nextInMs: number, applied: Buffer, claimed: readonly Buffer[]];
+
+interface RedisInboxDeps {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Replaces `scripts/lib/clock.lua`, for tests that move the clock. */
+  readonly clockSnippet?: string;
+}
+
+/** The inbox on Redis. A namespace's inbox lives in one slot, and uses the connection of that slot's shard. */
+export class RedisInbox implements LoadedInbox {
+  readonly #shardSet: ShardSet;
+  /** In the table's order. */
+  readonly #shards: readonly InboxShard[];
+  readonly #checks: InboxChecks;
+  readonly #adder = new Adder();
+
+  constructor(shardSet: ShardSet, deps: RedisInboxDeps) {
+    const scripts = readScripts(deps.clockSnippet);
+    this.#shardSet = shardSet;
+    this.#shards = shardSet.all.map((shard) => new InboxShard(shard, { scripts, stamp: shardSet.table.stamp }));
+    this.#checks = new InboxChecks(this.#shards, deps);
+  }
+
+  async add(at: InboxSource, event: NewEvent, options: AddOptions) {
+    return this.#adder.add(this.#destination(at, options, ""), event);
+  }
+
+  async replay(at: InboxSource, eventId: string, options: AddOptions & { readonly run: string }) {
+    return this.#adder.replay(this.#destination(at, options, options.run), eventId);
+  }
+
+  async step(queue: InboxQueue, { results, count, probe, ratePerSecond }: StepRequest): Promise<StepOutcome> {
+    const { shard, keys } = this.#locate(queue);
+    const scriptKeys = [keys.counts, keys.events, keys.kept, ...keys.queue(queue.target), keys.rate(queue.target)];
+    const args: Argument[] = [count, probe ? 1 : 0, ratePerSecond === undefined ? 0 : 1e6 / ratePerSecond];
+    for (const result of results) {
+      if (result.kind === "done") scriptKeys.push(keys.head(eventIdIn(result.entry)));
+      const claim = "claim" in result ? (result.claim ?? "") : "";
+      args.push(result.kind, result.entry, claim, result.kind === "later" ? Math.ceil(result.delayMs * 1000) : 0);
+    }
+    const [now, claim, nextInMs, applied, claimed] = (await shard.run("step", scriptKeys, args)) as StepReply;
+    const entries = claimed.map(String);
+    const heads = await shard.heads(keys, entries);
+    return {
+      claims: entries.map((entry, n) => ({ entry, claim, head: heads[n] })),
+      applied: Array.from(String(applied), (flag) => flag === "1"),
+      nextInMs: nextInMs < 0 ? undefined : nextInMs,
+      now: epochMs(now),
+    };
+  }
+
+  async list(queue: InboxQueue, set: EntrySet, selection: Selection) {
+    const { shard, keys } = this.#locate(queue);
+    const [line, dead, , parked] = keys.queue(queue.target);
+    const rows = async (range: IndexRange): Promise<IndexRow[]> => {
+      if (set === "dead" || set === "parked") {
+        return (await members(shard, set === "dead" ? dead : parked, range)).map((entry) => ({ entry, state: set }));
+      }
+      const [entries, parkedEntries] = await Promise.all([members(shard, line, range), members(shard, parked, range)]);
+      const isParked = new Set(parkedEntries);
+      return entries.map((entry) => ({ entry, state: isParked.has(entry) ? "parked" : "waiting" }));
+    };
+    return readEntryPage({ rows, heads: (entries) => shard.heads(keys, entries) }, set, selection);
+  }
+
+  async events(at: InboxSource, selection: Selection) {
+    const { shard, keys } = this.#locate(at);
+    const positions = (range: IndexRange) => members(shard, keys.events, range);
+    return readEventPage({ positions, heads: (entries) => shard.heads(keys, entries) }, selection);
+  }
+
+  async head(at: InboxSource, eventId: string) {
+    const { shard, keys } = this.#locate(at);
+    return unpackHead(await shard.get(keys.head(eventId)));
+  }
+
+  async chunk(at: InboxSource, { uploadId, payloadBytes }: EventHead, index: number) {
+    const { shard, keys } = this.#locate(at);
+    return (await shard.get(keys.chunk(uploadId, index), Math.min(payloadBytes, CHUNK_BYTES))) ?? undefined;
+  }
+
+  async sources(namespace: string) {
+    return readSources(this.#shardOf(namespaceKeys(namespace).slot), namespace);
+  }
+
+  async trim(namespace: string, retention: ReadonlyMap<string, Retention>) {
+    return trimNamespace(this.#shardOf(namespaceKeys(namespace).slot), namespace, retention);
+  }
+
+  monitor(): Promise<void> {
+    return this.#checks.start();
+  }
+
+  health() {
+    return this.#checks.health();
+  }
+
+  async close(): Promise<void> {
+    this.#checks.close();
+  }
+
+  /** @throws SHARD_TABLE_CHANGED while any shard has another table's stamp. */
+  #shardOf(slot: Slot): InboxShard {
+    const owner = this.#shardSet.shardOf(slot);
+    const shard = this.#shards.find((one) => one.shard === owner);
+    invariant(shard !== undefined, "the inbox knows every shard");
+    return shard;
+  }
+
+  #locate(at: InboxSource): Pick<Destination, "shard" | "keys"> {
+    const keys = new SourceKeys(at);
+    return { shard: this.#shardOf(keys.slot), keys };
+  }
+
+  #destination(at: InboxSource, { targets, limits }: AddOptions, run: string): Destination {
+    return { ...this.#locate(at), targets: [...new Set(targets)], limits, run };
+  }
+}
+
+function members(shard: InboxShard, key: string, { after, before, limit }: IndexRange): Promise<Entry[]> {
+  return shard.range(key, `(${after}`, `(${before}`, "BYLEX", "LIMIT", 0, limit);
+}
+
+function readScripts(clockSnippet: string | undefined): InboxScripts {
+  const lua = new ScriptLoader(new URL("../scripts/", import.meta.url), clockSnippet);
+  const read = (name: keyof InboxScripts) => scriptOf(lua.composed(`inbox/${name}.lua`));
+  return {
+    add: read("add"),
+    step: read("step"),
+    status: read("status"),
+    trim: read("trim"),
+    permissions: read("permissions"),
+  };
+}

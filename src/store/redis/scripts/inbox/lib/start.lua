@@ -1,0 +1,20 @@
+-- Starts an inbox script. Like lib/batch.lua, it returns nil unless the shard has the caller's stamp.
+-- Needs KEYS[1]  the shard's header
+--       KEYS[2]  the last writes of all sidecars
+--       ARGV[1]  the stamp, then the lowest number for this sidecar's next write
+--       ARGV[2]  the offset of this sidecar's last write in KEYS[2]
+-- Sets  now_us, now_ms
+--       finish(reply, wrote)  returns {the number of this write or 0, reply}. The sidecar detects lost writes by it
+local KEYS, ARGV, spread = KEYS, ARGV, unpack
+local call, sub, byte, format = redis.call, string.sub, string.byte, string.format
+local pack, unpack = struct.pack, struct.unpack
+local header = call('GET', KEYS[1])
+if not header or #header ~= 24 or sub(header, 1, 16) ~= sub(ARGV[1], 1, 16) then return false end
+-- @include lib/clock.lua
+local now_ms = (now_us - now_us % 1000) / 1000
+local function finish(reply, wrote)
+  if not wrote then return { 0, reply } end
+  local number = math.max(now_us, (unpack('>I8', header, 17)), (unpack('>I8', ARGV[1], 17)))
+  if type(redis.pcall('SETRANGE', KEYS[2], ARGV[2], pack('>I8', number))) == 'table' then number = 0 end
+  return { number, reply }
+end
