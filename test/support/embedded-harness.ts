@@ -6,6 +6,7 @@ import type { Clock } from "../../src/base/clock.ts";
 import { durationMs, epochMs, epochUs } from "../../src/base/units.ts";
 import { locationOf, type RecordAddress, streamLocationOf } from "../../src/domain/address.ts";
 import { tryUnpack, writeRemoval } from "../../src/store/embedded/entry.ts";
+import type { InboxTestOptions } from "../../src/store/embedded/inbox/open.ts";
 import { EVERY_KEY, recordKey, streamKey, sweepSecondKey } from "../../src/store/embedded/keys.ts";
 import {
   type Database,
@@ -40,6 +41,7 @@ export interface EmbeddedParts {
   readonly sweepEveryMs?: number;
   /** How long a loss matters, ms; for ever where nothing is said. */
   readonly retentionMax?: number;
+  readonly inbox?: InboxTestOptions;
 }
 
 export interface EmbeddedHarness extends Harness {
@@ -120,6 +122,7 @@ export async function openEmbedded(parts: EmbeddedParts = {}): Promise<EmbeddedH
   const losses = new KnownLosses({ clock, retentionMax: durationMs(retentionMax) });
   const store: IdempotencyStore = await openEmbeddedStore({
     ...{ directory, clock, logger: silentLogger, running, losses, sweepEveryMs, openDatabase: open },
+    inbox: parts.inbox ?? {},
   });
   harness = {
     store,

@@ -1,0 +1,93 @@
+import { describe, expect, it } from "vitest";
+import { LIST_SCAN_MAX } from "../../../src/store/inbox-port.ts";
+import type { SetUp } from "../../support/inbox-harness.ts";
+import { nameOf, numbered } from "../../support/inbox-queue.ts";
+
+export function listCases(setUp: SetUp): void {
+  describe("lists", () => pageCases(setUp));
+  describe("status", () => statusCases(setUp));
+}
+
+function pageCases(setUp: SetUp): void {
+  it("pages through every entry and event once", async () => {
+    const { queue, inbox } = setUp();
+    await queue.addAll(numbered(300));
+    const [entries, events]: [string[][], string[]] = [[], []];
+    for (let cursor = ""; cursor !== "" || entries.length === 0; ) {
+      const page = await queue.page("line", { limit: 30, cursor });
+      const eventPage = await inbox.events(queue, { limit: 30, cursor });
+      entries.push(page.items.map(nameOf));
+      events.push(...eventPage.items.map(({ details }) => details.key));
+      expect(eventPage.next).toBe(page.next);
+      cursor = page.next;
+    }
+    expect([entries.length, entries.flat(), events]).toEqual([10, numbered(300), numbered(300)]);
+  });
+
+  it("selects by stream, key and accept time", async () => {
+    const { queue, advance, nowUs } = setUp();
+    const startMs = nowUs() / 1000;
+    for (const [key, stream] of Object.entries({ a: "s", b: "t", c: "s", d: "" })) {
+      await queue.add(key, { stream });
+      await advance(10);
+    }
+    const selections = [
+      [{ streamId: queue.streamId("s") }, ["a", "c"]],
+      [{ streamId: queue.streamId("unknown") }, []],
+      [{ key: "d" }, ["d"]],
+      [{ key: "d", streamId: queue.streamId("s") }, []],
+      [{ fromMs: startMs + 10, toMs: startMs + 30 }, ["b", "c"]],
+    ] as const;
+    for (const [selection, keys] of selections) {
+      expect((await queue.list("line", selection)).toSorted()).toEqual(keys);
+      expect((await queue.events(selection)).toSorted()).toEqual(keys);
+    }
+  });
+
+  it("stops after reading 1000 entries that do not match, and continues from there", async () => {
+    const { queue } = setUp();
+    await queue.addAll([...numbered(LIST_SCAN_MAX), "wanted"]);
+    const first = await queue.page("line", { key: "wanted", limit: 1 });
+    expect(first.items).toEqual([]);
+    const second = await queue.page("line", { key: "wanted", limit: 1, cursor: first.next });
+    expect([second.items.map(nameOf), second.next]).toEqual([["wanted"], ""]);
+  });
+}
+
+function statusCases(setUp: SetUp): void {
+  it("lists and counts entries by state", async () => {
+    const { queue } = setUp();
+    await queue.addAll(["a", "b", "c", "d"]);
+    await queue.claim();
+    await queue.step({ results: [queue.result("parked", "a"), queue.result("dead", "b"), queue.result("done", "c")] });
+    const states = (await queue.page("line")).items.map((item) => `${nameOf(item)} ${item.state}`);
+    expect(states).toEqual(["a parked", "d waiting"]);
+    expect([await queue.list("waiting"), await queue.list("parked"), await queue.list("dead")]).toEqual([
+      ["d"],
+      ["a"],
+      ["b"],
+    ]);
+    expect(await queue.events()).toEqual(["a", "b", "c", "d"]);
+    expect(await queue.status()).toMatchObject({
+      backlogEntries: 3,
+      oldestKeptAt: (await queue.head("c")).acceptedAt,
+      shortage: undefined,
+      queues: [{ target: "main", waiting: 1, parked: 1, dead: 1, lagMs: 0 }],
+    });
+  });
+
+  it("reports how long the first entry has been due, and omits empty queues", async () => {
+    const { queue, advance } = setUp();
+    const lag = async () => (await queue.status())?.queues.map(({ lagMs }) => lagMs);
+    await queue.add("a");
+    await advance(700);
+    expect(await lag()).toEqual([700]);
+    await queue.claim();
+    await queue.report("later", "a", 100);
+    expect(await lag()).toEqual([0]);
+    await advance(130);
+    expect(await lag()).toEqual([30]);
+    await queue.drain();
+    expect(await lag()).toEqual([]);
+  });
+}

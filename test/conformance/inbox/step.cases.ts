@@ -1,0 +1,184 @@
+import { describe, expect, it } from "vitest";
+import { CLAIM_MS } from "../../../src/store/inbox-port.ts";
+import type { SetUp } from "../../support/inbox-harness.ts";
+import { numbered } from "../../support/inbox-queue.ts";
+
+export function stepCases(setUp: SetUp): void {
+  describe("claims", () => claimCases(setUp));
+  describe("results", () => resultCases(setUp));
+  describe("streams", () => streamCases(setUp));
+  describe("rate", () => rateCases(setUp));
+}
+
+function claimCases(setUp: SetUp): void {
+  it("claims nothing from an unknown queue", async () => {
+    const { queue, nowUs } = setUp();
+    expect(await queue.step()).toEqual({ claims: [], applied: [], nextInMs: undefined, now: nowUs() / 1000 });
+  });
+
+  it("claims up to `count` entries in arrival order, each once until its claim expires", async () => {
+    const { queue, advance } = setUp();
+    await queue.addAll(["c", "a", "b"]);
+    expect(await queue.claim({ count: 0 })).toEqual([]);
+    expect(await Promise.all([queue.claim({ count: 2 }), queue.claim({ count: 2 })])).toEqual([["c", "a"], ["b"]]);
+    await advance(CLAIM_MS - 1);
+    expect(await queue.claim()).toEqual([]);
+    await advance(2);
+    expect((await queue.claim()).toSorted()).toEqual(["a", "b", "c"]);
+  });
+
+  it("claims untried entries before retries, and says when the next one is due", async () => {
+    const { queue, advance } = setUp();
+    await queue.addAll(["a", "b"]);
+    await queue.claim();
+    const { nextInMs } = await queue.step({
+      results: [queue.result("later", "a", 300), queue.result("later", "b", 200)],
+    });
+    expect(nextInMs).toBe(200);
+    await advance(300);
+    await queue.add("new");
+    expect(await queue.claim()).toEqual(["new", "b", "a"]);
+  });
+
+  it("probes with the newest untried entry, or else the one that has been due longest", async () => {
+    const { queue, advance } = setUp();
+    await queue.addAll(["a", "b", "c", "d"]);
+    await queue.claim({ count: 2 });
+    await queue.report("later", "a", 20);
+    await queue.report("later", "b", 10);
+    await advance(20);
+    const probes = [];
+    for (let n = 0; n < 5; n++) probes.push(await queue.claim({ probe: true }));
+    expect(probes).toEqual([["d"], ["c"], ["b"], ["a"], []]);
+  });
+}
+
+function resultCases(setUp: SetUp): void {
+  it.each(["later", "parked", "dead"] as const)("ignores `%s` from an outdated claim", async (kind) => {
+    const { queue, advance } = setUp();
+    await queue.add("a");
+    await queue.claim();
+    const outdated = queue.result(kind, "a");
+    await advance(CLAIM_MS + 1);
+    await queue.claim();
+    expect((await queue.step({ results: [outdated] })).applied).toEqual([false]);
+    expect(await queue.list("waiting")).toEqual(["a"]);
+    expect(await queue.report(kind, "a")).toBe(true);
+  });
+
+  it.each(["later", "parked", "dead"] as const)("applies `done` once after `%s`", async (kind) => {
+    const { queue, advance } = setUp();
+    await queue.add("a", { targets: ["main", "audit"] });
+    await queue.claim();
+    const results = [queue.result(kind, "a"), queue.result("done", "a"), queue.result("done", "a")];
+    expect((await queue.step({ results: [...results, queue.result(kind, "a")] })).applied).toEqual([
+      true,
+      true,
+      false,
+      false,
+    ]);
+    await advance(CLAIM_MS + 1);
+    expect([await queue.claim(), await queue.list("line"), await queue.list("dead")]).toEqual([[], [], []]);
+    expect((await queue.head("a")).openEntries).toBe(1);
+  });
+
+  it.each(["parked", "dead"] as const)("never claims a %s entry until it is woken", async (kind) => {
+    const { queue, advance } = setUp();
+    await queue.add("a");
+    await queue.claim();
+    expect(await queue.report("wake", "a")).toBe(false);
+    await queue.report(kind, "a");
+    await advance(100 * CLAIM_MS);
+    expect(await queue.step()).toMatchObject({ claims: [], nextInMs: undefined });
+    expect(await queue.list(kind)).toEqual(["a"]);
+    expect(await queue.claim({ results: [queue.result("wake", "a")] })).toEqual(["a"]);
+    expect([await queue.list(kind), await queue.list("waiting")]).toEqual([[], ["a"]]);
+  });
+
+  it("applies `dead` without a claim to a parked entry", async () => {
+    const { queue } = setUp();
+    await queue.add("a");
+    await queue.claim();
+    const parked = queue.result("parked", "a");
+    await queue.step({ results: [parked, { kind: "dead", entry: parked.entry }] });
+    expect([await queue.list("parked"), await queue.list("dead")]).toEqual([[], ["a"]]);
+  });
+}
+
+function streamCases(setUp: SetUp): void {
+  it("schedules one entry of each stream at a time", async () => {
+    const { queue } = setUp();
+    for (const key of ["s1", "t1", "s2", "t2", "s3"]) await queue.add(key, { stream: key.charAt(0) });
+    expect(await queue.claim()).toEqual(["s1", "t1"]);
+    expect(await queue.claim({ results: [queue.result("done", "s1"), queue.result("later", "t1", 5)] })).toEqual([
+      "s2",
+    ]);
+    expect(await queue.claim({ results: [queue.result("dead", "s2")] })).toEqual(["s3"]);
+  });
+
+  it("wakes parked entries in sequence order once their gap is closed", async () => {
+    const { queue } = setUp();
+    for (const sequence of [256, 16, 9]) {
+      await queue.add(`n${sequence}`, { stream: "s", sequence });
+      expect(await queue.claim()).toEqual([`n${sequence}`]);
+      await queue.report("parked", `n${sequence}`);
+    }
+    await queue.add("n10", { stream: "s", sequence: 10 });
+    expect(await queue.claim()).toEqual([]);
+    await queue.add("n8", { stream: "s", sequence: 8 });
+    expect(await queue.drain()).toEqual(["n8", "n9", "n10", "n16", "n256"]);
+  });
+
+  it("does not park an entry whose gap was closed while it was claimed", async () => {
+    const { queue, advance } = setUp();
+    await queue.add("second", { stream: "s", sequence: 2 });
+    await queue.add("first", { stream: "s", sequence: 1 });
+    await queue.claim();
+    const parked = queue.result("parked", "second");
+    await advance(1);
+    expect(await queue.claim({ results: [queue.result("done", "first")] })).toEqual(["second"]);
+    expect((await queue.step({ results: [parked] })).applied).toEqual([false]);
+  });
+
+  it("wakes the stream when a dead entry is discarded", async () => {
+    const { queue } = setUp();
+    await queue.addAll(["a", "b"], { stream: "s" });
+    await queue.claim();
+    await queue.claim({ results: [queue.result("dead", "a")] });
+    await queue.report("parked", "b");
+    expect(await queue.claim({ results: [queue.result("done", "a")] })).toEqual(["b"]);
+  });
+}
+
+function rateCases(setUp: SetUp): void {
+  it("allows a burst of 100 ms, and then one claim per interval", async () => {
+    const { queue, advance } = setUp();
+    await queue.addAll(numbered(60));
+    const first = await queue.step({ ratePerSecond: 20 });
+    expect([first.claims.length, first.nextInMs]).toEqual([3, 50]);
+    let claimed = 0;
+    for (let ms = 0; ms < 1000; ms += 25) {
+      await advance(25);
+      claimed += (await queue.claim({ ratePerSecond: 20 })).length;
+    }
+    expect(claimed).toBe(20);
+    await advance(5000);
+    expect(await queue.claim({ ratePerSecond: 20 })).toHaveLength(3);
+  });
+
+  it("shares a target's rate among its sources, but not with other targets", async () => {
+    const { queue, advance } = setUp();
+    const [otherSource, otherTarget] = [queue.with({ source: "orders" }), queue.with({ target: "audit" })];
+    for (const one of [queue, otherSource, otherTarget]) await one.addAll(numbered(3, one.target));
+    const counts = async () => {
+      const claims = [];
+      for (const one of [otherSource, queue, otherTarget]) claims.push(await one.claim({ ratePerSecond: 1 / 60 }));
+      return claims.map(({ length }) => length);
+    };
+    expect(await counts()).toEqual([1, 0, 1]);
+    await advance(59_000);
+    expect(await counts()).toEqual([0, 0, 0]);
+    await advance(1000);
+    expect(await counts()).toEqual([1, 0, 1]);
+  });
+}

@@ -1,0 +1,84 @@
+import { describe, expect, it } from "vitest";
+import { CHUNK_BYTES, countedBytes } from "../../../src/domain/inbox/event.ts";
+import { TRIM_EVENTS_MAX } from "../../../src/store/inbox-port.ts";
+import type { SetUp } from "../../support/inbox-harness.ts";
+import { numbered } from "../../support/inbox-queue.ts";
+
+export function trimCases(setUp: SetUp): void {
+  describe("trim", () => {
+    retentionCases(setUp);
+    backlogCases(setUp);
+  });
+}
+
+function retentionCases(setUp: SetUp): void {
+  it("deletes a delivered event and its chunks after `keep`, and then accepts its id again", async () => {
+    const { queue, advance, chunkCount } = setUp();
+    const before = await chunkCount();
+    await queue.add("a", { body: Buffer.alloc(3 * CHUNK_BYTES), digest: "one" });
+    await advance(999);
+    await queue.drain();
+    expect(await queue.trim({ keepMs: 1000 })).toEqual({ deleted: 0, more: false });
+    await advance(1);
+    expect(await queue.trim({ keepMs: 1000 })).toEqual({ deleted: 1, more: false });
+    expect([await queue.events(), await chunkCount()]).toEqual([[], before]);
+    expect(await queue.status()).toMatchObject({ keptBytes: 0, oldestKeptAt: undefined });
+    expect(await queue.add("a", { digest: "two" })).toBe("accepted");
+  });
+
+  it("deletes the oldest events beyond `keep_bytes`", async () => {
+    const { queue, advance } = setUp();
+    for (const key of ["a", "b", "c", "d"]) await queue.add(key).then(() => advance(1));
+    await queue.drain();
+    await queue.trim({ keepBytes: 2 * countedBytes(await queue.head("a")) });
+    expect(await queue.events()).toEqual(["c", "d"]);
+  });
+
+  it("uses the retention of the last add for a source that is no longer configured", async () => {
+    const { queue, advance } = setUp();
+    await queue.add("a", { limits: { keepMs: 500 } });
+    await queue.drain();
+    expect((await queue.trim()).deleted).toBe(0);
+    await advance(500);
+    expect((await queue.trim()).deleted).toBe(1);
+  });
+
+  it("deletes 256 events at a time, and each once if several trims run", async () => {
+    const { queue } = setUp();
+    await queue.addAll(numbered(TRIM_EVENTS_MAX + 10));
+    await queue.drain();
+    expect(await queue.trim({ keepMs: 0 })).toEqual({ deleted: TRIM_EVENTS_MAX, more: true });
+    const outcomes = await Promise.all([queue.trim({ keepMs: 0 }), queue.trim({ keepMs: 0 })]);
+    expect(outcomes.map(({ deleted }) => deleted)).toEqual([10, 0]);
+  });
+}
+
+function backlogCases(setUp: SetUp): void {
+  it("never deletes an event that has an entry, and finds it once it is delivered", async () => {
+    const { queue, advance } = setUp();
+    await queue.addAll(["dead", "parked"]);
+    await queue.claim();
+    await queue.step({ results: [queue.result("dead", "dead"), queue.result("parked", "parked")] });
+    await advance(10);
+    await queue.add("partly", { targets: ["main", "audit"] });
+    await queue.add("delivered");
+    await queue.drain();
+    await queue.trim({ keepMs: 0, keepBytes: 0 });
+    expect(await queue.events()).toEqual(["dead", "parked", "partly"]);
+    await queue.report("done", "dead");
+    await queue.trim({ keepMs: 0 });
+    expect(await queue.events()).toEqual(["parked", "partly"]);
+  });
+
+  it("keeps an event that is replayed during a trim", async () => {
+    const { queue } = setUp();
+    await queue.addAll(numbered(50));
+    await queue.drain();
+    const trimmed = queue.trim({ keepMs: 0 });
+    const added = [];
+    for (const key of numbered(50)) if ((await queue.replay(key)) === "added") added.push(key);
+    await trimmed;
+    expect(await queue.list("line")).toEqual(added);
+    for (const key of added) expect(String(await queue.body(key))).toBe(key);
+  });
+}

@@ -1,0 +1,96 @@
+/** Opens either store's inbox under a clock that only the test moves. */
+import { Redis } from "ioredis";
+import { type InboxSource, sourceIdOf } from "../../src/domain/inbox/entry.ts";
+import type { EventHead } from "../../src/domain/inbox/event.ts";
+import { chunkKey, headKey, toKey } from "../../src/store/embedded/inbox/keys.ts";
+import { EVERY_KEY } from "../../src/store/embedded/keys.ts";
+import { type Database, openDatabase, type Write } from "../../src/store/embedded/leveldb/database.ts";
+import type { InboxStore } from "../../src/store/inbox-port.ts";
+import type { IdempotencyStore } from "../../src/store/port.ts";
+import { SourceKeys } from "../../src/store/redis/inbox/keys.ts";
+import { type EmbeddedParts, openEmbedded } from "./embedded-harness.ts";
+import type { TestQueue } from "./inbox-queue.ts";
+import { openRedis } from "./redis-harness.ts";
+
+export interface InboxHarness {
+  readonly store: IdempotencyStore;
+  readonly inbox: InboxStore;
+  nowUs(): number;
+  advance(ms: number): Promise<void>;
+  /** Overwrites an event's head or one of its chunks behind the store's back; undefined deletes it. */
+  overwrite(at: InboxSource, head: EventHead, part: "head" | number, value: Buffer | undefined): Promise<void>;
+  /** The number of chunks in the whole store. */
+  chunkCount(): Promise<number>;
+  close(): Promise<void>;
+}
+
+/** A test's control over the embedded inbox's disk. */
+export interface InboxDisk {
+  freeBytes: number;
+  /** Runs before each write, and may throw as a disk would. */
+  beforeWrite: (writes: readonly Write[]) => void | Promise<void>;
+  compactions: number;
+}
+
+export async function openEmbeddedInbox(parts: EmbeddedParts = {}) {
+  const disk: InboxDisk = { freeBytes: Infinity, beforeWrite: () => {}, compactions: 0 };
+  let database: Database | undefined;
+  const { store, directory, nowUs, advance, close } = await openEmbedded({
+    ...parts,
+    inbox: {
+      readFreeBytes: () => disk.freeBytes,
+      openDatabase: async (path, options) => {
+        const opened = await openDatabase(path, options);
+        database = opened;
+        return {
+          ...opened,
+          write: async (writes) => {
+            await disk.beforeWrite(writes);
+            await opened.write(writes);
+          },
+          compact: (range) => opened.compact(range).then(() => void disk.compactions++),
+        };
+      },
+    },
+  });
+  const harness: InboxHarness = {
+    store,
+    inbox: await store.inbox.open(),
+    nowUs,
+    advance,
+    close,
+    overwrite: async (at, { position, uploadId }, part, value) => {
+      const key = part === "head" ? headKey(sourceIdOf(at), position.eventId) : chunkKey(uploadId, part);
+      await database?.write([{ key: toKey(key), value }]);
+    },
+    chunkCount: async () => {
+      const keys = (await database?.keys(EVERY_KEY, 1_000_000)) ?? [];
+      return keys.filter((key) => key.toString("latin1").startsWith("p")).length;
+    },
+  };
+  return { ...harness, disk, directory };
+}
+
+export async function openRedisInbox(shards = 1): Promise<InboxHarness> {
+  const { store, servers, nowUs, advance, close } = await openRedis(shards);
+  const clients = servers.map((server) => new Redis({ path: server.socket }));
+  return {
+    store,
+    inbox: await store.inbox.open(),
+    nowUs,
+    advance,
+    overwrite: async (at, { position, uploadId }, part, value) => {
+      const keys = new SourceKeys(at);
+      const key = part === "head" ? keys.head(position.eventId) : keys.chunk(uploadId, part);
+      for (const client of clients) await (value === undefined ? client.del(key) : client.set(key, value, "XX"));
+    },
+    chunkCount: async () => (await Promise.all(clients.map((client) => client.keys("{ow????}i*:p*")))).flat().length,
+    close: async () => {
+      for (const client of clients) client.disconnect();
+      await close();
+    },
+  };
+}
+
+/** Gives a conformance test the harness and a queue in a new namespace. */
+export type SetUp = () => InboxHarness & { readonly queue: TestQueue };
