@@ -20,10 +20,14 @@ abstract sealed class EndingException extends OncewardException implements Clone
    * effects wait for.
    */
   final EndingException toldCopy() {
+    EndingException copy = copy();
+    copy.told = true;
+    return copy;
+  }
+
+  final EndingException copy() {
     try {
-      EndingException copy = (EndingException) clone();
-      copy.told = true;
-      return copy;
+      return (EndingException) clone();
     } catch (CloneNotSupportedException e) {
       throw new IllegalStateException("cannot copy the exception", e);
     }

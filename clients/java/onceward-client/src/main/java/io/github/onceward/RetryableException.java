@@ -12,7 +12,7 @@ import java.time.Duration;
 public non-sealed class RetryableException extends EndingException {
   private static final long serialVersionUID = 1;
 
-  private final Duration pause;
+  private Duration pause;
 
   public RetryableException(String message) {
     this(message, null);
@@ -35,5 +35,15 @@ public non-sealed class RetryableException extends EndingException {
   /** How long the next attempt has to wait; zero where that was not said. */
   public Duration pause() {
     return pause;
+  }
+
+  /** Returns a copy with this pause, or this exception if it already has a pause. */
+  public final RetryableException withDefaultPause(Duration fallback) {
+    if (!pause.isZero()) {
+      return this;
+    }
+    RetryableException copy = (RetryableException) copy();
+    copy.pause = Settings.capped(fallback);
+    return copy;
   }
 }

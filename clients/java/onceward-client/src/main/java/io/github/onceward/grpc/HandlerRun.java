@@ -62,7 +62,9 @@ final class HandlerRun<Q, A> {
       listener.onReady();
       listener.onMessage(request);
       listener.onHalfClose();
-    } catch (RetryableException | FatalException e) {
+    } catch (RetryableException e) {
+      throw e.withDefaultPause(AT_ONCE);
+    } catch (FatalException e) {
       throw e;
     } catch (RuntimeException e) {
       return Answer.of(

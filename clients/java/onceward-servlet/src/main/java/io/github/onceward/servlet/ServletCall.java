@@ -92,7 +92,9 @@ final class ServletCall {
     Throwable cause = unwrap(error);
     if ((cause instanceof RetryableException || cause instanceof FatalException)
         && (cause == error || ambiguous != Ambiguous.RETRY)) {
-      throw (RuntimeException) cause;
+      throw cause instanceof RetryableException retryable
+          ? retryable.withDefaultPause(AT_ONCE)
+          : (FatalException) cause;
     }
     if (isAccessDenied(cause)) {
       return StoredAnswer.ofError(HttpServletResponse.SC_FORBIDDEN);
@@ -101,7 +103,7 @@ final class ServletCall {
         error == null ? response.getStatus() : HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
     Object handled = status == 409 || status >= 500 ? request.getAttribute(HANDLED) : null;
     if (handled instanceof RetryableException retryable && ambiguous != Ambiguous.RETRY) {
-      throw retryable;
+      throw retryable.withDefaultPause(AT_ONCE);
     }
     String failed = "the servlet responded with " + status;
     // A 409 for a busy inner call must not become the stored response of this request.

@@ -2,6 +2,7 @@ package io.github.onceward.test;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import io.github.onceward.RetryableException;
 import io.github.onceward.servlet.IdempotencyKeyFilter;
 import jakarta.servlet.AsyncContext;
 import jakarta.servlet.Filter;
@@ -17,6 +18,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
@@ -82,6 +84,22 @@ class FilterTest extends ClientTestBase {
     start(FilterTest::paid, filter);
     expectText("HTTP/1.1 400", sendPart(true));
     assertEquals("200 paid", post("/", "k", "abcd"));
+  }
+
+  @Test
+  void aRetryableExceptionWithoutAPauseLetsTheRetryRunImmediately() throws Exception {
+    start(
+        (request, response) -> {
+          if (runs.get() <= 3) {
+            throw new RetryableException("busy");
+          }
+          paid(request, response);
+        },
+        filter);
+    for (String expected : List.of("500 ", "500 ", "500 ", "200 paid")) {
+      expectText(expected, post("/", "k", "").replaceAll("(?s)<.*", ""));
+      Thread.sleep(3); // Past the shortest backoff.
+    }
   }
 
   @Test

@@ -184,11 +184,7 @@ class WebTest {
             () ->
                 bean(Onceward.class)
                     .once("inner", ref, Object.class)
-                    .run(
-                        attempt ->
-                            fail(
-                                false,
-                                new RetryableException("busy", null, Duration.ofMillis(1))))));
+                    .run(attempt -> fail(false, new RetryableException("busy")))));
     assertEquals(409, run("/run", () -> "retried"));
   }
 
