@@ -1,16 +1,20 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { HAS_JAVA, JAVA_MS_MAX, maven } from "./java.ts";
+import { startSecuredSidecars } from "./secured.ts";
 import { startServers } from "./servers.ts";
 
-let servers: Awaited<ReturnType<typeof startServers>> | undefined;
+let servers: readonly { readonly env: Record<string, string>; stop(): Promise<void> }[] = [];
 beforeAll(async () => {
-  if (HAS_JAVA) servers = await startServers();
+  if (HAS_JAVA) servers = await Promise.all([startSecuredSidecars(), startServers()]);
 }, JAVA_MS_MAX);
-afterAll(() => servers?.stop());
+afterAll(async () => {
+  for (const server of servers) await server.stop();
+});
 
 describe.skipIf(!HAS_JAVA)("Java's client beside a sidecar (skipped where a JDK or Maven is not installed)", () => {
   it("passes its tests, and javac and the format have nothing to find", { timeout: JAVA_MS_MAX }, async () => {
-    const printed = await maven(servers?.env ?? {}, "verify", "-Pspring", "-DskipTests=false");
+    const env = Object.assign({}, ...servers.map((server) => server.env));
+    const printed = await maven(env, "verify", "-Pspring", "-DskipTests=false");
     expect(printed).not.toContain("WARNING");
   });
 });

@@ -97,6 +97,9 @@ final class Begin {
       Throwable error = e.getCause();
       if (Statuses.isPassing(error)) {
         calls.giveUp(asked, traceparent);
+      } else if (Statuses.isRejection(error)) {
+        // Filters and interceptors turn the exception into a 503 that does not name the cause.
+        Warnings.once("the sidecar denied access: " + Statuses.messageOf(error));
       }
       throw notRun(error);
     } catch (Caller.LeftException e) {

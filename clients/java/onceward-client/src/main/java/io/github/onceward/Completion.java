@@ -50,7 +50,7 @@ final class Completion {
         .thenApply(SessionResponse::getComplete)
         .exceptionallyCompose(
             error ->
-                Statuses.isPassing(error) || !request.hasResult()
+                Statuses.isPassing(error) || Statuses.isRejection(error) || !request.hasResult()
                     ? CompletableFuture.failedFuture(error)
                     : ask(withLess(request), until));
   }

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.Supplier;
 
 /** Makes the calls of LeaseService, each by itself. */
 final class LeaseCalls {
@@ -45,7 +46,12 @@ final class LeaseCalls {
             .setLeaseId(acquired.getLeaseId())
             .setFencingToken(acquired.getFencingToken())
             .build();
-    return call(Calls.CALL_TIMEOUT, (stub, observer) -> stub.release(request, observer));
+    Supplier<CompletableFuture<LeaseServiceReleaseResponse>> send =
+        () -> call(Calls.CALL_TIMEOUT, (stub, observer) -> stub.release(request, observer));
+    return send.get()
+        .exceptionallyCompose(
+            error ->
+                Statuses.isRotated(error) ? send.get() : CompletableFuture.failedFuture(error));
   }
 
   /** Asks once more for a lease that may have been taken for nobody, and releases it. */

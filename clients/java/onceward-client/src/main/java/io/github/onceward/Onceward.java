@@ -1,8 +1,8 @@
 package io.github.onceward;
 
 import io.grpc.Channel;
-import io.grpc.ManagedChannel;
 import java.lang.reflect.Type;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -21,12 +21,11 @@ public final class Onceward implements AutoCloseable {
         created_at TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP
       )""";
 
-  private final Channel channel;
+  private final AuthenticatedChannel channel;
   private final Calls calls;
   private final Settings defaults;
-  private final ManagedChannel own;
 
-  private Onceward(Channel channel, ManagedChannel own, Settings defaults) {
+  private Onceward(AuthenticatedChannel channel, Settings defaults) {
     ScheduledThreadPoolExecutor timer =
         new ScheduledThreadPoolExecutor(1, task -> Calls.daemon(task, "onceward-timer"));
     timer.setRemoveOnCancelPolicy(true);
@@ -37,7 +36,6 @@ public final class Onceward implements AutoCloseable {
     this.channel = channel;
     this.calls = new Calls(new Transport(channel, timer), timer);
     this.defaults = defaults;
-    this.own = own;
   }
 
   /** Builds a client. Its options hold for every call, unless the call says otherwise. */
@@ -90,14 +88,13 @@ public final class Onceward implements AutoCloseable {
   @Override
   public void close() {
     calls.close();
-    if (own != null) {
-      own.shutdownNow();
-    }
+    channel.close();
   }
 
   /** Says where the sidecar is, and what all calls ask for. */
   public static final class Builder extends CallOptions<Builder> {
     private String address = Connection.configuredAddress();
+    private final Credentials credentials = new Credentials();
     private Channel channel;
     private Duration startTimeout = Duration.ofSeconds(30);
 
@@ -105,13 +102,64 @@ public final class Onceward implements AutoCloseable {
       super(new Settings(new GsonCodec()));
     }
 
-    /** Where the sidecar is: {@code ONCEWARD_ADDRESS}, or 127.0.0.1:7600, unless said otherwise. */
+    /**
+     * The sidecar's address: host:port, https://host:port for TLS, or unix:/path. Defaults to
+     * {@code ONCEWARD_ADDRESS}, or 127.0.0.1:7600.
+     */
     public Builder address(String hostAndPort) {
       this.address = hostAndPort;
       return this;
     }
 
-    /** Uses a connection of the caller's own, which the caller closes. */
+    /** The token that every call carries. Defaults to {@code ONCEWARD_TOKEN}. */
+    public Builder token(String token) {
+      credentials.token = token;
+      return this;
+    }
+
+    /** A file with the token, reloaded when it changes. Defaults to {@code ONCEWARD_TOKEN_FILE}. */
+    public Builder tokenFile(Path file) {
+      credentials.tokenFile = file;
+      return this;
+    }
+
+    /**
+     * A PEM file with the CAs that may sign the sidecar's certificate. Defaults to {@code
+     * ONCEWARD_CALLER_CA}, or the JVM's trust store.
+     */
+    public Builder ca(Path file) {
+      credentials.ca = file;
+      return this;
+    }
+
+    /**
+     * A PEM file with the client's certificate chain. Defaults to {@code
+     * ONCEWARD_CALLER_CERTIFICATE}.
+     */
+    public Builder certificate(Path file) {
+      credentials.certificate = file;
+      return this;
+    }
+
+    /**
+     * A PEM file with the certificate's RSA or ECDSA key. Defaults to {@code
+     * ONCEWARD_CALLER_PRIVATE_KEY}.
+     */
+    public Builder privateKey(Path file) {
+      credentials.privateKey = file;
+      return this;
+    }
+
+    /**
+     * Allows sending the token to another host without TLS, for a service mesh that encrypts it.
+     * Defaults to {@code ONCEWARD_CALLER_PLAINTEXT}.
+     */
+    public Builder plaintext(boolean isAllowed) {
+      credentials.plaintext = isAllowed;
+      return this;
+    }
+
+    /** Uses the application's own channel, with its TLS settings. The application closes it. */
     public Builder channel(Channel connection) {
       this.channel = connection;
       return this;
@@ -136,14 +184,16 @@ public final class Onceward implements AutoCloseable {
     /**
      * Connects to the sidecar, and returns once it answers.
      *
-     * @throws OncewardException if no sidecar answers at the address
+     * @throws OncewardException if the credentials are invalid, or no sidecar answers at the
+     *     address
      */
     public Onceward build() {
-      if (channel != null) {
-        return new Onceward(channel, null, settings.copy());
-      }
-      ManagedChannel own = Connection.open(address, startTimeout);
-      return new Onceward(own, own, settings.copy());
+      Credentials resolved = credentials.resolve();
+      return new Onceward(
+          channel == null
+              ? Connection.open(address, resolved, startTimeout)
+              : new AuthenticatedChannel(resolved, channel),
+          settings.copy());
     }
   }
 }

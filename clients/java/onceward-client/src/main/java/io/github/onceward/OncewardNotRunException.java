@@ -11,7 +11,11 @@ public final class OncewardNotRunException extends OncewardException {
   private final Duration retryAfter;
 
   OncewardNotRunException(Outcome outcome, Duration retryAfter, String reason, Throwable cause) {
-    super(messageOf(outcome, retryAfter, reason), cause);
+    this(messageOf(outcome.explanation(cause), retryAfter, reason), outcome, retryAfter, cause);
+  }
+
+  OncewardNotRunException(String message, Outcome outcome, Duration retryAfter, Throwable cause) {
+    super(message, cause);
     this.outcome = Objects.requireNonNull(outcome);
     this.retryAfter = retryAfter;
   }
@@ -20,8 +24,8 @@ public final class OncewardNotRunException extends OncewardException {
     return new OncewardNotRunException(Outcome.REFUSED, Duration.ZERO, reason, null);
   }
 
-  private static String messageOf(Outcome outcome, Duration retryAfter, String reason) {
-    String message = "the effect was not run: " + outcome.explanation;
+  private static String messageOf(String explanation, Duration retryAfter, String reason) {
+    String message = "the effect was not run: " + explanation;
     if (!retryAfter.isZero()) {
       message += "; retry in " + retryAfter.toMillis() + " ms";
     }

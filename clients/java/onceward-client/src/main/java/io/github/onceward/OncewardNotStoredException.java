@@ -13,7 +13,7 @@ public final class OncewardNotStoredException extends OncewardException {
   OncewardNotStoredException(Outcome outcome, Object result, String reason, Throwable cause) {
     super(
         "the effect has run, but its result was not stored: "
-            + outcome.explanation
+            + outcome.explanation(cause)
             + (reason == null ? "" : ": " + reason),
         cause);
     this.outcome = outcome;

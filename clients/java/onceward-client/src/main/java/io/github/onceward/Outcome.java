@@ -24,7 +24,7 @@ public enum Outcome {
   CONFLICT("its sequence number belongs to another key"),
   /** The call itself is wrong; the exception says what to mend. */
   REFUSED("the call is invalid"),
-  /** The sidecar could not answer in time, or the caller has left. */
+  /** The sidecar did not respond in time or rejected the credentials, or the caller has left. */
   NO_ANSWER("the sidecar is unavailable"),
   /** This version of the client does not know the outcome. */
   UNKNOWN("the sidecar returned an unknown outcome; upgrade the client"),
@@ -41,5 +41,12 @@ public enum Outcome {
 
   Outcome(String explanation) {
     this.explanation = explanation;
+  }
+
+  /** A rejection has no constant of its own: that would break the switches of released programs. */
+  String explanation(Throwable cause) {
+    return this == NO_ANSWER && cause != null && Statuses.isRejection(cause)
+        ? "access was denied"
+        : explanation;
   }
 }

@@ -13,9 +13,7 @@ import com.onceward.v1.SkipRequest;
 import com.onceward.v1.SkipResponse;
 import io.grpc.Channel;
 import io.grpc.StatusRuntimeException;
-import java.time.Duration;
 import java.util.UUID;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
@@ -88,25 +86,16 @@ public final class Sequences {
   }
 
   private <T> T call(String name, boolean isRetried, Function<SequenceServiceBlockingStub, T> rpc) {
-    SequenceServiceBlockingStub stub =
-        SingleCall.traced(SequenceServiceGrpc.newBlockingStub(channel), defaults.tracedBy())
-            .withDeadlineAfter(Calls.CALL_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
-    for (long backoff = Transport.PAUSE_FIRST_NANOS; ; backoff *= 2) {
-      Duration pause;
-      try {
-        return rpc.apply(stub);
-      } catch (StatusRuntimeException e) {
-        pause = Statuses.retryDelay(e).plusNanos(backoff);
-        long left = stub.getCallOptions().getDeadline().timeRemaining(TimeUnit.NANOSECONDS);
-        if (!isRetried || !Statuses.isPassing(e) || left < pause.toNanos()) {
-          throw new OncewardException(name + " failed: " + Statuses.reasonOf(e), e);
-        }
-      }
-      try {
-        new Caller().sleep(pause);
-      } catch (Caller.LeftException e) {
-        throw new OncewardException(name + " was cancelled: " + e.getMessage(), e.getCause());
-      }
+    try {
+      return Unary.call(
+          SequenceServiceGrpc.newBlockingStub(channel),
+          defaults.tracedBy(),
+          error -> isRetried && Statuses.isPassing(error),
+          rpc);
+    } catch (StatusRuntimeException e) {
+      throw new OncewardException(name + " failed: " + Statuses.reasonOf(e), e);
+    } catch (Caller.LeftException e) {
+      throw new OncewardException(name + " was cancelled: " + e.getMessage(), e.getCause());
     }
   }
 }

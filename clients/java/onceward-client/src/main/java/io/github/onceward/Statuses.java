@@ -8,12 +8,19 @@ import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import io.grpc.Status;
 import io.grpc.protobuf.StatusProto;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateExpiredException;
 import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Reads what the statuses of gRPC say. */
 final class Statuses {
+  private static final int CAUSES_MAX = 10;
+
   private Statuses() {}
 
   /**
@@ -26,8 +33,46 @@ final class Statuses {
       // Whatever proxies make of a connection that broke. The sidecar's own errors name their
       // reason.
       case INTERNAL, CANCELLED, UNKNOWN -> detailOf(error, ErrorInfo.class).isEmpty();
+      case UNAUTHENTICATED -> isRotated(error);
       default -> false;
     };
+  }
+
+  /** Whether the sidecar rejected the credentials or the role. It has executed nothing then. */
+  static boolean isRejection(Throwable error) {
+    return isUnauthenticated(error)
+        || Status.fromThrowable(error).getCode() == Status.Code.PERMISSION_DENIED;
+  }
+
+  static boolean isUnauthenticated(Throwable error) {
+    return Status.fromThrowable(error).getCode() == Status.Code.UNAUTHENTICATED;
+  }
+
+  /** Whether the call was rejected with credentials that have been replaced since. */
+  static boolean isRotated(Throwable error) {
+    return Status.fromThrowable(error).getCause() instanceof AuthenticatedChannel.RotatedException;
+  }
+
+  /** What to do about a failed TLS handshake; null for any other error. */
+  static String tlsFixFor(Throwable error) {
+    String fix = null;
+    for (Throwable cause : causesOf(error)) {
+      if (cause instanceof CertificateExpiredException) {
+        fix = "its certificate has expired; renew it";
+      } else if (cause instanceof CertificateException) {
+        fix = "its certificate was rejected; check the host name and ca (ONCEWARD_CALLER_CA)";
+      } else if (cause.getClass().getSimpleName().equals("NotSslRecordException")) {
+        fix = "it does not use TLS; remove https:// from the address, or enable TLS there";
+      }
+    }
+    return fix;
+  }
+
+  private static List<Throwable> causesOf(Throwable error) {
+    return Stream.iterate(
+            Status.fromThrowable(error).getCause(), Objects::nonNull, Throwable::getCause)
+        .limit(CAUSES_MAX)
+        .toList();
   }
 
   static Duration retryDelay(Throwable error) {
@@ -47,6 +92,8 @@ final class Statuses {
   static Outcome outcomeOf(Throwable error) {
     return switch (Status.fromThrowable(error).getCode()) {
       case INVALID_ARGUMENT -> Outcome.REFUSED;
+      // A consumer would dead-letter a valid message for REFUSED.
+      case UNAUTHENTICATED, PERMISSION_DENIED -> Outcome.NO_ANSWER;
       case RESOURCE_EXHAUSTED -> isPassing(error) ? Outcome.NO_ANSWER : Outcome.REFUSED;
       default ->
           detailOf(error, BadRequest.class).isPresent() ? Outcome.REFUSED : Outcome.NO_ANSWER;
@@ -66,7 +113,8 @@ final class Statuses {
     String said = messageOf(error);
     if (Status.fromThrowable(error).getCode() == Status.Code.UNAVAILABLE
         && detailOf(error, ErrorInfo.class).isEmpty()) {
-      return "is a sidecar running at the client's address? " + said;
+      String fix = tlsFixFor(error);
+      return (fix == null ? "is a sidecar running at the client's address? " : fix + ": ") + said;
     }
     return said;
   }
@@ -76,9 +124,13 @@ final class Statuses {
     Status status = Status.fromThrowable(error);
     String said =
         status.getCode() + (status.getDescription() == null ? "" : ": " + status.getDescription());
-    return status.getCause() == null
-        ? said
-        : said + ": " + OncewardException.reasonOf(status.getCause());
+    said = said.replaceFirst("\nChannel Pipeline: .*", ""); // Netty's internals.
+    // TLS reports an expired certificate or an unknown CA several causes deep.
+    for (Throwable cause : causesOf(error)) {
+      String reason = OncewardException.reasonOf(cause);
+      said += said.contains(reason) ? "" : ": " + reason;
+    }
+    return said;
   }
 
   private static <T extends Message> Optional<T> detailOf(Throwable error, Class<T> type) {

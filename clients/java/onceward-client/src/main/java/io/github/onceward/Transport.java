@@ -113,7 +113,9 @@ final class Transport {
       }
       long pause =
           Statuses.retryDelay(error).toNanos() + ThreadLocalRandom.current().nextLong(ceiling);
-      if (left < pause || !Statuses.isPassing(error)) {
+      // The effect has run, so its Complete waits for a valid token to appear in the file.
+      boolean awaitsToken = request.hasComplete() && Statuses.isUnauthenticated(error);
+      if (left < pause || !(awaitsToken || Statuses.isPassing(error))) {
         answer.completeExceptionally(error);
         return;
       }

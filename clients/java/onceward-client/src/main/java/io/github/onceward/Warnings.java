@@ -16,12 +16,23 @@ final class Warnings {
 
   /** Logs each kind of warning once per operation. */
   static void once(String operation, String kind, String message) {
+    if (isNew(List.of(operation, kind))) {
+      log(operation, message);
+    }
+  }
+
+  /** Logs a warning about the whole client once. */
+  static void once(String message) {
+    if (isNew(List.of(message))) {
+      LOGGER.log(System.Logger.Level.WARNING, message);
+    }
+  }
+
+  private static boolean isNew(List<String> warning) {
     if (LOGGED.size() >= REMEMBERED_MAX) {
       LOGGED.clear();
     }
-    if (LOGGED.add(List.of(operation, kind))) {
-      log(operation, message);
-    }
+    return LOGGED.add(warning);
   }
 
   static void log(String operation, String message) {

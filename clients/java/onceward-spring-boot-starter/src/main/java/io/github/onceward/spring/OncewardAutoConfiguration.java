@@ -2,6 +2,7 @@ package io.github.onceward.spring;
 
 import io.github.onceward.JsonCodec;
 import io.github.onceward.Onceward;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -34,6 +35,12 @@ public class OncewardAutoConfiguration {
       OncewardProperties properties, ObjectProvider<JsonCodec> codec, ApplicationContext context) {
     Onceward.Builder builder = Onceward.builder();
     Optional.ofNullable(properties.address()).ifPresent(builder::address);
+    nonEmpty(properties.token()).ifPresent(builder::token);
+    nonEmpty(properties.tokenFile()).map(Path::of).ifPresent(builder::tokenFile);
+    nonEmpty(properties.ca()).map(Path::of).ifPresent(builder::ca);
+    nonEmpty(properties.certificate()).map(Path::of).ifPresent(builder::certificate);
+    nonEmpty(properties.privateKey()).map(Path::of).ifPresent(builder::privateKey);
+    Optional.ofNullable(properties.plaintext()).ifPresent(builder::plaintext);
     Optional.ofNullable(properties.namespace()).ifPresent(builder::namespace);
     Optional.ofNullable(properties.startTimeout()).ifPresent(builder::startTimeout);
     Optional.ofNullable(properties.leaseTime()).ifPresent(builder::leaseTime);
@@ -48,6 +55,11 @@ public class OncewardAutoConfiguration {
       builder.openTelemetry();
     }
     return builder.build();
+  }
+
+  /** Spring also binds variables such as ONCEWARD_TOKEN, and an empty variable counts as unset. */
+  private static Optional<String> nonEmpty(String property) {
+    return Optional.ofNullable(property).filter(value -> !value.isEmpty());
   }
 
   private static Optional<JsonCodec> jacksonOf(ApplicationContext context) {

@@ -11,6 +11,12 @@ import org.springframework.util.unit.DataSize;
 @ConfigurationProperties("onceward")
 record OncewardProperties(
     String address,
+    String token,
+    String tokenFile,
+    String ca,
+    String certificate,
+    String privateKey,
+    Boolean plaintext,
     String namespace,
     Duration startTimeout,
     Duration leaseTime,
@@ -20,6 +26,11 @@ record OncewardProperties(
     Integer maxAttempts,
     boolean openTelemetry,
     @DefaultValue FilterProperties filter) {
+  @Override
+  public String toString() {
+    return "OncewardProperties"; // The default would print the token.
+  }
+
   record FilterProperties(
       boolean required,
       @DefaultValue("hold") Ambiguous ambiguous,

@@ -10,6 +10,7 @@ import io.github.onceward.Outcome;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.AfterEach;
@@ -48,6 +49,14 @@ abstract class ClientTestBase {
 
   void expectNoRetry() {
     notRun(Outcome.IN_PROGRESS, () -> once().repeatable().run(attempt -> "a second charge"));
+  }
+
+  static void await(Callable<Boolean> condition) throws Exception {
+    long until = System.nanoTime() + Duration.ofMinutes(1).toNanos();
+    while (!condition.call()) {
+      assertTrue(System.nanoTime() < until, "the condition did not hold within a minute");
+      Thread.sleep(50);
+    }
   }
 
   static void expectText(String expected, Object actual) {

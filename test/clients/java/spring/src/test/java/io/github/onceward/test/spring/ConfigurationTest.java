@@ -10,10 +10,15 @@ import io.github.onceward.Result;
 import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.BeanCreationException;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.core.env.MapPropertySource;
 
 /** What the starter takes from the application, and which mistakes it reports. */
 class ConfigurationTest {
@@ -43,6 +48,28 @@ class ConfigurationTest {
                         Unreachable.class, OncewardAutoConfiguration.class))
             .getMessage();
     assertTrue(message.contains("final method"), message);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"token-file=@token", "certificate=@client.crt private-key=@client.key"})
+  void propertiesSetTheCredentials(String credentials) {
+    Map<String, Object> properties = new HashMap<>();
+    for (String property : ("token= ca=@ca.crt " + credentials).split(" ")) {
+      String[] parts = property.split("=", 2);
+      properties.put(
+          "onceward." + parts[0], parts[1].replace("@", System.getenv("TEST_CREDENTIALS") + "/"));
+    }
+    properties.put("onceward.address", System.getenv("TEST_TLS_ADDRESS"));
+    try (var context = new AnnotationConfigApplicationContext()) {
+      context
+          .getEnvironment()
+          .getPropertySources()
+          .addFirst(new MapPropertySource("test", properties));
+      context.register(OncewardAutoConfiguration.class);
+      context.refresh();
+      assertEquals(
+          "paid", context.getBean(Onceward.class).once("pay", ref, String.class).run(a -> "paid"));
+    }
   }
 
   record Fee(int feeCents) {}

@@ -1,0 +1,152 @@
+package io.github.onceward;
+
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
+import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Function;
+
+/** Makes each call with the current token and certificates, and reloads their files. */
+final class AuthenticatedChannel extends Channel {
+  private static final long RELOAD_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** The cause of an UNAUTHENTICATED status if the call's credentials were replaced since. */
+  static final class RotatedException extends Exception {
+    private static final long serialVersionUID = 1;
+
+    private RotatedException() {
+      super("the credentials were rotated during the call", null, false, false);
+    }
+  }
+
+  /** Token and files are null if they are not used. */
+  private record State(BearerToken token, TlsFiles files, Channel channel) {}
+
+  private final Credentials credentials;
+
+  /** Null if the channel belongs to the application. */
+  private final Function<TlsFiles, ManagedChannel> connect;
+
+  private final ReentrantLock lock = new ReentrantLock();
+  private volatile State state;
+  private volatile long loadedAt = System.nanoTime();
+  private boolean isClosed;
+
+  /** Uses the application's channel. */
+  AuthenticatedChannel(Credentials credentials, Channel channel) {
+    this.credentials = credentials;
+    connect = null;
+    state = new State(BearerToken.read(credentials), null, channel);
+  }
+
+  /** Opens its own channel, and another one whenever the files change. */
+  AuthenticatedChannel(
+      Credentials credentials, TlsFiles files, Function<TlsFiles, ManagedChannel> connect) {
+    this.credentials = credentials;
+    this.connect = connect;
+    state = new State(BearerToken.read(credentials), files, connect.apply(files));
+  }
+
+  @Override
+  public <Q, R> ClientCall<Q, R> newCall(MethodDescriptor<Q, R> method, CallOptions options) {
+    if (!credentials.hasToken() && state.files() == null) {
+      return state.channel().newCall(method, options);
+    }
+    if (System.nanoTime() - loadedAt >= RELOAD_NANOS) {
+      reload();
+    }
+    State used = state;
+    CallOptions withToken =
+        used.token() == null ? options : options.withCallCredentials(used.token());
+    return new SimpleForwardingClientCall<>(used.channel().newCall(method, withToken)) {
+      @Override
+      public void start(Listener<R> listener, Metadata headers) {
+        super.start(
+            new SimpleForwardingClientCallListener<>(listener) {
+              @Override
+              public void onClose(Status status, Metadata trailers) {
+                super.onClose(marked(status, used), trailers);
+              }
+            },
+            headers);
+      }
+    };
+  }
+
+  private Status marked(Status status, State used) {
+    if (status.getCode() != Status.Code.UNAUTHENTICATED) {
+      return status;
+    }
+    reload();
+    return state == used ? status : status.withCause(new RotatedException());
+  }
+
+  /** A file that is missing or invalid may be halfway through a rotation: the last one stays. */
+  private void reload() {
+    lock.lock();
+    try {
+      loadedAt = System.nanoTime();
+      reloadToken();
+      reloadFiles();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private void reloadToken() {
+    try {
+      BearerToken token = BearerToken.read(credentials);
+      if (!Objects.equals(token, state.token())) {
+        state = new State(token, state.files(), state.channel());
+      }
+    } catch (OncewardException e) {
+      Warnings.once(e.getMessage() + ". The last valid token stays in use");
+    }
+  }
+
+  private void reloadFiles() {
+    State before = state;
+    if (before.files() == null || isClosed) {
+      return;
+    }
+    try {
+      TlsFiles files = TlsFiles.read(credentials);
+      if (!files.equals(before.files())) {
+        state = new State(before.token(), files, connect.apply(files));
+        ((ManagedChannel) before.channel()).shutdown(); // Calls in flight continue.
+      }
+    } catch (OncewardException e) {
+      Warnings.once(e.getMessage() + ". The last valid certificates stay in use");
+    }
+  }
+
+  @Override
+  public String authority() {
+    return state.channel().authority();
+  }
+
+  void resetConnectBackoff() {
+    ((ManagedChannel) state.channel()).resetConnectBackoff();
+  }
+
+  /** Leaves the application's channel open. */
+  void close() {
+    lock.lock();
+    try {
+      isClosed = true;
+    } finally {
+      lock.unlock();
+    }
+    if (connect != null) {
+      ((ManagedChannel) state.channel()).shutdownNow();
+    }
+  }
+}
