@@ -45,6 +45,13 @@ export const ERRORS = {
       "The sidecar has too many calls in flight, or unread responses fill its response memory. Nothing was changed.",
     remedy: "Retry after the `RetryInfo` delay. Reduce concurrency and read every response.",
   },
+  INBOX_FULL: {
+    status: "RESOURCE_EXHAUSTED",
+    meaning: "The source's backlog is at its limit, or the store is low on memory or disk space. Nothing was stored.",
+    remedy:
+      "Retry after the `RetryInfo` delay. Fix the failing target that `onceward inbox status` shows, or raise the " +
+      "limit that the message names.",
+  },
   RESPONSE_TOO_LARGE: {
     status: "RESOURCE_EXHAUSTED",
     meaning: "The item was executed, but its response would make the batch exceed the message size limit.",

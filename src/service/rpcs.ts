@@ -14,6 +14,14 @@ import { completeBatch } from "./idempotency/complete-batch.ts";
 import { get } from "./idempotency/get.ts";
 import { release } from "./idempotency/release.ts";
 import { renew } from "./idempotency/renew.ts";
+import { discard } from "./inbox/discard.ts";
+import { enqueue } from "./inbox/enqueue.ts";
+import { getEvent } from "./inbox/get-event.ts";
+import { listDeliveries } from "./inbox/list-deliveries.ts";
+import { listGaps } from "./inbox/list-gaps.ts";
+import { listQueues } from "./inbox/list-queues.ts";
+import { redrive } from "./inbox/redrive.ts";
+import { replay } from "./inbox/replay.ts";
 import { acquireLease } from "./lease/acquire.ts";
 import { checkFence } from "./lease/check-fence.ts";
 import { forceReleaseLease } from "./lease/force-release.ts";
@@ -59,6 +67,16 @@ export const RPCS = {
     List: { priority: "normal", role: "observer", scope: byNamespace, run: listLeases },
     ForceRelease: { priority: "normal", role: "operator", scope: byNamespace, run: forceReleaseLease },
     CheckFence: { priority: "normal", role: "observer", scope: byNamespace, run: checkFence },
+  },
+  InboxService: {
+    Enqueue: { priority: "normal", role: "caller", scope: byNamespace, run: enqueue },
+    ListQueues: { priority: "normal", role: "observer", scope: byNamespace, run: listQueues },
+    ListDeliveries: { priority: "normal", role: "observer", scope: byNamespace, run: listDeliveries },
+    GetEvent: { priority: "normal", role: "operator", scope: byNamespace, run: getEvent },
+    ListGaps: { priority: "normal", role: "observer", scope: byNamespace, run: listGaps },
+    Redrive: { priority: "normal", role: "operator", scope: byNamespace, run: redrive },
+    Discard: { priority: "normal", role: "operator", scope: byNamespace, run: discard },
+    Replay: { priority: "normal", role: "operator", scope: byNamespace, run: replay },
   },
   AdminService: {
     ListRecords: { priority: "normal", role: "observer", scope: byNamespace, run: listRecords },

@@ -26,10 +26,10 @@ export interface Rpc {
   readonly request: MessageType;
 }
 
-/** Every RPC of the four services. */
+/** Every RPC of every service. */
 export function allRpcs(): Rpc[] {
-  const { AdminService, IdempotencyService, LeaseService, SequenceService } = protos().onceward.v1;
-  return [AdminService, IdempotencyService, LeaseService, SequenceService].flatMap(({ service }) =>
+  const { AdminService, IdempotencyService, InboxService, LeaseService, SequenceService } = protos().onceward.v1;
+  return [AdminService, IdempotencyService, InboxService, LeaseService, SequenceService].flatMap(({ service }) =>
     Object.values(service).map((method) => {
       const { requestType } = method as unknown as { readonly requestType: { readonly type: MessageType } };
       return { path: method.path, streams: method.requestStream, request: requestType.type };

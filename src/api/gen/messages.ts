@@ -384,6 +384,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":5,"name":"backlogEntriesMax","type":"uint64"},
     {"number":6,"name":"keptBytes","type":"uint64"},
     {"number":7,"name":"oldestKeptAt","type":"google.protobuf.Timestamp"},
+    {"number":8,"name":"shortage","type":"string"},
   ],
   "onceward.v1.InspectRequest": [
     {"number":1,"name":"namespace","type":"string"},
@@ -758,6 +759,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":10,"name":"bodyChunks","type":"uint32"},
     {"number":11,"name":"openDeliveries","type":"uint32"},
     {"number":12,"name":"traceparent","type":"string"},
+    {"number":13,"name":"payloadError","type":"string"},
   ],
   "onceward.v1.StreamGap": [
     {"number":1,"name":"stream","type":"string"},

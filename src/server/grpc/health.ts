@@ -22,6 +22,7 @@ const SERVICES: ReadonlyMap<string, (followed: Followed) => boolean> = new Map([
   ["onceward.v1.IdempotencyService", ({ store, settings }) => isAnswering(store.status(), settings)],
   ["onceward.v1.SequenceService", ({ store }) => store.status().serving],
   ["onceward.v1.LeaseService", ({ leases }) => leases.status().serving],
+  ["onceward.v1.InboxService", ({ store }) => store.status().serving],
   ["onceward.v1.AdminService", ({ store }) => store.status().serving],
 ]);
 

@@ -5,7 +5,7 @@ import * as responses from "../../api/codec/responses.ts";
 import { METHODS } from "../../api/gen/messages.ts";
 import { readMessage, writeMessage } from "../../api/table-codec.ts";
 
-export type ServiceName = "AdminService" | "IdempotencyService" | "LeaseService" | "SequenceService";
+export type ServiceName = "AdminService" | "IdempotencyService" | "InboxService" | "LeaseService" | "SequenceService";
 
 /** The most frequent calls have generated code, which takes a third of the time that the tables take. */
 const OWN_CODE = new Map(

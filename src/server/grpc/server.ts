@@ -1,6 +1,7 @@
 import * as grpc from "@grpc/grpc-js";
 import type { AdminServiceHandlers } from "../../api/gen/onceward/v1/AdminService.ts";
 import type { IdempotencyServiceHandlers } from "../../api/gen/onceward/v1/IdempotencyService.ts";
+import type { InboxServiceHandlers } from "../../api/gen/onceward/v1/InboxService.ts";
 import type { LeaseServiceHandlers } from "../../api/gen/onceward/v1/LeaseService.ts";
 import type { SequenceServiceHandlers } from "../../api/gen/onceward/v1/SequenceService.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
@@ -87,6 +88,7 @@ const SERVICES: {
   readonly IdempotencyService: Rows<IdempotencyServiceHandlers>;
   readonly SequenceService: Rows<SequenceServiceHandlers>;
   readonly LeaseService: Rows<LeaseServiceHandlers>;
+  readonly InboxService: Rows<InboxServiceHandlers>;
   readonly AdminService: Rows<AdminServiceHandlers>;
 } = RPCS;
 

@@ -86,7 +86,7 @@ describe("the health service", () => {
       client.list({}, (error, answer) => (answer === undefined ? reject(error) : resolve(answer)));
     });
     for (const name of SERVICES) expect(statuses[name]).toEqual({ status: "SERVING" });
-    expect(Object.keys(statuses)).toHaveLength(5);
+    expect(Object.keys(statuses)).toHaveLength(6);
   });
 
   it("repeats no name that is too long for the trailers, which would end the connection for all", async () => {

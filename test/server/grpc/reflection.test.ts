@@ -58,14 +58,15 @@ describe("server reflection", () => {
       expect.arrayContaining([
         "onceward.v1.AdminService",
         "onceward.v1.IdempotencyService",
+        "onceward.v1.InboxService",
         "onceward.v1.LeaseService",
         "onceward.v1.SequenceService",
       ]),
     );
     const methods = await curl("", "--list-methods");
     const ours = methods.stdout.split("\n").filter((line) => line.startsWith("onceward."));
-    const { IdempotencyService, SequenceService, LeaseService, AdminService } = protos().onceward.v1;
-    const offered = [IdempotencyService, SequenceService, LeaseService, AdminService];
+    const { IdempotencyService, SequenceService, LeaseService, InboxService, AdminService } = protos().onceward.v1;
+    const offered = [IdempotencyService, SequenceService, LeaseService, InboxService, AdminService];
     const served = offered.flatMap(({ service }) => Object.values(service));
     expect(ours.sort()).toEqual(served.map(({ path }) => path.slice(1)).sort());
   });

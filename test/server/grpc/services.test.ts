@@ -2,7 +2,13 @@ import { describe, expect, it } from "vitest";
 import { grpcMethods, type ServiceName } from "../../../src/server/grpc/methods.ts";
 import { protos } from "../../support/protos.ts";
 
-const NAMES: readonly ServiceName[] = ["AdminService", "IdempotencyService", "LeaseService", "SequenceService"];
+const NAMES: readonly ServiceName[] = [
+  "AdminService",
+  "IdempotencyService",
+  "InboxService",
+  "LeaseService",
+  "SequenceService",
+];
 
 describe.each(NAMES)("%s, as it is served,", (name) => {
   const { service } = protos().onceward.v1[name];

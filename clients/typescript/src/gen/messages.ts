@@ -374,6 +374,7 @@ export interface Messages {
     readonly backlogEntriesMax: Uint64;
     readonly keptBytes: Uint64;
     readonly oldestKeptAt: Instant | undefined;
+    readonly shortage: string;
   };
   InspectRequest: {
     readonly namespace: string;
@@ -718,6 +719,7 @@ export interface Messages {
     readonly bodyChunks: number;
     readonly openDeliveries: number;
     readonly traceparent: string;
+    readonly payloadError: string;
     readonly sequence?: Uint64;
     readonly _sequence?: "sequence";
   };
@@ -797,7 +799,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   GetStatsRequest: [],
   GetStatsResponse: [[1,"namespaces","NamespaceStats","repeated"], [5,"retriedOperations","RetriedOperation","repeated"], [6,"retriedRecords","RetriedRecord","repeated"], [2,"uptimeMs","uint64"], [3,"inFlight","uint32"], [4,"waiters","uint32"]],
   InboxQueue: [[1,"source","string"], [2,"target","string"], [3,"waiting","uint64"], [4,"parked","uint64"], [5,"dead","uint64"], [6,"configured","bool"], [7,"breakerOpen","bool"]],
-  InboxSource: [[1,"source","string"], [2,"backlogBytes","uint64"], [3,"backlogBytesMax","uint64"], [4,"backlogEntries","uint64"], [5,"backlogEntriesMax","uint64"], [6,"keptBytes","uint64"], [7,"oldestKeptAt","instant"]],
+  InboxSource: [[1,"source","string"], [2,"backlogBytes","uint64"], [3,"backlogBytesMax","uint64"], [4,"backlogEntries","uint64"], [5,"backlogEntriesMax","uint64"], [6,"keptBytes","uint64"], [7,"oldestKeptAt","instant"], [8,"shortage","string"]],
   InspectRequest: [[1,"namespace","string"], [2,"resource","string"]],
   InspectResponse: [[1,"held","bool"], [2,"lease","Lease"]],
   Lease: [[1,"namespace","string"], [2,"resource","string"], [3,"owner","string"], [4,"fencingToken","uint64"], [5,"ttlMs","uint64"], [6,"acquiredAt","instant"]],
@@ -845,7 +847,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   Shard: [[1,"name","string"], [2,"state",["STATE_UNSPECIFIED","SERVING","UNAVAILABLE","REFUSED"]], [3,"address","string"], [4,"reason","string"]],
   SkipRequest: [[1,"namespace","string"], [2,"stream","string"], [4,"to","uint64"], [5,"reason","string"], [6,"actor","string"], [3,"expectedLast","uint64","optional","_expectedLast"]],
   SkipResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","SKIPPED","CONFLICT","NOT_FOUND"]], [2,"last","uint64","optional","_last"]],
-  StoredEvent: [[8,"headers","EventHeader","repeated"], [1,"eventId","string"], [2,"key","string"], [3,"stream","string"], [5,"subscription","string"], [6,"acceptedAt","instant"], [7,"method","string"], [9,"bodySize","uint64"], [10,"bodyChunks","uint32"], [11,"openDeliveries","uint32"], [12,"traceparent","string"], [4,"sequence","uint64","optional","_sequence"]],
+  StoredEvent: [[8,"headers","EventHeader","repeated"], [1,"eventId","string"], [2,"key","string"], [3,"stream","string"], [5,"subscription","string"], [6,"acceptedAt","instant"], [7,"method","string"], [9,"bodySize","uint64"], [10,"bodyChunks","uint32"], [11,"openDeliveries","uint32"], [12,"traceparent","string"], [13,"payloadError","string"], [4,"sequence","uint64","optional","_sequence"]],
   StreamGap: [[2,"missing","SequenceRange","repeated"], [3,"dead","uint64","repeated"], [1,"stream","string"], [4,"recordStream","string"], [5,"last","uint64","optional","_last"]],
   TargetRecord: [[1,"target","string"], [2,"record","Record"]],
   Topology: [[1,"shards","Shard","repeated"], [2,"slots","uint32"]],

@@ -28,10 +28,10 @@ type EnqueueResponse_Outcome int32
 const (
 	// Never in a response.
 	EnqueueResponse_OUTCOME_UNSPECIFIED EnqueueResponse_Outcome = 0
-	// This call stored the event. If an event with this key was delivered and its body is no longer stored, the
-	// targets that received it do not receive it again.
+	// This call stored the event.
 	EnqueueResponse_ACCEPTED EnqueueResponse_Outcome = 1
-	// The event was already stored, possibly by an earlier try of this call. Treat it as success.
+	// The event was already stored, possibly by an earlier try of this call. Treat it as success. Once the first
+	// event's body is deleted, this is the outcome for any body.
 	EnqueueResponse_DUPLICATE EnqueueResponse_Outcome = 2
 	// An event with this key and a different body is stored. This event was not stored and will not be delivered.
 	EnqueueResponse_MISMATCH EnqueueResponse_Outcome = 3
@@ -409,8 +409,10 @@ type InboxSource struct {
 	BacklogEntriesMax uint64 `protobuf:"varint,5,opt,name=backlog_entries_max,json=backlogEntriesMax,proto3" json:"backlog_entries_max,omitempty"`
 	// Size of the delivered events that are kept for Replay, bytes.
 	KeptBytes uint64 `protobuf:"varint,6,opt,name=kept_bytes,json=keptBytes,proto3" json:"kept_bytes,omitempty"`
-	// When the next kept event to be deleted was accepted. Not set = none is kept.
-	OldestKeptAt  *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=oldest_kept_at,json=oldestKeptAt,proto3" json:"oldest_kept_at,omitempty"`
+	// When the oldest kept event was accepted. Not set = none is kept.
+	OldestKeptAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=oldest_kept_at,json=oldestKeptAt,proto3" json:"oldest_kept_at,omitempty"`
+	// `memory` or `disk` while the store rejects new events for lack of space. Empty otherwise.
+	Shortage      string `protobuf:"bytes,8,opt,name=shortage,proto3" json:"shortage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -492,6 +494,13 @@ func (x *InboxSource) GetOldestKeptAt() *timestamppb.Timestamp {
 		return x.OldestKeptAt
 	}
 	return nil
+}
+
+func (x *InboxSource) GetShortage() string {
+	if x != nil {
+		return x.Shortage
+	}
+	return ""
 }
 
 // The deliveries of one source to one target.
@@ -599,7 +608,7 @@ type Delivery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The event's key: the sender's event id, or `EnqueueRequest.key`.
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// The event's stream, as its sender named it. Empty = none.
+	// The event's stream, as its sender named it, cut to 256 bytes. Empty = none.
 	Stream string `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"`
 	// The event's position in its stream. Not set = none.
 	Sequence *uint64 `protobuf:"varint,3,opt,name=sequence,proto3,oneof" json:"sequence,omitempty"`
@@ -607,7 +616,7 @@ type Delivery struct {
 	Address *RecordAddress `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
 	// Attempts since the event was accepted or last redriven. A failure to connect is not an attempt.
 	Attempts uint32 `protobuf:"varint,5,opt,name=attempts,proto3" json:"attempts,omitempty"`
-	// Why the latest attempt failed. Empty = none has failed.
+	// Why the latest attempt failed, cut to 1 KiB. Empty = none has failed.
 	LastError string `protobuf:"bytes,6,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
 	// Why the delivery is unfinished.
 	State Delivery_State `protobuf:"varint,7,opt,name=state,proto3,enum=onceward.v1.Delivery_State" json:"state,omitempty"`
@@ -742,7 +751,7 @@ type ListDeliveriesRequest struct {
 	Target string `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"`
 	// Only events of this stream, as their sender named it. Empty = all.
 	Stream string `protobuf:"bytes,4,opt,name=stream,proto3" json:"stream,omitempty"`
-	// Only events with this key. Empty = all.
+	// Only events with this key, in any subscription. `<key> <subscription>` selects one. Empty = all.
 	Key string `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
 	// Only events accepted at or after this time, milliseconds since 1970. 0 = no lower bound.
 	FromMs uint64 `protobuf:"varint,6,opt,name=from_ms,json=fromMs,proto3" json:"from_ms,omitempty"`
@@ -1112,7 +1121,9 @@ type StoredEvent struct {
 	// Unfinished deliveries of the event. 0 = it is kept only for Replay.
 	OpenDeliveries uint32 `protobuf:"varint,11,opt,name=open_deliveries,json=openDeliveries,proto3" json:"open_deliveries,omitempty"`
 	// W3C trace context of the request that brought the event. Empty = none.
-	Traceparent   string `protobuf:"bytes,12,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
+	Traceparent string `protobuf:"bytes,12,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
+	// Why the stored request cannot be read. The method, headers and body are then empty. Empty = it is intact.
+	PayloadError  string `protobuf:"bytes,13,opt,name=payload_error,json=payloadError,proto3" json:"payload_error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1227,6 +1238,13 @@ func (x *StoredEvent) GetOpenDeliveries() uint32 {
 func (x *StoredEvent) GetTraceparent() string {
 	if x != nil {
 		return x.Traceparent
+	}
+	return ""
+}
+
+func (x *StoredEvent) GetPayloadError() string {
+	if x != nil {
+		return x.PayloadError
 	}
 	return ""
 }
@@ -2229,7 +2247,8 @@ func (x *ReplayRequest) GetRun() string {
 // What one Replay call did. If the backlog fills up, the call fails with `INBOX_FULL`; repeat it later.
 type ReplayResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Events that were queued, or would be in a dry run. Events that the target has finished are not counted.
+	// Events that were queued, or would be in a dry run. Those that the target has finished, or has in its queue,
+	// are not counted.
 	Count uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
 	// As in RedriveResponse.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
@@ -2307,7 +2326,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"y\n" +
 	"\x12ListQueuesResponse\x12/\n" +
 	"\x06queues\x18\x01 \x03(\v2\x17.onceward.v1.InboxQueueR\x06queues\x122\n" +
-	"\asources\x18\x02 \x03(\v2\x18.onceward.v1.InboxSourceR\asources\"\xb0\x02\n" +
+	"\asources\x18\x02 \x03(\v2\x18.onceward.v1.InboxSourceR\asources\"\xcc\x02\n" +
 	"\vInboxSource\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12#\n" +
 	"\rbacklog_bytes\x18\x02 \x01(\x04R\fbacklogBytes\x12*\n" +
@@ -2316,7 +2335,8 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\x13backlog_entries_max\x18\x05 \x01(\x04R\x11backlogEntriesMax\x12\x1d\n" +
 	"\n" +
 	"kept_bytes\x18\x06 \x01(\x04R\tkeptBytes\x12@\n" +
-	"\x0eoldest_kept_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\foldestKeptAt\"\xc5\x01\n" +
+	"\x0eoldest_kept_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\foldestKeptAt\x12\x1a\n" +
+	"\bshortage\x18\b \x01(\tR\bshortage\"\xc5\x01\n" +
 	"\n" +
 	"InboxQueue\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x16\n" +
@@ -2381,7 +2401,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\x05event\x18\x01 \x01(\v2\x18.onceward.v1.StoredEventR\x05event\x123\n" +
 	"\atargets\x18\x02 \x03(\v2\x19.onceward.v1.TargetRecordR\atargets\x12\x12\n" +
 	"\x04body\x18\x03 \x01(\fR\x04body\x12&\n" +
-	"\x0fnext_page_token\x18\x04 \x01(\tR\rnextPageToken\"\xb6\x03\n" +
+	"\x0fnext_page_token\x18\x04 \x01(\tR\rnextPageToken\"\xdb\x03\n" +
 	"\vStoredEvent\x12\x19\n" +
 	"\bevent_id\x18\x01 \x01(\tR\aeventId\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
@@ -2397,7 +2417,8 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	" \x01(\rR\n" +
 	"bodyChunks\x12'\n" +
 	"\x0fopen_deliveries\x18\v \x01(\rR\x0eopenDeliveries\x12 \n" +
-	"\vtraceparent\x18\f \x01(\tR\vtraceparentB\v\n" +
+	"\vtraceparent\x18\f \x01(\tR\vtraceparent\x12#\n" +
+	"\rpayload_error\x18\r \x01(\tR\fpayloadErrorB\v\n" +
 	"\t_sequence\"7\n" +
 	"\vEventHeader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +

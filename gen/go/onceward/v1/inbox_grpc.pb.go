@@ -38,9 +38,11 @@ const (
 // A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one
 // target. A delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
 //
-// A call that takes a `page_token` reads at most 1000 index entries. A page may be empty and still be followed by
+// A call that takes a `page_token` reads at most 1000 entries of an index. A page may be empty and still be followed by
 // others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are those of
 // IdempotencyService.
+//
+// With access control, Enqueue needs the role `caller`, the List calls `observer`, and the others `operator`.
 type InboxServiceClient interface {
 	// Stores an event and queues it for every target of its topic. The response is sent after the event is stored.
 	// Safe to retry with the same key. A full backlog is RESOURCE_EXHAUSTED with the reason `INBOX_FULL` and
@@ -161,9 +163,11 @@ func (c *inboxServiceClient) Replay(ctx context.Context, in *ReplayRequest, opts
 // A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one
 // target. A delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
 //
-// A call that takes a `page_token` reads at most 1000 index entries. A page may be empty and still be followed by
+// A call that takes a `page_token` reads at most 1000 entries of an index. A page may be empty and still be followed by
 // others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are those of
 // IdempotencyService.
+//
+// With access control, Enqueue needs the role `caller`, the List calls `observer`, and the others `operator`.
 type InboxServiceServer interface {
 	// Stores an event and queues it for every target of its topic. The response is sent after the event is stored.
 	// Safe to retry with the same key. A full backlog is RESOURCE_EXHAUSTED with the reason `INBOX_FULL` and

@@ -81,11 +81,11 @@ class EnqueueResponse(google.protobuf.message.Message):
         OUTCOME_UNSPECIFIED: EnqueueResponse._Outcome.ValueType  # 0
         """Never in a response."""
         ACCEPTED: EnqueueResponse._Outcome.ValueType  # 1
-        """This call stored the event. If an event with this key was delivered and its body is no longer stored, the
-        targets that received it do not receive it again.
-        """
+        """This call stored the event."""
         DUPLICATE: EnqueueResponse._Outcome.ValueType  # 2
-        """The event was already stored, possibly by an earlier try of this call. Treat it as success."""
+        """The event was already stored, possibly by an earlier try of this call. Treat it as success. Once the first
+        event's body is deleted, this is the outcome for any body.
+        """
         MISMATCH: EnqueueResponse._Outcome.ValueType  # 3
         """An event with this key and a different body is stored. This event was not stored and will not be delivered."""
 
@@ -95,11 +95,11 @@ class EnqueueResponse(google.protobuf.message.Message):
     OUTCOME_UNSPECIFIED: EnqueueResponse.Outcome.ValueType  # 0
     """Never in a response."""
     ACCEPTED: EnqueueResponse.Outcome.ValueType  # 1
-    """This call stored the event. If an event with this key was delivered and its body is no longer stored, the
-    targets that received it do not receive it again.
-    """
+    """This call stored the event."""
     DUPLICATE: EnqueueResponse.Outcome.ValueType  # 2
-    """The event was already stored, possibly by an earlier try of this call. Treat it as success."""
+    """The event was already stored, possibly by an earlier try of this call. Treat it as success. Once the first
+    event's body is deleted, this is the outcome for any body.
+    """
     MISMATCH: EnqueueResponse.Outcome.ValueType  # 3
     """An event with this key and a different body is stored. This event was not stored and will not be delivered."""
 
@@ -174,6 +174,7 @@ class InboxSource(google.protobuf.message.Message):
     BACKLOG_ENTRIES_MAX_FIELD_NUMBER: builtins.int
     KEPT_BYTES_FIELD_NUMBER: builtins.int
     OLDEST_KEPT_AT_FIELD_NUMBER: builtins.int
+    SHORTAGE_FIELD_NUMBER: builtins.int
     source: builtins.str
     """The path or the topic's name."""
     backlog_bytes: builtins.int
@@ -188,7 +189,9 @@ class InboxSource(google.protobuf.message.Message):
     """Size of the delivered events that are kept for Replay, bytes."""
     @property
     def oldest_kept_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
-        """When the next kept event to be deleted was accepted. Not set = none is kept."""
+        """When the oldest kept event was accepted. Not set = none is kept."""
+    shortage: builtins.str
+    """`memory` or `disk` while the store rejects new events for lack of space. Empty otherwise."""
     def __init__(
         self,
         *,
@@ -199,9 +202,10 @@ class InboxSource(google.protobuf.message.Message):
         backlog_entries_max: builtins.int = ...,
         kept_bytes: builtins.int = ...,
         oldest_kept_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        shortage: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["oldest_kept_at", b"oldest_kept_at"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["backlog_bytes", b"backlog_bytes", "backlog_bytes_max", b"backlog_bytes_max", "backlog_entries", b"backlog_entries", "backlog_entries_max", b"backlog_entries_max", "kept_bytes", b"kept_bytes", "oldest_kept_at", b"oldest_kept_at", "source", b"source"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["backlog_bytes", b"backlog_bytes", "backlog_bytes_max", b"backlog_bytes_max", "backlog_entries", b"backlog_entries", "backlog_entries_max", b"backlog_entries_max", "kept_bytes", b"kept_bytes", "oldest_kept_at", b"oldest_kept_at", "shortage", b"shortage", "source", b"source"]) -> None: ...
 
 global___InboxSource = InboxSource
 
@@ -294,7 +298,7 @@ class Delivery(google.protobuf.message.Message):
     key: builtins.str
     """The event's key: the sender's event id, or `EnqueueRequest.key`."""
     stream: builtins.str
-    """The event's stream, as its sender named it. Empty = none."""
+    """The event's stream, as its sender named it, cut to 256 bytes. Empty = none."""
     sequence: builtins.int
     """The event's position in its stream. Not set = none."""
     @property
@@ -303,7 +307,7 @@ class Delivery(google.protobuf.message.Message):
     attempts: builtins.int
     """Attempts since the event was accepted or last redriven. A failure to connect is not an attempt."""
     last_error: builtins.str
-    """Why the latest attempt failed. Empty = none has failed."""
+    """Why the latest attempt failed, cut to 1 KiB. Empty = none has failed."""
     state: global___Delivery.State.ValueType
     """Why the delivery is unfinished."""
     event_id: builtins.str
@@ -363,7 +367,7 @@ class ListDeliveriesRequest(google.protobuf.message.Message):
     stream: builtins.str
     """Only events of this stream, as their sender named it. Empty = all."""
     key: builtins.str
-    """Only events with this key. Empty = all."""
+    """Only events with this key, in any subscription. `<key> <subscription>` selects one. Empty = all."""
     from_ms: builtins.int
     """Only events accepted at or after this time, milliseconds since 1970. 0 = no lower bound."""
     to_ms: builtins.int
@@ -508,6 +512,7 @@ class StoredEvent(google.protobuf.message.Message):
     BODY_CHUNKS_FIELD_NUMBER: builtins.int
     OPEN_DELIVERIES_FIELD_NUMBER: builtins.int
     TRACEPARENT_FIELD_NUMBER: builtins.int
+    PAYLOAD_ERROR_FIELD_NUMBER: builtins.int
     event_id: builtins.str
     """Identifies the event."""
     key: builtins.str
@@ -534,6 +539,8 @@ class StoredEvent(google.protobuf.message.Message):
     """Unfinished deliveries of the event. 0 = it is kept only for Replay."""
     traceparent: builtins.str
     """W3C trace context of the request that brought the event. Empty = none."""
+    payload_error: builtins.str
+    """Why the stored request cannot be read. The method, headers and body are then empty. Empty = it is intact."""
     def __init__(
         self,
         *,
@@ -549,9 +556,10 @@ class StoredEvent(google.protobuf.message.Message):
         body_chunks: builtins.int = ...,
         open_deliveries: builtins.int = ...,
         traceparent: builtins.str = ...,
+        payload_error: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "sequence", b"sequence"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "body_chunks", b"body_chunks", "body_size", b"body_size", "event_id", b"event_id", "headers", b"headers", "key", b"key", "method", b"method", "open_deliveries", b"open_deliveries", "sequence", b"sequence", "stream", b"stream", "subscription", b"subscription", "traceparent", b"traceparent"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "body_chunks", b"body_chunks", "body_size", b"body_size", "event_id", b"event_id", "headers", b"headers", "key", b"key", "method", b"method", "open_deliveries", b"open_deliveries", "payload_error", b"payload_error", "sequence", b"sequence", "stream", b"stream", "subscription", b"subscription", "traceparent", b"traceparent"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_sequence", b"_sequence"]) -> typing_extensions.Literal["sequence"] | None: ...
 
 global___StoredEvent = StoredEvent
@@ -988,7 +996,9 @@ class ReplayResponse(google.protobuf.message.Message):
     COUNT_FIELD_NUMBER: builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
     count: builtins.int
-    """Events that were queued, or would be in a dry run. Events that the target has finished are not counted."""
+    """Events that were queued, or would be in a dry run. Those that the target has finished, or has in its queue,
+    are not counted.
+    """
     next_page_token: builtins.str
     """As in RedriveResponse."""
     def __init__(

@@ -12,9 +12,11 @@ class InboxServiceStub:
     A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one
     target. A delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
 
-    A call that takes a `page_token` reads at most 1000 index entries. A page may be empty and still be followed by
+    A call that takes a `page_token` reads at most 1000 entries of an index. A page may be empty and still be followed by
     others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are those of
     IdempotencyService.
+
+    With access control, Enqueue needs the role `caller`, the List calls `observer`, and the others `operator`.
     """
 
     def __init__(self, channel: grpc.Channel) -> None: ...
@@ -72,9 +74,11 @@ class InboxServiceServicer(metaclass=abc.ABCMeta):
     A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one
     target. A delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
 
-    A call that takes a `page_token` reads at most 1000 index entries. A page may be empty and still be followed by
+    A call that takes a `page_token` reads at most 1000 entries of an index. A page may be empty and still be followed by
     others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are those of
     IdempotencyService.
+
+    With access control, Enqueue needs the role `caller`, the List calls `observer`, and the others `operator`.
     """
 
     @abc.abstractmethod

@@ -11,6 +11,7 @@ export interface InboxSource {
   'backlogEntriesMax'?: (number | string | Long);
   'keptBytes'?: (number | string | Long);
   'oldestKeptAt'?: (_google_protobuf_Timestamp | null);
+  'shortage'?: (string);
 }
 
 export interface InboxSource__Output {
@@ -21,4 +22,5 @@ export interface InboxSource__Output {
   'backlogEntriesMax': (string);
   'keptBytes': (string);
   'oldestKeptAt': (_google_protobuf_Timestamp__Output | null);
+  'shortage': (string);
 }

@@ -17,6 +17,7 @@ export interface StoredEvent {
   'bodyChunks'?: (number);
   'openDeliveries'?: (number);
   'traceparent'?: (string);
+  'payloadError'?: (string);
   '_sequence'?: "sequence";
 }
 
@@ -33,5 +34,6 @@ export interface StoredEvent__Output {
   'bodyChunks': (number);
   'openDeliveries': (number);
   'traceparent': (string);
+  'payloadError': (string);
   '_sequence'?: "sequence";
 }

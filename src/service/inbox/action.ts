@@ -1,0 +1,65 @@
+/** What Redrive, Discard and Replay share: their fields, and the audit log. */
+import type { RedriveRequest__Output } from "../../api/gen/onceward/v1/RedriveRequest.ts";
+import { ERROR_BYTES_MAX, OWNER_BYTES_MAX } from "../../base/limits.ts";
+import { type Entry, eventIdIn } from "../../domain/inbox/entry.ts";
+import { auditedCredential } from "../access/identity.ts";
+import type { Caller } from "../caller.ts";
+import type { ServiceDeps } from "../context.ts";
+import type { FieldChecks } from "../field-checks.ts";
+import { readSelection, type Selected } from "./selection.ts";
+
+export interface Action extends Selected {
+  readonly reason: string;
+  readonly actor: string;
+  readonly credential: string | undefined;
+  readonly dryRun: boolean;
+}
+
+const MESSAGES = {
+  redrive: "an operator redrove dead letters",
+  discard: "an operator discarded deliveries",
+  replay: "an operator replayed events",
+} as const;
+
+export function readAction(fields: FieldChecks, request: RedriveRequest__Output, { identity }: Caller): Action {
+  return {
+    ...readSelection(fields, request),
+    reason: fields.text("reason", request.reason, { min: 0, max: ERROR_BYTES_MAX }),
+    actor: fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX }),
+    credential: auditedCredential(identity),
+    dryRun: request.dryRun,
+  };
+}
+
+/**
+ * Runs an action and writes its audit line, also if it fails halfway. Like other audit lines it has ids, not keys.
+ * @param work adds each entry that it changes, or would change in a dry run, to `changed`
+ * @returns how many there were
+ */
+export async function audited(
+  deps: ServiceDeps,
+  action: Action,
+  { name, ...about }: { readonly name: keyof typeof MESSAGES; readonly state?: string; readonly run?: string },
+  work: (changed: Entry[]) => Promise<void>,
+): Promise<number> {
+  const { queue, streamId: stream, fromMs, toMs, dryRun, actor, credential, reason } = action;
+  const changed: Entry[] = [];
+  let outcome = "failed";
+  try {
+    await work(changed);
+    outcome = dryRun ? "dry_run" : "done";
+    return changed.length;
+  } finally {
+    const events = dryRun ? undefined : changed.map(eventIdIn);
+    const result = { outcome, count: changed.length, events, actor, credential, reason };
+    const message = dryRun ? `an operator made a dry run of ${name}` : MESSAGES[name];
+    deps.logger.info({ audit: `inbox_${name}`, ...queue, stream, fromMs, toMs, ...about, ...result }, message);
+    if (!dryRun) deps.inbox.nudge(queue);
+  }
+}
+
+/** Like `Promise.all`, but waits for every item before it rejects, so that the audit line is complete. */
+export async function forAll<Item>(items: readonly Item[], work: (item: Item) => Promise<void>): Promise<void> {
+  const failed = (await Promise.allSettled(items.map(work))).find((result) => result.status === "rejected");
+  if (failed !== undefined) throw failed.reason;
+}

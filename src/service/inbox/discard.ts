@@ -1,0 +1,50 @@
+import type { DiscardRequest__Output } from "../../api/gen/onceward/v1/DiscardRequest.ts";
+import type { DiscardResponse } from "../../api/gen/onceward/v1/DiscardResponse.ts";
+import { runOf } from "../../domain/inbox/entry.ts";
+import { recordState } from "../../domain/record.ts";
+import type { ListedEntry } from "../../store/inbox-port.ts";
+import type { Caller } from "../caller.ts";
+import { policies, retentionOf, type ServiceDeps } from "../context.ts";
+import { FieldChecks } from "../field-checks.ts";
+import { type Action, audited, forAll, readAction } from "./action.ts";
+import { deliveryRecord } from "./delivery-record.ts";
+import { DELIVERY_STATE, inboxOf, selectEntries } from "./selection.ts";
+
+/** Gives up one page of deliveries. Records change first: after a crash, the dispatcher removes their entries. */
+export async function discard(
+  deps: ServiceDeps,
+  request: DiscardRequest__Output,
+  caller: Caller,
+): Promise<DiscardResponse> {
+  const fields = new FieldChecks();
+  const action = readAction(fields, request, caller);
+  const state = fields.choice("state", request.state, DELIVERY_STATE, "dead");
+  fields.check();
+  const inbox = await inboxOf(deps, action);
+  if (inbox === undefined) return {};
+  const { items, next } = await selectEntries(inbox, state, action);
+  const count = await audited(deps, action, { name: "discard", state }, async (changed) => {
+    await forAll(items, async (item) => {
+      if (await failRecord(deps, action, item)) changed.push(item.entry);
+    });
+    if (action.dryRun || changed.length === 0) return;
+    await inbox.step(action.queue, { results: changed.map((entry) => ({ kind: "done", entry })), count: 0 });
+  });
+  return { count, skipped: items.length - count, nextPageToken: next };
+}
+
+/** False if an attempt is in progress, or has started since the record was read. */
+async function failRecord(
+  deps: ServiceDeps,
+  { queue, dryRun }: Action,
+  { entry, head }: ListedEntry,
+): Promise<boolean> {
+  if (head === undefined) return true;
+  const { address, outcome } = await deliveryRecord(deps, queue, head, runOf(entry));
+  if (outcome.kind !== "found") return true;
+  if (dryRun) return recordState(outcome.record, outcome.now) !== "in_progress";
+  const retention = retentionOf(policies(deps, address), deps.inbox.source(queue.source)?.remember);
+  const { token } = outcome.record;
+  const { kind } = await deps.store.resolve(address, { resolution: "failed", result: undefined, token, retention });
+  return kind !== "in_progress" && kind !== "fenced";
+}

@@ -1,0 +1,98 @@
+import type { EnqueueRequest__Output } from "../../api/gen/onceward/v1/EnqueueRequest.ts";
+import type { EnqueueResponse } from "../../api/gen/onceward/v1/EnqueueResponse.ts";
+import { invalidArgument, OncewardError } from "../../base/errors.ts";
+import { CONTENT_TYPE_BYTES_MAX, KEY_BYTES_MAX, NAMESPACE_BYTES_MAX, STREAM_BYTES_MAX } from "../../base/limits.ts";
+import { sha256 } from "../../base/sha256.ts";
+import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
+import type { Full } from "../../store/inbox-port.ts";
+import type { Caller } from "../caller.ts";
+import type { ServiceDeps } from "../context.ts";
+import { FieldChecks } from "../field-checks.ts";
+import { acceptEvent, describeFull, FULL_RETRY_MS } from "./accept.ts";
+import type { SourceSettings } from "./hub.ts";
+
+/** Keeps the error for an unknown topic short. */
+const NAMED_TOPICS_MAX = 20;
+
+/** Stores an event for every target of a topic. */
+export async function enqueue(
+  deps: ServiceDeps,
+  request: EnqueueRequest__Output,
+  { traceparent }: Caller,
+): Promise<EnqueueResponse> {
+  const fields = new FieldChecks();
+  const namespace = fields.namespace("namespace", request.namespace);
+  fields.text("topic", request.topic, { min: 1, max: NAMESPACE_BYTES_MAX });
+  const key = fields.text("key", request.key, { min: 1, max: KEY_BYTES_MAX });
+  const stream = fields.text("stream", request.stream, { min: 0, max: STREAM_BYTES_MAX }) || undefined;
+  const contentType = fields.text("content_type", request.contentType, { min: 0, max: CONTENT_TYPE_BYTES_MAX }).trim();
+  if (!/^[ -~]*$/.test(contentType)) fields.reject("content_type", "must be printable ASCII, such as application/json");
+  const sequence = request.sequence === undefined ? undefined : fields.sequence("sequence", request.sequence);
+  fields.check();
+  const topic = topicOf(deps, namespace, request.topic);
+  const problem = sequenceProblem(deps, topic, stream, sequence);
+  if (problem !== undefined) throw invalidArgument([{ field: "sequence", problem }]);
+
+  const { body } = request;
+  const headers = ["Content-Type", contentType || "application/octet-stream"];
+  const event = {
+    details: { key, stream, traceparent: traceparent || undefined },
+    sequence,
+    digest: sha256(body).toString("hex"),
+    request: { method: "POST", query: "", headers },
+    body,
+  };
+  const [isKnown, { outcome, eventId }] = await Promise.all([
+    hasRecord(deps, topic, event.details),
+    acceptEvent(deps, topic, event),
+  ]);
+  if (outcome.kind === "full") throw inboxFull(outcome, topic);
+  if (outcome.kind === "mismatch") return { outcome: "MISMATCH", eventId };
+  return { outcome: outcome.kind === "duplicate" || isKnown ? "DUPLICATE" : "ACCEPTED", eventId };
+}
+
+export function inboxFull(full: Full, source: SourceSettings): OncewardError {
+  return new OncewardError("INBOX_FULL", describeFull(full, source), { retryAfterMs: FULL_RETRY_MS });
+}
+
+function topicOf({ inbox }: ServiceDeps, namespace: string, name: string): SourceSettings {
+  // Only this namespace's topics are named, because the caller may have no access to others.
+  const isTopic = (source: SourceSettings) => source.webhook === undefined && source.namespace === namespace;
+  const topic = inbox.source(name);
+  if (topic !== undefined && isTopic(topic)) return topic;
+  const known = inbox.sources.filter(isTopic).map(({ source }) => source);
+  const names = (known.length > NAMED_TOPICS_MAX ? [...known.slice(0, NAMED_TOPICS_MAX), "..."] : known).join(", ");
+  const fix = known.length === 0 ? "check the namespace, or add it to topics in the settings" : `use one of ${names}`;
+  const problem = `is not configured in namespace ${namespace}: ${fix}`;
+  throw invalidArgument([{ field: "topic", problem }]);
+}
+
+function sequenceProblem(
+  { inbox }: ServiceDeps,
+  { order, targets }: SourceSettings,
+  stream: string | undefined,
+  sequence: bigint | undefined,
+): string | undefined {
+  if (order === "arrival") {
+    return sequence === undefined ? undefined : "is not used with the topic's order: arrival. Set order: next or newer";
+  }
+  if (stream === undefined) return sequence === undefined ? undefined : "needs a stream";
+  if (sequence === undefined) return `is required with a stream, because the topic has order: ${order}`;
+  const startsAtOne = order === "next" && targets.some((name) => inbox.target(name)?.unknown_streams === "wait");
+  // The event would be stored and then dropped as stale.
+  return sequence === 0n && startsAtOne ? "must be at least 1, unless targets have unknown_streams: adopt" : undefined;
+}
+
+/**
+ * Records outlive stored events, so only a record shows that a deleted event was delivered. It affects only the
+ * reported outcome, so a failed read does not fail the call.
+ */
+async function hasRecord(
+  { store }: ServiceDeps,
+  { namespace, source, targets: [target = ""] }: SourceSettings,
+  { key, stream }: { readonly key: string; readonly stream: string | undefined },
+): Promise<boolean> {
+  const details = { key, ...(stream !== undefined && streamDetails(source, stream)) };
+  const outcome = await store.get(ownAddress({ namespace, source, target }, details)).catch(() => undefined);
+  return outcome?.kind === "found";
+}

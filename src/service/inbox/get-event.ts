@@ -1,0 +1,100 @@
+import type { EventHeader } from "../../api/gen/onceward/v1/EventHeader.ts";
+import type { GetEventRequest__Output } from "../../api/gen/onceward/v1/GetEventRequest.ts";
+import type { GetEventResponse } from "../../api/gen/onceward/v1/GetEventResponse.ts";
+import type { TargetRecord } from "../../api/gen/onceward/v1/TargetRecord.ts";
+import { invalidArgument, OncewardError } from "../../base/errors.ts";
+import { OPERATION_BYTES_MAX, UPSTREAM } from "../../base/limits.ts";
+import { locationOf } from "../../domain/address.ts";
+import type { InboxSource } from "../../domain/inbox/entry.ts";
+import { chunkCount, type EventHead } from "../../domain/inbox/event.ts";
+import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
+import { readBodyChunk, readPayload, type StoredEvent } from "../../store/inbox-payload.ts";
+import type { InboxStore, Page, Selection } from "../../store/inbox-port.ts";
+import type { ServiceDeps } from "../context.ts";
+import { FieldChecks } from "../field-checks.ts";
+import { recordMessage } from "../record-message.ts";
+import { deliveryRecord } from "./delivery-record.ts";
+import { eventFields } from "./event-fields.ts";
+import { listQueues } from "./list-queues.ts";
+import { readFilter, selectEvents, unknownSource } from "./selection.ts";
+
+/** Headers that may hold a credential or signature, or repeat a URL whose query may hold one. */
+const CREDENTIAL =
+  /auth|cookie|token|secret|key|pass|credential|session|jwt|oidc|assertion|cert|sig|hmac|hash|ur[il]|path|referer/i;
+
+/** Returns a stored event, each target's record, and one chunk of the body. */
+export async function getEvent(deps: ServiceDeps, request: GetEventRequest__Output): Promise<GetEventResponse> {
+  const fields = new FieldChecks();
+  const source = {
+    namespace: fields.namespace("namespace", request.namespace),
+    source: fields.text("source", request.source, { min: 1, max: OPERATION_BYTES_MAX }),
+  };
+  const filter = { ...readFilter(fields, source, request, request.pageToken), limit: 1 };
+  if ((request.eventId === "") === (request.key === "")) fields.reject("key", "is required, or event_id, but not both");
+  if (!/^([\w-]{32})?$/.test(request.eventId)) fields.reject("event_id", "must be the 32 characters of an event id");
+  fields.check();
+  const { queues = [], sources = [] } = await listQueues(deps, source);
+  if (!sources.some((known) => known.source === source.source)) throw unknownSource(source.namespace);
+  const inbox = await deps.store.inbox.find();
+  if (inbox === undefined) return {};
+  const { items, next } = await findEvent(inbox, source, request, filter);
+  const [head] = items;
+  if (head === undefined) return { nextPageToken: next };
+
+  const bodyChunks = chunkCount(head.bodyBytes);
+  if (request.chunk >= bodyChunks) throw invalidArgument([{ field: "chunk", problem: `must be below ${bodyChunks}` }]);
+  const names = queues.flatMap((queue) => (queue.source === source.source && queue.target) || []);
+  const [{ body, ...payload }, targets] = await Promise.all([
+    payloadFields(deps, { inbox, source, head }, request.chunk),
+    Promise.all(names.map((target) => targetRecord(deps, source, head, target))),
+  ]);
+  // Trimming may have deleted the event since its head was read.
+  if (payload.payloadError && (await inbox.head(source, head.position.eventId)) === undefined) return {};
+  const { bodyBytes: bodySize, openEntries: openDeliveries, details } = head;
+  const about = { bodySize, bodyChunks, openDeliveries, traceparent: details.traceparent ?? "" };
+  return { event: { ...eventFields(head), ...payload, ...about }, targets, body };
+}
+
+/** A key and stream give the event's id. Without the stream or the subscription, the events are searched. */
+async function findEvent(
+  inbox: InboxStore,
+  source: InboxSource,
+  { eventId, key, stream }: GetEventRequest__Output,
+  filter: Selection,
+): Promise<Page<EventHead>> {
+  const details = { key, ...(stream !== "" && streamDetails(source.source, stream)) };
+  const head = await inbox.head(source, eventId || locationOf(ownAddress({ ...source, target: UPSTREAM }, details)).id);
+  if (head === undefined && eventId === "") return selectEvents(inbox, source, filter);
+  return { items: head === undefined ? [] : [head], next: "" };
+}
+
+async function payloadFields(deps: ServiceDeps, event: StoredEvent, chunk: number) {
+  try {
+    // The checksum covers all chunks, so it is verified once, with the first.
+    if (chunk === 0 && chunkCount(event.head.bodyBytes) > 1) await readPayload(event);
+    const { request, body } = await readBodyChunk(event, chunk);
+    const webhook = deps.inbox.source(event.source.source)?.webhook;
+    const signature = webhook?.scheme === "hmac" ? webhook.hmac.signature : "";
+    return { method: request.method, headers: visibleHeaders(request.headers, signature), body, payloadError: "" };
+  } catch (error) {
+    if (!(error instanceof OncewardError) || error.code !== "STORE_DAMAGED") throw error;
+    return { body: Buffer.alloc(0), payloadError: error.message };
+  }
+}
+
+function visibleHeaders(raw: readonly string[], signatureHeader: string): EventHeader[] {
+  return raw.flatMap((name, index) => {
+    const isHidden = index % 2 === 1 || CREDENTIAL.test(name) || name.toLowerCase() === signatureHeader.toLowerCase();
+    return isHidden ? [] : [{ name, value: raw[index + 1] ?? "" }];
+  });
+}
+
+async function targetRecord(
+  deps: ServiceDeps,
+  source: InboxSource,
+  head: EventHead,
+  target: string,
+): Promise<TargetRecord> {
+  const { outcome } = await deliveryRecord(deps, { ...source, target }, head, "");
+  return { target, record: outcome.kind === "found" ? recordMessage(outcome.record, outcome.now, {}) : null };
+}

@@ -1,0 +1,60 @@
+import type { Delivery } from "../../api/gen/onceward/v1/Delivery.ts";
+import type { ListDeliveriesRequest__Output } from "../../api/gen/onceward/v1/ListDeliveriesRequest.ts";
+import type { ListDeliveriesResponse } from "../../api/gen/onceward/v1/ListDeliveriesResponse.ts";
+import { truncateUtf8 } from "../../base/text.ts";
+import { eventIdIn, type InboxQueue, runOf } from "../../domain/inbox/entry.ts";
+import type { InboxStore, ListedEntry, Page } from "../../store/inbox-port.ts";
+import type { ServiceDeps } from "../context.ts";
+import { FieldChecks } from "../field-checks.ts";
+import { deliveryRecord } from "./delivery-record.ts";
+import { eventFields } from "./event-fields.ts";
+import { DELIVERY_STATE, inboxOf, readSelection, type Selected, selectEntries } from "./selection.ts";
+
+const STATE = { waiting: "WAITING", parked: "PARKED", dead: "DEAD" } as const;
+/** Starts the page tokens that follow the dead letters in a list of all states. No entry contains it. */
+const IN_LINE = "+";
+/** Keeps a page of 1000 deliveries within one message. */
+const ERROR_BYTES_MAX = 1024;
+
+/** Lists one page of a queue's unfinished deliveries, with the attempts and error of each record. */
+export async function listDeliveries(
+  deps: ServiceDeps,
+  request: ListDeliveriesRequest__Output,
+): Promise<ListDeliveriesResponse> {
+  const fields = new FieldChecks();
+  const state = fields.choice<keyof typeof STATE | "all">("state", request.state, DELIVERY_STATE, "all");
+  const isInLine = state === "all" && request.pageToken.startsWith(IN_LINE);
+  const selected = readSelection(fields, request, request.pageToken.slice(isInLine ? IN_LINE.length : 0));
+  fields.check();
+  const inbox = await inboxOf(deps, { ...selected, cursor: request.pageToken });
+  if (inbox === undefined) return {};
+  const page = await (state !== "all"
+    ? selectEntries(inbox, state, selected)
+    : (isInLine ? pageOfLine : pageOfAll)(inbox, selected));
+  const deliveries = await Promise.all(page.items.map((item) => deliveryMessage(deps, selected.queue, item)));
+  return { deliveries, nextPageToken: page.next };
+}
+
+async function pageOfAll(inbox: InboxStore, selected: Selected): Promise<Page<ListedEntry>> {
+  const dead = await selectEntries(inbox, "dead", selected);
+  if (dead.next !== "") return dead;
+  const limit = selected.limit - dead.items.length;
+  if (limit === 0) return { ...dead, next: IN_LINE };
+  const line = await pageOfLine(inbox, { ...selected, cursor: "", limit });
+  return { items: [...dead.items, ...line.items], next: line.next };
+}
+
+async function pageOfLine(inbox: InboxStore, selected: Selected): Promise<Page<ListedEntry>> {
+  const { items, next } = await selectEntries(inbox, "line", selected);
+  return { items, next: next === "" ? "" : IN_LINE + next };
+}
+
+async function deliveryMessage(deps: ServiceDeps, queue: InboxQueue, item: ListedEntry): Promise<Delivery> {
+  const { entry, head } = item;
+  const common = { state: STATE[item.state], run: runOf(entry), eventId: eventIdIn(entry) };
+  if (head === undefined) return { ...common, lastError: "the stored event is missing or corrupt: discard it" };
+  const { address, outcome } = await deliveryRecord(deps, queue, head, common.run);
+  const { attempts = 0, lastError = "" } = outcome.kind === "found" ? outcome.record : {};
+  const error = outcome.kind === "corrupt" ? "the record is corrupt: forget it, or discard the delivery" : lastError;
+  return { ...common, ...eventFields(head), address, attempts, lastError: truncateUtf8(error, ERROR_BYTES_MAX) };
+}

@@ -1,0 +1,71 @@
+import type { ListGapsRequest__Output } from "../../api/gen/onceward/v1/ListGapsRequest.ts";
+import type { ListGapsResponse } from "../../api/gen/onceward/v1/ListGapsResponse.ts";
+import type { StreamGap } from "../../api/gen/onceward/v1/StreamGap.ts";
+import { positionOf, runOf, streamIdOf } from "../../domain/inbox/entry.ts";
+import { findGaps } from "../../domain/inbox/gaps.ts";
+import { ownAddress } from "../../domain/inbox/records.ts";
+import { type InboxStore, LIST_SCAN_MAX, type ListedEntry, type Page } from "../../store/inbox-port.ts";
+import type { ServiceDeps } from "../context.ts";
+import { FieldChecks } from "../field-checks.ts";
+import { inboxOf, isSelected, readSelection, type Selected } from "./selection.ts";
+
+/** Lists the missing sequence numbers and dead letters of a queue's `order: next` streams. */
+export async function listGaps(deps: ServiceDeps, request: ListGapsRequest__Output): Promise<ListGapsResponse> {
+  const fields = new FieldChecks();
+  const selected = readSelection(fields, request);
+  fields.check();
+  const inbox = await inboxOf(deps, selected);
+  if (inbox === undefined) return {};
+  // Entries are read before positions. The other order would report an event delivered in between as missing.
+  const { items, next } = await pageOfAllStates(inbox, selected);
+  const ordered = items.filter(({ entry }) => streamIdOf(entry) !== "" && runOf(entry) === "");
+  const streams = [...Map.groupBy(ordered, ({ entry }) => streamIdOf(entry)).values()];
+  const found = await Promise.all(streams.map((entries) => gapOf(deps, selected, entries)));
+  const gaps: StreamGap[] = [];
+  for (const [index, gap] of found.entries()) {
+    if (gap === undefined) continue;
+    if (gaps.length === selected.limit) return { gaps, nextPageToken: streams[index - 1]?.at(-1)?.entry ?? "" };
+    gaps.push(gap);
+  }
+  return { gaps, nextPageToken: next };
+}
+
+/** Merges the line and the dead letters, up to the point that both were read to. The page ends on its last item. */
+async function pageOfAllStates(inbox: InboxStore, { queue, streamId, cursor }: Selected): Promise<Page<ListedEntry>> {
+  const range = { streamId, cursor, limit: LIST_SCAN_MAX / 2 };
+  const pages = await Promise.all([inbox.list(queue, "line", range), inbox.list(queue, "dead", range)]);
+  const [end] = pages.flatMap(({ items, next }) => (next === "" ? [] : [items.at(-1)?.entry ?? next])).sort();
+  const items = pages.flatMap((page) => page.items).filter(({ entry }) => end === undefined || entry <= end);
+  const sorted = items.sort((a, b) => (a.entry < b.entry ? -1 : 1));
+  // The next page takes its cursor's sequence number as present, which an entry of a replay run does not prove.
+  const last = sorted.findLast(({ entry }) => runOf(entry) === "");
+  return { items: sorted, next: end === undefined ? "" : (last?.entry ?? end) };
+}
+
+async function gapOf(
+  deps: ServiceDeps,
+  selected: Selected,
+  entries: readonly ListedEntry[],
+): Promise<StreamGap | undefined> {
+  const { queue, cursor } = selected;
+  const head = entries.find((item) => item.head?.details.order === "next")?.head;
+  if (head === undefined) return undefined;
+  const address = ownAddress(queue, head.details);
+  const last = (await deps.store.sequences.read(address))?.last;
+  const start = last ?? (deps.inbox.target(queue.target)?.unknown_streams === "adopt" ? undefined : 0n);
+  const seen = cursor !== "" && streamIdOf(cursor) === head.position.streamId ? positionOf(cursor).sequence : undefined;
+  const queued = entries.map((item) => ({
+    sequence: positionOf(item.entry).sequence,
+    isDead: item.state === "dead",
+    isSelected: isSelected(item.head, selected),
+  }));
+  const { missing, dead } = findGaps(queued, seen !== undefined && seen > (start ?? -1n) ? seen : start);
+  if (missing.length === 0 && dead.length === 0) return undefined;
+  return {
+    stream: head.details.stream ?? "",
+    recordStream: address.stream,
+    missing: missing.map(({ from, to }) => ({ from: String(from), to: String(to) })),
+    dead: dead.map(String),
+    ...(last !== undefined && last >= 0n && { last: String(last) }),
+  };
+}

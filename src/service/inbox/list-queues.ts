@@ -1,0 +1,66 @@
+import type { InboxQueue } from "../../api/gen/onceward/v1/InboxQueue.ts";
+import type { InboxSource } from "../../api/gen/onceward/v1/InboxSource.ts";
+import type { ListQueuesRequest__Output } from "../../api/gen/onceward/v1/ListQueuesRequest.ts";
+import type { ListQueuesResponse } from "../../api/gen/onceward/v1/ListQueuesResponse.ts";
+import { UPSTREAM } from "../../base/limits.ts";
+import type { SourceStatus } from "../../store/inbox-port.ts";
+import type { ServiceDeps } from "../context.ts";
+import { FieldChecks } from "../field-checks.ts";
+import { timestamp } from "../record-message.ts";
+import type { SourceSettings } from "./hub.ts";
+
+/** A source that is configured, stored or both. */
+interface Known {
+  readonly source: string;
+  readonly settings: SourceSettings | undefined;
+  readonly status: SourceStatus | undefined;
+}
+
+/** Lists the configured queues of a namespace, and those that still hold entries. */
+export async function listQueues(deps: ServiceDeps, request: ListQueuesRequest__Output): Promise<ListQueuesResponse> {
+  const fields = new FieldChecks();
+  const namespace = fields.namespace("namespace", request.namespace);
+  fields.check();
+  const stored = (await (await deps.store.inbox.find())?.sources(namespace)) ?? [];
+  const configured = deps.inbox.sources.filter((source) => source.namespace === namespace);
+  const names = [
+    ...configured.filter(({ targets }) => targets.length > 0),
+    ...stored.filter(({ queues, keptBytes }) => queues.length > 0 || keptBytes > 0),
+  ].map(({ source }) => source);
+  const known = [...new Set(names)].sort().map((name) => ({
+    source: name,
+    settings: configured.find(({ source }) => source === name),
+    status: stored.find(({ source }) => source === name),
+  }));
+  return { sources: known.map(sourceMessage), queues: known.flatMap((source) => queueMessages(deps, source)) };
+}
+
+function sourceMessage({ source, settings, status }: Known): InboxSource {
+  const limits = settings?.targets.length ? settings.limits : undefined;
+  const { backlogBytes = 0, backlogEntries = 0, keptBytes = 0, oldestKeptAt, shortage = "" } = status ?? {};
+  return {
+    ...{ source, backlogBytes, backlogEntries, keptBytes, shortage },
+    backlogBytesMax: limits?.backlogBytes ?? 0,
+    backlogEntriesMax: limits?.backlogEntries ?? 0,
+    oldestKeptAt: oldestKeptAt === undefined ? null : timestamp(oldestKeptAt),
+  };
+}
+
+function queueMessages({ inbox }: ServiceDeps, { source, settings, status }: Known): InboxQueue[] {
+  const [listed, stored] = [settings?.targets ?? [], status?.queues ?? []];
+  // A synchronous path still drains its `upstream` queue.
+  const delivered = settings !== undefined && listed.length === 0 ? [UPSTREAM] : listed;
+  return [...new Set([...listed, ...stored.map(({ target }) => target)])].sort().map((target) => {
+    const { waiting = 0, parked = 0, dead = 0 } = stored.find((queue) => queue.target === target) ?? {};
+    const configured = delivered.includes(target);
+    return {
+      source,
+      target,
+      waiting,
+      parked,
+      dead,
+      configured,
+      breakerOpen: configured && inbox.isBreakerOpen(target),
+    };
+  });
+}

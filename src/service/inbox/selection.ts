@@ -1,0 +1,124 @@
+/** Reads the selection that the operator calls share, and the pages that it selects. */
+import type { ListGapsRequest__Output } from "../../api/gen/onceward/v1/ListGapsRequest.ts";
+import { invalidArgument } from "../../base/errors.ts";
+import { KEY_BYTES_MAX, NAMESPACE_BYTES_MAX, OPERATION_BYTES_MAX } from "../../base/limits.ts";
+import { type Entry, entryOf, type InboxQueue } from "../../domain/inbox/entry.ts";
+import type { EventHead } from "../../domain/inbox/event.ts";
+import { streamIdFor } from "../../domain/inbox/records.ts";
+import {
+  type EntrySet,
+  type InboxStore,
+  LIST_SCAN_MAX,
+  type ListedEntry,
+  type Page,
+  type Selection,
+} from "../../store/inbox-port.ts";
+import type { ServiceDeps } from "../context.ts";
+import type { FieldChecks } from "../field-checks.ts";
+import { listQueues } from "./list-queues.ts";
+
+export type SelectionRequest = ListGapsRequest__Output;
+
+export interface Selected extends Selection {
+  readonly queue: InboxQueue;
+}
+
+export const DELIVERY_STATE = { WAITING: "waiting", PARKED: "parked", DEAD: "dead" } as const;
+
+/** A webhook's stream value comes from its payload, so it can be longer than a stream's name. */
+const STREAM = { min: 0, max: 64 * 1024 };
+const CURSOR = new RegExp(`^[\\w-]{32}[0-9a-f]{28}[\\w-]{32}[a-z0-9._-]{0,${NAMESPACE_BYTES_MAX}}$`);
+
+/** @param cursor the part of `page_token` that is an entry */
+export function readSelection(fields: FieldChecks, request: SelectionRequest, cursor = request.pageToken): Selected {
+  const queue = {
+    namespace: fields.namespace("namespace", request.namespace),
+    source: fields.text("source", request.source, { min: 1, max: OPERATION_BYTES_MAX }),
+    target: fields.text("target", request.target, { min: 1, max: NAMESPACE_BYTES_MAX }),
+  };
+  const [fromMs, toMs] = [Number(request.fromMs) || undefined, Number(request.toMs) || undefined];
+  if (fromMs !== undefined && toMs !== undefined && toMs <= fromMs) fields.reject("to_ms", "must be after from_ms");
+  return {
+    queue,
+    ...readFilter(fields, queue, request, cursor),
+    fromMs,
+    toMs,
+    limit: fields.pageSize(request.pageSize),
+  };
+}
+
+export function readFilter(
+  fields: FieldChecks,
+  source: Omit<InboxQueue, "target">,
+  request: Pick<SelectionRequest, "stream" | "key">,
+  cursor: string,
+): Pick<Selection, "streamId" | "key" | "cursor"> {
+  const stream = fields.text("stream", request.stream, STREAM);
+  const key = fields.text("key", request.key, { min: 0, max: KEY_BYTES_MAX });
+  if (cursor !== "" && !CURSOR.test(cursor)) fields.reject("page_token", "must be next_page_token of the last page");
+  return { streamId: stream === "" ? undefined : streamIdFor(source, stream), key: key || undefined, cursor };
+}
+
+/**
+ * @returns undefined if nothing was ever stored
+ * @throws {OncewardError} INVALID_ARGUMENT for an unknown queue, because an empty result would hide a typo.
+ */
+export async function inboxOf(deps: ServiceDeps, { queue, cursor }: Selected): Promise<InboxStore | undefined> {
+  const configured = deps.inbox.source(queue.source);
+  const isConfigured = configured?.namespace === queue.namespace && configured.targets.includes(queue.target);
+  // A queue that was removed from the settings disappears with its last entry, which may be between two pages.
+  if (!isConfigured && cursor === "") {
+    const { queues = [] } = await listQueues(deps, queue);
+    const targets = queues.filter(({ source }) => source === queue.source).map(({ target }) => target);
+    if (targets.length === 0) throw unknownSource(queue.namespace);
+    if (!targets.includes(queue.target)) throw unknownTarget(targets);
+  }
+  return deps.store.inbox.find();
+}
+
+export function unknownSource(namespace: string) {
+  return invalidArgument([{ field: "source", problem: `is no inbox path or topic in namespace ${namespace}` }]);
+}
+
+export function unknownTarget(targets: readonly (string | undefined)[]) {
+  return invalidArgument([{ field: "target", problem: `must be one of the source's targets: ${targets.join(", ")}` }]);
+}
+
+/** A key matches with or without its subscription, so that an operator can use the sender's event id. */
+export function isSelected(head: EventHead | undefined, { key, fromMs, toMs }: Selection): boolean {
+  if (head === undefined) return key === undefined && fromMs === undefined && toMs === undefined;
+  const { acceptedAt, details } = head;
+  const hasKey = key === undefined || key === details.key || key === details.plainKey;
+  return hasKey && acceptedAt >= (fromMs ?? 0) && acceptedAt < (toMs ?? Number.POSITIVE_INFINITY);
+}
+
+export function selectEntries(inbox: InboxStore, set: EntrySet, selected: Selected): Promise<Page<ListedEntry>> {
+  return select(
+    selected,
+    (range) => inbox.list(selected.queue, set, range),
+    (item) => item,
+  );
+}
+
+export function selectEvents(
+  inbox: InboxStore,
+  source: Omit<InboxQueue, "target">,
+  selection: Selection,
+): Promise<Page<EventHead>> {
+  const describe = (head: EventHead) => ({ head, entry: entryOf(head.position) });
+  return select(selection, (range) => inbox.events(source, range), describe);
+}
+
+/** The store compares only whole keys, so a selection by key is filtered here. */
+async function select<Item>(
+  selection: Selection,
+  read: (range: Selection) => Promise<Page<Item>>,
+  describe: (item: Item) => { readonly entry: Entry; readonly head: EventHead | undefined },
+): Promise<Page<Item>> {
+  if (selection.key === undefined) return read(selection);
+  const page = await read({ ...selection, key: undefined, limit: LIST_SCAN_MAX });
+  const matches = page.items.filter((item) => isSelected(describe(item).head, selection));
+  const items = matches.slice(0, selection.limit);
+  const last = matches.length > items.length ? items.at(-1) : undefined;
+  return { items, next: last === undefined ? page.next : describe(last).entry };
+}
