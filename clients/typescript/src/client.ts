@@ -3,6 +3,7 @@ import { adminOver } from "./admin.ts";
 import { Checks } from "./checks.ts";
 import { Connection, TIMEOUT } from "./connection.ts";
 import { credentialsOf } from "./credentials.ts";
+import { enqueue } from "./enqueue.ts";
 import { handle } from "./handle.ts";
 import { health } from "./health.ts";
 import { idempotencyCalls } from "./idempotency.ts";
@@ -54,6 +55,7 @@ export function openOnceward(options: OpenOptions = {}): Onceward {
     once: (operation, key, effect, options = {}) => once(client, { operation, key, effect, options }),
     handle: (operation, key, effect, options = {}) => handle(client, { operation, key, effect, options }),
     workflow: (name, instance, options = {}) => workflow(client, { name, instance, options }),
+    enqueue: (topic, key, body, options = {}) => enqueue(call, { topic, key, body, options }),
     run: (address, options, effect) => run(client, address, options, effect),
     health: (options) => health(call, options),
     close: () => connection.close(),

@@ -25,6 +25,7 @@ export interface ErrorDetails {
 
 /** The sidecar says of these that nothing was done. */
 const NOTHING_DONE: ReadonlySet<string> = new Set([
+  "INBOX_FULL",
   "INVALID_ARGUMENT",
   "OVERLOADED",
   "SHARD_TABLE_CHANGED",

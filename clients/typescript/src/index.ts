@@ -25,6 +25,7 @@ export type {
 export type { Ask, Fate } from "./ask.ts";
 export { type OpenOptions, openOnceward } from "./client.ts";
 export { Fatal, Retryable } from "./effect-errors.ts";
+export type { Enqueued, EnqueueOptions } from "./enqueue.ts";
 export { type Code, OncewardError, type Violation } from "./errors.ts";
 export type { Messages } from "./gen/messages.ts";
 export type { Verdict } from "./handle.ts";

@@ -44,7 +44,7 @@ export function stringify(value: unknown): string | undefined {
 }
 
 /** The path of the first field whose content JSON drops; empty for the value itself. The value has no cycle. */
-function droppedPath(value: unknown): string | undefined {
+export function droppedPath(value: unknown): string | undefined {
   if (typeof value === "number") return Number.isFinite(value) ? undefined : "";
   if (typeof value !== "object" || value === null || "toJSON" in value) return undefined;
   if (Array.isArray(value)) {

@@ -1,5 +1,6 @@
 import type { Admin } from "./admin.ts";
 import type { Address, CallOptions } from "./arguments.ts";
+import type { Enqueued, EnqueueOptions } from "./enqueue.ts";
 import type { Verdict } from "./handle.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import type { Leases } from "./leases.ts";
@@ -51,6 +52,13 @@ export interface Onceward extends IdempotencyCalls {
   ): Promise<Verdict>;
   /** A run of several steps, such as the checkout of one order. The options hold for all of its steps. */
   workflow(name: string, instance: string, options?: OnceOptions): Workflow;
+  /**
+   * Stores an event, which the sidecar then delivers to the topic's targets. Safe to repeat with the same key. Bytes
+   * and strings are sent unchanged, and any other body as JSON.
+   *
+   * Rejects with the reason `MISMATCH` if the key was used with another body, or `INBOX_FULL` if the backlog is full.
+   */
+  enqueue(topic: string, key: string, body: unknown, options?: EnqueueOptions): Promise<Enqueued>;
   /** What `once` is made of: takes and gives results as they are stored, and says what the sidecar said. */
   run(address: Address, options: RunOptions, effect: Effect): Promise<RunResult>;
   /** Does the sidecar serve? Rejects when nobody answers. */

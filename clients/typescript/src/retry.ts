@@ -34,7 +34,7 @@ export function isRefusedByProxy({ code, reason, message }: OncewardError): bool
  */
 export function isPassing(error: OncewardError): boolean {
   const { code, reason, retryAfterMs } = error;
-  if (code === "RESOURCE_EXHAUSTED") return retryAfterMs !== undefined;
+  if (code === "RESOURCE_EXHAUSTED") return retryAfterMs !== undefined && reason !== "INBOX_FULL";
   return code === "UNAVAILABLE" || (reason === undefined && BROKEN.has(code) && !isRefusedByProxy(error));
 }
 
