@@ -123,6 +123,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./commands/sequence/command.ts")).sequenceCommand,
   },
   {
+    name: "inbox",
+    group: OPERATORS,
+    summary: "enqueue events; inspect, redrive and replay deliveries",
+    load: async () => (await import("./commands/inbox/command.ts")).inboxCommand,
+  },
+  {
     name: "forget",
     group: OPERATORS,
     summary: "remove a record, so that its effect may run again",

@@ -10,6 +10,8 @@ interface Asked extends ConnectionOptions {
   readonly deadlineMs: number;
   /** Options that the command made up and that a repeat has to carry. */
   readonly repeatWith?: string | undefined;
+  /** The command's own arguments and options, by the name of their field. */
+  readonly typed?: Readonly<Record<string, string>> | undefined;
 }
 
 /** True if the request itself is wrong, so that it would fail again. */
@@ -49,7 +51,7 @@ function linesOf(error: OncewardError, asked: Asked): string[] {
   const soon = error.retryAfterMs === undefined ? "" : ` in ${formatDuration(error.retryAfterMs)}`;
   switch (error.code) {
     case "INVALID_ARGUMENT":
-      return refusals(error);
+      return refusals(error, asked);
     case "UNAVAILABLE": {
       // The reason is the sidecar's word: without it, what failed was the way to one.
       if (error.reason === undefined) return [noSidecar(error, asked)];
@@ -65,6 +67,7 @@ function linesOf(error: OncewardError, asked: Asked): string[] {
     case "UNIMPLEMENTED":
       return [`the server at ${address} does not implement this call: check that it is a sidecar of this version`];
     case "RESOURCE_EXHAUSTED":
+      if (error.reason === "INBOX_FULL") return [`the inbox is full. ${error.message}`];
       if (soon !== "") return [`the sidecar at ${address} is overloaded: ${again}${soon}`];
       return [`the sidecar at ${address} rejected the request: ${error.message}`];
     default: {
@@ -94,9 +97,11 @@ function typedFor(field: string): string {
 }
 
 /** Every bad field on a line of its own, as it was typed. */
-function refusals({ message, violations }: OncewardError): string[] {
+function refusals({ message, violations }: OncewardError, { typed }: Asked): string[] {
   if (violations.length === 0) return [`the sidecar rejected the request: ${message}`];
-  return violations.map(({ field, problem }) => `the sidecar rejected ${typedFor(field)}: it ${problem}`);
+  return violations.map(
+    ({ field, problem }) => `the sidecar rejected ${typed?.[field] ?? typedFor(field)}: it ${problem}`,
+  );
 }
 
 function noSidecar(error: OncewardError, { address }: Asked): string {

@@ -23,7 +23,7 @@ export function stateOf({ state }: Messages["Record"]): string {
 }
 
 /** A caller's text; nothing at all where it is empty. */
-function textField(label: string, text: string | undefined): OutputField {
+export function textField(label: string, text: string | undefined): OutputField {
   return text === undefined || text === "" ? undefined : [label, printable(text)];
 }
 
@@ -86,7 +86,7 @@ function resultFields(result: Messages["Result"], omitted: boolean): OutputField
 }
 
 /** `text` is undefined where the bytes are no text. */
-function bodyField(label: string, text: string | undefined): OutputField {
+export function bodyField(label: string, text: string | undefined): OutputField {
   if (text === "") return undefined;
   if (text === undefined) return [label, "binary data: use --json to get it as base64"];
   const cut = cutToWidth(text, BODY_SHOWN_MAX);

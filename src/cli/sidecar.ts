@@ -13,6 +13,8 @@ interface Extra {
   readonly waitMs?: number | undefined;
   /** Options that the command made up and that a repeat has to carry, for the message if there is no answer. */
   readonly repeatWith?: string | undefined;
+  /** The command's own arguments and options by the name of their field, for the message if one is rejected. */
+  readonly typed?: Readonly<Record<string, string>> | undefined;
 }
 
 export interface Limits {
@@ -35,13 +37,13 @@ export type CallSidecar = <Name extends Rpc>(
 export async function withClient<Answer>(
   options: ConnectionOptions,
   act: (call: CallSidecar, deadlineMs: number) => Promise<Answer>,
-  { waitMs = 0, repeatWith }: Extra = {},
+  { waitMs = 0, ...extra }: Extra = {},
 ): Promise<Answer> {
   const deadlineMs = options.timeout + waitMs;
   try {
     return await connected(options.address, deadlineMs, (call) => act(call, deadlineMs));
   } catch (error) {
-    throw error instanceof OncewardError ? failureOf(error, { ...options, deadlineMs, repeatWith }) : error;
+    throw error instanceof OncewardError ? failureOf(error, { ...options, deadlineMs, ...extra }) : error;
   }
 }
 

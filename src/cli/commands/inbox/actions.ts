@@ -1,0 +1,133 @@
+/** `redrive`, `discard` and `replay`, which differ only in their call and their words. */
+import { Command } from "commander";
+import { EXIT_CODE } from "../../../base/exit-code.ts";
+import { CommandFailed, usageError, withExitCode } from "../../exit.ts";
+import { withExample } from "../../options.ts";
+import { printAnswer } from "../../output.ts";
+import { openProgressLine } from "../../progress.ts";
+import { type CallSidecar, withClient } from "../../sidecar.ts";
+import { whoAmI } from "../../whoami.ts";
+import {
+  counted,
+  type DeliveryState,
+  findQueues,
+  nameOf,
+  nonEmpty,
+  pagesOf,
+  parseDeliveryState,
+  type QueueName,
+  type SelectionOptions,
+  SOURCE_HELP,
+  selectionOf,
+  TYPED,
+  withSelection,
+} from "./selection.ts";
+
+interface ActionOptions extends SelectionOptions {
+  readonly reason?: string;
+  readonly actor: string;
+  readonly dryRun?: true;
+}
+
+interface Action {
+  readonly rpc: `InboxService/${"Redrive" | "Discard" | "Replay"}`;
+  readonly fields: object;
+  readonly verb: string;
+  readonly past: string;
+  readonly things: (count: number) => string;
+}
+
+interface Tally extends QueueName {
+  count: number;
+  skipped: number;
+}
+
+/** Each item costs a write, and a call has to end within `--timeout`. */
+const PAGE_SIZE = 250;
+
+export function redriveCommand(): Command {
+  const command = actionCommand("redrive").description("Retries dead letters, each with a new attempt count.");
+  const things = (count: number) => counted(count, "dead letter");
+  const action = { rpc: "InboxService/Redrive", fields: {}, verb: "redrive", past: "redrove", things } as const;
+  return withExample(command, 'onceward inbox redrive /hooks/github --target audit --reason "audit is fixed"').action(
+    withExitCode((source: string, options: ActionOptions) => act(source, options, action)),
+  );
+}
+
+export function discardCommand(): Command {
+  const command = actionCommand("discard")
+    .description("Gives up deliveries permanently. A stream with order: next then has a gap to skip.")
+    .option("--state <state>", "waiting, parked or dead (default: dead)", parseDeliveryState)
+    .addHelpText("after", "\nExit status: 1 if a delivery was skipped because it is being sent, 0 otherwise.");
+  const discard = (source: string, options: ActionOptions & { readonly state?: DeliveryState }) => {
+    const { state = "DEAD" } = options;
+    const things = (count: number) => counted(count, ...nounsOf(state));
+    const words = { verb: "discard", past: "discarded", things };
+    return act(source, options, { rpc: "InboxService/Discard", fields: { state }, ...words });
+  };
+  return withExample(command, 'onceward inbox discard orders --key order-17 --reason "test order"').action(
+    withExitCode(discard),
+  );
+}
+
+export function replayCommand(): Command {
+  const command = actionCommand("replay", "the target that gets the events (required)")
+    .description("Sends stored events that a target has not received, or with --run, all of them again.")
+    .option("--run <name>", "also send delivered events, once per name, with the header Onceward-Replay", nonEmpty);
+  const replay = (source: string, options: ActionOptions & { readonly run?: string }) => {
+    if (options.target === undefined) throw usageError("--target is required: name the target that gets the events");
+    const words = { verb: "queue", past: "queued", things: (count: number) => counted(count, "event") };
+    return act(source, options, { rpc: "InboxService/Replay", fields: { run: options.run }, ...words });
+  };
+  const example = 'onceward inbox replay orders --target audit --from 2d --run rebuild-1 --reason "new index"';
+  return withExample(command, example).action(withExitCode(replay));
+}
+
+function nounsOf(state: DeliveryState): [one: string, many: string] {
+  const name = state.toLowerCase();
+  return state === "DEAD" ? ["dead letter", "dead letters"] : [`${name} delivery`, `${name} deliveries`];
+}
+
+function actionCommand(name: string, targetHelp?: string): Command {
+  const command = new Command(name)
+    .argument("<source>", SOURCE_HELP, nonEmpty)
+    .option("--dry-run", "count what would change, and change nothing")
+    .option("--reason <text>", "reason for the audit log; required without --dry-run")
+    .option("--actor <name>", "operator name for the audit log", whoAmI());
+  return withSelection(command, targetHelp);
+}
+
+async function act(source: string, options: ActionOptions, action: Action) {
+  const { reason, actor, dryRun = false } = options;
+  if (reason === undefined && !dryRun) throw usageError("--reason is required, or pass --dry-run to change nothing");
+  const progress = openProgressLine();
+  const queues: Tally[] = [];
+  const total = (field: "count" | "skipped") => queues.reduce((sum, queue) => sum + queue[field], 0);
+  const done = (count: number) => `${dryRun ? `would ${action.verb}` : action.past} ${action.things(count)}`;
+  const run = async (call: CallSidecar) => {
+    for (const queue of await findQueues(call, source, options)) {
+      const tally = { source: queue.source, target: queue.target, count: 0, skipped: 0 };
+      queues.push(tally);
+      const request = { ...selectionOf(options, queue), ...action.fields, pageSize: PAGE_SIZE, reason, actor, dryRun };
+      for await (const page of pagesOf((pageToken) => call(action.rpc, { ...request, pageToken }))) {
+        tally.count += page.count;
+        if ("skipped" in page) tally.skipped += Number(page.skipped);
+        progress.show(() => `${done(total("count"))} so far`);
+      }
+    }
+  };
+  try {
+    await withClient(options, run, { typed: TYPED });
+  } catch (error) {
+    if (!(error instanceof CommandFailed) || dryRun || total("count") === 0) throw error;
+    const resume = `${done(total("count"))} before this error. Run the command again to continue`;
+    throw new CommandFailed(error.exitCode, [...error.lines, resume], error);
+  } finally {
+    progress.clear();
+  }
+  const skippedNote = (count: number) => (count === 0 ? "" : `; skipped ${count} being sent, so run it again later`);
+  printAnswer({ count: total("count"), skipped: total("skipped"), dryRun, queues }, options, () =>
+    queues.map((queue) => `${nameOf(queue)}: ${done(queue.count)}${skippedNote(queue.skipped)}`).join("\n"),
+  );
+  return total("skipped") === 0 ? EXIT_CODE.done : EXIT_CODE.no;
+}

@@ -1,0 +1,62 @@
+import { Command } from "commander";
+import type { Messages } from "../../../../clients/typescript/src/index.ts";
+import { systemClock } from "../../../base/clock.ts";
+import { EXIT_CODE } from "../../../base/exit-code.ts";
+import { printError, withExitCode } from "../../exit.ts";
+import { printable, relative, timestampToMs } from "../../format.ts";
+import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../../options.ts";
+import { paint, printAnswer, table } from "../../output.ts";
+import { withClient } from "../../sidecar.ts";
+import { noInbox } from "./selection.ts";
+
+const QUEUE_HEAD = ["SOURCE", "TARGET", "WAITING", "PARKED", "DEAD", "NOTE"];
+const SOURCE_HEAD = ["SOURCE", "BACKLOG", "ENTRIES", "KEPT", "OLDEST KEPT", "NOTE"];
+
+export function statusCommand(): Command {
+  const command = withConnection(withNamespace(new Command("status"))).description(
+    "Shows each queue's deliveries by state, and how much of its limits each source uses.",
+  );
+  return withExample(command, "onceward inbox status --namespace shop").action(withExitCode(status));
+}
+
+async function status(options: ConnectionOptions & { readonly namespace: string }) {
+  const { namespace } = options;
+  const response = await withClient(options, (call) => call("InboxService/ListQueues", { namespace }));
+  const { queues, sources } = response;
+  if (sources.length === 0) printError(noInbox(namespace));
+  if (sources.length === 0 && !options.json) return EXIT_CODE.done;
+  printAnswer(response, options, () =>
+    [table(QUEUE_HEAD, queues.map(queueCells)), table(SOURCE_HEAD, sources.map(sourceCells))].join("\n\n"),
+  );
+  return EXIT_CODE.done;
+}
+
+function queueCells({ source, target, waiting, parked, dead, ...queue }: Messages["InboxQueue"]): string[] {
+  const breaker = queue.breakerOpen ? paint("bad", "circuit breaker open") : "";
+  const note = queue.configured ? breaker : paint("doubtful", "not in this sidecar's settings");
+  return [printable(source), printable(target), waiting, parked, dead === "0" ? dead : paint("bad", dead), note];
+}
+
+function sourceCells(source: Messages["InboxSource"]): string[] {
+  const { backlogBytes, backlogBytesMax, backlogEntries, backlogEntriesMax, keptBytes, oldestKeptAt } = source;
+  const used = (amount: string, max: string, show: (text: string) => string = String) =>
+    max === "0" ? show(amount) : `${show(amount)} of ${show(max)}`;
+  return [
+    printable(source.source),
+    used(backlogBytes, backlogBytesMax, formatBytes),
+    used(backlogEntries, backlogEntriesMax),
+    formatBytes(keptBytes),
+    oldestKeptAt === undefined ? "" : relative(timestampToMs(oldestKeptAt), systemClock.now()),
+    source.shortage === "" ? "" : paint("bad", `rejecting events: the store is low on ${printable(source.shortage)}`),
+  ];
+}
+
+function formatBytes(decimal: string): string {
+  const bytes = Number(decimal);
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = Math.max(
+    0,
+    units.findLastIndex((_, index) => bytes >= 1024 ** index),
+  );
+  return `${Math.round((bytes / 1024 ** power) * 10) / 10} ${units[power]}`;
+}
