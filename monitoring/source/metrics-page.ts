@@ -4,7 +4,7 @@ import { HTTP_ANSWERS } from "../../src/telemetry/http-answers.ts";
 import { ACCEPT_RESULTS, DELIVERY_RESULTS } from "../../src/telemetry/inbox-metrics.ts";
 import { ATTRIBUTES, METRICS, type Metric } from "../../src/telemetry/metrics.ts";
 import { prometheusLabel, prometheusName } from "../../src/telemetry/prometheus.ts";
-import { EVENTS, SPAN_ATTRIBUTES } from "../../src/telemetry/spans.ts";
+import { EVENTS, SPAN_ATTRIBUTES, SPANS } from "../../src/telemetry/spans.ts";
 import { WEBHOOK_RESULTS } from "../../src/telemetry/webhook-counters.ts";
 import { QUESTIONS } from "./questions.ts";
 import type { Rule } from "./rule.ts";
@@ -117,6 +117,7 @@ ${rows(HTTP_ANSWERS)}
   client's. The spans of later Begins, late completions and Gets link to that context.
 * A call that waits has the events \`${EVENTS.waitStarted}\` and \`${EVENTS.waitEnded}\`.
 * A batch is one span, with a link for each duplicate, up to 100.
+* Each inbox delivery starts a trace, linked to the span that accepted the event: \`${SPANS.accept}\` or Enqueue.
 * Only server errors mark a span as failed. Client errors just set \`rpc.status_code\` and \`error.type\`.
 
 | attribute | meaning |

@@ -75,10 +75,14 @@ export async function startSidecar(settings: Settings, { logger, environment = {
       callServers.push(web);
       setSocketMode(settings.web_listen, settings.socket_mode);
     }
-    const guard = await startGuard(deps, environment);
+    const guard = await startGuard(deps);
     if (guard !== undefined) {
       callServers.push(guard);
       setSocketMode(settings.http_listen, settings.socket_mode);
+    }
+    if (guard !== undefined || settings.topics.length > 0) {
+      const { startBackground } = await import("../proxy/background.ts");
+      callServers.push(await startBackground(deps, environment, guard));
     }
     const ops = await startOpsServer(
       {
@@ -114,8 +118,8 @@ async function startWebServer(deps: ServiceDeps): Promise<RpcServer | undefined>
 }
 
 /** Starts the listener in front of a service where one is asked for. Its code is loaded only then. */
-async function startGuard(deps: ServiceDeps, environment: Environment): Promise<GuardServer | undefined> {
+async function startGuard(deps: ServiceDeps): Promise<GuardServer | undefined> {
   if (deps.settings.http_listen === "") return undefined;
   const { startGuardServer } = await import("../proxy/listener.ts");
-  return startGuardServer(deps, environment);
+  return startGuardServer(deps);
 }

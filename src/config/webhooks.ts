@@ -174,7 +174,11 @@ function* conflictsIn(webhook: WebhookSettings, given: Readonly<Record<string, u
     for (const name of Object.keys(hmacFields())) {
       if (name in given) yield `${name}: applies only to scheme: hmac. Remove it`;
     }
-  } else if (hmac.timestamp === undefined) {
+  } else if (hmac.timestamp !== undefined) {
+    if (webhook.targets.length > 0 && hmac.signed.split("{body}").length > 2) {
+      yield "signed: contains {body} twice, which the inbox cannot re-sign. Remove targets";
+    }
+  } else {
     if ("tolerance" in given) yield "tolerance: needs timestamp: header:NAME";
     if (hmac.signed.includes("{timestamp}")) yield "signed: contains {timestamp}, which needs timestamp: header:NAME";
   }

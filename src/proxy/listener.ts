@@ -1,7 +1,7 @@
 /** The listener in front of a service: webhooks, guarded requests, and all others on their way through. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { within } from "../base/wait.ts";
-import { type Environment, variableName } from "../config/load.ts";
+import { variableName } from "../config/load.ts";
 import { listenWith } from "../server/listen.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import { openGuard } from "./guard/guard.ts";
@@ -11,21 +11,15 @@ import { forward } from "./http/forward.ts";
 import { hasUnknownEnd, refuseMalformed } from "./http/malformed.ts";
 import { formatProblemsByRoute } from "./http/problem.ts";
 import { mayUpgrade, passUpgrade } from "./http/upgrade.ts";
-import { Upstream } from "./http/upstream.ts";
+import { Upstream, WORK_MS_MAX } from "./http/upstream.ts";
 import { openObserver } from "./observe/observer.ts";
-import { watchSettingsFile } from "./reload.ts";
+import type { Reloaded } from "./reload.ts";
 import { openWebhooks } from "./webhooks/webhooks.ts";
 
 /** How long a connection stays open for the next request, ms: longer than balancers in front keep theirs. */
 const IDLE_MS_MAX = 75_000;
 /** Longest head of a request that is taken, bytes: no shorter than that of any service behind. */
 const HEAD_BYTES_MAX = 256 * 1024;
-
-/**
- * How long guarded requests that run may go on when the process stops, ms: one that is cut off has an unknown fate, and
- * its key is held. Docker kills after ten seconds.
- */
-const WORK_MS_MAX = 8000;
 
 const OPTIONS = {
   ...{ keepAliveTimeout: IDLE_MS_MAX, maxHeaderSize: HEAD_BYTES_MAX },
@@ -36,16 +30,15 @@ const OPTIONS = {
 export interface GuardServer {
   /** `host:port` or `unix:/path`, the port being the real one. */
   readonly address: string;
+  /** Applies reloaded settings. */
+  replace(reloaded: Reloaded): void;
   /** Takes no new connection, lets those requests that run go on for `drainMs`, then breaks them off. */
   stop(drainMs: number): Promise<void>;
 }
 
-/**
- * Binds and serves. Rejects when the address cannot be bound.
- * @param environment names the settings file, whose routes and webhooks are reloaded when it changes
- */
-export async function startGuardServer(deps: ServiceDeps, environment: Environment = {}): Promise<GuardServer> {
-  const { settings, logger, stopping } = deps;
+/** Binds and serves. Rejects when the address cannot be bound. */
+export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> {
+  const { settings, stopping } = deps;
   let { routes } = settings.http;
   const upstream = new Upstream(settings.http_upstream);
   const webhooks = openWebhooks(deps, upstream);
@@ -79,16 +72,15 @@ export async function startGuardServer(deps: ServiceDeps, environment: Environme
   server.on("checkContinue", serve);
   server.on("checkExpectation", serve);
   const address = await listenWith(server, { listen: settings.http_listen, setting: variableName("http_listen") });
-  const stopWatching = watchSettingsFile({ environment, settings, logger }, (reloaded) => {
+  const replace = (reloaded: Reloaded) => {
     routes = reloaded.routes;
     webhooks.replace(reloaded.webhooks);
-  });
+  };
   const stop = async (drainMs: number) => {
-    stopWatching();
     await closeServer(server, upstream, drainMs);
     await observer.close();
   };
-  return { address, stop };
+  return { address, replace, stop };
 }
 
 /** What reaches the service once goes on to its end; all else has the configured time. */

@@ -3,6 +3,7 @@ import { watchFiles } from "../base/watched-files.ts";
 import { trimInput } from "../config/input-schema.ts";
 import { type Environment, readSettings } from "../config/load.ts";
 import type { Settings } from "../config/settings.ts";
+import type { ReloadedInbox } from "../service/inbox/hub.ts";
 import type { Logger } from "../telemetry/logger.ts";
 
 interface Watched {
@@ -12,11 +13,13 @@ interface Watched {
   readonly logger: Logger;
 }
 
-type Apply = (reloaded: Pick<Settings["http"], "routes"> & Pick<Settings, "webhooks">) => void;
+/** The settings that apply without a restart. */
+export type Reloaded = Pick<Settings["http"], "routes"> & ReloadedInbox;
+type Apply = (reloaded: Reloaded) => void;
 
 /**
- * Calls `apply` with the routes and webhooks of the settings file whenever it changes, until the returned function is
- * called. An invalid file is logged and changes nothing. All other settings need a restart.
+ * Calls `apply` whenever the settings file changes, until the returned function is called. An invalid file is logged
+ * and changes nothing.
  */
 export function watchSettingsFile(watched: Watched, apply: Apply): () => void {
   const path = trimInput(watched.environment.ONCEWARD_CONFIG ?? "");
@@ -33,7 +36,7 @@ export function watchSettingsFile(watched: Watched, apply: Apply): () => void {
 
 async function reload({ environment, settings: running, logger }: Watched, path: string, apply: Apply): Promise<void> {
   const { settings, hints } = await readSettings(environment);
-  apply({ routes: settings.http.routes, webhooks: settings.webhooks });
+  apply({ ...settings, routes: settings.http.routes });
   for (const { name, text } of hints) logger.warn({ name }, text);
   const [before, after] = [startupSettings(running), startupSettings(settings)];
   const changed = Object.keys(after).filter((name) => !isDeepStrictEqual(before[name], after[name]));
@@ -42,7 +45,8 @@ async function reload({ environment, settings: running, logger }: Watched, path:
 }
 
 /** The settings that are only read at startup, by their names in the file. */
-function startupSettings({ http, webhooks: _webhooks, ...others }: Settings): Readonly<Record<string, unknown>> {
+function startupSettings(settings: Settings): Readonly<Record<string, unknown>> {
+  const { http, webhooks: _webhooks, topics: _topics, targets: _targets, ...others } = settings;
   const { routes: _routes, isBodyMaxSet, ...fields } = http;
   const entries = Object.entries({ ...fields, body_max: isBodyMaxSet ? fields.body_max : undefined });
   return { ...others, ...Object.fromEntries(entries.map(([name, value]) => [`http.${name}`, value])) };

@@ -41,6 +41,8 @@ export interface AttemptRequest {
   readonly leaseMs: number;
   /** Place in a stream; null = none. */
   readonly ordering?: BeginRequest__Output["ordering"];
+  /** Set by the inbox's dispatcher. Its Begins never run unguarded, and do not count as duplicates. */
+  readonly queued?: { readonly maxAttempts: number };
 }
 
 /** `attempt` is there if, and only if, the outcome is STARTED. */
@@ -60,12 +62,12 @@ function call<Request extends object, Response>(
 
 /** Asks whether a request may reach the service. The caller's signal ends only the wait for another attempt. */
 export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, caller: Caller): Promise<BeginResult> {
-  const { address, oldAddress, fingerprint, lapsePolicy, ordering = null } = wanted;
+  const { address, oldAddress, fingerprint, lapsePolicy, ordering = null, queued } = wanted;
   const request: BeginRequest__Output = {
     ...{ address, fingerprint, lapsePolicy, ordering, attemptId: uniqueId(), owner: MARKED_OWNER },
-    ...{ leaseMs: String(wanted.leaseMs), waitMs: "0", retentionMs: "0", maxAttempts: 0 },
+    ...{ leaseMs: String(wanted.leaseMs), waitMs: "0", retentionMs: "0", maxAttempts: queued?.maxAttempts ?? 0 },
   };
-  const begin = { request, caller, oldAddress };
+  const begin = { request, caller, oldAddress, isQueued: queued !== undefined };
   // Most requests are the first of their key: to look first costs less than to prepare a wait.
   let result = await askBegin(deps, begin, BEGIN_MS_MAX);
   const waitMs = Math.min(wanted.waitMs, deps.settings.wait_max);
@@ -91,6 +93,7 @@ export function getRecord(
 interface BeginCall extends Pick<AttemptRequest, "oldAddress"> {
   readonly request: BeginRequest__Output;
   readonly caller: Caller;
+  readonly isQueued: boolean;
 }
 
 /** Repeats a Begin until it is answered, since one without an answer may have begun. */
@@ -98,7 +101,7 @@ async function askBegin(deps: ServiceDeps, begin: BeginCall, forMs: number): Pro
   const store = begin.oldAddress === undefined ? deps.store : withOldAddress(deps.store, begin.oldAddress);
   const rpc: Rpc<BeginRequest__Output, BeginResponse> = {
     ...RPC.Begin,
-    run: (_, request, caller) => RPC.Begin.run(deps, request, caller, store),
+    run: (_, request, caller) => RPC.Begin.run(deps, request, caller, { store, isQueued: begin.isQueued }),
   };
   return untilAnswered(() => call(deps, ["Begin", rpc], begin), { forMs, stopping: deps.stopping });
 }
@@ -176,10 +179,9 @@ export class GuardedAttempt {
     return this.#complete({ kind: "SUCCEEDED", result: whole, tombstoneRetentionMs: String(rememberMs) });
   }
 
-  /** Nothing has happened, or it does not matter: the next request reaches the service. */
-  letRetry(why: string): Promise<boolean> {
-    // When to come again is said in the answer, if at all.
-    return this.#complete({ kind: "RETRYABLE", error: why, retryAfterMs: "1" });
+  /** Nothing has happened, or it does not matter: after `afterMs`, the next request reaches the service. */
+  letRetry(why: string, afterMs = 1): Promise<boolean> {
+    return this.#complete({ kind: "RETRYABLE", error: why, retryAfterMs: String(afterMs) });
   }
 
   /** Nobody knows what has happened: the lease lapses, and `why` is what an operator finds. */

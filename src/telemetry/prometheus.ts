@@ -12,7 +12,11 @@ const UNITS: Readonly<Record<string, string>> = { s: "seconds", By: "bytes" };
  */
 export function prometheusName({ name, unit, kind }: Metric): string {
   const word = unit === "1" && kind === "gauge" ? "ratio" : UNITS[unit];
-  const parts = [name.replaceAll(".", "_"), word, kind === "counter" ? "total" : undefined];
+  const parts = [
+    name.replaceAll(".", "_"),
+    name.endsWith(`.${word}`) ? undefined : word,
+    kind === "counter" ? "total" : undefined,
+  ];
   return parts.filter((part) => part !== undefined).join("_");
 }
 

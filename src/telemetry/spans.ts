@@ -4,6 +4,8 @@
 export const SPANS = {
   session: "onceward.v1.IdempotencyService/Session",
   store: "onceward.store",
+  accept: "onceward.inbox.accept",
+  deliver: "onceward.inbox.deliver",
   review: "onceward.inject",
 } as const;
 
@@ -23,7 +25,10 @@ export const SPAN_ATTRIBUTES = {
   "onceward.batch.outcomes": "Count of each outcome in a batch.",
   "onceward.inject.decision": "Result of an admission review: `inject`, `mend`, `leave`, `refuse` or `invalid`.",
   "onceward.wait.end": "How a wait ended: `answered`, `timed_out`, `gone` or `failed`.",
-  "onceward.link.type": "`first_attempt`: the link points to the record's first attempt.",
+  "onceward.inbox.source": "The webhook's path or the topic's name.",
+  "onceward.inbox.target": "Name of the target of a delivery.",
+  "onceward.link.type": "What the link points to: the record's `first_attempt`, or the `accept` of a delivered event.",
+  "http.response.status_code": "The target's response to a delivery.",
   "rpc.system.name": "Always `grpc`.",
   "rpc.method": "Full name of the RPC.",
   "rpc.status_code": "Name of the gRPC status.",

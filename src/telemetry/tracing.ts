@@ -20,6 +20,8 @@ export interface Span {
 
 export interface SpanStart {
   readonly name: string;
+  /** A server span by default. */
+  readonly kind?: "server" | "client";
   /** The caller's W3C context; empty if there is none. */
   readonly traceparent: string;
   readonly tracestate: string;

@@ -16,12 +16,13 @@ export const WEBHOOK_REFUSALS = {
 /** What becomes of a delivery. */
 export const WEBHOOK_RESULTS = {
   taken: "The upstream accepted the delivery (2xx).",
+  queued: "The event was stored in the inbox, which delivers it later.",
   failed: "The upstream rejected the delivery or did not respond. The sender must retry.",
-  duplicate: "The upstream had already accepted the event and was not called.",
+  duplicate: "The upstream had already accepted the event and was not called, or the inbox had already stored it.",
   stale: "The upstream had already accepted a newer event of the stream and was not called.",
   postponed: "The event arrived out of order, or an earlier delivery was still in progress. The sender must retry.",
   unrecorded: "Forwarded without a record: it is not an event and has no id, such as a ping.",
-  unavailable: "The store did not respond, or there was no memory for the body. The sender must retry.",
+  unavailable: "The store did not respond, the inbox is full, or the body got no memory. The sender must retry.",
   ...WEBHOOK_REFUSALS,
 } as const;
 

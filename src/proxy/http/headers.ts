@@ -9,6 +9,8 @@ const HOP_BY_HOP: ReadonlySet<string> = new Set([
 /** What the guard tells the service about an attempt. Nobody else may say so. */
 export const TOKEN_HEADER = "Onceward-Fencing-Token";
 export const ATTEMPT_HEADER = "Onceward-Attempt";
+/** Names the inbox's replay run that a delivery belongs to. */
+export const REPLAY_HEADER = "Onceward-Replay";
 const OWN: ReadonlySet<string> = new Set([TOKEN_HEADER.toLowerCase(), ATTEMPT_HEADER.toLowerCase()]);
 /** The longest of the names above. */
 const LENGTH_MAX = 22;

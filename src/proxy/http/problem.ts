@@ -41,6 +41,7 @@ export const PROBLEMS = {
   webhook_id_reused: { status: 422, retry: false },
   webhook_unordered: { status: 422, retry: false },
   webhook_postponed: { status: 503, retry: true },
+  webhook_inbox_full: { status: 503, retry: true },
   service_broke_off: { status: 502, retry: false },
   service_unreachable: { status: 503, retry: true },
   store_unavailable: { status: 503, retry: true },

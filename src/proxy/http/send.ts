@@ -1,5 +1,4 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { pipeline, type Readable } from "node:stream";
 import { type RawHeaders, valuesOf } from "./headers.ts";
 import type { ServiceRequest, Upstream } from "./upstream.ts";
 
@@ -39,8 +38,7 @@ export const NO_ANSWER: ServiceSilence = {
 };
 
 interface SendOptions {
-  /** A stream is sent chunked. */
-  readonly body: Buffer | Readable;
+  readonly body: Buffer;
   /** How much of the response body is kept, bytes. */
   readonly answerMax: number;
   /** Closes the connection. The upstream may still execute the request. */
@@ -71,13 +69,10 @@ export function send(
   { body, answerMax, signal }: SendOptions,
 ): Promise<ServiceAnswer | ServiceSilence> {
   const host = valuesOf(headers, "host").length === 0 ? ["Host", upstream.host] : [];
-  const framing = Buffer.isBuffer(body) ? ["Content-Length", String(body.length)] : ["Transfer-Encoding", "chunked"];
+  const framing = ["Content-Length", String(body.length)];
   return new Promise((resolve) => {
     const outgoing = tryRequest(upstream, { ...head, headers: [...host, ...headers, ...framing] }, signal);
-    if ("sent" in outgoing) {
-      if (!Buffer.isBuffer(body)) body.destroy();
-      return resolve(outgoing);
-    }
+    if ("sent" in outgoing) return resolve(outgoing);
     let answer: IncomingMessage | undefined;
     outgoing.once("response", (incoming) => {
       answer = incoming;
@@ -89,9 +84,7 @@ export function send(
     outgoing.once("close", () => {
       if (answer === undefined) resolve(NO_ANSWER);
     });
-    if (Buffer.isBuffer(body)) outgoing.end(body);
-    // A failed pipeline destroys the request, which the listeners above report.
-    else pipeline(body, outgoing, () => {});
+    outgoing.end(body);
   });
 }
 

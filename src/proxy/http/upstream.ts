@@ -10,6 +10,25 @@ const IDLE_MS_MAX = 1000;
 /** Longest head of an answer that is taken, bytes. */
 const HEAD_BYTES_MAX = 256 * 1024;
 
+/**
+ * How long requests that have a record may continue when the process stops, ms. The outcome of one that is aborted is
+ * unknown. Docker kills the process after ten seconds.
+ */
+export const WORK_MS_MAX = 8000;
+
+export const AGENT_OPTIONS = { keepAlive: true, maxFreeSockets: 1024, timeout: IDLE_MS_MAX } as const;
+
+/**
+ * The default `Host` header and the request options for a server.
+ * @param address `host:port` or `unix:/path`
+ */
+export function upstreamTarget(address: string): { readonly host: string; readonly options: ClientRequestArgs } {
+  const path = socketPath(address);
+  const target = path === undefined ? hostAndPort(address) : { socketPath: path };
+  const options = { ...target, maxHeaderSize: HEAD_BYTES_MAX, setDefaultHeaders: false };
+  return { host: path === undefined ? address : "localhost", options };
+}
+
 export interface ServiceRequest {
   readonly method: string;
   /** Path and query as they are sent. */
@@ -19,7 +38,7 @@ export interface ServiceRequest {
 
 /** The service behind the listener, and the connections to it. */
 export class Upstream {
-  readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: 1024, timeout: IDLE_MS_MAX });
+  readonly #agent = new Agent(AGENT_OPTIONS);
   readonly #work = new Set<Promise<void>>();
   readonly #options: ClientRequestArgs;
   /** For callers of HTTP/1.0, who name no host. */
@@ -27,10 +46,9 @@ export class Upstream {
 
   /** @param address `host:port` or `unix:/path` */
   constructor(address: string) {
-    const path = socketPath(address);
-    this.host = path === undefined ? address : "localhost";
-    const target = path === undefined ? hostAndPort(address) : { socketPath: path };
-    this.#options = { ...target, agent: this.#agent, maxHeaderSize: HEAD_BYTES_MAX, setDefaultHeaders: false };
+    const { host, options } = upstreamTarget(address);
+    this.host = host;
+    this.#options = { ...options, agent: this.#agent };
   }
 
   /** Starts a request; its caller sends the body and takes the events. */

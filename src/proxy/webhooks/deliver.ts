@@ -1,5 +1,5 @@
 /** Sends an event to the upstream and records whether the upstream accepted it. */
-import type { Readable } from "node:stream";
+import { sha256 } from "../../base/sha256.ts";
 import { runAfter, within } from "../../base/wait.ts";
 import type { GuardedAttempt } from "../../service/attempt.ts";
 import { ATTEMPT_HEADER, endToEnd, TOKEN_HEADER, without } from "../http/headers.ts";
@@ -10,12 +10,12 @@ import type { ServiceRequest, Upstream } from "../http/upstream.ts";
 const ANSWER_BYTES_MAX = 1024 * 1024;
 /** How long the response is held back while its outcome cannot be recorded, ms. */
 const RECORDING_MS_MAX = 1000;
-const NOT_SENT_ON: ReadonlySet<string> = new Set(["content-length", "expect", "trailer"]);
+export const NOT_SENT_ON: ReadonlySet<string> = new Set(["content-length", "expect", "trailer"]);
 /** Name of the payload's digest in a record's metadata. */
 export const DIGEST_METADATA = "webhook-sha256";
 
 interface DeliveryRequest extends ServiceRequest {
-  readonly body: Buffer | Readable;
+  readonly body: Buffer;
 }
 
 interface DeliveryOptions {
@@ -25,8 +25,6 @@ interface DeliveryOptions {
   readonly rememberMs: number;
   /** The request is aborted after this time. */
   readonly timeoutMs: number;
-  /** Aborts the request earlier. */
-  readonly signal?: AbortSignal;
 }
 
 /** Returns the upstream's response, or undefined if there was none. A status counts even if the body is truncated. */
@@ -40,10 +38,10 @@ export async function deliver(
   const headers = [...without(endToEnd(original), NOT_SENT_ON), ...token, ATTEMPT_HEADER, String(attempt.number)];
   const timeout = new AbortController();
   const cancelTimeout = runAfter(options.timeoutMs, () => timeout.abort());
-  const signal = options.signal ? AbortSignal.any([options.signal, timeout.signal]) : timeout.signal;
+  const { signal } = timeout;
   const answer = await send(upstream, { method, path, headers }, { body, answerMax: ANSWER_BYTES_MAX, signal });
   cancelTimeout();
-  await within(record(answer, options, timeout.signal.aborted), RECORDING_MS_MAX);
+  await within(record(answer, options, signal.aborted), RECORDING_MS_MAX);
   return "status" in answer ? answer : undefined;
 }
 
@@ -56,10 +54,22 @@ async function record(
   if ("sent" in answer) {
     const error = timedOut ? "the upstream timed out" : "the upstream did not respond";
     await (answer.sent ? attempt.letRetry(error) : attempt.release());
-  } else if (wasTaken(answer)) {
-    const metadata = { status: String(answer.status), [DIGEST_METADATA]: digest };
-    await attempt.succeed({ body: Buffer.alloc(0), contentType: "", metadata }, { rememberMs });
-  } else await attempt.letRetry(`the upstream returned ${answer.status}`);
+  } else if (wasTaken(answer)) await recordSuccess(attempt, answer.status, { digest, rememberMs });
+  else await attempt.letRetry(`the upstream returned ${answer.status}`);
+}
+
+/** Resolves with false if the success could not be stored. An empty digest is left out. */
+export function recordSuccess(
+  attempt: GuardedAttempt,
+  status: number,
+  { digest, rememberMs }: Pick<DeliveryOptions, "digest" | "rememberMs">,
+): Promise<boolean> {
+  const metadata = { status: String(status), ...(digest !== "" && { [DIGEST_METADATA]: digest }) };
+  return attempt.succeed({ body: Buffer.alloc(0), contentType: "", metadata }, { rememberMs });
+}
+
+export function digestOf(body: Buffer): string {
+  return sha256(body).toString("hex");
 }
 
 export function wasTaken({ status }: Pick<ServiceAnswer, "status">): boolean {

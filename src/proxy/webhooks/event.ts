@@ -33,16 +33,16 @@ export function needsPayload(webhook: WebhookSettings, delivery: Delivery, httpB
   return !isUnordered || delivery.body.length <= httpBodyMax;
 }
 
-/** @param signedId the id that the signature covers, if the sender puts it in a header */
+/** @param knownId the id in a signed header, or the random one that the inbox uses under `id: none` */
 export function readEvent(
   webhook: WebhookSettings,
   delivery: Delivery,
   { payload, isPlain }: ParsedBody,
-  signedId: string | undefined,
+  knownId: string | undefined,
 ): ReadEvent {
   const { scheme, namespace, path, events } = webhook;
   const source = idSourceOf(webhook);
-  const id = signedId ?? eventIdOf(source, delivery, payload);
+  const id = knownId ?? eventIdOf(source, delivery, payload);
   if (id === undefined) {
     return source.kind === "header" ? { kind: "id_missing", header: source.names[0] ?? "" } : { kind: "no_event" };
   }

@@ -1,11 +1,13 @@
 /** The way of one delivery: read, verify, look up, hand to the service, answer. In this order, and never otherwise. */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { sha256 } from "../../base/sha256.ts";
+import { uniqueId } from "../../base/random.ts";
 import { type WebhookSettings, webhookBodyMax } from "../../config/webhooks.ts";
 import { httpCaller } from "../../server/http/rpc-caller.ts";
 import { INTERNAL } from "../../service/access/identity.ts";
 import type { BeginResult, GuardedAttempt } from "../../service/attempt.ts";
 import type { ServiceDeps } from "../../service/context.ts";
+import { describeFull, FULL_RETRY_MS } from "../../service/inbox/accept.ts";
+import type { SourceSettings } from "../../service/inbox/hub.ts";
 import type { ThrottledWarn } from "../../telemetry/throttled-warnings.ts";
 import type { WebhookResult } from "../../telemetry/webhook-counters.ts";
 import { type BodyMemory, readGuardedBody } from "../http/body.ts";
@@ -15,8 +17,10 @@ import { endToEnd, without } from "../http/headers.ts";
 import { type Problem, sendProblem } from "../http/problem.ts";
 import type { ServiceAnswer } from "../http/send.ts";
 import type { Upstream } from "../http/upstream.ts";
-import { DIGEST_METADATA, deliver, wasTaken } from "./deliver.ts";
+import { DIGEST_METADATA, deliver, digestOf, wasTaken } from "./deliver.ts";
+import { enqueueWebhook } from "./enqueue.ts";
 import { needsPayload, readEvent, type WebhookEvent } from "./event.ts";
+import { queryOf } from "./paths.ts";
 import { type ParsedBody, parseBody } from "./payload.ts";
 import { refusalProblem, type WebhookRefusal } from "./refusals.ts";
 import type { Delivery } from "./schemes.ts";
@@ -38,6 +42,8 @@ interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly webhook: WebhookSettings;
+  /** Undefined for a synchronous path. */
+  readonly source: SourceSettings | undefined;
 }
 
 interface Read extends Exchange {
@@ -77,7 +83,7 @@ export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<
 
 async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   const { deps, upstream, waiters } = intake;
-  const { request, response, webhook, body } = read;
+  const { request, response, webhook, source, body } = read;
   const delivery = { headers: request.headers, body };
   const verified = verify(intake, webhook, delivery);
   if (verified.kind !== "genuine") {
@@ -90,7 +96,8 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
     sendProblem(response, parsed);
     return "too_long";
   }
-  const event = readEvent(webhook, delivery, parsed, verified.id);
+  const id = source !== undefined && webhook.hmac?.id.kind === "none" ? uniqueId() : verified.id;
+  const event = readEvent(webhook, delivery, parsed, id);
   if (event.kind === "no_event") {
     const { status } = await forward(request, response, upstream, {
       path: servicePath(webhook, request.url ?? ""),
@@ -99,6 +106,10 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
     return status === undefined ? "failed" : "unrecorded";
   }
   if (event.kind !== "event") return refuse(deps, read, event);
+  if (source !== undefined) {
+    const stored = await enqueueWebhook(deps, source, { request, body, event, key: verified.key });
+    return answerFromInbox(intake, { ...read, source }, stored);
+  }
   const caller = httpCaller({ request, response }, { identity: INTERNAL, stopping: deps.stopping });
   const begun = await beginInTurn(deps, { webhook, event, waiters }, caller);
   if ("error" in begun) {
@@ -155,12 +166,36 @@ async function passOn(upstream: Upstream, read: Read, attempt: GuardedAttempt): 
 
 /** The upstream's path, with the sender's query. */
 function servicePath({ upstream }: WebhookSettings, url: string): string {
-  const [query = ""] = /\?[^#]*/.exec(url) ?? [];
-  return upstream + query;
+  return upstream + queryOf(url);
 }
 
-function digestOf(body: Buffer): string {
-  return sha256(body).toString("hex");
+function answerFromInbox(
+  { deps, warn }: Intake,
+  exchange: Exchange & { readonly source: SourceSettings },
+  stored: Awaited<ReturnType<typeof enqueueWebhook>>,
+): WebhookResult {
+  const { response, webhook, source } = exchange;
+  switch (stored.kind) {
+    case "accepted":
+      if (!response.closed) response.writeHead(200, { "content-length": "0" }).end();
+      return "queued";
+    case "duplicate":
+      sendNote(response, "This event was already received.");
+      return "duplicate";
+    case "mismatch":
+      return refuse(deps, exchange, { kind: "id_reused" });
+    case "full": {
+      const detail = describeFull(stored, source);
+      warn(`${webhook.path} full`, { webhook: webhook.path, detail }, "rejected a webhook because the inbox is full");
+      postpone(response, { name: "webhook_inbox_full", detail, retryAfterMs: FULL_RETRY_MS });
+      return "unavailable";
+    }
+    case "unavailable": {
+      const detail = "The store is unavailable, so the event may not have been stored. Retry later.";
+      postpone(response, { name: "store_unavailable", detail, retryAfterMs: stored.error.retryAfterMs });
+      return "unavailable";
+    }
+  }
 }
 
 interface Unstarted {

@@ -26,6 +26,11 @@ export function webhookFinder(webhooks: readonly WebhookSettings[]): FindWebhook
   };
 }
 
+/** The query of a request's target with its `?`, or an empty string. */
+export function queryOf(target: string): string {
+  return /\?[^#]*/.exec(target)?.[0] ?? "";
+}
+
 /**
  * The path of a request's target, so that all spellings are one that some service takes for the same: otherwise a
  * delivery could go round the check.

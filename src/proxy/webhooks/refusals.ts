@@ -35,7 +35,7 @@ function detailOf(refusal: WebhookRefusal, { tolerance, sequence = [] }: Webhook
     case "id_missing":
       return `${refusal.header} is missing. It identifies the event, so every proxy must forward it.`;
     case "id_reused":
-      return "A different payload was already delivered with this id. The sender must give each event a unique id.";
+      return "A different payload was already received with this id. The sender must give each event a unique id.";
     case "unordered":
       return (
         `The payload has no number or timestamp at json:${formatJsonPointer(sequence)}. ` +

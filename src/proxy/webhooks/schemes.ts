@@ -52,7 +52,7 @@ const GITHUB: SingleForm = {
   signed: "{body}",
   timestamp: undefined,
 };
-const SLACK: SingleForm = {
+export const SLACK: SingleForm = {
   signature: "X-Slack-Signature",
   prefix: "v0=",
   encoding: "hex",

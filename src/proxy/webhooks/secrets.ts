@@ -8,6 +8,9 @@ const FRESH_MS = 10_000;
 /** The same after a delivery that no secret fits: its sender may have changed it just now. */
 const DOUBTED_MS = 1000;
 
+/** Whose secrets they are: a webhook's, or an inbox target's. `path` names the owner in the log. */
+export type SecretOwner = Pick<WebhookSettings, "path" | "scheme" | "secrets" | "secret_places">;
+
 interface Known {
   readonly secrets: readonly WebhookSecret[];
   /** When the files were read, on the monotonic clock, ms. */
@@ -17,25 +20,25 @@ interface Known {
 /** The secrets of all webhooks. Those in files may change without a restart. */
 export class SecretFiles {
   readonly #logger: Logger;
-  readonly #known = new WeakMap<WebhookSettings, Known>();
+  readonly #known = new WeakMap<SecretOwner, Known>();
 
   constructor(logger: Logger) {
     this.#logger = logger;
   }
 
-  secretsOf(webhook: WebhookSettings): readonly WebhookSecret[] {
+  secretsOf(webhook: SecretOwner): readonly WebhookSecret[] {
     return this.#read(webhook, FRESH_MS).secrets;
   }
 
   /** The secrets once more, if a file may say something else by now; undefined = they are as they were. */
-  newerOf(webhook: WebhookSettings): readonly WebhookSecret[] | undefined {
+  newerOf(webhook: SecretOwner): readonly WebhookSecret[] | undefined {
     const before = this.#known.get(webhook);
     const now = this.#read(webhook, DOUBTED_MS);
     return now === before ? undefined : now.secrets;
   }
 
   /** Reads the files again if that was longer ago. One that cannot be read leaves its secret as it was. */
-  #read(webhook: WebhookSettings, freshMs: number): Known {
+  #read(webhook: SecretOwner, freshMs: number): Known {
     const { path, scheme, secret_places: places } = webhook;
     const now = monotonicMs();
     const known = this.#known.get(webhook) ?? { secrets: webhook.secrets, at: now };

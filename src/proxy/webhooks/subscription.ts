@@ -4,13 +4,13 @@
  */
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { subscriptionFingerprint } from "../../domain/fingerprint.ts";
+import type { RecordPlaces } from "../../domain/inbox/records.ts";
 import { type AttemptRequest, type BeginResult, beginAttempt, getRecord } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
 import { policies, type ServiceDeps } from "../../service/context.ts";
-import type { WebhookEvent } from "./event.ts";
 
-interface EventRequest extends Pick<AttemptRequest, "waitMs" | "leaseMs" | "ordering"> {
-  readonly event: WebhookEvent;
+interface EventRequest extends Pick<AttemptRequest, "waitMs" | "leaseMs" | "ordering" | "queued"> {
+  readonly event: RecordPlaces;
   readonly order: WebhookSettings["order"];
 }
 
@@ -23,7 +23,7 @@ export async function beginForSubscription(
   const request = { ...options, address, fingerprint: null, lapsePolicy: "TAKE_OVER" } as const;
   if (subscription === undefined) return beginAttempt(deps, { ...request, oldAddress }, caller);
   const ownAddress = { ...address, key: subscription.key };
-  const failsOpen = policies(deps, address).fail_open && address.stream === "";
+  const failsOpen = policies(deps, address).fail_open && address.stream === "" && options.queued === undefined;
   // Check the subscription's own key first: after Release or Forget the plain id accepts any fingerprint.
   const own = await getRecord(deps, ownAddress, caller, failsOpen ? 0 : undefined);
   if ("error" in own && !(failsOpen && own.error.reason === "STORE_UNAVAILABLE")) return own;

@@ -14,7 +14,7 @@ import { beginForSubscription } from "./subscription.ts";
 const ASK_AGAIN_MS = 50;
 const ASK_AGAIN_MS_MAX = 1000;
 /** Longest lease of an attempt, ms: where a sidecar dies, its events wait for so long. */
-const LEASE_MS_MAX = 10_000;
+export const LEASE_MS_MAX = 10_000;
 const MAY_CHANGE: ReadonlySet<unknown> = new Set(["IN_PROGRESS", "BACKING_OFF", "GAP", "CONFLICT"]);
 
 /** Events of this process that wait for their turn, by stream. */
@@ -36,6 +36,9 @@ export class StreamWaiters {
     for (const over of this.#waiting.get(stream) ?? []) over.abort();
   }
 }
+
+type Ordered = Pick<WebhookSettings, "order">;
+type Sequenced = Pick<WebhookEvent, "sequence">;
 
 interface Turn {
   readonly webhook: WebhookSettings;
@@ -76,7 +79,7 @@ export async function beginInTurn(
  * Instants have gaps and mostly whole seconds. So in `newer` an event passes whatever comes before it, and of two with
  * one instant the one that arrives later counts as the later one: none of them is left out.
  */
-function orderingOf({ order }: WebhookSettings, { sequence }: WebhookEvent, nowUs: number): Ordering__Output | null {
+export function orderingOf({ order }: Ordered, { sequence }: Sequenced, nowUs: number): Ordering__Output | null {
   if (sequence === undefined) return null;
   const common = {
     sequence: String(sequence),
@@ -94,7 +97,7 @@ function orderingOf({ order }: WebhookSettings, { sequence }: WebhookEvent, nowU
  * Whether an event is refused though its instant is the last one that was taken: the clock of the sidecar that took the
  * other event is ahead, and it is this one's turn a little later.
  */
-export function isTie({ order }: WebhookSettings, { sequence }: WebhookEvent, result: BeginResult): boolean {
+export function isTie({ order }: Ordered, { sequence }: Sequenced, result: BeginResult): boolean {
   if (order === "next" || sequence === undefined || !("response" in result)) return false;
   const { outcome, expectedSequence = 0 } = result.response;
   return outcome === "STALE" && BigInt(String(expectedSequence)) === sequence + 1n;

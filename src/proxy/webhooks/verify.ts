@@ -1,5 +1,6 @@
 /** Whether a delivery is its sender's, and of now. Nothing is looked up or passed on before that is known. */
 import { createHmac, timingSafeEqual, verify } from "node:crypto";
+import { sha256 } from "../../base/sha256.ts";
 import type { EpochMs } from "../../base/units.ts";
 import type { WebhookSecret } from "../../config/webhook-secret.ts";
 import type { SigningSettings, WebhookSettings } from "../../config/webhooks.ts";
@@ -13,8 +14,15 @@ export type Distrust =
   /** `byMs`: how far the signed time lies from now. */
   | { readonly kind: "too_old" | "too_new"; readonly byMs: number };
 
-/** `id`: the event's, where a header holds one that is signed. */
-export type Verification = { readonly kind: "genuine"; readonly id: string | undefined } | Distrust;
+export interface Genuine {
+  readonly kind: "genuine";
+  /** The event's id, if it is in a signed header. */
+  readonly id: string | undefined;
+  /** The shared key that verified a signature with a timestamp. The inbox renews such a signature with it. */
+  readonly key?: Buffer;
+}
+
+export type Verification = Genuine | Distrust;
 
 /** A time as senders write it: whole seconds, and nothing that a lenient reader would leave out. */
 const SECONDS = /^[1-9]\d{0,11}$/;
@@ -37,22 +45,34 @@ export function verifyDelivery(
     return { kind: "malformed", header: "The signed timestamp", form };
   }
   const algorithm = isHmac ? webhook.hmac.algorithm : "sha256";
-  if (!isSigned(claim.signatures, webhook.secrets.flatMap(keysOf), algorithm)) return { kind: "wrong_signature" };
+  const matching = matchingSecrets(claim.signatures, webhook.secrets.flatMap(keysOf), algorithm);
+  if (matching.length === 0) return { kind: "wrong_signature" };
   const genuine = { kind: "genuine", id: claim.id } as const;
   if (claim.time === undefined) return genuine;
   const byMs = now - Number(claim.time) * (inMs ? 1 : 1000);
-  if (Math.abs(byMs) <= webhook.tolerance) return genuine;
+  const key = matching.find((secret) => secret.kind === "shared")?.key;
+  if (Math.abs(byMs) <= webhook.tolerance) return key === undefined ? genuine : { ...genuine, key };
   return { kind: byMs > 0 ? "too_old" : "too_new", byMs: Math.abs(byMs) };
 }
 
-function keysOf(secret: WebhookSecret): readonly WebhookSecret[] {
+/** Identifies a shared key in a stored event. */
+export function secretIdOf(key: Buffer): string {
+  return sha256(key).toString("base64url", 0, 6);
+}
+
+/** The keys that a sender may have derived from a secret. */
+export function keysOf(secret: WebhookSecret): readonly WebhookSecret[] {
   return secret.kind === "shared" && secret.textKey ? [secret, { kind: "shared", key: secret.textKey }] : [secret];
 }
 
 /** Compares every signature with every secret, also after one fits: the time it takes tells nothing. */
-function isSigned(signatures: readonly Signature[], secrets: readonly WebhookSecret[], algorithm: string): boolean {
-  let fitting = 0;
-  for (const secret of secrets) {
+function matchingSecrets(
+  signatures: readonly Signature[],
+  secrets: readonly WebhookSecret[],
+  algorithm: string,
+): WebhookSecret[] {
+  return secrets.filter((secret) => {
+    let fitting = 0;
     // Signatures are mostly about the same content, which may be long.
     const macs = new Map<Signature["content"], Buffer>();
     for (const { bytes, content } of signatures.filter(({ by }) => by === secret.kind)) {
@@ -63,8 +83,8 @@ function isSigned(signatures: readonly Signature[], secrets: readonly WebhookSec
         fitting += bytes.length === expected.length && timingSafeEqual(bytes, expected) ? 1 : 0;
       }
     }
-  }
-  return fitting > 0;
+    return fitting > 0;
+  });
 }
 
 function macOf(content: Signature["content"], key: Buffer, algorithm: string): Buffer {

@@ -43,7 +43,8 @@ export function openWebhooks(deps: ServiceDeps, upstream: Upstream): Webhooks {
       const place = findWebhook(request);
       if (place === undefined) return false;
       const { kind, webhook } = place;
-      if (kind === "webhook") upstream.hold(takeDelivery(intake, { request, response, webhook }));
+      const source = webhook.targets.length > 0 ? deps.inbox.source(webhook.path) : undefined;
+      if (kind === "webhook") upstream.hold(takeDelivery(intake, { request, response, webhook, source }));
       else {
         const detail = `This path accepts only verified webhooks: send them to ${webhook.path}.`;
         sendProblem(response, { name: "webhook_elsewhere", detail });

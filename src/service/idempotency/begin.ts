@@ -33,6 +33,13 @@ const LAPSE_POLICY = { TAKE_OVER: "take_over", HOLD: "hold" } as const;
 
 type BeginStore = Pick<ServiceDeps["store"], "begin">;
 
+/** For Begins that the sidecar makes itself. */
+interface OwnBegin {
+  readonly store: BeginStore;
+  /** The inbox's dispatcher asks whenever an entry is due. That is no duplicate, and must never run unguarded. */
+  readonly isQueued: boolean;
+}
+
 /** A Begin whose fields are within their bounds and whose defaults are filled in. */
 interface PreparedBegin {
   readonly at: RecordAddress;
@@ -45,9 +52,15 @@ export async function begin(
   deps: ServiceDeps,
   request: BeginRequest__Output,
   caller: Caller,
-  store: BeginStore = deps.store,
+  own?: OwnBegin,
 ): Promise<BeginResponse> {
   const prepared = prepareBegin(deps, request, caller.traceparent, deps.settings.wait_max);
+  const store = own?.store ?? deps.store;
+  if (own?.isQueued) {
+    const outcome = await store.begin(prepared.at, prepared.command, { isRepeat: true });
+    if (outcome.kind === "started") observeBegin(deps, prepared.at, outcome);
+    return responseOf(deps, outcome);
+  }
   const progress = { answered: false };
   try {
     return answered(deps, prepared.at, await beginOrWait({ store, waiting: deps.waiting }, prepared, caller, progress));
@@ -186,6 +199,10 @@ const OUTCOME = {
 /** Counts, traces and words what the store decided. */
 function answered(deps: ServiceDeps, at: RecordAddress, outcome: BeginOutcome): BeginResponse {
   observeBegin(deps, at, outcome);
+  return responseOf(deps, outcome);
+}
+
+function responseOf(deps: ServiceDeps, outcome: BeginOutcome): BeginResponse {
   const retryAfterMs = retryAfter(deps, outcome);
   if ("streamEpoch" in outcome) {
     const { kind, expectedSequence, streamEpoch } = outcome;

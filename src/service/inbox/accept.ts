@@ -4,14 +4,14 @@ import { showSize } from "../../config/values.ts";
 import { locationOf } from "../../domain/address.ts";
 import type { EventDetails, NewEvent } from "../../domain/inbox/event.ts";
 import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
-import type { AddOutcome, Full, InboxAccess } from "../../store/inbox-port.ts";
+import type { AddOutcome, Full } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import type { SourceSettings } from "./hub.ts";
 
 /** How long a sender should wait after a full backlog, ms. */
 export const FULL_RETRY_MS = 30_000;
 
-type Deps = Pick<ServiceDeps, "inbox" | "inboxCounters"> & { readonly store: { readonly inbox: InboxAccess } };
+type Deps = Pick<ServiceDeps, "inbox" | "inboxCounters" | "store">;
 
 export interface IncomingEvent extends Pick<NewEvent, "digest" | "request" | "body"> {
   /** `stream` may have any length; undefined means unordered. */

@@ -15,7 +15,7 @@ import type { SpanAttributes } from "../spans.ts";
 import type { Span, SpanStart, Tracer } from "../tracing.ts";
 import type { Sampler } from "./sampler.ts";
 
-const KINDS = { client: SpanKind.CLIENT, internal: SpanKind.INTERNAL } as const;
+const KINDS = { server: SpanKind.SERVER, client: SpanKind.CLIENT, internal: SpanKind.INTERNAL } as const;
 
 interface TracerOptions {
   readonly samples: Sampler;
@@ -27,10 +27,10 @@ interface TracerOptions {
 export function otlpTracer(tracer: OtelTracer, { samples, propagated }: TracerOptions): Tracer {
   return {
     samples: (traceparent) => samples(propagated ? traceparent : ""),
-    start: ({ name, traceparent, tracestate, attributes }: SpanStart) => {
+    start: ({ name, kind = "server", traceparent, tracestate, attributes }: SpanStart) => {
       const parent = propagated ? toSpanContext(traceparent, tracestate) : undefined;
       const context = parent === undefined ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, parent);
-      const started = tracer.startSpan(name, { kind: SpanKind.SERVER, attributes: toAttributes(attributes) }, context);
+      const started = tracer.startSpan(name, { kind: KINDS[kind], attributes: toAttributes(attributes) }, context);
       return new OtlpSpan(tracer, started, context);
     },
   };

@@ -1,6 +1,5 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
-import { Readable } from "node:stream";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { send } from "../../../src/proxy/http/send.ts";
 import { Upstream } from "../../../src/proxy/http/upstream.ts";
@@ -18,7 +17,7 @@ async function open(handler: Parameters<typeof openService>[0]): Promise<Upstrea
   return upstream;
 }
 
-describe("sending a stored request", () => {
+describe("sending a buffered request", () => {
   it("closes the connection when the signal aborts, and reports the request as sent", async () => {
     const received = Promise.withResolvers<ServerResponse>();
     const upstream = await open((_, response) => received.resolve(response));
@@ -28,12 +27,6 @@ describe("sending a stored request", () => {
     abort.abort();
     expect(await sending).toMatchObject({ sent: true, error: { name: "AbortError" } });
     await closed;
-  });
-
-  it("streams a body", async () => {
-    const upstream = await open(({ body }, response) => response.end(body));
-    const response = await send(upstream, HEAD, { body: Readable.from(["a", "b"]), answerMax: 10 });
-    expect(response).toMatchObject({ status: 200, body: Buffer.from("ab") });
   });
 
   it("reports a request as not sent if it is invalid or already aborted", async () => {

@@ -1,18 +1,17 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Upstream } from "../../../src/proxy/http/upstream.ts";
 import { deliver } from "../../../src/proxy/webhooks/deliver.ts";
 import { beginAttempt } from "../../../src/service/attempt.ts";
-import { address, forgetCommand, HOUR, SECOND } from "../../support/commands.ts";
+import { address, HOUR, SECOND } from "../../support/commands.ts";
 import { openReference } from "../../support/reference-store.ts";
 import { caller, serviceOver } from "../../support/service.ts";
 
 /** Starts a delivery without an incoming request, and returns when the upstream has received it. */
-async function startDelivery(body: Buffer | Readable, timeoutMs = HOUR) {
+async function startDelivery(body: Buffer, timeoutMs = HOUR) {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   onTestFinished(() => server.close().closeAllConnections());
@@ -22,14 +21,14 @@ async function startDelivery(body: Buffer | Readable, timeoutMs = HOUR) {
   const begun = await beginAttempt(serviceOver(store), wanted, caller());
   if ("error" in begun || begun.attempt === undefined) throw new Error("the attempt did not start");
   const { attempt } = begun;
-  const options = { attempt, digest: "00", rememberMs: HOUR, timeoutMs, signal: attempt.signal };
+  const options = { attempt, digest: "00", rememberMs: HOUR, timeoutMs };
   const delivered = deliver(upstream, { method: "PUT", path: "/in?a=1", headers: ["X-Kept", "yes"], body }, options);
   const [request, response] = (await once(server, "request")) as [IncomingMessage, ServerResponse];
   return { store, at, delivered, request, response };
 }
 
-it("sends a streamed body and records the success", async () => {
-  const { store, at, delivered, request, response } = await startDelivery(Readable.from(["one ", "two"]));
+it("sends the request and records the success", async () => {
+  const { store, at, delivered, request, response } = await startDelivery(Buffer.from("one two"));
   expect([request.method, request.url, await text(request)]).toEqual(["PUT", "/in?a=1", "one two"]);
   expect(request.headers).toMatchObject({ "x-kept": "yes", "onceward-attempt": "1" });
   response.end();
@@ -45,10 +44,4 @@ it("closes the connection at the timeout and lets the event be retried", async (
   await once(response, "close");
   expect(await delivered).toBeUndefined();
   expect(store.recordAt(at)).toMatchObject({ state: "retryable", lastError: "the upstream timed out" });
-});
-
-it("closes the connection when the attempt's signal reports a lost lease", async () => {
-  const { store, at, delivered, response } = await startDelivery(Buffer.from("{}"));
-  await Promise.all([once(response, "close"), store.forget(at, forgetCommand())]);
-  expect(await delivered).toBeUndefined();
 });

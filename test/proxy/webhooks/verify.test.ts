@@ -128,7 +128,10 @@ describe("the id of Standard Webhooks", () => {
     const { headers, body } = sendAs("standard", { body: BODY, id: "msg_1", at: AT });
     const old = Object.entries(headers).map(([name, value]) => [name.replace("webhook-", "svix-"), value]);
     const sent = { headers: { ...Object.fromEntries(old), "webhook-id": "msg_2" }, body };
-    expect(verifyDelivery(hookOf("standard"), sent, epochMs(AT * 1000))).toEqual({ kind: "genuine", id: "msg_1" });
+    expect(verifyDelivery(hookOf("standard"), sent, epochMs(AT * 1000))).toMatchObject({
+      kind: "genuine",
+      id: "msg_1",
+    });
   });
 });
 

@@ -1,0 +1,200 @@
+/** One delivery of one claimed entry: Begin, the HTTP request, Complete. The record decides what happens. */
+import { OncewardError } from "../../base/errors.ts";
+import { type Entry, runOf } from "../../domain/inbox/entry.ts";
+import type { EventHead } from "../../domain/inbox/event.ts";
+import { recordPlaces } from "../../domain/inbox/records.ts";
+import { isHealthyStatus, retryDelay } from "../../domain/inbox/retry.ts";
+import { INTERNAL } from "../../service/access/identity.ts";
+import type { BeginResult, GuardedAttempt } from "../../service/attempt.ts";
+import type { Caller } from "../../service/caller.ts";
+import type { DeliveryResult } from "../../telemetry/inbox-metrics.ts";
+import { SPANS } from "../../telemetry/spans.ts";
+import type { Span } from "../../telemetry/tracing.ts";
+import { ATTEMPT_HEADER, REPLAY_HEADER, TOKEN_HEADER } from "../http/headers.ts";
+import { recordSuccess, wasTaken } from "../webhooks/deliver.ts";
+import { beginForSubscription } from "../webhooks/subscription.ts";
+import { isTie, LEASE_MS_MAX, orderingOf } from "../webhooks/turn.ts";
+import type { TargetResponse } from "./endpoint.ts";
+import { buildRequest, type DispatchContext, type Route } from "./request.ts";
+
+/** The delay of an entry whose Begin names none, ms. */
+const RETRY_MS = 1000;
+
+export interface DeliveryOutcome {
+  /** What becomes of the entry. A number is the delay until it is due again, ms. */
+  readonly next: "done" | "parked" | "dead" | number;
+  /** Undefined if nothing happened that is worth counting, such as finding another attempt in progress. */
+  readonly result?: DeliveryResult;
+  /** Undefined if the delivery says nothing about the target's health. */
+  readonly isHealthy?: boolean | undefined;
+  /** Why the delivery failed. */
+  readonly reason?: string;
+}
+
+export class Delivery {
+  readonly #context: DispatchContext;
+  readonly #route: Route;
+  readonly #head: EventHead;
+  readonly #run: string;
+  #span: Span | undefined;
+  #abortRequest: ((reason: string) => void) | undefined;
+  #isAborted = false;
+
+  constructor(context: DispatchContext, route: Route, entry: Entry, head: EventHead) {
+    this.#context = context;
+    this.#route = route;
+    this.#head = head;
+    this.#run = runOf(entry);
+  }
+
+  /** Never rejects. */
+  async run(): Promise<DeliveryOutcome> {
+    this.#span = this.#startSpan();
+    let outcome: DeliveryOutcome;
+    try {
+      outcome = await this.#begin();
+    } catch (error) {
+      this.#context.deps.logger.error({ ...this.#logFields(), err: error }, "failed to deliver an event");
+      outcome = { next: RETRY_MS };
+    }
+    this.#span?.set({ "onceward.outcome": outcome.result ?? "postponed" });
+    this.#span?.end(outcome.reason === undefined ? undefined : outcome.result);
+    return outcome;
+  }
+
+  /** Ends the request if it is in flight, and prevents it otherwise. */
+  abort(reason: string): void {
+    this.#isAborted = true;
+    this.#abortRequest?.(reason);
+  }
+
+  async #begin(): Promise<DeliveryOutcome> {
+    const { deps } = this.#context;
+    const { queue, target } = this.#route;
+    const { details, position } = this.#head;
+    const order = details.order ?? "newer";
+    const event = { sequence: details.order === undefined || this.#run !== "" ? undefined : position.sequence };
+    const ordering = orderingOf({ order }, event, deps.clock.nowUs());
+    if (ordering !== null && target.unknown_streams === "adopt") ordering.onUnknownStream = "ADOPT";
+    const places = recordPlaces(queue, details, this.#run);
+    const queued = { maxAttempts: target.max_attempts };
+    const request = { event: places, order, ordering, waitMs: 0, leaseMs: LEASE_MS_MAX, queued };
+    const begun = await beginForSubscription(deps, request, this.#caller());
+    if ("error" in begun) return { next: Math.max(RETRY_MS, begun.error.retryAfterMs ?? 0) };
+    if (begun.attempt === undefined) return this.#withoutAttempt(begun, isTie({ order }, event, begun));
+    // Redrive resets the count, but the target must still be told that it may have seen the event.
+    const number = Math.max(begun.attempt.number, begun.response.record?.lastError ? 2 : 1);
+    return this.#attempt(begun.attempt, number);
+  }
+
+  #withoutAttempt({ response }: Extract<BeginResult, { response: unknown }>, tied: boolean): DeliveryOutcome {
+    const { logger } = this.#context.deps;
+    const { outcome, record, retryAfterMs = 0 } = response;
+    if (outcome === "REPLAY") return { next: "done", result: "skipped" };
+    if (outcome === "GAP") return { next: "parked", result: "parked" };
+    if (outcome === "STALE" && !tied) {
+      logger.info(this.#logFields(), "dropped a stale event: its stream has moved past it");
+      return { next: "done", result: "stale" };
+    }
+    if (outcome === "UNRESOLVED") {
+      const fields = { ...this.#logFields(), attempts: record?.attempts, cause: record?.lastError };
+      logger.warn(fields, "an event became a dead letter; run onceward inbox redrive or discard");
+      return { next: "dead", result: "dead" };
+    }
+    return { next: Number(retryAfterMs) || RETRY_MS };
+  }
+
+  async #attempt(attempt: GuardedAttempt, number: number): Promise<DeliveryOutcome> {
+    const own = [TOKEN_HEADER, attempt.token ?? "", ATTEMPT_HEADER, String(number)];
+    if (this.#run !== "") own.push(REPLAY_HEADER, this.#run);
+    if (this.#span !== undefined) own.push("traceparent", this.#span.traceparent);
+    this.#span?.set({ "onceward.attempt": number });
+    attempt.signal.onabort = () => this.abort("the lease was lost");
+    let request: Awaited<ReturnType<typeof buildRequest>>;
+    try {
+      request = await buildRequest(this.#context, this.#route, this.#head, own);
+    } catch (error) {
+      if (error instanceof OncewardError && error.code === "STORE_DAMAGED") {
+        this.#context.deps.logger.error({ ...this.#logFields(), err: error }, "did not send a corrupt payload");
+        return { ...(await this.#fail(attempt, error.message)), result: "corrupt" };
+      }
+      await attempt.release();
+      if (error instanceof OncewardError) return { next: RETRY_MS };
+      throw error;
+    }
+    if (this.#isAborted) {
+      await attempt.release();
+      return { next: 0 };
+    }
+    const response = await this.#route.endpoint.send(request, (abort) => {
+      this.#abortRequest = abort;
+    });
+    return this.#record(attempt, response);
+  }
+
+  async #record(attempt: GuardedAttempt, response: TargetResponse): Promise<DeliveryOutcome> {
+    const { source, target } = this.#route;
+    if (response.kind !== "status") {
+      const isHealthy = response.kind === "aborted" ? undefined : false;
+      if (response.kind !== "unreachable") {
+        return { ...(await this.#fail(attempt, `no response from the target: ${response.reason}`)), isHealthy };
+      }
+      await attempt.release();
+      const next = Math.ceil(this.#context.deps.random() * target.backoff_base);
+      return { next, result: "unreachable", isHealthy, reason: `cannot connect to the target: ${response.reason}` };
+    }
+    const { status, retryAfter } = response;
+    this.#span?.set({ "http.response.status_code": status });
+    if (!wasTaken(response)) {
+      const failed = await this.#fail(attempt, `the target returned ${status}`, retryAfter);
+      return { ...failed, isHealthy: isHealthyStatus(status) };
+    }
+    const isStored = await recordSuccess(attempt, status, { digest: this.#head.digest, rememberMs: source.remember });
+    // Without a finished record the stream would stay blocked, so the next Begin has to decide.
+    return { next: isStored ? "done" : RETRY_MS, result: "delivered", isHealthy: true };
+  }
+
+  async #fail(attempt: GuardedAttempt, reason: string, retryAfter?: string): Promise<DeliveryOutcome> {
+    const { clock, random } = this.#context.deps;
+    const failed = { number: attempt.number, retryAfter, now: clock.now(), jitter: random() };
+    const next = retryDelay(this.#route.target, failed);
+    await attempt.letRetry(reason, next);
+    return { next, result: "failed", reason };
+  }
+
+  /** A delivery starts a trace of its own, because it can happen days after the event was accepted. */
+  #startSpan(): Span | undefined {
+    const { tracing } = this.#context.deps;
+    if (!tracing.samples("")) return undefined;
+    const { namespace, source, target } = this.#route.queue;
+    const attributes = {
+      "onceward.namespace": namespace,
+      "onceward.inbox.source": source,
+      "onceward.inbox.target": target,
+    };
+    const span = tracing.start({ name: SPANS.deliver, kind: "client", traceparent: "", tracestate: "", attributes });
+    span?.link(this.#head.details.traceparent ?? "", { "onceward.link.type": "accept" });
+    return span;
+  }
+
+  #caller(): Caller {
+    const { stopping } = this.#context.deps;
+    const traceparent = this.#span?.traceparent ?? "";
+    return {
+      timeLeft: () => Number.POSITIVE_INFINITY,
+      signal: () => stopping,
+      traceparent,
+      tracestate: () => "",
+      identity: INTERNAL,
+    };
+  }
+
+  #logFields(): Readonly<Record<string, string>> {
+    return logFieldsOf(this.#route, this.#head);
+  }
+}
+
+/** A topic's key is the caller's own and is never logged. A webhook's id lets the operator find it at the sender. */
+export function logFieldsOf({ queue, source }: Route, { position, details }: EventHead): Record<string, string> {
+  return { ...queue, event: position.eventId, ...(source.webhook && { id: details.key }) };
+}

@@ -1,0 +1,92 @@
+/** Delivers the stored events of the configured sources: one worker per target, and the upkeep of each namespace. */
+import { isDeepStrictEqual } from "node:util";
+import { UPSTREAM } from "../../base/limits.ts";
+import { within } from "../../base/wait.ts";
+import type { TargetSettings } from "../../config/inbox.ts";
+import type { InboxSource } from "../../domain/inbox/entry.ts";
+import type { ServiceDeps } from "../../service/context.ts";
+import type { SourceSettings } from "../../service/inbox/hub.ts";
+import type { InboxStore } from "../../store/inbox-port.ts";
+import { throttledWarnings } from "../../telemetry/throttled-warnings.ts";
+import { WORK_MS_MAX } from "../http/upstream.ts";
+import { SecretFiles } from "../webhooks/secrets.ts";
+import { Endpoint } from "./endpoint.ts";
+import { type DispatchContext, type Route, routeOf } from "./request.ts";
+import { keepUp } from "./upkeep.ts";
+import { TargetWorker } from "./worker.ts";
+
+/** How long a stopping sidecar waits for the results of aborted requests to be stored, ms. */
+const RECORDING_MS_MAX = 1000;
+
+interface Target {
+  readonly settings: TargetSettings;
+  readonly endpoint: Endpoint;
+  readonly worker: TargetWorker;
+}
+
+export class Dispatcher {
+  readonly #context: DispatchContext;
+  /** A target that was removed from the settings stays, without queues, so that its deliveries can end. */
+  readonly #targets = new Map<string, Target>();
+  #upkeep = { stop: new AbortController(), ended: Promise.resolve<unknown>(undefined) };
+
+  constructor(deps: ServiceDeps, inbox: InboxStore) {
+    const { logger } = deps;
+    this.#context = { deps, inbox, secrets: new SecretFiles(logger), warn: throttledWarnings(logger) };
+  }
+
+  /** Sets the sources to deliver from. A synchronous path among them drains its `upstream` queue. */
+  configure(sources: readonly SourceSettings[]): void {
+    const { inbox: hub, inboxCounters } = this.#context.deps;
+    const targetsOf = ({ targets }: SourceSettings) => (targets.length > 0 ? targets : [UPSTREAM]);
+    inboxCounters.retain(new Map(sources.map((source) => [source.source, targetsOf(source)])));
+    const routes = sources.flatMap((source) =>
+      targetsOf(source).flatMap((name): Route[] => {
+        const settings = hub.target(name);
+        return settings === undefined ? [] : [routeOf(source, settings, this.#endpointFor(settings))];
+      }),
+    );
+    for (const [name, { worker }] of this.#targets)
+      worker.configure(routes.filter(({ queue }) => queue.target === name));
+    const [previous, stop] = [this.#upkeep, new AbortController()];
+    previous.stop.abort();
+    const loops = [...Map.groupBy(routes, ({ queue }) => queue.namespace)].map(([namespace, own]) =>
+      keepUp(this.#context, namespace, own, stop.signal),
+    );
+    this.#upkeep = { stop, ended: Promise.all([previous.ended, ...loops]) };
+  }
+
+  nudge({ source }: InboxSource): void {
+    for (const { worker } of this.#targets.values()) worker.nudge(source);
+  }
+
+  isBreakerOpen(target: string): boolean {
+    return this.#targets.get(target)?.worker.breaker.isOpen ?? false;
+  }
+
+  /** Stops claiming. Requests in flight get the same time as the guard's, and are then aborted and retried later. */
+  async stop(drainMs: number): Promise<void> {
+    const targets = [...this.#targets.values()];
+    this.#upkeep.stop.abort();
+    for (const { worker } of targets) worker.configure([]);
+    const ended = Promise.all([this.#upkeep.ended, ...targets.map(({ worker }) => worker.idle())]);
+    await within(ended, Math.max(drainMs, WORK_MS_MAX));
+    for (const { worker } of targets) worker.abort("the sidecar stopped");
+    await within(ended, RECORDING_MS_MAX);
+    for (const { worker, endpoint } of targets) {
+      worker.close();
+      endpoint.close();
+    }
+  }
+
+  /** A replaced endpoint is not closed: its requests end normally, and its idle connections time out. */
+  #endpointFor(settings: TargetSettings): Endpoint {
+    const known = this.#targets.get(settings.name);
+    if (known !== undefined && isDeepStrictEqual(known.settings, settings)) return known.endpoint;
+    const endpoint = new Endpoint(settings, this.#context.deps.settings.http_upstream);
+    // New settings are often the fix for a failing target, so they get a fresh start.
+    known?.worker.breaker.close();
+    this.#targets.set(settings.name, { settings, endpoint, worker: known?.worker ?? new TargetWorker(this.#context) });
+    return endpoint;
+  }
+}

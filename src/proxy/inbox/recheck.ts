@@ -1,0 +1,78 @@
+/**
+ * Wakes parked and dead entries whose stream or record was changed from outside, such as by `resolve`, `forget` or
+ * `sequence skip`, and discards dead letters whose records are about to expire.
+ */
+import { durationMs } from "../../base/units.ts";
+import { type Entry, runOf } from "../../domain/inbox/entry.ts";
+import type { EventHead } from "../../domain/inbox/event.ts";
+import { isLive, type RecordAsOf } from "../../domain/record.ts";
+import { policies, retentionOf } from "../../service/context.ts";
+import { findRecord } from "../../service/inbox/find-record.ts";
+import type { EntryResult } from "../../store/inbox-port.ts";
+import { logFieldsOf } from "./delivery.ts";
+import type { DispatchContext, Route } from "./request.ts";
+
+const PAGE_SIZE = 100;
+/** How long before its record expires a dead letter is discarded, ms. */
+const EXPIRY_MARGIN_MS = 3_600_000;
+
+interface Checked {
+  readonly route: Route;
+  readonly entry: Entry;
+  readonly head: EventHead;
+}
+
+type Verdict = Promise<"wake" | "done" | undefined>;
+
+/** Checks one page of a queue's parked or dead entries. Returns the next cursor, which is empty after the last page. */
+export async function recheck(
+  context: DispatchContext,
+  route: Route,
+  set: "parked" | "dead",
+  cursor: string,
+): Promise<string> {
+  const { inbox, deps } = context;
+  const page = await inbox.list(route.queue, set, { limit: PAGE_SIZE, cursor });
+  const check = set === "parked" ? checkParked : checkDead;
+  // One unavailable shard must not stop the entries whose records are on the others.
+  const settled = await Promise.allSettled(
+    page.items.map(async ({ entry, head }): Promise<EntryResult[]> => {
+      const kind = head && (await check(context, { route, entry, head }));
+      return kind === undefined ? [] : [{ kind, entry }];
+    }),
+  );
+  const results = settled.flatMap((one) => (one.status === "fulfilled" ? one.value : []));
+  if (results.length > 0) {
+    await inbox.step(route.queue, { results, count: 0 });
+    deps.inbox.nudge(route.queue);
+  }
+  return page.next;
+}
+
+async function checkParked({ deps: { store } }: DispatchContext, { route, entry, head }: Checked): Verdict {
+  const { address, outcome } = await findRecord(store, route.queue, head.details, runOf(entry));
+  if (outcome.kind === "found" && outcome.record.state !== "retryable") return "wake";
+  const stream = await store.sequences.read(address);
+  if (stream === undefined && route.target.unknown_streams === "adopt") return "wake";
+  return head.position.sequence <= (stream?.last ?? 0n) + 1n ? "wake" : undefined;
+}
+
+async function checkDead({ deps }: DispatchContext, { route, entry, head }: Checked): Verdict {
+  const { address, outcome } = await findRecord(deps.store, route.queue, head.details, runOf(entry));
+  if (outcome.kind !== "found" || !needsOperator(outcome)) return "wake";
+  const { record, now } = outcome;
+  const retention = retentionOf(policies(deps, address), durationMs(route.source.remember));
+  if (record.expiresAt - now > Math.min(EXPIRY_MARGIN_MS, retention.unfinished / 2)) return undefined;
+  const command = { resolution: "failed", result: undefined, token: record.token, retention } as const;
+  if ((await deps.store.resolve(address, command)).kind !== "resolved") return undefined;
+  deps.inboxCounters.source(route.queue.source).queue(route.queue.target).deliveries.expired++;
+  const fields = { ...logFieldsOf(route, head), cause: record.lastError };
+  deps.logger.error(fields, "discarded a dead letter because its record was about to expire (unfinished_retention)");
+  return "done";
+}
+
+/** True if a Begin would return UNRESOLVED. */
+function needsOperator({ record, now }: RecordAsOf): boolean {
+  if (record.state === "in_progress") return record.lapsePolicy === "hold" && !isLive(record, now);
+  return record.state === "dead_lettered";
+}

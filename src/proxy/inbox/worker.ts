@@ -1,0 +1,233 @@
+/** Claims the due entries of one target's queues and delivers them, within its concurrency and circuit breaker. */
+import { monotonicMs } from "../../base/clock.ts";
+import { runAfter } from "../../base/wait.ts";
+import { Breaker } from "../../domain/inbox/breaker.ts";
+import { type Entry, eventIdIn, runOf } from "../../domain/inbox/entry.ts";
+import type { Claim, EntryResult, StepOutcome } from "../../store/inbox-port.ts";
+import type { QueueMetrics } from "../../telemetry/inbox-counters.ts";
+import { Delivery, type DeliveryOutcome } from "./delivery.ts";
+import type { DispatchContext, Route } from "./request.ts";
+
+/** How often an idle queue is polled for entries that other sidecars added, ms. */
+const POLL_MS = 250;
+/** How long results are collected while other requests are in flight, ms. Batches halve the cost of a delivery. */
+const COLLECT_MS = 5;
+
+interface QueueState {
+  route: Route;
+  metrics: QueueMetrics;
+  /** False once the queue is removed from the settings. It stays until its results are stored. */
+  isConfigured: boolean;
+  /** When the queue may have due entries. Times are on the monotonic clock, ms. */
+  dueAt: number;
+  /** After a store error, no step starts before this time. */
+  pausedUntil: number;
+  isStepping: boolean;
+  results: EntryResult[];
+  /** `claim` is the latest claim of an entry whose delivery is running. */
+  readonly running: Map<Entry, { readonly delivery: Delivery; claim: number }>;
+}
+
+export class TargetWorker {
+  readonly breaker = new Breaker();
+  readonly #context: DispatchContext;
+  /** In round-robin order: a queue that has claimed moves to the end. */
+  #queues: QueueState[] = [];
+  #running = 0;
+  /** Places that steps in flight may fill. */
+  #reserved = 0;
+  #isProbing = false;
+  #timer: { readonly at: number; readonly cancel: () => void } | undefined;
+  #onIdle: (() => void) | undefined;
+
+  constructor(context: DispatchContext) {
+    this.#context = context;
+  }
+
+  /** Sets the queues to claim from. Deliveries in flight continue with their previous settings. */
+  configure(routes: readonly Route[]): void {
+    for (const state of this.#queues) state.isConfigured = false;
+    for (const route of routes) {
+      const { namespace, source, target } = route.queue;
+      const metrics = this.#context.deps.inboxCounters.source(source).queue(target);
+      metrics.isBreakerOpen = this.breaker.isOpen;
+      const current = { route, metrics, isConfigured: true, dueAt: 0 };
+      const known = this.#queues.find(
+        ({ route: { queue } }) => queue.source === source && queue.namespace === namespace,
+      );
+      if (known !== undefined) Object.assign(known, current);
+      else this.#queues.push({ ...current, pausedUntil: 0, isStepping: false, results: [], running: new Map() });
+    }
+    this.#pumpSoon();
+  }
+
+  nudge(source: string): void {
+    const state = this.#queues.find(({ route, isConfigured }) => isConfigured && route.queue.source === source);
+    if (state === undefined) return;
+    state.dueAt = 0;
+    this.#pumpSoon();
+  }
+
+  /** Resolves when no delivery is running and all results are stored. Only one caller may wait. */
+  idle(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onIdle = resolve;
+      this.#pumpAfter(0);
+    });
+  }
+
+  /** Aborts the requests in flight. Their results are still stored. */
+  abort(reason: string): void {
+    for (const { running } of this.#queues) for (const { delivery } of running.values()) delivery.abort(reason);
+  }
+
+  /** Stops for good. Claims whose results are not stored expire. */
+  close(): void {
+    this.#queues = [];
+    this.#timer?.cancel();
+  }
+
+  #pumpSoon(): void {
+    this.#pumpAfter(this.#running > 0 ? COLLECT_MS : 0);
+  }
+
+  #pumpAfter(ms: number): void {
+    const at = monotonicMs() + ms;
+    if (this.#timer !== undefined && this.#timer.at <= at) return;
+    this.#timer?.cancel();
+    const pump = () => {
+      this.#timer = undefined;
+      this.#pump();
+    };
+    if (ms > 0) this.#timer = { at, cancel: runAfter(ms, pump) };
+    else {
+      const immediate = setImmediate(pump);
+      this.#timer = { at, cancel: () => clearImmediate(immediate) };
+    }
+  }
+
+  /** Starts a step for each queue that has results or may have due entries, and sets the timer for the others. */
+  #pump(): void {
+    const now = monotonicMs();
+    this.#queues = this.#queues.filter((state) => state.isConfigured || isBusy(state));
+    if (this.#onIdle !== undefined && !this.#queues.some(isBusy)) this.#onIdle();
+    const ready = this.#queues.filter((state) => !state.isStepping && state.pausedUntil <= now);
+    let due = ready.filter((state) => this.#claimAt(state) <= now).length;
+    for (const state of ready) {
+      const count = this.#claimAt(state) <= now ? Math.ceil(this.#free(state) / Math.max(1, due--)) : 0;
+      if (count > 0 || state.results.length > 0) void this.#step(state, count);
+    }
+    const next = Math.min(
+      ...this.#queues.map((state) => {
+        if (state.isStepping) return Number.POSITIVE_INFINITY;
+        return Math.max(state.pausedUntil, state.results.length > 0 ? 0 : this.#claimAt(state));
+      }),
+    );
+    if (next < Number.POSITIVE_INFINITY) this.#pumpAfter(Math.max(1, next - now));
+  }
+
+  /** When the queue may claim next; Infinity if a delivery or step has to end first. */
+  #claimAt(state: QueueState): number {
+    const mayClaim = state.isConfigured && !this.#context.deps.stopping.aborted && this.#free(state) > 0;
+    return mayClaim ? Math.max(state.dueAt, this.breaker.probeAt ?? 0) : Number.POSITIVE_INFINITY;
+  }
+
+  #free({ route }: QueueState): number {
+    const free = route.target.concurrency - this.#running - this.#reserved;
+    return this.breaker.isOpen ? Math.min(free, this.#isProbing ? 0 : 1) : free;
+  }
+
+  async #step(state: QueueState, count: number): Promise<void> {
+    const { route, results } = state;
+    const probe = count > 0 && this.breaker.isOpen;
+    state.results = [];
+    state.isStepping = true;
+    this.#reserved += count;
+    this.#isProbing ||= probe;
+    if (count > 0) {
+      // A nudge during the step resets this, so it is not lost.
+      state.dueAt = Number.POSITIVE_INFINITY;
+      if (this.#queues.length > 1) this.#queues = [...this.#queues.filter((other) => other !== state), state];
+    }
+    let hasStarted = false;
+    try {
+      const ratePerSecond = route.target.rate || undefined;
+      const outcome = await this.#context.inbox.step(route.queue, { results, count, probe, ratePerSecond });
+      for (const claim of outcome.claims) hasStarted = this.#start(state, claim, probe) || hasStarted;
+      if (count > 0) state.dueAt = Math.min(state.dueAt, nextDueAt(outcome, count));
+    } catch (error) {
+      state.results.unshift(...results);
+      state.dueAt = 0;
+      state.pausedUntil = monotonicMs() + POLL_MS;
+      this.#context.warn("step", { ...route.queue, err: error }, "cannot read the inbox; deliveries are paused");
+    }
+    if (probe && !hasStarted) this.#isProbing = false;
+    state.isStepping = false;
+    this.#reserved -= count;
+    this.#pumpSoon();
+  }
+
+  /** Returns whether a delivery was started. */
+  #start(state: QueueState, { entry, claim, head }: Claim, isProbe: boolean): boolean {
+    const { route, metrics } = state;
+    const { logger, stopping, clock } = this.#context.deps;
+    const running = state.running.get(entry);
+    if (running !== undefined) running.claim = claim;
+    else if (!state.isConfigured || stopping.aborted) state.results.push({ kind: "later", entry, claim, delayMs: 0 });
+    else if (head === undefined) {
+      logger.error({ ...route.queue, event: eventIdIn(entry) }, "a stored event is corrupt and became a dead letter");
+      metrics.deliveries.dead++;
+      state.results.push({ kind: "dead", entry, claim });
+    } else {
+      const started = { delivery: new Delivery(this.#context, route, entry, head), claim };
+      state.running.set(entry, started);
+      this.#running++;
+      void started.delivery.run().then((outcome) => {
+        state.running.delete(entry);
+        this.#running--;
+        if (isProbe) this.#isProbing = false;
+        if (outcome.result !== undefined) metrics.deliveries[outcome.result]++;
+        if (outcome.result === "delivered" && runOf(entry) === "") {
+          metrics.delay.observe(Math.max(0, clock.now() - head.acceptedAt));
+        }
+        this.#observe(state.route, entry, outcome, isProbe);
+        state.results.push(resultOf(entry, outcome, { first: claim, latest: started.claim }));
+        state.dueAt = 0;
+        this.#pumpSoon();
+      });
+      return true;
+    }
+    return false;
+  }
+
+  #observe({ queue, target }: Route, entry: Entry, { isHealthy, reason }: DeliveryOutcome, isProbe: boolean): void {
+    const { deps, warn } = this.#context;
+    if (reason !== undefined) warn(`target ${target.name}`, { ...queue, cause: reason }, "a delivery failed");
+    if (isHealthy === undefined) return;
+    const wasOpen = this.breaker.isOpen;
+    this.breaker.observe({ eventId: eventIdIn(entry), isHealthy, isProbe }, target, monotonicMs());
+    if (this.breaker.isOpen === wasOpen) return;
+    for (const { metrics } of this.#queues) metrics.isBreakerOpen = !wasOpen;
+    if (wasOpen) deps.logger.info({ target: target.name }, "the circuit breaker closed");
+    else deps.logger.warn({ target: target.name, cause: reason }, "the circuit breaker opened; sending only probes");
+  }
+}
+
+function isBusy({ isStepping, running, results }: QueueState): boolean {
+  return isStepping || running.size > 0 || results.length > 0;
+}
+
+function nextDueAt({ claims, nextInMs = POLL_MS }: StepOutcome, count: number): number {
+  return claims.length === count ? 0 : monotonicMs() + Math.min(nextInMs, POLL_MS);
+}
+
+function resultOf(
+  entry: Entry,
+  { next }: DeliveryOutcome,
+  { first, latest: claim }: { readonly first: number; readonly latest: number },
+): EntryResult {
+  if (next === "done") return { kind: "done", entry };
+  if (typeof next === "number") return { kind: "later", entry, claim, delayMs: next };
+  // The entry was woken while its Begin ran, so that outcome may be out of date.
+  return claim === first ? { kind: next, entry, claim } : { kind: "later", entry, claim, delayMs: 0 };
+}

@@ -1,0 +1,80 @@
+/** Stores a verified webhook in the inbox. The sender gets its 200 only after the event is stored. */
+import type { IncomingMessage } from "node:http";
+import { OncewardError } from "../../base/errors.ts";
+import type { EventDetails } from "../../domain/inbox/event.ts";
+import type { ServiceDeps } from "../../service/context.ts";
+import { acceptEvent } from "../../service/inbox/accept.ts";
+import type { SourceSettings } from "../../service/inbox/hub.ts";
+import type { AddOutcome } from "../../store/inbox-port.ts";
+import { SPANS } from "../../telemetry/spans.ts";
+import { readTraceparent } from "../../telemetry/traceparent.ts";
+import type { Span } from "../../telemetry/tracing.ts";
+import { endToEnd, REPLAY_HEADER, without } from "../http/headers.ts";
+import { digestOf, NOT_SENT_ON } from "./deliver.ts";
+import type { WebhookEvent } from "./event.ts";
+import { queryOf } from "./paths.ts";
+import { secretIdOf } from "./verify.ts";
+
+const NOT_STORED: ReadonlySet<string> = new Set([...NOT_SENT_ON, REPLAY_HEADER.toLowerCase()]);
+
+interface Verified {
+  readonly request: IncomingMessage;
+  readonly body: Buffer;
+  readonly event: WebhookEvent;
+  /** The key that can renew the signature, if it has a timestamp. */
+  readonly key: Buffer | undefined;
+}
+
+/** Returns the error if the store is unavailable. There is no `fail_open`, because a 200 promises delivery. */
+export async function enqueueWebhook(
+  deps: ServiceDeps,
+  source: SourceSettings,
+  { request, body, event, key }: Verified,
+): Promise<AddOutcome | { readonly kind: "unavailable"; readonly error: OncewardError }> {
+  const { method = "POST", url = "", rawHeaders } = request;
+  const sent = readTraceparent(request.headers.traceparent?.toString());
+  const span = startSpan(deps, source, request, sent);
+  try {
+    const { outcome } = await acceptEvent(deps, source, {
+      details: {
+        ...detailsOf(event),
+        secretId: key && secretIdOf(key),
+        traceparent: span?.traceparent || sent || undefined,
+      },
+      sequence: event.sequence,
+      // Only Standard Webhooks promises that an id always comes with the same body.
+      digest: source.webhook?.scheme === "standard" ? digestOf(body) : "",
+      request: { method, query: queryOf(url), headers: without(endToEnd(rawHeaders), NOT_STORED) },
+      body,
+    });
+    span?.set({ "onceward.outcome": outcome.kind });
+    span?.end();
+    return outcome;
+  } catch (error) {
+    span?.end(error instanceof OncewardError ? error.code : "INTERNAL");
+    if (error instanceof OncewardError) return { kind: "unavailable", error };
+    throw error;
+  }
+}
+
+function detailsOf({ address, oldAddress, subscription, subject }: WebhookEvent): EventDetails {
+  return {
+    key: subscription?.key ?? address.key,
+    subscription: subscription?.name,
+    plainKey: subscription && address.key,
+    stream: subject,
+    oldAddress: oldAddress && { namespace: oldAddress.namespace, stream: oldAddress.stream },
+  };
+}
+
+function startSpan(
+  { tracing }: ServiceDeps,
+  { namespace, source }: SourceSettings,
+  request: IncomingMessage,
+  traceparent: string,
+): Span | undefined {
+  if (!tracing.samples(traceparent)) return undefined;
+  const tracestate = request.headers.tracestate?.toString() ?? "";
+  const attributes = { "onceward.namespace": namespace, "onceward.inbox.source": source };
+  return tracing.start({ name: SPANS.accept, traceparent, tracestate, attributes });
+}

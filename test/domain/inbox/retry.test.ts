@@ -1,0 +1,56 @@
+import { describe, expect, it } from "vitest";
+import { durationMs } from "../../../src/base/units.ts";
+import { Breaker } from "../../../src/domain/inbox/breaker.ts";
+import { isHealthyStatus, retryDelay } from "../../../src/domain/inbox/retry.ts";
+
+describe("the delay after a failed attempt", () => {
+  const settings = { max_attempts: 60, backoff_base: durationMs(5000), backoff_cap: durationMs(3_600_000) };
+  const now = Date.parse("2026-01-01T00:00:00Z");
+
+  it.each([
+    [1, undefined, 0.5, 2500],
+    [4, undefined, 0.5, 20_000],
+    [59, undefined, 0.5, 1_800_000],
+    [1, undefined, 0, 1],
+    [60, "120", 0.5, 1],
+    [1, "120", 0.5, 120_000],
+    [1, "0.25", 0.5, 250],
+    [1, "9".repeat(400), 0.5, 3_600_000],
+    [1, "Thu, 01 Jan 2026 00:10:00 GMT", 0.5, 600_000],
+    [1, "Wed, 31 Dec 2025 00:00:00 GMT", 0.5, 2500],
+    [1, "0", 0.5, 2500],
+    [1, "-5", 0.5, 2500],
+    [1, "tomorrow GMT", 0.5, 2500],
+  ])("of attempt %i with Retry-After %s and jitter %d is %i ms", (number, retryAfter, jitter, expected) => {
+    expect(retryDelay(settings, { number, retryAfter, now, jitter })).toBe(expected);
+  });
+});
+
+describe("the circuit breaker", () => {
+  const settings = { breaker_failures: 3, breaker_pause: 1000, breaker_pause_max: 5000 };
+  const fail = (breaker: Breaker, eventIds: string, isProbe = false) => {
+    for (const eventId of eventIds) breaker.observe({ eventId, isHealthy: false, isProbe }, settings, 0);
+    return breaker.probeAt;
+  };
+  const succeed = (breaker: Breaker) => breaker.observe({ eventId: "z", isHealthy: true, isProbe: false }, settings, 0);
+
+  it("blames the target for 5xx, 408 and 429 only", () => {
+    const statuses = [200, 301, 400, 404, 408, 422, 429, 500, 503];
+    expect(statuses.filter((status) => !isHealthyStatus(status))).toEqual([408, 429, 500, 503]);
+  });
+
+  it("opens when enough different events fail in a row", () => {
+    const breaker = new Breaker();
+    expect(fail(breaker, "aaabab")).toBeUndefined();
+    succeed(breaker);
+    expect([fail(breaker, "cd"), fail(breaker, "e")]).toEqual([undefined, 1000]);
+  });
+
+  it("doubles its pause after each failed probe up to the maximum, and starts over once it has closed", () => {
+    const breaker = new Breaker();
+    expect(fail(breaker, "abcdefg")).toBe(1000);
+    expect([..."abcd"].map((id) => fail(breaker, id, true))).toEqual([2000, 4000, 5000, 5000]);
+    succeed(breaker);
+    expect([breaker.isOpen, fail(breaker, "abc")]).toEqual([false, 1000]);
+  });
+});

@@ -1,0 +1,74 @@
+/** Each test does by hand what a sidecar did before it crashed, and then starts a dispatcher on what is left. */
+import { expect, it, type TestContext, vi } from "vitest";
+import { durationMs } from "../../../src/base/units.ts";
+import { sleep } from "../../../src/base/wait.ts";
+import { beginCommand, completeCommand, HOUR } from "../../support/commands.ts";
+import { event, eventually, onBothStores, openLab } from "./lab.ts";
+
+onBothStores("a delivery", (store) => {
+  async function claimed(context: TestContext) {
+    const lab = await openLab(context, store(), { isPaused: true });
+    await lab.accept(event("a"));
+    const { claims } = await (await lab.inbox()).step(lab.queue(), { results: [], count: 1 });
+    expect(claims).toHaveLength(1);
+    const begin = async (leaseMs: number) => {
+      const command = beginCommand({ fingerprints: [], leaseMs: durationMs(leaseMs) });
+      const outcome = await lab.deps.store.begin(lab.address("a"), command);
+      if (outcome.kind !== "started") throw new Error(outcome.kind);
+      return outcome.record.token;
+    };
+    return { lab, begin };
+  }
+
+  it("survives a crash before the 200, and the sender's retry is a duplicate", async (context) => {
+    const lab = await openLab(context, store(), { isPaused: true });
+    await lab.accept(event("a"));
+    await lab.restart({});
+    await lab.settled();
+    expect((await lab.post(event("a"))).headers.get("idempotent-replayed")).toBe("true");
+    await lab.settled();
+    expect(lab.upstream.attempts()).toEqual(["a@1"]);
+  });
+
+  it("becomes due again after a crash that follows its claim", async (context) => {
+    const { lab } = await claimed(context);
+    await lab.dispatch();
+    await lab.settled();
+    expect(lab.upstream.attempts()).toEqual(["a@1"]);
+  });
+
+  it("is taken over after a crash that follows Begin", async (context) => {
+    const { lab, begin } = await claimed(context);
+    await begin(11_000);
+    await lab.dispatch();
+    await lab.settled();
+    expect(lab.upstream.attempts()).toEqual(["a@2"]);
+  });
+
+  it("is not repeated after a crash that follows Complete", async (context) => {
+    const { lab, begin } = await claimed(context);
+    await lab.deps.store.complete(lab.address("a"), completeCommand(await begin(HOUR)));
+    await lab.dispatch();
+    await lab.settled();
+    expect(lab.upstream.received).toEqual([]);
+  });
+
+  it("keeps its backoff after a crash that follows a failed attempt", async (context) => {
+    const { lab, begin } = await claimed(context);
+    const failed = { kind: "retryable", retryAfterMs: HOUR } as const;
+    await lab.deps.store.complete(lab.address("a"), completeCommand(await begin(HOUR), failed));
+    const step = vi.spyOn(await lab.inbox(), "step");
+    await lab.dispatch();
+    const results = () => step.mock.calls.flatMap(([, request]) => request.results);
+    await eventually(() => expect(results()).toMatchObject([{ kind: "later", delayMs: expect.closeTo(HOUR, -6) }]));
+    expect(lab.upstream.received).toEqual([]);
+  });
+
+  it("is sent only once if it outlasts its claim and its first lease", async (context) => {
+    const lab = await openLab(context, store());
+    lab.upstream.respond = () => sleep(11_000).then(() => 200);
+    await lab.accept(event("a"));
+    await lab.settled();
+    expect(lab.upstream.attempts()).toEqual(["a@1"]);
+  });
+});

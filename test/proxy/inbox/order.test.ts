@@ -1,0 +1,163 @@
+import { expect, it, type TestContext } from "vitest";
+import { findRecord } from "../../../src/service/inbox/find-record.ts";
+import { gitHubTarget } from "../webhooks/libraries.ts";
+import { event, eventually, type LabOptions, onBothStores, openLab, openReceiver, QUICK, resolve } from "./lab.ts";
+
+const ORDERED = { stream: "json:/s", sequence: "json:/n" };
+
+/** Event number `n` of stream `s`. */
+const at = (s: string, n: number, headers = {}) => event(`${s}${n}`, { s, n }, headers);
+
+onBothStores("ordered delivery", (store) => {
+  /** A path with two targets, `upstream` and `audit`. */
+  async function openFanOut(context: TestContext, webhook: object, { target = {}, ...options }: Options = {}) {
+    const audit = await openReceiver(context);
+    const targets = { upstream: { ...QUICK, ...target }, audit: { ...QUICK, ...target, url: audit.url, sign: "none" } };
+    const both = { targets: ["upstream", "audit"], ...webhook };
+    const lab = await openLab(context, store(), { ...options, webhook: both, targets });
+    return { lab, audit, receivers: [lab.upstream, audit] };
+  }
+
+  it("parks an early event until its predecessor arrives, without blocking other streams", async (context) => {
+    const { lab, receivers } = await openFanOut(context, { ...ORDERED, order: "next" });
+    await lab.accept(at("a", 3), at("b", 1));
+    await lab.settled({ parked: 2 });
+    for (const receiver of receivers) expect(receiver.ids()).toEqual(["b1"]);
+    await lab.accept(at("a", 1), at("a", 1), at("a", 2));
+    await lab.settled();
+    for (const receiver of receivers) expect(receiver.attempts()).toEqual(["b1@1", "a1@1", "a2@1", "a3@1"]);
+  });
+
+  it("keeps each stream's order for each target while events arrive shuffled and attempts fail", async (context) => {
+    const { lab, receivers } = await openFanOut(context, { ...ORDERED, order: "next" });
+    const delivered = receivers.map((receiver) => {
+      const ids: string[] = [];
+      receiver.respond = ({ id }) => (receiver.received.length % 3 === 0 ? 500 : ids.push(id) && 200);
+      return ids;
+    });
+    const streams = ["a", "b", "c"];
+    await Promise.all([5, 2, 8, 1, 7, 3, 6, 4].flatMap((n) => streams.map((s) => lab.accept(at(s, n), at(s, n)))));
+    await lab.settled();
+    for (const ids of delivered) {
+      expect(
+        streams.map((s) =>
+          ids
+            .filter((id) => id.startsWith(s))
+            .join("")
+            .replaceAll(s, ""),
+        ),
+      ).toEqual(streams.map(() => "12345678"));
+    }
+  });
+
+  it("continues after sequence skip", async (context) => {
+    const lab = await openLab(context, store(), { webhook: { ...ORDERED, order: "next" } });
+    await lab.accept(at("a", 1), at("a", 3));
+    await lab.settled({ parked: 1 });
+    await lab.deps.store.sequences.reset(lab.address("", "a"), {
+      expectedLast: 1n,
+      to: 2n,
+      epoch: 0n,
+      onlyKnown: true,
+    });
+    await lab.settled();
+    expect(lab.upstream.ids()).toEqual(["a1", "a3"]);
+  });
+
+  it("starts an unknown stream anywhere once unknown_streams is adopt", async (context) => {
+    const webhook = { ...ORDERED, order: "next" };
+    const lab = await openLab(context, store(), { webhook });
+    await lab.accept(at("a", 41));
+    await lab.settled({ parked: 1 });
+    await lab.reload({ webhook, targets: { upstream: { unknown_streams: "adopt" } } });
+    await lab.accept(at("a", 42));
+    await lab.settled();
+    expect(lab.upstream.ids()).toEqual(["a41", "a42"]);
+  });
+
+  it("lets a dead letter block its next stream for that target only, until it is redriven", async (context) => {
+    const { lab, audit } = await openFanOut(context, { ...ORDERED, order: "next" }, { target: { max_attempts: 1 } });
+    lab.upstream.respond = () => 500;
+    await lab.accept(at("a", 1), at("a", 2));
+    await lab.settled({ dead: 1, parked: 1 });
+    expect(audit.ids()).toEqual(["a1", "a2"]);
+    lab.upstream.respond = () => 200;
+    await resolve(lab, lab.address("a1", "a"), "retry");
+    await lab.settled();
+    expect(lab.upstream.attempts()).toEqual(["a1@1", "a1@2", "a2@1"]);
+  });
+
+  it("drops an older event under newer, but not a tie, another type or what follows a dead letter", async (context) => {
+    const { lab, receivers } = await openFanOut(
+      context,
+      { ...ORDERED, events: "issues" },
+      { target: { max_attempts: 1 } },
+    );
+    for (const receiver of receivers) receiver.respond = ({ id }) => (id === "dead" ? 500 : 200);
+    const sent = (id: string, n: number, type = "issues") => event(id, { s: "a", n }, { "x-github-event": type });
+    await lab.accept(sent("dead", 4), sent("new", 5), sent("tie", 5));
+    await lab.settled({ dead: 2 });
+    await lab.accept(sent("old", 3), sent("comment", 1, "issue_comment"));
+    await lab.settled({ dead: 2 });
+    for (const receiver of receivers) expect(receiver.ids()).toEqual(["dead", "new", "tie", "comment"]);
+    expect(lab.logged.filter(({ id, msg }) => id === "old" && /stale/.test(String(msg)))).toHaveLength(2);
+  });
+
+  it("orders a stream whose value is too long for an address", async (context) => {
+    const { lab, receivers } = await openFanOut(context, { ...ORDERED, order: "next" });
+    const sent = (id: string, n: number) => event(id, { s: `${"é".repeat(5000)}${id[0]}`, n });
+    await lab.accept(sent("a2", 2), sent("b2", 2), sent("a1", 1));
+    await lab.settled({ parked: 2 });
+    for (const receiver of receivers) expect(receiver.ids()).toEqual(["a1", "a2"]);
+  });
+
+  it.for([{}, { ...ORDERED, order: "next" }, { ...ORDERED, order: "newer" }])(
+    "gives every target each subscription's copy once with %o",
+    async (webhook, context) => {
+      const { lab, receivers } = await openFanOut(context, webhook);
+      const copies = (n: number) => ["1", "2", "1", "2"].map((app) => at("a", n, gitHubTarget("integration", app)));
+      for (const n of [1, 2]) {
+        await lab.accept(...copies(n));
+        await lab.settled();
+      }
+      for (const { received } of receivers) {
+        const seen = received.map(({ id, headers }) => `${id}/${headers["x-github-hook-installation-target-id"]}`);
+        expect(seen.sort()).toEqual(["a1/1", "a1/2", "a2/1", "a2/2"]);
+      }
+    },
+  );
+
+  it("finds each subscription's own record for operators", async (context) => {
+    const lab = await openLab(context, store(), { targets: { upstream: { max_attempts: 1 } } });
+    lab.upstream.respond = () => 500;
+    for (const [n, app] of ["1", "2"].entries()) {
+      await lab.accept(event("a", {}, gitHubTarget("integration", app)));
+      await lab.settled({ dead: n + 1 });
+    }
+    const { items } = await (await lab.inbox()).events(lab.queue(), { limit: 10, cursor: "" });
+    const found = await Promise.all(items.map(({ details }) => findRecord(lab.deps.store, lab.queue(), details)));
+    expect(found.map(({ address, outcome }) => `${address.key}: ${outcome.kind}`)).toEqual(["a: found", "a 2: found"]);
+  });
+
+  it("replays to a new target what it has not had, and everything once per run", async (context) => {
+    const webhook = { ...ORDERED, order: "next" };
+    const { lab, audit } = await openFanOut(context, { ...webhook, targets: ["upstream"] });
+    await lab.accept(at("a", 2), at("a", 1));
+    await lab.settled();
+    const targets = { audit: { url: audit.url, sign: "none" } };
+    await lab.reload({ webhook: { ...webhook, targets: ["upstream", "audit"] }, targets });
+    const [inbox, [source]] = [await lab.inbox(), lab.deps.inbox.sources];
+    const { items } = await inbox.events(lab.queue(), { limit: 10, cursor: "" });
+    for (const run of ["", "fix", "fix"]) {
+      for (const { position } of items) if (source) await inbox.replay(source, position.eventId, { ...source, run });
+      await lab.settled();
+    }
+    for (const { received } of [lab.upstream, audit]) {
+      const seen = received.map(({ id, headers }) => `${id} ${headers["onceward-replay"] ?? "live"}`);
+      expect(seen).toEqual(["a1 live", "a2 live", "a1 fix", "a2 fix"]);
+    }
+    await eventually(() => expect(lab.metrics().deliveries).toMatchObject({ delivered: 4, skipped: 4 }));
+  });
+});
+
+type Options = LabOptions & { readonly target?: object };
