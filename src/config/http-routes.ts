@@ -142,13 +142,13 @@ export function readHttp(content: unknown, problems: string[]): HttpSettings {
 function readRoute(content: unknown, index: number, problems: string[]): HttpRoute {
   const label = `http.routes[${index}]`;
   const given = readMapping(content, label, problems);
-  const preset = Object.hasOwn(given, "preset") ? String(given.preset).trim().toLowerCase() : "";
-  const defaults = Object.hasOwn(PRESET_DEFAULTS, preset) ? PRESET_DEFAULTS[preset] : {};
+  const fields = routeFields();
+  const defaults = PRESET_DEFAULTS[fields.preset.schema.safeParse(given.preset).data ?? "ietf"];
   const match = readMapping(given.match ?? {}, `${label}.match`, problems);
   return {
     ...readFields(matchFields(), match, { label: `${label}.match`, problems }),
     hasDefaultMethods: !Object.hasOwn(match, "methods"),
-    ...readFields(routeFields(), { ...defaults, ...given }, { label, nested: ["match"], problems }),
+    ...readFields(fields, { ...defaults, ...given }, { label, nested: ["match"], problems }),
   };
 }
 

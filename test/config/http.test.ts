@@ -55,6 +55,11 @@ describe("http.routes", () => {
     });
   });
 
+  it.each(["ACP", "ａｃｐ", "\"'acp'\""])("get the defaults of a preset that is written as %s", (preset) => {
+    const { http } = load(`http: { routes: [{ preset: ${preset} }] }`);
+    expect(http.routes[0]).toMatchObject({ preset: "acp", required: true, ambiguous: "retry" });
+  });
+
   it("are the same where the file has no such part, and where that is empty", () => {
     expect(loadSettings({}).settings.http).toEqual(load("http: {}").http);
   });
