@@ -10,6 +10,8 @@ import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
+/** Not `everysec`, with which Redis postpones writes while the disk is busy, so that a kill really loses them. */
+const AOF_UNSYNCED = ["--appendonly", "yes", "--appendfsync", "no"];
 
 const start = (store: IdempotencyStore, at = address()) => subjectOf(live(store), at).start();
 const codes = (store: IdempotencyStore) => store.status().warnings.map(({ code }) => code);
@@ -209,7 +211,7 @@ describe("a loss", () => {
   });
 
   it("is none where a server that syncs now and then has the last write of each sidecar", async () => {
-    const server = await lab.server({ args: ["--appendonly", "yes"] });
+    const server = await lab.server({ args: AOF_UNSYNCED });
     const stores = [await lab.open(main(server)), await lab.open(main(server))];
     const at = address();
     for (const store of stores) await start(store);
@@ -222,7 +224,7 @@ describe("a loss", () => {
   });
 
   it.each([false, true])("is none of a sidecar that had ended in order before it (strict: %s)", async (strict) => {
-    const server = await lab.server({ args: ["--appendonly", "yes"] });
+    const server = await lab.server({ args: AOF_UNSYNCED });
     if (strict) await lab.accept(server);
     const [ended, stays] = [await lab.open(main(server), { strict }), await lab.open(main(server), { strict })];
     await start(ended);
@@ -234,7 +236,7 @@ describe("a loss", () => {
   });
 
   it.each([false, true])("may be that of a sidecar that was killed with such a server (strict: %s)", async (strict) => {
-    const server = await lab.server({ args: ["--appendonly", "yes"] });
+    const server = await lab.server({ args: AOF_UNSYNCED });
     if (strict) await lab.accept(server);
     const way = await lab.proxy(server);
     const [gone, stays] = [await lab.open(main(way), { strict }), await lab.open(main(server), { strict })];
