@@ -99,6 +99,14 @@ describe("the recipes in the manual", () => {
   });
 });
 
+it("the Jira recipe accepts the example signature that Atlassian publishes", () => {
+  const webhooks = readWebhooks(RECIPES, { HMAC: "It's a Secret to Everybody" }, []);
+  const webhook = webhooks.find(({ path }) => path === "/hooks/jira");
+  const headers = { "x-hub-signature": "sha256=a4771c39fbe90f317c7824e83ddef3caae9cb3d976c214ace1f2937e133263c9" };
+  const delivery = { headers, body: Buffer.from("Hello World!") };
+  expect(webhook && verifyDelivery(webhook, delivery, epochMs(0)).kind).toBe("genuine");
+});
+
 describe("the hmac scheme", () => {
   it.each(["/hooks/zoom", "/hooks/hubspot"])("applies the tolerance to the timestamp of %s", async (path) => {
     await deliverAll(lab, path, ...[-600_000, 600_000].map((offset) => send(path, "3", Date.now() + offset)));
