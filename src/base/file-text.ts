@@ -14,7 +14,7 @@ export function decodeText(bytes: Uint8Array): string | undefined {
 }
 
 /** Recognizes the encoding by the byte order mark, or else by a zero byte beside the first letter. */
-function encodingOf([first, second]: Uint8Array): string {
+export function encodingOf([first, second]: Uint8Array): string {
   if (first === 0xff && second === 0xfe) return "utf-16le";
   if (first === 0xfe && second === 0xff) return "utf-16be";
   if (first === undefined || second === undefined) return "utf-8";

@@ -2,6 +2,7 @@
 import { createPublicKey, type JsonWebKeyInput, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { decodeText, readErrorReason } from "../base/file-text.ts";
+import { jsonMistake } from "../base/json-mistake.ts";
 
 const RSA = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"];
 /** By key type or curve. Symmetric algorithms are left out: a public key must never be used as a shared secret. */
@@ -59,7 +60,14 @@ function readEntries(path: string): readonly KeyEntry[] | string {
   } catch (error) {
     return `cannot read ${path}: ${readErrorReason(error)}`;
   }
-  return parseEntries(decodeText(bytes) ?? bytes.toString()) ?? `${path} is not a key file: it must be ${FORMATS}`;
+  const text = decodeText(bytes) ?? bytes.toString();
+  return parseEntries(text) ?? `${path} is not a key file: ${whyUnreadable(text)}`;
+}
+
+function whyUnreadable(text: string): string {
+  if (text.trim() === "") return "it is empty";
+  const mistake = /^\s*[{[/`]/.test(text) ? jsonMistake(text) : undefined;
+  return mistake === undefined ? `it must be ${FORMATS}` : `invalid JSON at ${mistake}`;
 }
 
 function parseEntries(text: string): readonly KeyEntry[] | undefined {

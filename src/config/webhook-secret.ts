@@ -4,7 +4,7 @@
  */
 import { createPublicKey, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { readErrorReason } from "../base/file-text.ts";
+import { decodeText, readErrorReason } from "../base/file-text.ts";
 import { trimInput } from "./input-schema.ts";
 
 /** Whose way of signing a webhook follows. */
@@ -81,7 +81,8 @@ export function readSecret(
 
 function readSecretFile(path: string): string {
   try {
-    return readFileSync(path, "utf8");
+    const bytes = readFileSync(path);
+    return decodeText(bytes) ?? bytes.toString();
   } catch (error) {
     throw new Error(`cannot read file:${path}: ${readErrorReason(error)}`);
   }

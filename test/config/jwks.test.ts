@@ -44,6 +44,14 @@ describe("a key file", () => {
     expect(read(content)).toMatchObject({ keys: undefined, error: expect.stringContaining("is not a key file") });
   });
 
+  it.each([
+    ["\n", "it is empty"],
+    ['{"keys":[\n{},\n]}', "invalid JSON at line 3, column 1: trailing comma before ]"],
+    [`// keys\n${SET}`, "invalid JSON at line 1, column 1: JSON has no comments"],
+  ])("is reported with the cause: %j", (content, cause) => {
+    expect(read(content).error).toContain(cause);
+  });
+
   it("is reported if it has no key, is missing or is a URL", () => {
     expect(read('{"keys":[]}').error).toContain("has no usable public key");
     expect(readKeyFile(join(folder.path, "missing")).error).toContain("cannot read");

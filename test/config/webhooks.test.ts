@@ -62,6 +62,13 @@ describe("webhooks in the settings file", () => {
     ]);
   });
 
+  it.each(["utf8", "utf16le"] as const)("read a secret file with CRLF and the byte order mark of %s", (encoding) => {
+    const path = join(folder.path, encoding);
+    writeFileSync(path, `\ufeff${SENDER_SECRETS.github}\r\n`, encoding);
+    const [webhook] = load(github().replace("env:GITHUB_SECRET", `file:${path}`));
+    expect(webhook?.secrets).toEqual([{ kind: "shared", key: Buffer.from(SENDER_SECRETS.github) }]);
+  });
+
   it("read whsec_ as base64 for the scheme standard, and as it stands for Stripe", () => {
     const text = "webhooks: [{path: /a, scheme: standard, secrets: env:A}, {path: /b, scheme: stripe, secrets: env:B}]";
     const [standard, stripe] = load(text, { A: SENDER_SECRETS.standard, B: SENDER_SECRETS.stripe });

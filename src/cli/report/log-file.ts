@@ -1,6 +1,6 @@
 /** Reads a log of observe mode, of any length, and says plainly what is wrong with it. */
 import { createReadStream, statSync } from "node:fs";
-import { readErrorReason } from "../../base/file-text.ts";
+import { encodingOf, readErrorReason } from "../../base/file-text.ts";
 import {
   isReadable,
   type LogHeader,
@@ -130,12 +130,11 @@ async function* linesOf(
   const chunks: AsyncIterable<Buffer> =
     path === STDIN ? process.stdin : createReadStream(path, { highWaterMark: CHUNK_BYTES });
   let rest = "";
-  let isFirst = true;
-  // A character that lies across two chunks is put together again.
-  const decoder = new TextDecoder();
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
   for await (const chunk of chunks) {
-    onRead(chunk, isFirst);
-    isFirst = false;
+    onRead(chunk, decoder === undefined);
+    // Windows PowerShell saves redirected output, such as that of kubectl exec, as UTF-16.
+    decoder ??= new TextDecoder(encodingOf(chunk));
     const lines = (rest + decoder.decode(chunk, { stream: true })).split("\n");
     rest = (lines.pop() ?? "").slice(0, LINE_LENGTH_MAX);
     if (lines.length > 0) yield { lines, isCut: false };

@@ -109,6 +109,12 @@ describe("onceward report", () => {
     expect(labels(stdout)).toMatchObject({ duplicates: "2 (identical within 1d)" });
   });
 
+  it("reads a log that PowerShell saved as UTF-16 with CRLF", async () => {
+    const text = `\ufeff${logOf([REQUEST, later(5)]).replaceAll("\n", "\r\n")}`;
+    const { stderr, stdout } = await onceward(["report", file("windows.log", Buffer.from(text, "utf16le"))]);
+    expect([stderr, labels(stdout).duplicates]).toEqual(["", "1 (identical within 1d)"]);
+  });
+
   it("says of each file that it cannot read what is wrong with it", async () => {
     const [good = ""] = logs;
     const copy = join(folder.path, "copy.log");
