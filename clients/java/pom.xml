@@ -6,7 +6,7 @@
   <version>0.1.0</version>
   <packaging>pom</packaging>
   <name>onceward for Java</name>
-  <description>What the modules of onceward's Java client have in common.</description>
+  <description>Parent POM of the onceward Java client modules.</description>
   <url>https://github.com/onceward/onceward</url>
   <licenses>
     <license>

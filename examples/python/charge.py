@@ -1,4 +1,4 @@
-"""Charges an order once, however often it is run and wherever it is killed. From the folder that holds proto/."""
+"""Charges an order once, despite reruns and crashes. Run it in the folder that contains proto/."""
 import hashlib, os, secrets, sqlite3, sys, grpc
 sys.path.insert(0, "proto")
 pb, services = grpc.protos_and_services("onceward/v1/idempotency.proto")
@@ -14,7 +14,7 @@ parts = [part.encode() for part in order.values()]
 effect = hashlib.sha256(b"".join(len(part).to_bytes(4, "big") + part for part in parts)).hexdigest()
 begun = onceward.Begin(pb.BeginRequest(address=order, attempt_id=secrets.token_hex(16)), timeout=2)
 if begun.outcome == pb.BeginResponse.STARTED:
-    with bank:  # one transaction: an earlier attempt may have charged and died, and then its row is there
+    with bank:  # one transaction: if an earlier attempt charged and then crashed, its row already exists
         if bank.execute("INSERT INTO onceward_effects (id, result) VALUES (?, ?) ON CONFLICT (id) DO NOTHING",
                         [effect, "charged 100 EUR"]).rowcount == 1:
             bank.execute("UPDATE accounts SET balance = balance - 100 WHERE id = 1")

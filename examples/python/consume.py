@@ -1,10 +1,10 @@
-"""Applies the events of one order in their order, however they arrive. From the folder that holds proto/."""
+"""Applies an order's events in sequence, however they arrive. Run it in the folder that contains proto/."""
 import os, secrets, sqlite3, sys, grpc
 from collections import deque
 sys.path.insert(0, "proto")
 pb, services = grpc.protos_and_services("onceward/v1/idempotency.proto")
 onceward = services.IdempotencyServiceStub(grpc.insecure_channel(os.getenv("ONCEWARD_ADDRESS", "127.0.0.1:7600")))
-answers = pb.BeginResponse
+Outcome = pb.BeginResponse
 orders = sqlite3.connect(os.getenv("DATABASE", ":memory:"))
 orders.executescript("""CREATE TABLE IF NOT EXISTS orders (id TEXT PRIMARY KEY, status TEXT, place INT);
     INSERT OR IGNORE INTO orders VALUES ('order-21', 'new', 0);""")
@@ -14,15 +14,15 @@ while queue:
     address = {"operation": "apply", "stream": "order-21", "key": f"order-21/{number}"}
     begun = onceward.Begin(pb.BeginRequest(address=address, attempt_id=secrets.token_hex(16),
                                            ordering={"sequence": number, "mode": "STRICT_NEXT"}), timeout=2)
-    if begun.outcome == answers.STARTED:
+    if begun.outcome == Outcome.STARTED:
         print("apply", number, event)
-        with orders:  # an attempt that died may have done it, one that is slow may come too late: the place decides
+        with orders:  # the condition skips an event that a crashed attempt applied, and a slow attempt's late write
             orders.execute("UPDATE orders SET status = :event, place = :place WHERE id = 'order-21' AND place < :place",
                            {"event": event, "place": number})
         onceward.Complete(pb.CompleteRequest(address=address, fencing_token=begun.attempt.fencing_token,
                                              kind="SUCCEEDED"), timeout=2)
-    elif begun.outcome in (answers.REPLAY, answers.STALE):
-        print("drop", number, event)  # done before, or the stream has moved past it: acknowledge it
+    elif begun.outcome in (Outcome.REPLAY, Outcome.STALE):
+        print("drop", number, event)  # a duplicate or stale event: acknowledge it
     else:
-        print("give back", number, event)  # GAP and the like: not its turn; nack it, and take the next one
+        print("requeue", number, event)  # GAP or another wait: nack it, and process the next message
         queue.append((number, event))

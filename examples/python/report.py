@@ -1,4 +1,4 @@
-"""Adds to a report while nobody else does, and fences the write. From the folder that holds proto/."""
+"""Updates a report under a lease, with a fenced write. Run it in the folder that contains proto/."""
 import os, secrets, sqlite3, sys, grpc
 sys.path.insert(0, "proto")
 pb, services = grpc.protos_and_services("onceward/v1/lease.proto")
@@ -12,7 +12,7 @@ try:
     with sqlite3.connect(os.getenv("DATABASE", ":memory:")) as database:
         database.execute("CREATE TABLE IF NOT EXISTS reports (id TEXT PRIMARY KEY, total INT, last_token INT)")
         database.execute("INSERT OR IGNORE INTO reports VALUES ('2026', 0, 0)")
-        # The database has the last word: 0 rows = a later holder was here, and this write comes too late.
+        # The database checks the token: 0 rows means that a later holder has already written.
         rows = database.execute("UPDATE reports SET total = total + 1, last_token = :token "
                                 "WHERE id = '2026' AND last_token <= :token", {"token": mine.fencing_token}).rowcount
     print("WRITTEN" if rows == 1 else "FENCED")

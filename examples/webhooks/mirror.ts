@@ -60,7 +60,7 @@ export function mirrorOf(webhooks: readonly Webhook[]): Mirror {
     webhooks.map(({ name, body, place }) => {
       const members: Body = JSON.parse(body);
       const change = CHANGES[members.action];
-      if (change === undefined || place === undefined) throw new Error(`nobody knows what ${name} changes`);
+      if (change === undefined || place === undefined) throw new Error(`unknown event: ${name}`);
       return change(place.title, members);
     }),
   );

@@ -12,7 +12,7 @@ interface CountKind {
 
 export const COUNTS = {
   started: { at: "sidecar", word: "started", label: "started" },
-  resumed: { at: "sidecar", word: "resumed its attempt", label: "resumed, the reply was lost" },
+  resumed: { at: "sidecar", word: "resumed its attempt", label: "resumed, the response was lost" },
   "taken-over": { at: "sidecar", word: "took over", label: "taken over from a lost client" },
   replayed: { at: "sidecar", word: "replayed", label: "replayed" },
   "in-progress": { at: "sidecar", word: "in progress", label: "in progress, retry later" },
@@ -28,7 +28,7 @@ export const COUNTS = {
   "settled-retry": { at: "sidecar", word: "operator does not find it in the file: RETRY", label: "operator: RETRY" },
   stored: { at: "sidecar", word: "completed", label: "completed" },
   "stored-late": { at: "sidecar", word: "completed late", label: "completed late" },
-  "already-stored": { at: "sidecar", word: "already stored", label: "already stored, the reply was lost" },
+  "already-stored": { at: "sidecar", word: "already stored", label: "already stored, the response was lost" },
   fenced: { at: "sidecar", word: "fenced", label: "fenced after a takeover" },
   "call-repeated": { at: "sidecar", word: "call retried", label: "calls retried, no response" },
   appended: { at: "ledger", word: "appended", label: "appended" },

@@ -183,7 +183,7 @@ export class Sender {
 
   async #strike(worker: Worker, event: PlannedEvent, at: FaultPoint): Promise<void> {
     const fault = this.#log.strike(event, at, worker.pid);
-    if (fault === "lose-reply") throw new Error("the ledger did not answer");
+    if (fault === "lose-reply") throw new Error("the ledger did not respond");
     if (fault === "slow") await this.#pause(SLOW_EFFECT_MS);
     if (fault === "kill") {
       worker.kill();

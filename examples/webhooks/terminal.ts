@@ -33,7 +33,7 @@ export const plain: Terminal = {
   follow(log) {
     const report = () => {
       const { settled, total, counts } = log;
-      if (log.handed > 0) plain.print(`  ${settled} of ${total} deliveries answered, ${counts.appended ?? 0} effects`);
+      if (log.handed > 0) plain.print(`  ${settled} of ${total} deliveries finished, ${counts.appended ?? 0} effects`);
     };
     const timer = setInterval(report, 2000);
     return () => clearInterval(timer);
@@ -79,8 +79,8 @@ function statusLines({ settled, total, handed, counts, struck }: RunLog, ms: num
   const bar = "█".repeat(part) + "░".repeat(BAR_WIDTH - part);
   const answers = COUNT_NAMES.filter((name) => counts[name]).map((name) => `${COUNTS[name].word} ${counts[name]}`);
   const faults = FAULT_NAMES.filter((name) => struck[name]).map((name) => `${FAULTS[name].label} ${struck[name]}`);
-  const lines = [...wrapped(["answers", ...answers], width), ...wrapped(["faults", ...faults], width)];
-  const head = `  ${bar}  ${settled} of ${total} deliveries answered, ${seconds}`.slice(0, width);
+  const lines = [...wrapped(["outcomes", ...answers], width), ...wrapped(["faults", ...faults], width)];
+  const head = `  ${bar}  ${settled} of ${total} deliveries finished, ${seconds}`.slice(0, width);
   return [head, ...lines.map((line) => paint("quiet", line))];
 }
 

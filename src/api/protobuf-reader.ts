@@ -60,7 +60,7 @@ export class ProtobufReader {
   /** Goes on to the next field of the message at hand and returns its number; 0 at the end of the message. */
   next(): number {
     if (this.#at >= this.#end) {
-      if (this.#at > this.#end) throw new Unreadable("a field goes on beyond its message");
+      if (this.#at > this.#end) throw new Unreadable("a field extends past the end of its message");
       return 0;
     }
     const first = this.#bytes[this.#at] ?? 0;
@@ -276,13 +276,13 @@ export class ProtobufReader {
     this.#expect(LENGTH);
     const length = this.#varint();
     const end = this.#at + length;
-    if (end > this.#end) throw new Unreadable("a field goes on beyond its message");
+    if (end > this.#end) throw new Unreadable("a field extends past the end of its message");
     return end;
   }
 
   #byte(): number {
     const byte = this.#at < this.#end ? this.#bytes[this.#at++] : undefined;
-    if (byte === undefined) throw new Unreadable("a number goes on beyond its message");
+    if (byte === undefined) throw new Unreadable("a number extends past the end of its message");
     return byte;
   }
 }

@@ -74,7 +74,7 @@ export function withBegin(command: Command, { leaseMsMin = LEASE_MS_MIN } = {}):
       "how long the result is kept",
       parseWith(duration({ min: RETENTION_MS_MIN, max: RETENTION_MS_MAX })),
     )
-    .option("--sequence <place>", "position in the stream: a number, a version or a timestamp", parseSequence)
+    .option("--sequence <number>", "position in the stream: a number, a version or a timestamp", parseSequence)
     .addOption(
       new Option("--mode <mode>", "how --sequence is interpreted")
         .choices(Object.keys(MODES))

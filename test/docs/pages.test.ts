@@ -146,7 +146,7 @@ describe("an example in Python", () => {
       "apply 2 paid",
       "apply 3 shipped",
     ]);
-    expect(lines).toContain("give back 3 shipped");
+    expect(lines).toContain("requeue 3 shipped");
     expect(lines).toContain("drop 1 placed");
     const order = inDatabase((database) => database.prepare("SELECT status, place FROM orders").get());
     expect(order).toMatchObject({ status: "shipped", place: 3 });

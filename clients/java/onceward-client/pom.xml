@@ -8,7 +8,7 @@
   </parent>
   <artifactId>onceward-client</artifactId>
   <name>onceward's client</name>
-  <description>Runs an effect once, however often it is asked for, with the help of an onceward sidecar.</description>
+  <description>Java client for the onceward idempotency sidecar.</description>
 
   <properties>
     <module.name>io.github.onceward</module.name>

@@ -8,7 +8,7 @@
   </parent>
   <artifactId>onceward-proto</artifactId>
   <name>onceward's contract</name>
-  <description>Messages and stubs of onceward's services, and the .proto files that they are made from.</description>
+  <description>Generated messages and gRPC stubs for onceward, with their .proto files.</description>
 
   <properties>
     <module.name>com.onceward.v1</module.name>

@@ -8,7 +8,7 @@
   </parent>
   <artifactId>onceward-servlet</artifactId>
   <name>onceward for servlets</name>
-  <description>A servlet filter that answers repeated requests with the answer to the first one.</description>
+  <description>A servlet filter that replays the stored response to requests with the same Idempotency-Key.</description>
 
   <properties>
     <module.name>io.github.onceward.servlet</module.name>

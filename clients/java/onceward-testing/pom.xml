@@ -8,7 +8,7 @@
   </parent>
   <artifactId>onceward-testing</artifactId>
   <name>onceward for tests</name>
-  <description>A client that needs no sidecar, and keeps its records in the memory of a test.</description>
+  <description>An in-memory client for tests that run without a sidecar.</description>
 
   <properties>
     <module.name>io.github.onceward.testing</module.name>

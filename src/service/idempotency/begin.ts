@@ -78,7 +78,10 @@ export async function beginMany(
   const results: PromiseSettledResult<BeginResponse>[] = [];
   const recovering: Promise<unknown>[] = [];
   for (const [n, prepared] of many.entries()) {
-    const outcome = outcomes[n] ?? { status: "rejected", reason: new Error("an item was left out of the answers") };
+    const outcome = outcomes[n] ?? {
+      status: "rejected",
+      reason: new Error("the store returned no outcome for an item"),
+    };
     if (outcome.status === "fulfilled") {
       results[n] = { status: "fulfilled", value: answered(deps, prepared.at, outcome.value) };
       continue;

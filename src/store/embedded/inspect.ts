@@ -40,10 +40,10 @@ function inspectOnce(directory: string): DirectoryState {
   if (current === undefined) {
     // LevelDB has never served anything from here. A first start may have been interrupted.
     if (files.length === 0) return { kind: "new" };
-    return { kind: "broken", what: `the file CURRENT is missing beside ${files.length} tables and logs` };
+    return { kind: "broken", what: `the file CURRENT is missing, but there are ${files.length} tables and logs` };
   }
   const [, name] = /^(MANIFEST-\d+)\n$/.exec(current) ?? [];
-  if (name === undefined) return { kind: "broken", what: "the file CURRENT names no MANIFEST" };
+  if (name === undefined) return { kind: "broken", what: "the file CURRENT does not name a MANIFEST" };
   const file = readIfExists(join(directory, name));
   if (file === undefined) return { kind: "broken", what: `the file ${name} is missing` };
   const manifest = readManifest(file);
@@ -56,10 +56,10 @@ function checkTables(directory: string, { tables }: Manifest): DirectoryState | 
     const name = fileName(number, "ldb");
     const found = statSync(join(directory, name), { throwIfNoEntry: false });
     if (found?.size === length) return [];
-    return [found === undefined ? `${name} is missing` : `${name} has ${found.size} bytes in place of ${length}`];
+    return [found === undefined ? `${name} is missing` : `${name} has ${found.size} bytes instead of ${length}`];
   });
   if (damaged.length === 0) return undefined;
-  const others = damaged.length > 1 ? `, and ${damaged.length - 1} more are not whole` : "";
+  const others = damaged.length > 1 ? `, and ${damaged.length - 1} more are missing or damaged` : "";
   return { kind: "broken", what: `the table ${damaged[0]}${others}` };
 }
 

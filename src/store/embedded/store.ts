@@ -200,7 +200,7 @@ export class EmbeddedStore implements IdempotencyStore {
       serving,
       reason,
       shards: [{ ...shard, removed: this.#sweep.removed() }],
-      durability: "group commit, synced to disk before each answer",
+      durability: "group commit, synced to disk before each response",
       warnings: diskWarning === undefined ? warnings : [diskWarning, ...warnings],
       gaps,
     });

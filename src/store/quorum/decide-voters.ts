@@ -152,7 +152,7 @@ function decideVoter({ probe, seenForMs }: NodeView, n: number, context: VoterCo
     if (has("unmarked") + has("first") < standings.length) return keepOut("it is new, and not all nodes respond");
     const left = secondsOf(waitMs - Math.max(seenForMs, probe?.ranForMs ?? 0));
     if (left === 0) return keepOut("the other nodes are still in quarantine");
-    return keepOut(`it may have been emptied, and begins in ${left} s; ${BEGIN_NOW}`);
+    return keepOut(`it may have been emptied, and starts voting in ${left} s; ${BEGIN_NOW}`);
   }
   if (seenForMs < waitMs) {
     return keepOut(`it may have lost data, and joins in ${secondsOf(waitMs - seenForMs)} s`);

@@ -143,7 +143,7 @@ describe("the embedded store", () => {
     const status = harness.store.status();
     expect(status).toMatchObject({
       ...{ kind: "embedded", serving: true, reason: "", warnings: [], gaps: [] },
-      durability: "group commit, synced to disk before each answer",
+      durability: "group commit, synced to disk before each response",
       shards: [{ name: "main", address: harness.directory, state: "serving", reason: "", slots: 4096 }],
     });
   });

@@ -116,7 +116,11 @@ describe("an embedded store that is not whole", () => {
 
   it.each([
     ["CURRENT is gone", "CURRENT is missing", async ({ directory }) => rm(join(directory, "CURRENT"))],
-    ["CURRENT is empty", "CURRENT names no MANIFEST", async ({ directory }) => truncate(join(directory, "CURRENT"))],
+    [
+      "CURRENT is empty",
+      "CURRENT does not name a MANIFEST",
+      async ({ directory }) => truncate(join(directory, "CURRENT")),
+    ],
     ["its MANIFEST is gone", /MANIFEST-\d+ is missing/, async ({ manifest }) => rm(manifest)],
     ["its MANIFEST is damaged", /MANIFEST-\d+ is damaged/, async ({ manifest }) => damage(manifest)],
     ["a table is gone", /table \d+\.ldb is missing/, async ({ table }) => rm(table)],

@@ -77,7 +77,7 @@ describe("nodes that come back", () => {
     await store.close();
     for (const node of nodes) await node.restart();
     const next = await lab.open(nodes, { ...NEVER, clockFloor: true, firstVerifyTimeout: durationMs(500) });
-    expect(next.status().reason).toMatch(/it may have been emptied, and begins in \d+ s/);
+    expect(next.status().reason).toMatch(/it may have been emptied, and starts voting in \d+ s/);
     await expect(next.acquire(ADDRESS, leaseOf(1000))).rejects.toEqual(UNAVAILABLE);
     const soon = await lab.open(nodes, QUICK);
     await allVote(soon);

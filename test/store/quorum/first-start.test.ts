@@ -19,7 +19,7 @@ async function sidecar(nodes: readonly RedisServer[], server: RedisServer): Prom
 /** Longest that a test waits for leases that are not served. */
 const BRIEF = durationMs(1000);
 
-const WAITS = /begins in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;
+const WAITS = /starts voting in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;
 
 describe("new lease nodes beside a new store", () => {
   it("serve at once, for all sidecars", async () => {

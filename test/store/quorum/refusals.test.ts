@@ -45,7 +45,7 @@ describe("lease nodes that do not vote", () => {
   it("since they may have been emptied say when they begin, and how to begin now", async () => {
     const nodes = await Promise.all([1, 2, 3].map(() => lab.server()));
     const { store, said } = await opened(nodes.map((node) => node.url()));
-    const waiting = /begins in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;
+    const waiting = /starts voting in \d+ s; if no lease can still be held, SET onceward:lease:new 1 on each node/;
     await expect.poll(() => acquire(store), SOON).toMatch(waiting);
     for (const node of nodes) await lab.client(node).set("onceward:lease:new", "1");
     await expect.poll(() => store.status().serving, SOON).toBe(true);

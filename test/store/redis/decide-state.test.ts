@@ -82,7 +82,7 @@ describe("a shard that carries our stamp, whole", () => {
     expect(decide({ others, servedGeneration: "one" })).toEqual({ kind: "serve", loss: undefined });
   });
 
-  it("is served with a loss when another sidecar has stamped it anew", () => {
+  it("is served with a loss when another sidecar has reinitialized it", () => {
     const identity: ShardIdentity = { ...OURS, generation: "two" };
     expect(decide({ identity, servedGeneration: "one" })).toMatchObject({
       kind: "serve",
@@ -91,7 +91,7 @@ describe("a shard that carries our stamp, whole", () => {
   });
 
   it("is stamped anew, with a loss since its last write, where it lacks what was acknowledged to us", () => {
-    const loss = lossOf(/lacks what was acknowledged since 2027-01-15T07:58:30Z/, SINCE);
+    const loss = lossOf(/has lost the writes acknowledged since 2027-01-15T07:58:30Z/, SINCE);
     for (const facts of [{}, RESTARTED]) {
       expect(decide({ servedGeneration: "one", missingSince: SINCE, facts })).toMatchObject({ kind: "stamp", loss });
     }
@@ -162,7 +162,7 @@ describe("an empty shard", () => {
   it.each([OURS, PARTIAL])("beside a stamped one is looked at twice, then stamped with a loss", (other) => {
     expect(decide({ identity: EMPTY, others: [other] })).toMatchObject({ kind: "wait", soon: true });
     const second = decide({ identity: EMPTY, others: [other], isStillEmpty: true });
-    expect(second).toMatchObject({ kind: "stamp", loss: lossOf(/empty beside/) });
+    expect(second).toMatchObject({ kind: "stamp", loss: lossOf(/empty while/) });
   });
 
   it("that this process has served is stamped anew with a loss, whatever the others say", () => {
@@ -199,10 +199,16 @@ describe("a strict sidecar", () => {
   const loss = { identity: EMPTY, servedGeneration: "one", strict: true };
 
   it("refuses after a loss, and says how to go on", () => {
-    expect(decide(loss)).toMatchObject({ kind: "refuse", reason: /SET onceward:accept-loss yes/ });
+    expect(decide(loss)).toMatchObject({
+      kind: "refuse",
+      reason: expect.stringMatching(/SET onceward:accept-loss yes/),
+    });
     expect(decide({ servedGeneration: "one", missingSince: SINCE, strict: true })).toMatchObject({
-      ...{ kind: "block", reason: /lacks .+; to accept the loss, run SET onceward:accept-loss yes/ },
-      loss: lossOf(/lacks/, SINCE),
+      ...{
+        kind: "block",
+        reason: expect.stringMatching(/has lost .+; to accept the loss, run SET onceward:accept-loss yes/),
+      },
+      loss: lossOf(/has lost/, SINCE),
     });
     expect(decide({ identity: { ...OURS, generation: "two" }, servedGeneration: "one", strict: true }).kind).toBe(
       "refuse",
@@ -231,7 +237,10 @@ describe("a strict sidecar", () => {
 
   it("refuses what an inspection finds, but for a clock that is off", () => {
     const finding: Finding = { code: "NO_PERSISTENCE", message: "no AOF" };
-    expect(decide({ strict: true, findings: [finding] })).toMatchObject({ kind: "refuse", reason: /no AOF/ });
+    expect(decide({ strict: true, findings: [finding] })).toMatchObject({
+      kind: "refuse",
+      reason: expect.stringMatching(/no AOF/),
+    });
     expect(decide({ strict: true, findings: [{ ...finding, code: "CLOCK_SKEW" }] }).kind).toBe("serve");
     expect(decide({ findings: [finding] }).kind).toBe("serve");
   });

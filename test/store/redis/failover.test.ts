@@ -107,7 +107,7 @@ describe("a failover", () => {
     const [writer, idle] = [await lab.open(main(proxy), strict), await lab.open(main(proxy), strict)];
     await subjectOf(live(writer), record.address).finish(record.token);
     const promoted = await promote();
-    const lacks = /strict: it lacks what was acknowledged since [-\dT:]+Z; .+ SET onceward:accept-loss yes/;
+    const lacks = /strict: it has lost the writes acknowledged since [-\dT:]+Z; .+ SET onceward:accept-loss yes/;
     const later = await lab.open(main(proxy), strict);
     for (const store of [writer, idle, later]) {
       await expect.poll(() => store.status().reason, SOON).toMatch(lacks);
@@ -138,7 +138,7 @@ describe("a failover", () => {
     proxy.retarget(other.socket);
     proxy.cut();
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
-    expect(store.status().warnings.at(-1)?.message).toContain("lacks what was acknowledged since");
+    expect(store.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
   });
 
   it.each([

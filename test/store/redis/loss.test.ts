@@ -125,7 +125,7 @@ describe("a loss", () => {
     const from = await fallBack(server, 1n);
     await cut(server);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
-    expect(store.status().warnings.at(-1)?.message).toContain("lacks what was acknowledged since");
+    expect(store.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
     expect(store.status().gaps[0]?.from).toBe(from);
   });
 
@@ -142,7 +142,7 @@ describe("a loss", () => {
     await start(one);
     await cut(server);
     await expect.poll(() => two.status().gaps.length, SOON).toBe(1);
-    expect(two.status().warnings.at(-1)?.message).toContain("lacks what was acknowledged since");
+    expect(two.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
   });
 
   it("can be noticed by each of two sidecars that drew the same place for their last writes", async () => {
@@ -196,7 +196,7 @@ describe("a loss", () => {
     for (const server of two) await cut(server);
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
     expect(store.status().gaps).toEqual([{ shard: "b", from, to: expect.any(Number) }]);
-    expect(store.status().warnings.at(-1)?.message).toContain("lacks what was acknowledged since");
+    expect(store.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
   });
 
   it("of one shard of three, found by a sidecar that had never seen it, is a gap since nobody knows when", async () => {
@@ -268,7 +268,7 @@ describe("a loss", () => {
     await server.kill();
     await server.restart();
     await expect.poll(() => store.status().gaps.length, SOON).toBe(1);
-    expect(store.status().warnings.at(-1)?.message).toContain("lacks what was acknowledged since");
+    expect(store.status().warnings.at(-1)?.message).toContain("has lost the writes acknowledged since");
   });
 
   it.each([

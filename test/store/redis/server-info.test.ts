@@ -78,7 +78,7 @@ describe("an inspection", () => {
     await client.acl("SETUSER", "plain", "on", ">pw", "~*", "&*", "+@all", "-config");
     const plain = await lab.open(as("plain"));
     expect(warnings(plain)).toEqual({});
-    expect(plain.status().durability).toContain("its sync policy not readable");
+    expect(plain.status().durability).toContain("sync policy unknown");
     await client.acl("SETUSER", "blind", "on", ">pw", "~*", "&*", "+@all", "-config", "-info");
     const blind = await lab.open(as("blind"));
     expect(Object.keys(warnings(blind))).toEqual(["NOT_INSPECTED"]);

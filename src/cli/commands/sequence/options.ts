@@ -44,8 +44,12 @@ export function withStream(command: Command): Command {
 
 export function withMove(command: Command, toMeaning: string): Command {
   return withAudit(withStream(command))
-    .option("--expected-last <place>", "expected current position; omit if unknown or before sequence 0", parseSequence)
-    .requiredOption("--to <place>", toMeaning, parseSequence);
+    .option(
+      "--expected-last <number>",
+      "expected current position; omit if unknown or before sequence 0",
+      parseSequence,
+    )
+    .requiredOption("--to <number>", toMeaning, parseSequence);
 }
 
 export function moveRequest(stream: string, { namespace, expectedLast, to, reason, actor }: MoveOptions) {

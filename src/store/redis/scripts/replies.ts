@@ -83,7 +83,7 @@ export function beginOutcome(
 
 /** Reads a packed reply: the first letter of its kind, the instant, the record. */
 function readPacked(reply: Buffer, context: ReplyContext): RecordAsOf {
-  if (reply.length < 1 + INSTANT_BYTES) throw damagedReply(context, `an answer of ${reply.length} bytes`);
+  if (reply.length < 1 + INSTANT_BYTES) throw damagedReply(context, `a reply of ${reply.length} bytes`);
   const now = epochMs(reply.readUIntBE(1, INSTANT_BYTES));
   return { record: recordIn(reply.subarray(1 + INSTANT_BYTES), undefined, context), now };
 }
@@ -152,7 +152,7 @@ export function completeOutcome(reply: StoreReply, context: ReplyContext, comman
     case "not_found":
       return { kind };
     default:
-      throw damagedReply(context, `complete answered ${kind}`);
+      throw damagedReply(context, `complete returned ${kind}`);
   }
 }
 
@@ -258,6 +258,6 @@ export function getOutcome(reply: StoreReply, context: ReplyContext): GetOutcome
   const tagged = requireTag(reply, context);
   const kind = storeReplyTag(tagged);
   if (kind === "not_found") return { kind };
-  if (kind !== "found") throw damagedReply(context, `get answered ${kind}`);
+  if (kind !== "found") throw damagedReply(context, `get returned ${kind}`);
   return { kind, ...readPresentRecord(tagged, context) };
 }

@@ -27,7 +27,7 @@ export function storeReplyTag(reply: TaggedReply): string {
 
 /** @throws STORE_DAMAGED for a packed byte string. */
 export function requireTag(reply: StoreReply, context: ReplySource): TaggedReply {
-  if (Buffer.isBuffer(reply)) throw damagedReply(context, "a reply without its word");
+  if (Buffer.isBuffer(reply)) throw damagedReply(context, "a reply without a tag");
   return reply;
 }
 

@@ -178,7 +178,7 @@ export class Batcher {
     this.#noteWrite(replies[calls.length]);
     for (const [n, call] of calls.entries()) {
       const reply = replies[n];
-      if (reply === undefined) call.fail(this.#noReply("it was left out of an answer"));
+      if (reply === undefined) call.fail(this.#noReply("the reply has no entry for this call"));
       else if (!Buffer.isBuffer(reply) && storeReplyTag(reply) === "fault")
         this.#refused(call, String(reply[1]), script);
       else call.settle(reply);

@@ -156,14 +156,14 @@ function lossOf(evidence: ShardEvidence): Loss | undefined {
       return lost(identity.lacks.what, identity.lacks.from);
     case "empty":
       if (servedGeneration !== undefined) return lost("all its data is gone");
-      return isStillEmpty && others.some(isUsed) ? lost("it is empty beside shards that are not") : undefined;
+      return isStillEmpty && others.some(isUsed) ? lost("it is empty while other shards have data") : undefined;
     case "ours":
       if (servedGeneration !== undefined && identity.generation !== servedGeneration) {
-        const anew = lost("its data was lost, and another sidecar has stamped it anew");
+        const anew = lost("its data was lost, and another sidecar has reinitialized it");
         return { ...anew, stampedAnew: true, known: identity.lossTold === true };
       }
       if (servedGeneration !== undefined && missingSince !== undefined) {
-        const what = `it lacks what was acknowledged since ${instantText(missingSince)}`;
+        const what = `it has lost the writes acknowledged since ${instantText(missingSince)}`;
         return { ...lost(what, missingSince), onlyWeKnow: true };
       }
       return lossByRestart(evidence);
@@ -188,7 +188,7 @@ function lossByRestart({ probe, isSettled }: ShardEvidence): Loss | undefined {
   const activeMs = lastRun.persistence.startsWith("aof") ? ACTIVE_MS.log : ACTIVE_MS.snapshots;
   if (writes.absent === 0 || writes.absent < writes.before - activeMs * 1000) return undefined;
   const what =
-    "its server was restarted or replaced, and a sidecar that wrote to it is gone: its last writes may be too";
+    "its server was restarted or replaced, and a sidecar that wrote to it is gone: recent writes may be lost";
   return { what, from: epochMs(Math.floor(writes.before / 1000)), proven: false, stampedAnew: false };
 }
 

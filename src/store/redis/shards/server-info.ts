@@ -77,17 +77,16 @@ const SKEW_MS_MAX = 1000;
 
 /** What an acknowledgement is worth, in words for an operator. */
 export const DURABILITY: Readonly<Record<Persistence, string>> = {
-  aof_always: "aof always: what is acknowledged is on disk",
+  aof_always: "aof always: every acknowledged write is on disk",
   aof_paused:
     "aof always, but not while its file is rewritten (no-appendfsync-on-rewrite yes): up to a rewrite's length of " +
     "acknowledged writes can be lost with the machine",
   aof_everysec: "aof everysec: up to about 1 s of acknowledged writes can be lost with the machine",
   aof_no: "aof, synced by the operating system: up to about 30 s of acknowledged writes can be lost with the machine",
-  aof_unknown:
-    "aof, its sync policy not readable: acknowledged writes of a second or more can be lost with the machine",
+  aof_unknown: "aof, sync policy unknown: acknowledged writes of a second or more can be lost with the machine",
   snapshots: "snapshots only: a crash loses every acknowledged write since the last one",
   none: "none: a restart loses everything",
-  unknown: "not known: CONFIG is not offered, and no snapshot has been taken yet",
+  unknown: "not known: CONFIG is unavailable, and no snapshot has been taken yet",
 };
 
 /** `info` is the reply of INFO; `config` has the replies of CONFIG GET, and is undefined where that is forbidden. */

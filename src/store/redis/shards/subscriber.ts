@@ -68,7 +68,7 @@ export class Subscriber {
     try {
       await redis.subscribe(ENDED_CHANNEL);
     } catch (err) {
-      this.#deps.logger.debug({ err, shard: this.#deps.name }, "waiters are not woken: subscribing failed");
+      this.#deps.logger.debug({ err, shard: this.#deps.name }, "could not subscribe; waiting calls will poll");
       this.#cancelRetry();
       this.#cancelRetry = runAfter(RESUBSCRIBE_MS, () => void this.#subscribe(redis));
     }
