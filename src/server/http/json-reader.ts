@@ -45,8 +45,9 @@ function parse(text: string): unknown {
   throw new OncewardError("INVALID_ARGUMENT", "the body must be a JSON object, {} for a request without fields");
 }
 
+/** An empty array counts too, because PHP encodes an empty map as `[]`. */
 function isObject(value: unknown): value is Message {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
+  return typeof value === "object" && value !== null && (!Array.isArray(value) || value.length === 0);
 }
 
 function readMessage(type: string, value: unknown, path: string, note: Note): Message {
@@ -135,11 +136,15 @@ function readEnum(names: readonly string[], value: unknown, path: string, note: 
   return undefined;
 }
 
-/** Takes both alphabets of base64, with and without `=` at the end, and nothing else: a plain text would be garbled. */
+/**
+ * Accepts both base64 alphabets, optional padding, and the line breaks that encoders such as Ruby's add. Anything else
+ * is rejected, because plain text would be garbled.
+ */
 function readBytes(value: unknown, path: string, note: Note): Buffer {
   const text =
     typeof value === "string"
       ? value
+          .replace(/[\r\n]/g, "")
           .replaceAll("-", "+")
           .replaceAll("_", "/")
           .replace(/={1,2}$/, "")

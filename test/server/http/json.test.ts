@@ -52,6 +52,18 @@ describe("a request in JSON", () => {
     expect(read).toMatchObject({ data: Buffer.from([0xff, 0xef]) });
   });
 
+  it.each(["\n", "\r\n"])("may have base64 in lines that end in %j", (end) => {
+    const body = Buffer.from("receipt ".repeat(20));
+    const wrapped = body.toString("base64").replace(/.{1,60}/g, `$&${end}`);
+    expect(readJsonMessage(COMPLETE, JSON.stringify({ result: { body: wrapped } }))).toMatchObject({
+      result: { body },
+    });
+  });
+
+  it.each(['{"result":{"metadata":[]}}', '{"result":[]}', "[]"])("may have [] for an empty object: %s", (text) => {
+    expect(readJsonMessage(COMPLETE, text)).toEqual(readJsonMessage(COMPLETE, text.replace("[]", "{}")));
+  });
+
   it("may name an entry of a map as it likes", () => {
     const text = '{"result":{"metadata":{"__proto__":"a","constructor":"b"}}}';
     const { result } = readJsonMessage(COMPLETE, text) as { result: { metadata: object } };
@@ -64,7 +76,7 @@ describe("a request in JSON", () => {
   it.each([
     [BEGIN, "", "the body is not valid JSON: line 1, column 1: unexpected end of input"],
     [BEGIN, '{"owner":"a"\n"leaseMs":1}', "the body is not valid JSON: line 2, column 1: a comma or } is missing"],
-    [BEGIN, "[]", "the body must be a JSON object, {} for a request without fields"],
+    [BEGIN, "[{}]", "the body must be a JSON object, {} for a request without fields"],
     [BEGIN, '{"lapsePolcy":"HOLD"}', "lapsePolcy: is unknown: did you mean lapsePolicy?"],
     [BEGIN, '{"__proto__":{}}', "__proto__: is unknown: valid fields are address, fingerprint, attemptId"],
     [BEGIN, '{"address":{"kye":"a"}}', "address.kye: is unknown: did you mean key?"],
