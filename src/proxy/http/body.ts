@@ -10,6 +10,9 @@ const RETRY_AFTER_MS = 1000;
 /** How long a body may stand still, ms: its caller is mostly gone, and others need the memory. */
 const STILL_MS_MAX = 30_000;
 
+/** Longest body that is collected in pieces although its length is known, bytes. */
+const JOINED_BYTES_MAX = 1024 * 1024;
+
 /** The memory that bodies take while their requests are worked on. */
 export class BodyMemory {
   readonly max: number;
@@ -64,6 +67,8 @@ export async function readGuardedBody(
   // The one thing that a caller may expect: to be told that it may go on.
   if (request.headers.expect !== undefined && request.httpVersionMinor > 0) response.writeContinue();
   const pieces: Buffer[] = [];
+  // Joining the pieces of a large body afterwards would need twice its size.
+  const whole = announced > JOINED_BYTES_MAX ? Buffer.allocUnsafe(announced) : undefined;
   let [length, taken, lengthBefore] = [0, announced, -1];
   let stopLooking = () => {};
   const refused = await new Promise<Problem | "gone" | undefined>((resolve) => {
@@ -74,7 +79,8 @@ export async function readGuardedBody(
         if (!memory.take(length - taken)) return resolve(busy());
         taken = length;
       }
-      pieces.push(piece);
+      if (whole === undefined) pieces.push(piece);
+      else piece.copy(whole, length - piece.length);
       onPiece(piece);
     });
     request.once("end", () => resolve(undefined));
@@ -86,6 +92,7 @@ export async function readGuardedBody(
     });
   });
   stopLooking();
+  if (refused === undefined && whole !== undefined) return whole.subarray(0, length);
   if (refused === undefined) return pieces.length === 1 && pieces[0] !== undefined ? pieces[0] : Buffer.concat(pieces);
   request.removeAllListeners("data");
   memory.free(taken);
