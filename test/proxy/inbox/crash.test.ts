@@ -1,9 +1,10 @@
 /** Each test does by hand what a sidecar did before it crashed, and then starts a dispatcher on what is left. */
-import { expect, it, type TestContext, vi } from "vitest";
+import { expect, it, type TestContext } from "vitest";
 import { durationMs } from "../../../src/base/units.ts";
 import { sleep } from "../../../src/base/wait.ts";
+import type { InboxStore } from "../../../src/store/inbox-port.ts";
 import { beginCommand, completeCommand, HOUR } from "../../support/commands.ts";
-import { event, eventually, onBothStores, openLab } from "./lab.ts";
+import { callsOf, event, eventually, onBothStores, openLab } from "./lab.ts";
 
 onBothStores("a delivery", (store) => {
   async function claimed(context: TestContext) {
@@ -57,9 +58,9 @@ onBothStores("a delivery", (store) => {
     const { lab, begin } = await claimed(context);
     const failed = { kind: "retryable", retryAfterMs: HOUR } as const;
     await lab.deps.store.complete(lab.address("a"), completeCommand(await begin(HOUR), failed));
-    const step = vi.spyOn(await lab.inbox(), "step");
+    const steps = callsOf<"step", Parameters<InboxStore["step"]>>(await lab.inbox(), "step");
     await lab.dispatch();
-    const results = () => step.mock.calls.flatMap(([, request]) => request.results);
+    const results = () => steps.flatMap(([, request]) => request.results);
     await eventually(() => expect(results()).toMatchObject([{ kind: "later", delayMs: expect.closeTo(HOUR, -6) }]));
     expect(lab.upstream.received).toEqual([]);
   });

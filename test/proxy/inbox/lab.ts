@@ -212,7 +212,17 @@ export function resolve({ deps }: Lab, at: RecordAddress, resolution: ResolveCom
   return deps.store.resolve(at, { resolution, result: undefined, token: fencingToken(0n), retention });
 }
 
-/** Defines the same concurrent tests for each store. `store` returns a Redis URL, or undefined for the embedded store. */
+/** Records the arguments of a method's calls. Vitest's spies are cleared whenever a concurrent test starts. */
+export function callsOf<Name extends string, Args extends unknown[]>(
+  owner: Record<NoInfer<Name>, (...args: Args) => unknown>,
+  name: Name,
+): readonly Args[] {
+  const [calls, original] = [[] as Args[], owner[name].bind(owner)];
+  owner[name] = (...args) => calls.push(args) && original(...args);
+  return calls;
+}
+
+/** Defines the same concurrent tests for each store. `store` returns a Redis URL, or undefined if it is embedded. */
 export function onBothStores(title: string, define: (store: () => string | undefined) => void): void {
   let redis: RedisServer;
   describe(title, () => {

@@ -93,19 +93,13 @@ onBothStores("a failed delivery", (store) => {
   });
 
   it("is discarded with an error when its dead letter's record is about to expire", async (context) => {
-    const lab = await openLab(context, store(), {
-      targets: { upstream: { ...QUICK, max_attempts: 1 } },
-      // The recheck sees each record as it will be 59 minutes before it expires.
-      override: ({ store: real }) => ({
-        store: {
-          ...real,
-          get: async (at) => {
-            const found = await real.get(at);
-            return found.kind === "found" ? { ...found, now: epochMs(found.record.expiresAt - 59 * 60_000) } : found;
-          },
-        },
-      }),
-    });
+    const lab = await openLab(context, store(), { targets: { upstream: { ...QUICK, max_attempts: 1 } } });
+    const get = lab.deps.store.get.bind(lab.deps.store);
+    // The recheck sees each record as it will be 59 minutes before it expires.
+    lab.deps.store.get = async (at) => {
+      const found = await get(at);
+      return found.kind === "found" ? { ...found, now: epochMs(found.record.expiresAt - 59 * 60_000) } : found;
+    };
     lab.upstream.respond = () => 500;
     await lab.accept(event("a"));
     await lab.settled();

@@ -1,9 +1,9 @@
 import { hostname } from "node:os";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { sleep } from "../../../src/base/wait.ts";
 import { beginCommand, completeCommand } from "../../support/commands.ts";
 import { gitHubTarget } from "../webhooks/libraries.ts";
-import { event, eventually, onBothStores, openLab, openReceiver, QUICK } from "./lab.ts";
+import { callsOf, event, eventually, onBothStores, openLab, openReceiver, QUICK } from "./lab.ts";
 
 const SYNCHRONOUS = { targets: undefined };
 
@@ -65,10 +65,10 @@ onBothStores("changing the settings", (store) => {
 
   it("starts no dispatcher and polls nothing for a path that was always synchronous", async (context) => {
     const lab = await openLab(context, store(), { isPaused: true, webhook: SYNCHRONOUS });
-    const [open, hasSource] = [vi.spyOn(lab.deps.store.inbox, "open"), vi.spyOn(lab.deps.store.inbox, "hasSource")];
+    const [open, hasSource] = [callsOf(lab.deps.store.inbox, "open"), callsOf(lab.deps.store.inbox, "hasSource")];
     await lab.dispatch();
     await lab.accept(event("a"));
     await sleep(1500);
-    expect([lab.deps.inbox.dispatcher, open.mock.calls.length, hasSource.mock.calls.length]).toEqual([undefined, 0, 1]);
+    expect([lab.deps.inbox.dispatcher, open.length, hasSource.length]).toEqual([undefined, 0, 1]);
   });
 });
