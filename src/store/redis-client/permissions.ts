@@ -13,6 +13,7 @@ const HARMLESS_ARGUMENTS = {
   del: [],
   pexpire: [1],
   pexpireat: [1],
+  persist: [],
   pttl: [],
   hget: [""],
   hgetall: [],
@@ -20,6 +21,8 @@ const HARMLESS_ARGUMENTS = {
   // HSET always writes, so this has a field without a value, which Redis rejects.
   hset: ["", "", ""],
   zadd: ["XX", 0, ""],
+  zcard: [],
+  zscore: [""],
   zrem: [""],
   zrange: [0, 0],
   zrangebylex: ["+", "-"],

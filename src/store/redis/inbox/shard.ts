@@ -5,6 +5,7 @@ import type { EventHead } from "../../../domain/inbox/event.ts";
 import { unpackHead } from "../../format/event-head.ts";
 import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
+import { checkPermissions, type Permission } from "../../redis-client/permissions.ts";
 import type { Script } from "../../redis-client/script.ts";
 import { HEADER_KEY, TOKEN_BYTES, TOKENS_KEY } from "../scripts/keys.ts";
 import type { Shard } from "../shards/shard.ts";
@@ -14,10 +15,12 @@ import type { SourceKeys } from "./keys.ts";
 /** The share of `maxmemory` that the inbox may fill. The rest is left to records. */
 const MEMORY_SHARE = 0.8;
 const MEMORY_READ_EVERY_MS = 1000;
-/** A key that is never written. */
-const UNUSED_KEY = "onceward:inbox-permissions";
+/** The commands that only the inbox uses. With GET among them, a user without any is not told to grant the pattern. */
+const PERMISSIONS: readonly Permission[] = [
+  { pattern: "~{ow*", key: "{ow0000}permissions", commands: ["get", "persist", "zcard", "zscore"] },
+];
 
-export type InboxScripts = Readonly<Record<"add" | "step" | "status" | "trim" | "permissions", Script>>;
+export type InboxScripts = Readonly<Record<"add" | "step" | "status" | "trim", Script>>;
 
 /** The inbox's access to one shard. Every call rejects with STORE_UNAVAILABLE while the shard is not served. */
 export class InboxShard {
@@ -25,7 +28,7 @@ export class InboxShard {
   readonly #scripts: InboxScripts;
   readonly #stamp: Buffer;
   readonly #reads = new TurnBatches<string, Buffer | null>((keys) => this.#getMany(keys));
-  #deniedCommands: readonly string[] = [];
+  #permissionProblem = "";
   #memory: Promise<{ roomBytes: number }> | undefined;
   #memoryReadAt = 0;
 
@@ -37,21 +40,19 @@ export class InboxShard {
 
   /** Names the permissions that the last check found missing; empty if there are none. */
   get permissionProblem(): string {
-    if (this.#deniedCommands.length === 0) return "";
-    const rules = this.#deniedCommands.map((command) => `+${command}`).join(" ");
-    return `shard ${this.shard.name}: the Redis user lacks permissions for the inbox: add ${rules} with ACL SETUSER`;
+    return this.#permissionProblem;
   }
 
   async checkPermissions(): Promise<void> {
-    const denied = await this.#connection().run(this.#scripts.permissions, [UNUSED_KEY], []);
-    this.#deniedCommands = (denied as readonly Buffer[]).map(String); // as the script's header says
+    const { denied } = await checkPermissions(this.#connection(), PERMISSIONS, Promise.resolve());
+    this.#permissionProblem = denied ? `shard ${this.shard.name}: the inbox cannot be used: ${denied.message}` : "";
   }
 
   /** Runs a script that begins with `start.lua`, and returns its reply. */
-  async run(name: Exclude<keyof InboxScripts, "permissions">, keys: readonly string[], args: readonly Argument[]) {
+  async run(name: keyof InboxScripts, keys: readonly string[], args: readonly Argument[]) {
     const { monitor } = this.shard;
     const connection = this.#connection();
-    if (this.#deniedCommands.length > 0) throw this.unavailable(this.permissionProblem);
+    if (this.#permissionProblem !== "") throw this.unavailable(this.permissionProblem);
     const state = Buffer.concat([this.#stamp], this.#stamp.length + TOKEN_BYTES);
     state.writeBigUInt64BE(BigInt(monitor.lastServed.nextWrite()), this.#stamp.length);
     const allArgs = [state, monitor.sidecarIndex * TOKEN_BYTES, ...args];

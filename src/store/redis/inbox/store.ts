@@ -145,11 +145,5 @@ function members(shard: InboxShard, key: string, { after, before, limit }: Index
 function readScripts(clockSnippet: string | undefined): InboxScripts {
   const lua = new ScriptLoader(new URL("../scripts/", import.meta.url), clockSnippet);
   const read = (name: keyof InboxScripts) => scriptOf(lua.composed(`inbox/${name}.lua`));
-  return {
-    add: read("add"),
-    step: read("step"),
-    status: read("status"),
-    trim: read("trim"),
-    permissions: read("permissions"),
-  };
+  return { add: read("add"), step: read("step"), status: read("status"), trim: read("trim") };
 }
