@@ -2,8 +2,11 @@
 import type { EpochMs } from "../../base/units.ts";
 import type { Position } from "./entry.ts";
 
-/** Body bytes per chunk. Larger writes would delay other calls to the store. */
-export const CHUNK_BYTES = 256 * 1024;
+/**
+ * Body bytes per chunk. Larger writes would delay other calls to the store, and Redis would allocate 320 KiB for a
+ * chunk of exactly 256 KiB.
+ */
+export const CHUNK_BYTES = 255 * 1024;
 /** Added to each event's size in the byte limits, for its head and index entries. */
 export const EVENT_OVERHEAD_BYTES = 1024;
 
