@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { locationOf, streamLocationOf } from "../../src/domain/address.ts";
 import { type InboxQueue, runOf } from "../../src/domain/inbox/entry.ts";
-import type { EventHead, NewEvent } from "../../src/domain/inbox/event.ts";
+import { CHUNK_BYTES, type EventHead, type NewEvent } from "../../src/domain/inbox/event.ts";
 import { readPayload } from "../../src/store/inbox-payload.ts";
 import type {
   Claim,
@@ -162,4 +162,9 @@ export class TestQueue implements InboxQueue {
 /** `count` keys that sort in their order. */
 export function numbered(count: number, prefix = "e"): string[] {
   return Array.from({ length: count }, (_, n) => `${prefix}${String(n).padStart(5, "0")}`);
+}
+
+/** A body that follows from the key. It has several chunks if the key starts with "large". */
+export function bodyOf(key: string): Buffer {
+  return Buffer.alloc(key.startsWith("large") ? 4 * CHUNK_BYTES : 1000, key);
 }
