@@ -110,8 +110,9 @@ export type AddOutcome = { readonly kind: "accepted" | "duplicate" | "mismatch" 
 export type ReplayOutcome = { readonly kind: "added" | "present" | "missing" } | Full;
 
 /**
- * `done` removes an entry in any state. `wake` makes a parked or dead entry due now. The others apply only while
- * `claim` is the entry's latest claim; `dead` without a claim applies to any entry in line.
+ * `done` removes an entry in any state. `wake` makes a parked entry due now, and returns a dead one to the line, where
+ * it waits for earlier entries of its stream. The others apply only while `claim` is the entry's latest claim; `dead`
+ * without a claim applies to any entry in line.
  *
  * `done` and `dead` make the first entry of the stream due now, even if it is claimed. A dispatcher can therefore
  * claim an entry that it is still delivering, and should then report the result with the newer claim.

@@ -140,6 +140,16 @@ function streamCases(setUp: SetUp): void {
     expect((await queue.step({ results: [parked] })).applied).toEqual([false]);
   });
 
+  it("returns the dead entries of a stream to the line, and hands them out one at a time", async () => {
+    const { queue } = setUp();
+    await queue.addAll(["a", "b"], { stream: "s" });
+    await queue.claim();
+    await queue.claim({ results: [queue.result("dead", "a")] });
+    await queue.report("dead", "b");
+    expect(await queue.claim({ results: [queue.result("wake", "a"), queue.result("wake", "b")] })).toEqual(["a"]);
+    expect(await queue.claim({ results: [queue.result("done", "a")] })).toEqual(["b"]);
+  });
+
   it("wakes the stream when a dead entry is discarded", async () => {
     const { queue } = setUp();
     await queue.addAll(["a", "b"], { stream: "s" });

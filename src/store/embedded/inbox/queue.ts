@@ -109,8 +109,7 @@ export class Queue {
       this.#wakeFirstOfStream(entry);
       return "removed";
     }
-    this.#line.add(item);
-    this.#schedule(item, arrivalOf(entry));
+    this.add(entry);
     return "revived";
   }
 

@@ -57,10 +57,14 @@ local function apply(kind, entry, claim, delay_us, head_key)
   elseif kind == 'parked' then
     call('ZREM', due, entry)
     call('ZADD', parked, '0', entry)
-  else
-    if call('ZREM', parked, entry) + call('ZREM', dead, entry) == 0 then return false end
-    call('ZADD', line, '0', entry)
+  elseif call('ZREM', parked, entry) == 1 then
     call('ZADD', due, untried_score(entry), entry)
+  else
+    if call('ZREM', dead, entry) == 0 then return false end
+    call('ZADD', line, '0', entry)
+    local stream = stream_of(entry)
+    local is_first = not stream or next_in_stream(line, stream, stream) == entry
+    if is_first then call('ZADD', due, untried_score(entry), entry) end
   end
   return true
 end
