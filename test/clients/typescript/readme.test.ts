@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openOnceward } from "../../../clients/typescript/src/index.ts";
 import { exampleOf, page } from "../../docs/followed.ts";
+import { freePort } from "../../support/redis-server.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
 
 const ENTRANCE = new URL("../../../clients/typescript/src/index.ts", import.meta.url).href;
@@ -10,7 +11,10 @@ const ENTRANCE = new URL("../../../clients/typescript/src/index.ts", import.meta
 const folder = freshFolder();
 let sidecar: RunningSidecar;
 beforeAll(async () => {
-  sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store` });
+  const targets = { audit: { url: `http://127.0.0.1:${await freePort()}/`, sign: "none" } };
+  const file = `${folder.path}/onceward.yaml`;
+  writeFileSync(file, JSON.stringify({ topics: [{ name: "orders", targets: ["audit"] }], targets }));
+  sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store`, ONCEWARD_CONFIG: file });
 });
 afterAll(async () => {
   await killAll();
@@ -52,7 +56,7 @@ describe("the example of the client's page", () => {
 
 describe("the example of each service", () => {
   it("is there", () => {
-    const names = ["database", "codec", "queue", "workflow", "run", "leases", "sequences", "admin", "call"];
+    const names = ["database", "codec", "queue", "enqueue", "workflow", "run", "leases", "sequences", "admin", "call"];
     expect(others.map(({ name }) => name)).toEqual(names);
   });
 
