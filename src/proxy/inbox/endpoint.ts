@@ -4,11 +4,11 @@
  */
 import { type ClientRequest, Agent as HttpAgent, type IncomingMessage, request } from "node:http";
 import { Agent as HttpsAgent, type RequestOptions } from "node:https";
-import { pipeline } from "node:stream";
 import { runAfter } from "../../base/wait.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
 import { showDuration } from "../../config/values.ts";
 import { AGENT_OPTIONS, type ServiceRequest, upstreamTarget } from "../http/upstream.ts";
+import { wasTaken } from "../webhooks/deliver.ts";
 
 export type TargetResponse =
   | { readonly kind: "status"; readonly status: number; readonly retryAfter: string | undefined }
@@ -73,10 +73,11 @@ export class Endpoint {
         if (!isConnected) socket.once(this.#connectEvent, () => (isConnected = true));
       });
       outgoing.on("response", (incoming: IncomingMessage) => {
-        result ??= { kind: "status", status: incoming.statusCode ?? 0, retryAfter: incoming.headers["retry-after"] };
-        // A target that responds early may never read the rest of the body.
-        if (!outgoing.writableFinished) incoming.once("end", () => outgoing.writableFinished || outgoing.destroy());
-        incoming.resume();
+        const status = incoming.statusCode ?? 0;
+        result ??= { kind: "status", status, retryAfter: incoming.headers["retry-after"] };
+        // A target that rejects a request early may never read the rest. One that accepts it early still needs it.
+        if (outgoing.writableFinished || wasTaken({ status })) incoming.resume();
+        else outgoing.destroy();
       });
       outgoing.on("error", (error) => end(causeOf(error)));
       outgoing.on("close", () => {
@@ -85,12 +86,7 @@ export class Endpoint {
       });
       onStart((reason) => end(reason, "aborted"));
       if (Buffer.isBuffer(body)) outgoing.end(body);
-      else
-        pipeline(
-          reporting(body, (error) => end(causeOf(error), "aborted")),
-          outgoing,
-          () => {},
-        );
+      else writeAll(outgoing, body).catch((error: unknown) => end(causeOf(error), "aborted"));
     });
   }
 
@@ -99,13 +95,16 @@ export class Endpoint {
   }
 }
 
-/** Distinguishes a failure to read the body from a failure of the connection. */
-async function* reporting(body: AsyncIterable<Buffer>, onError: (error: unknown) => void): AsyncGenerator<Buffer> {
-  try {
-    for await (const part of body) yield part;
-  } catch (error) {
-    onError(error);
+/**
+ * Rejects only if the body cannot be read. It waits for each write, because a pipeline would stall after an early
+ * response: Node then stops emitting `drain`.
+ */
+async function writeAll(outgoing: ClientRequest, body: AsyncIterable<Buffer>): Promise<void> {
+  for await (const part of body) {
+    if (outgoing.destroyed) return;
+    await new Promise((resolve) => outgoing.write(part, resolve));
   }
+  outgoing.end();
 }
 
 /** Connecting to a name with several addresses fails with an error that has only a code. */

@@ -8,11 +8,13 @@ import type { EventHead } from "../../domain/inbox/event.ts";
 import { isLive, type RecordAsOf } from "../../domain/record.ts";
 import { policies, retentionOf } from "../../service/context.ts";
 import { findRecord } from "../../service/inbox/find-record.ts";
-import type { EntryResult } from "../../store/inbox-port.ts";
+import { type EntryResult, LIST_SCAN_MAX } from "../../store/inbox-port.ts";
 import { logFieldsOf } from "./delivery.ts";
 import type { DispatchContext, Route } from "./request.ts";
 
 const PAGE_SIZE = 100;
+/** Pages grow so that a pass over a large set takes at most this many rechecks, well within the expiry margin. */
+const PAGES_MAX = 300;
 /** How long before its record expires a dead letter is discarded, ms. */
 const EXPIRY_MARGIN_MS = 3_600_000;
 
@@ -28,11 +30,11 @@ type Verdict = Promise<"wake" | "done" | undefined>;
 export async function recheck(
   context: DispatchContext,
   route: Route,
-  set: "parked" | "dead",
-  cursor: string,
+  { set, size, cursor }: { readonly set: "parked" | "dead"; readonly size: number; readonly cursor: string },
 ): Promise<string> {
   const { inbox, deps } = context;
-  const page = await inbox.list(route.queue, set, { limit: PAGE_SIZE, cursor });
+  const limit = Math.min(Math.max(PAGE_SIZE, Math.ceil(size / PAGES_MAX)), LIST_SCAN_MAX);
+  const page = await inbox.list(route.queue, set, { limit, cursor });
   const check = set === "parked" ? checkParked : checkDead;
   // One unavailable shard must not stop the entries whose records are on the others.
   const settled = await Promise.allSettled(

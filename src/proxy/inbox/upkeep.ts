@@ -26,7 +26,8 @@ export async function keepUp(
         const entries = updateGauges(context, route, status);
         for (const set of round % ROUNDS_PER_RECHECK === 0 ? (["parked", "dead"] as const) : []) {
           const key = `${set} ${route.queue.target} ${route.queue.source}`;
-          if (entries[set] > 0) cursors.set(key, await recheck(context, route, set, cursors.get(key) ?? ""));
+          const page = { set, size: entries[set], cursor: cursors.get(key) ?? "" };
+          cursors.set(key, page.size === 0 ? "" : await recheck(context, route, page));
         }
       }
       while (!signal.aborted && (await inbox.trim(namespace, retention)).more);

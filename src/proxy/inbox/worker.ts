@@ -81,7 +81,7 @@ export class TargetWorker {
     for (const { running } of this.#queues) for (const { delivery } of running.values()) delivery.abort(reason);
   }
 
-  /** Stops for good. Claims whose results are not stored expire. */
+  /** Stops permanently. Claims whose results are not stored expire. */
   close(): void {
     this.#queues = [];
     this.#timer?.cancel();
@@ -112,9 +112,12 @@ export class TargetWorker {
     this.#queues = this.#queues.filter((state) => state.isConfigured || isBusy(state));
     if (this.#onIdle !== undefined && !this.#queues.some(isBusy)) this.#onIdle();
     const ready = this.#queues.filter((state) => !state.isStepping && state.pausedUntil <= now);
-    let due = ready.filter((state) => this.#claimAt(state) <= now).length;
+    const isDue = (state: QueueState) => this.#claimAt(state) <= now;
+    // The queues share the rate. They claim together, or the one whose timer fires first would always get all of it.
+    if (ready.some((state) => state.route.target.rate > 0 && isDue(state))) for (const state of ready) state.dueAt = 0;
+    let due = ready.filter(isDue).length;
     for (const state of ready) {
-      const count = this.#claimAt(state) <= now ? Math.ceil(this.#free(state) / Math.max(1, due--)) : 0;
+      const count = isDue(state) ? Math.ceil(this.#free(state) / Math.max(1, due--)) : 0;
       if (count > 0 || state.results.length > 0) void this.#step(state, count);
     }
     const next = Math.min(
@@ -144,16 +147,14 @@ export class TargetWorker {
     state.isStepping = true;
     this.#reserved += count;
     this.#isProbing ||= probe;
-    if (count > 0) {
-      // A nudge during the step resets this, so it is not lost.
-      state.dueAt = Number.POSITIVE_INFINITY;
-      if (this.#queues.length > 1) this.#queues = [...this.#queues.filter((other) => other !== state), state];
-    }
+    // A nudge during the step resets this, so it is not lost.
+    if (count > 0) state.dueAt = Number.POSITIVE_INFINITY;
     let hasStarted = false;
     try {
       const ratePerSecond = route.target.rate || undefined;
       const outcome = await this.#context.inbox.step(route.queue, { results, count, probe, ratePerSecond });
       for (const claim of outcome.claims) hasStarted = this.#start(state, claim, probe) || hasStarted;
+      if (hasStarted && this.#queues.length > 1) this.#queues.sort((a, b) => Number(a === state) - Number(b === state));
       if (count > 0) state.dueAt = Math.min(state.dueAt, nextDueAt(outcome, count));
     } catch (error) {
       state.results.unshift(...results);

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
+import { beginCommand } from "../../support/commands.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { sendNow } from "../../support/webhook-lab.ts";
 import { HMAC_SENDER } from "../../support/webhook-senders.ts";
@@ -127,4 +128,23 @@ it("returns 503 while Redis is down, even with fail_open, and resumes afterwards
   await eventually(() => lab.accept(event("during")));
   await lab.settled();
   expect(lab.upstream.attempts().sort()).toEqual(["before@1", "during@1"]);
+});
+
+it("stops accepting before Redis is full, so that Begin and deliveries keep working", async (context) => {
+  const redis = await RedisServer.start({ args: ["--maxmemory", "24mb"] });
+  context.onTestFinished(() => redis.remove());
+  const lab = await openLab(context, redis.url(), { isPaused: true });
+  await lab.inbox();
+  let accepted = 0;
+  const full = await eventually(async () => {
+    const { status, text } = await lab.post(event(`e${accepted}`, { text: "x".repeat(200_000) }));
+    if (status === 200) throw new Error(`accepted ${++accepted} events`);
+    return JSON.parse(text);
+  });
+  expect(full).toMatchObject({ status: 503, detail: expect.stringContaining("80% of maxmemory") });
+  expect(await lab.deps.store.begin(lab.address("other"), beginCommand())).toMatchObject({ kind: "started" });
+  await lab.dispatch();
+  await lab.settled();
+  expect(new Set(lab.upstream.ids()).size).toBe(accepted);
+  await eventually(() => lab.accept(event("later")));
 });

@@ -137,6 +137,19 @@ onBothStores("the limits of a target", (store) => {
     expect(lab.upstream.received).toHaveLength(22);
   });
 
+  it.for([{ rate: "20/s" }, { concurrency: 1 }])("are shared fairly by its sources: %o", async (upstream, context) => {
+    const lab = await openLab(context, store(), { isPaused: true });
+    const common = { scheme: "github", secrets: "env:github", namespace: lab.namespace, targets: ["upstream"] };
+    const paths = [PATH, "/second"];
+    const file = { webhooks: paths.map((path) => ({ ...common, path })) };
+    await lab.restart({ isPaused: true, targets: { upstream }, file });
+    for (const path of paths) await Promise.all(ids(30).map((id) => lab.post(event(id), path)));
+    await lab.dispatch();
+    await eventually(() => expect(lab.upstream.received.length).toBeGreaterThanOrEqual(30));
+    const first = lab.upstream.received.slice(0, 30);
+    for (const path of paths) expect(first.filter(({ url }) => url === path).length).toBeGreaterThan(7);
+  });
+
   it("do not open the breaker for one poison event or for client errors", async (context) => {
     const targets = { upstream: { ...QUICK, breaker_failures: 2, max_attempts: 4, breaker_pause: "30s" } };
     const lab = await openLab(context, store(), { targets });

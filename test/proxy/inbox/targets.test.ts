@@ -147,6 +147,19 @@ onBothStores("a url target", (store) => {
     await lab.settled();
     expect(attempts).toEqual(["1", "2"]);
   });
+
+  it("gets the whole body although it acknowledges before reading it", async (context) => {
+    const lab = await openLab(context, store());
+    const lengths: number[] = [];
+    lab.upstream.server.removeAllListeners("request").on("request", async (request, response) => {
+      const parts = request.toArray();
+      response.end();
+      lengths.push(Buffer.concat(await parts).length);
+    });
+    await lab.accept(sendNow("github", "x".repeat(8_000_000), "a"));
+    await eventually(() => expect(lengths).toEqual([8_000_000]));
+    await lab.settled();
+  });
 });
 
 onBothStores("a corrupt payload", (store) => {
