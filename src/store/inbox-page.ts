@@ -36,10 +36,13 @@ export async function readEntryPage(index: IndexReader, set: EntrySet, selection
   const { streamId = "", cursor, limit } = selection;
   const items: ListedEntry[] = [];
   let after = cursor > streamId ? cursor : streamId;
+  const before = `${streamId}${END}`;
+  // A store may encode a cursor that is not ASCII in a way that changes its order.
+  if (after >= before) return { items, next: "" };
   for (let scanned = 0; scanned < LIST_SCAN_MAX && items.length < limit; ) {
     const size = Math.min(Math.max(limit, SLICE_MIN), LIST_SCAN_MAX - scanned);
     // One extra row tells whether there is a next page.
-    const rows = await index.rows({ after, before: `${streamId}${END}`, limit: size + 1 });
+    const rows = await index.rows({ after, before, limit: size + 1 });
     const slice = rows.slice(0, size);
     const heads = await index.heads(slice.map(({ entry }) => entry));
     for (const [n, { entry, state }] of slice.entries()) {

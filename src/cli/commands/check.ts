@@ -32,7 +32,7 @@ async function check({ address, service, timeout, json }: CheckOptions): Promise
 }
 
 /** Warnings that say why something is not served. */
-const NOT_SERVED: ReadonlySet<string> = new Set(["NOT_SERVED", "WRITES_REFUSED"]);
+const NOT_SERVED: ReadonlySet<string> = new Set(["NOT_SERVED", "WRITES_REFUSED", "INBOX_PERMISSION"]);
 
 /** What is not served, and what mends it; nothing where the sidecar does not say. */
 async function reasonsOf(address: string, timeoutMs: number): Promise<readonly string[]> {

@@ -34,6 +34,7 @@ function pageCases(setUp: SetUp): void {
     const selections = [
       [{ streamId: queue.streamId("s") }, ["a", "c"]],
       [{ streamId: queue.streamId("unknown") }, []],
+      [{ streamId: queue.streamId("s"), cursor: "\u0100" }, []],
       [{ key: "d" }, ["d"]],
       [{ key: "d", streamId: queue.streamId("s") }, []],
       [{ fromMs: startMs + 10, toMs: startMs + 30 }, ["b", "c"]],

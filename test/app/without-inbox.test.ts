@@ -1,0 +1,51 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { afterEach, expect, it, onTestFinished } from "vitest";
+import { redisLab, SOON } from "../support/redis-lab.ts";
+import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
+
+const lab = redisLab();
+afterEach(killAll);
+
+/** Reports on stderr when the dispatcher or a store's inbox is loaded. */
+const SPY = `data:text/javascript,${encodeURIComponent(
+  `import { registerHooks } from "node:module";
+   registerHooks({ load(url, context, next) {
+     if (/src\\/(proxy|store\\/\\w+)\\/inbox\\//.test(url)) console.error("LOADED " + url);
+     return next(url, context);
+   } });`,
+)}`;
+const MAIN = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
+/** Longer than the inbox's slowest timer, ms. */
+const WATCH_MS = 1500;
+
+const start = (store: string) =>
+  startProcess({ ONCEWARD_STORE: store }, [process.execPath, "--import", SPY, MAIN, "serve"]);
+
+it("a sidecar without an inbox loads none of it and creates no directory for it", async () => {
+  const { path, remove } = freshFolder();
+  onTestFinished(remove);
+  const sidecar = await start(`embedded:${path}`);
+  expect((await fetch(`http://${sidecar.ready.ops}/metrics`)).status).toBe(200);
+  expect([sidecar.stderr(), existsSync(join(path, "CURRENT")), existsSync(join(path, "inbox"))]).toEqual([
+    "",
+    true,
+    false,
+  ]);
+});
+
+it("a sidecar without an inbox does not poll Redis for one", async () => {
+  const server = await lab.server();
+  const monitor = await lab.client(server).monitor();
+  onTestFinished(() => monitor.disconnect());
+  const commands: string[] = [];
+  monitor.on("monitor", (_time, args: string[]) => commands.push(args.slice(0, 8).join(" ")));
+  const sidecar = await start(server.url());
+  await expect.poll(async () => (await fetch(`http://${sidecar.ready.ops}/readyz`)).status, SOON).toBe(200);
+  await sleep(WATCH_MS);
+  expect(commands.length).toBeGreaterThan(0);
+  expect(commands.filter((command) => /\{ow\d{4}\}[iqt]|^(persist|zscore|info memory)/i.test(command))).toEqual([]);
+  expect(sidecar.stderr()).toBe("");
+});
