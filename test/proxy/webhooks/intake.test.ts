@@ -182,7 +182,7 @@ describe("an id that comes with another payload", () => {
     expect([other.status, await other.json()]).toEqual([
       422,
       expect.objectContaining({
-        detail: expect.stringMatching(/^A different payload was already delivered with this id/),
+        detail: expect.stringMatching(/^A different payload was already received with this id/),
       }),
     ]);
   });
