@@ -96,7 +96,7 @@ func (a *Attempt) complete(
 		if err == nil {
 			return response.GetComplete(), nil
 		}
-		if request = withLess(request); request == nil || isPassing(err) {
+		if request = withLess(request); request == nil || isPassing(err) || isDenied(err) {
 			return nil, err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/onceward/onceward/clients/go/internal/access"
 	"github.com/onceward/onceward/clients/go/internal/shared"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
@@ -39,11 +40,15 @@ const (
 	Refused Outcome = "REFUSED"
 	// NoAnswer means that the sidecar could not answer in time, or that the caller has left.
 	NoAnswer Outcome = "NO_ANSWER"
+	// Denied means that the sidecar rejected the caller's credentials, or that its role does not allow the call.
+	Denied Outcome = "DENIED"
+	// InboxFull means that [Client.Enqueue] stored nothing, because the topic's backlog is at its limit.
+	InboxFull Outcome = "INBOX_FULL"
 	// Unknown is an outcome that this version of the client does not know.
 	Unknown Outcome = "UNKNOWN"
 )
 
-// Why a result was not stored, besides [NoAnswer] and [Refused].
+// Why a result was not stored, besides [NoAnswer], [Refused] and [Denied].
 const (
 	// Fenced means that another attempt took over, so that the effect may have happened twice.
 	Fenced Outcome = "FENCED"
@@ -62,8 +67,10 @@ type NotRun struct {
 	Err error
 }
 
-func (e *NotRun) Error() string {
-	text := "onceward: the effect was not run: " + explanations[e.Outcome]
+func (e *NotRun) Error() string { return "onceward: the effect was not run: " + e.reason() }
+
+func (e *NotRun) reason() string {
+	text := explanations[e.Outcome]
 	if e.RetryAfter > 0 {
 		text += fmt.Sprintf("; retry in %v", e.RetryAfter)
 	}
@@ -104,6 +111,8 @@ var explanations = map[Outcome]string{
 	Conflict:   "the sequence number belongs to another key",
 	Refused:    "the call is invalid",
 	NoAnswer:   "the sidecar did not respond",
+	Denied:     "the sidecar denied access",
+	InboxFull:  "the inbox is full",
 	Unknown:    "the sidecar returned an unrecognized outcome; upgrade the client",
 	Fenced:     "another attempt took over, so the effect may have run twice",
 	NotFound:   "the record no longer exists",
@@ -184,10 +193,16 @@ func failureOf(err error) (Outcome, error) {
 		problems = append(problems, violation.Field+" "+violation.Description)
 	}
 	switch code := status.Code(err); {
+	case isDenied(err):
+		return Denied, err
+	case isInboxFull(err):
+		return InboxFull, err
 	case len(problems) > 0:
 		return Refused, &explained{strings.Join(problems, "; "), err}
 	case code == codes.InvalidArgument, code == codes.ResourceExhausted && !isPassing(err):
 		return Refused, err
+	case access.HandshakeAdvice(err) != "":
+		return NoAnswer, fmt.Errorf("%s: %w", access.HandshakeAdvice(err), err)
 	case code == codes.Unavailable && detailOf[*errdetails.ErrorInfo](err) == nil:
 		return NoAnswer, fmt.Errorf("is a sidecar running at the address of the connection? %w", err)
 	default:

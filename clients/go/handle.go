@@ -51,7 +51,7 @@ func verdictOf(err error, said *ending) Verdict {
 	var notRun *NotRun
 	var notStored *NotStored
 	switch {
-	case errors.As(err, &notStored) && notStored.Outcome == NoAnswer:
+	case errors.As(err, &notStored) && (notStored.Outcome == NoAnswer || notStored.Outcome == Denied):
 		// Nobody else would end the attempt, and those behind it in a stream wait for that.
 	case err == nil, notStored != nil:
 		return Verdict{Action: Ack, Err: err}

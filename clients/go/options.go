@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/onceward/onceward/clients/go/internal/access"
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
@@ -34,6 +35,8 @@ type settings struct {
 	detached    bool
 	ask         func(context.Context, *Attempt) (Result, bool, error)
 	traceparent func(context.Context) string
+	contentType string
+	dial        access.Config
 	faults      []error
 	// previousFingerprint is set if earlier releases computed a different one for this request.
 	previousFingerprint []byte
@@ -157,6 +160,9 @@ func (c *Client) apply(operation, key string, options []Option) *settings {
 	for _, option := range c.defaults {
 		option(s)
 	}
+	if c.calls.credentials != nil {
+		s.dial = access.Config{} // Dial has used them.
+	}
 	for _, option := range options {
 		option(s)
 	}
@@ -166,6 +172,9 @@ func (c *Client) apply(operation, key string, options []Option) *settings {
 // settingsOf returns what a call asks for, or everything that is wrong with it.
 func (c *Client) settingsOf(operation, key string, options []Option) (*settings, error) {
 	s := c.apply(operation, key, options)
+	if s.dial != (access.Config{}) {
+		s.faults = append(s.faults, errDialOption)
+	}
 	if key == "" {
 		s.faults = append(s.faults, errors.New("onceward: the key is empty: pass the ID of the request or message"))
 	}

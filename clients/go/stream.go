@@ -51,8 +51,8 @@ type stream struct {
 }
 
 // openStream opens a Session of its own life for that call and others: they have their own deadlines.
-func openStream(client oncewardv1.IdempotencyServiceClient, first *pendingCall) *stream {
-	ctx, cancel := context.WithCancel(context.Background())
+func openStream(ctx context.Context, client oncewardv1.IdempotencyServiceClient, first *pendingCall) *stream {
+	ctx, cancel := context.WithCancel(ctx)
 	s := &stream{end: cancel, wake: make(chan struct{}, 1), sent: map[uint64][]*pendingCall{}}
 	s.add(first) // Before anything can end the stream, which would then not know whom to tell.
 	aged := time.AfterFunc(streamAge, s.retire)

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/onceward/onceward/clients/go/internal/access"
+	"github.com/onceward/onceward/clients/go/internal/shared"
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
@@ -26,10 +28,15 @@ const (
 // transport sends the calls of IdempotencyService: on a stream, or by themselves where they are long or traced.
 type transport struct {
 	client oncewardv1.IdempotencyServiceClient
+	// credentials is nil on a connection that the application made.
+	credentials *access.Credentials
+	warnings    shared.Warnings
 
 	mu      sync.Mutex
 	current *stream
-	closed  bool
+	// opener is what the current stream was opened with.
+	opener access.State
+	closed bool
 }
 
 var errClosed = status.Error(codes.FailedPrecondition, "the client is closed")
@@ -52,7 +59,16 @@ func (t *transport) close() {
 func (t *transport) ask(
 	ctx context.Context, request *oncewardv1.SessionRequest, try time.Duration,
 ) (*oncewardv1.SessionResponse, error) {
-	return withRetries(ctx, func() (*oncewardv1.SessionResponse, error) { return t.send(ctx, request, try) })
+	retryable := isPassing
+	if request.GetComplete() != nil { // The effect has run, and a rotated token may not have arrived on both sides yet.
+		retryable = func(err error) bool { return isPassing(err) || status.Code(err) == codes.Unauthenticated }
+	}
+	send := func() (*oncewardv1.SessionResponse, error) { return t.send(ctx, request, try) }
+	response, err := withRetries(ctx, retryable, send)
+	if isDenied(err) { // A middleware turns it into a 503, which would hide the cause.
+		t.warnings.Warn("", "the sidecar denied access: "+status.Convert(err).Message())
+	}
+	return response, err
 }
 
 // unary makes an idempotent call outside the stream, with retries for up to callTimeout.
@@ -61,10 +77,12 @@ func unary[Request, Response any](
 ) (*Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return withRetries(ctx, func() (*Response, error) { return call(ctx, request) })
+	return withRetries(ctx, isPassing, func() (*Response, error) { return call(ctx, request) })
 }
 
-func withRetries[Response any](ctx context.Context, send func() (*Response, error)) (*Response, error) {
+func withRetries[Response any](
+	ctx context.Context, retryable func(error) bool, send func() (*Response, error),
+) (*Response, error) {
 	ceiling := pauseFirst
 	var before error
 	for {
@@ -72,7 +90,7 @@ func withRetries[Response any](ctx context.Context, send func() (*Response, erro
 		if err != nil && ctx.Err() != nil && before != nil {
 			return nil, before // It says more than that the time is over.
 		}
-		if err == nil || !isPassing(err) {
+		if err == nil || !retryable(err) {
 			return response, err
 		}
 		pause := retryDelay(err) + rand.N(ceiling)
@@ -95,7 +113,11 @@ func (t *transport) send(
 	if size > batchBytesMax || isTraced(ctx) {
 		return sendAlone(ctx, t.client, request)
 	}
+	sent := t.credentials.Current()
 	response, err := t.sendOnStream(ctx, request, size)
+	if t.credentials.ShouldResend(sent, err) {
+		response, err = t.sendOnStream(ctx, request, size)
+	}
 	if info := detailOf[*errdetails.ErrorInfo](err); info.GetReason() == "RESPONSE_TOO_LARGE" {
 		return sendAlone(ctx, t.client, request)
 	}
@@ -126,8 +148,12 @@ func (t *transport) enqueue(call *pendingCall) *stream {
 	if t.closed {
 		return nil
 	}
+	credentials := t.credentials.Current()
+	if t.current != nil && t.opener != credentials {
+		t.current.retire()
+	}
 	if t.current == nil || !t.current.add(call) {
-		t.current = openStream(t.client, call)
+		t.current, t.opener = openStream(credentials.Attach(context.Background()), t.client, call), credentials
 	}
 	return t.current
 }
@@ -178,13 +204,22 @@ func isPassing(err error) bool {
 	case codes.Unavailable, codes.DeadlineExceeded:
 		return true
 	case codes.ResourceExhausted:
-		return detailOf[*errdetails.RetryInfo](err) != nil
+		return detailOf[*errdetails.RetryInfo](err) != nil && !isInboxFull(err)
 	case codes.Internal, codes.Canceled, codes.Unknown:
 		// Whatever proxies make of a connection that broke. The sidecar's own errors name their reason.
 		return detailOf[*errdetails.ErrorInfo](err) == nil
 	default:
 		return false
 	}
+}
+
+// isDenied reports whether the sidecar rejected the caller's credentials or role. It has executed nothing then.
+func isDenied(err error) bool {
+	return status.Code(err) == codes.Unauthenticated || status.Code(err) == codes.PermissionDenied
+}
+
+func isInboxFull(err error) bool {
+	return detailOf[*errdetails.ErrorInfo](err).GetReason() == "INBOX_FULL"
 }
 
 func retryDelay(err error) time.Duration {

@@ -101,6 +101,8 @@ func refusalOf(notRun *onceward.NotRun) error {
 		code = codes.Internal
 	case onceward.NoAnswer:
 		code = codes.Unavailable
+	case onceward.Denied: // The service's own role and namespace are not for its callers. The client has logged them.
+		return status.Error(codes.Unavailable, "the call was not processed: retry it")
 	}
 	refusal := status.New(code, notRun.Error())
 	if notRun.RetryAfter > 0 {

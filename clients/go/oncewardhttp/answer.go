@@ -110,7 +110,7 @@ func refuse(w http.ResponseWriter, notRun *onceward.NotRun) {
 		status, detail = http.StatusUnprocessableEntity, "The key was already used for a different request."
 	case onceward.Refused:
 		status, detail = http.StatusInternalServerError, "The idempotency middleware is misconfigured."
-	case onceward.NoAnswer:
+	case onceward.NoAnswer, onceward.Denied:
 		status, detail = http.StatusServiceUnavailable, "The request was not processed. Retry it."
 		retry = max(retry, time.Second)
 	}

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { startDatabase } from "../../support/database.ts";
 import { startNats } from "../../support/nats.ts";
-import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
+import { killAll } from "../../support/sidecar.ts";
+import { startSidecars } from "../sidecars.ts";
 import { execute, GO_MS_MAX, HAS_GO, INTEGRATIONS } from "./go.ts";
 
 const STATICCHECK = "honnef.co/go/tools/cmd/staticcheck@v0.8.2";
 const MODULES = ["clients/go", "examples/go", "test/clients/go", ...INTEGRATIONS.map((name) => `clients/go/${name}`)];
 
-const folder = freshFolder();
 const servers: { stop(): Promise<void> }[] = [];
 let env: Record<string, string> = {};
 beforeAll(async () => {
@@ -15,14 +15,14 @@ beforeAll(async () => {
   const [postgres, mariadb] = [await startDatabase("postgres"), await startDatabase("mariadb")];
   const nats = await startNats();
   servers.push(postgres, mariadb, nats);
-  const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store` });
+  const sidecars = await startSidecars();
+  servers.push(sidecars);
   const databases = { TEST_POSTGRES: postgres.place.path, TEST_MARIADB: mariadb.place.path };
-  env = { ONCEWARD_ADDRESS: ready.listen, TEST_NATS: nats.url, ...databases };
+  env = { ...sidecars.env, TEST_NATS: nats.url, ...databases };
 });
 afterAll(async () => {
   for (const server of servers) await server.stop();
   await killAll();
-  folder.remove();
 });
 
 describe.skipIf(!HAS_GO)("Go's client beside a sidecar (skipped where Go is not installed)", () => {

@@ -47,6 +47,10 @@ func (w *Warnings) Warn(operation, message string, attributes ...any) {
 	}
 	w.mu.Unlock()
 	if first {
-		slog.With("operation", operation).Warn("onceward: "+message, attributes...)
+		logger := slog.Default()
+		if operation != "" {
+			logger = logger.With("operation", operation)
+		}
+		logger.Warn("onceward: "+message, attributes...)
 	}
 }
