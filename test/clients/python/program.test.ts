@@ -1,40 +1,40 @@
 import { globSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ROOT } from "../../../scripts/support/run.ts";
-import { type RunningDatabase, startDatabase } from "../../support/database.ts";
+import { startDatabase } from "../../support/database.ts";
 import { RedisServer } from "../../support/redis-server.ts";
-import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
+import { killAll } from "../../support/sidecar.ts";
+import { startSidecars } from "../sidecars.ts";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonWithTools } from "./python.ts";
 
-const folder = freshFolder();
-const databases: RunningDatabase[] = [];
+const servers: { stop(): Promise<void> }[] = [];
 let redis: RedisServer | undefined;
 let python = "";
 let env: Record<string, string> = {};
 beforeAll(async () => {
   python = await pythonWithTools();
   const [postgres, mariadb] = [await startDatabase("postgres"), await startDatabase("mariadb")];
-  databases.push(postgres, mariadb);
+  servers.push(postgres, mariadb);
   redis = await RedisServer.start();
-  const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store` });
+  const sidecars = await startSidecars();
+  servers.push(sidecars);
   env = {
     ...CLIENT,
-    ONCEWARD_ADDRESS: ready.listen,
+    ...sidecars.env,
     TEST_POSTGRES: postgres.place.path,
     TEST_REDIS: redis.socket,
     TEST_MARIADB: mariadb.place.path,
   };
 }, PYTHON_MS_MAX);
 afterAll(async () => {
-  for (const database of databases) await database.stop();
+  for (const server of servers) await server.stop();
   await redis?.remove();
   await killAll();
-  folder.remove();
 });
 
 /** Files on one line share a process, which saves their imports. */
 const FILES = [
-  "test_client.py test_surroundings.py test_calls.py test_replays.py",
+  "test_client.py test_surroundings.py test_calls.py test_replays.py test_access.py test_enqueue.py",
   "test_databases.py test_transactions.py test_frameworks.py test_workers.py",
   "test_django.py",
 ];

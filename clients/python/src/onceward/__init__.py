@@ -9,10 +9,12 @@ from typing import TYPE_CHECKING
 from ._attempt import Attempt, Checkpoint, attempt
 from ._client import AsyncClient, Client
 from ._db.rows import SCHEMA
+from ._enqueue import Enqueued
 from ._errors import (
     EffectError,
     Fatal,
     LeaseLost,
+    NotEnqueued,
     NotRun,
     NotStored,
     OncewardError,
@@ -38,10 +40,12 @@ __all__ = [
     "Checkpoint",
     "Client",
     "EffectError",
+    "Enqueued",
     "Fatal",
     "Happened",
     "Lease",
     "LeaseLost",
+    "NotEnqueued",
     "NotRun",
     "NotStored",
     "OncewardError",

@@ -11,13 +11,15 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from ._decorator import decorator
+from ._enqueue import Enqueued, EventOptions, enqueue
 from ._handle import Verdict, verdict_of
 from ._lease import AsyncHolding, Holding, Lease
 from ._once import run_once
 from ._options import Duration, Key, Options, settings_of
 from ._sequences import AsyncSequences, Sequences
-from ._transport.aio import AioConnection, AioRuntime
-from ._transport.connection import address_of
+from ._transport.aio import AioRuntime
+from ._transport.aio_connection import AioConnection
+from ._transport.endpoint import Endpoint, Path
 from ._transport.runtime import Connection, run_blocking
 from ._transport.sidecar import Sidecar
 from ._transport.thread_connection import ThreadConnection
@@ -32,18 +34,36 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-class AsyncClient:
-    """Asks a sidecar, for code that runs on asyncio. One for a whole program is enough, and may be a global.
+class _Configured:
+    """The constructor of both clients."""
 
-    The address is `ONCEWARD_ADDRESS`, or 127.0.0.1:7600, unless it is given. Options hold for every call that does not
-    say otherwise.
-    """
-
-    def __init__(self, address: str | None = None, **defaults: Unpack[Options]) -> None:
-        self._address = address_of(address)
+    def __init__(
+        self,
+        address: str | None = None,
+        *,
+        token: str | None = None,
+        token_file: Path | None = None,
+        ca: Path | None = None,
+        certificate: Path | None = None,
+        private_key: Path | None = None,
+        plaintext: bool | None = None,
+        **defaults: Unpack[Options],
+    ) -> None:
+        """The address is host:port, https://host:port or unix:/path. It and the credentials default to environment
+        variables, which the README lists. Other options are the defaults of every call.
+        """
+        tls = ca, certificate, private_key
+        self._endpoint = Endpoint(address, token=token, token_file=token_file, tls=tls, plaintext=plaintext)
         self._defaults = defaults
-        self._connect: Callable[[str], Connection] = AioConnection
-        self._sidecars: dict[asyncio.AbstractEventLoop, Sidecar] = {}
+        self._lock = threading.Lock()
+        self._sidecars: dict[Any, Sidecar] = {}
+        """By event loop, or by process id."""
+
+
+class AsyncClient(_Configured):
+    """Asks a sidecar, for code that runs on asyncio. One for a whole program is enough, and may be a global."""
+
+    _connect: Callable[[Endpoint], Connection] = AioConnection
 
     def _sidecar(self) -> Sidecar:
         """The sidecar for the running loop: a connection belongs to the loop that it was made in."""
@@ -52,7 +72,7 @@ class AsyncClient:
         if sidecar is None:
             for old in [old for old in self._sidecars if old.is_closed()]:
                 self._sidecars.pop(old, None)
-            sidecar = self._sidecars[loop] = Sidecar(AioRuntime(self._connect(self._address)))
+            sidecar = self._sidecars[loop] = Sidecar(AioRuntime(self._connect(self._endpoint)))
         return sidecar
 
     @overload
@@ -129,6 +149,13 @@ class AsyncClient:
         """Reads and moves the position of a stream: `advance`, `get`, `reset` and `skip`."""
         return AsyncSequences(self._sidecar, self._defaults)
 
+    async def enqueue(self, topic: str, key: Key, body: Any, **options: Unpack[EventOptions]) -> Enqueued:
+        """Stores an event, which the sidecar then delivers to every target of the topic at least once.
+
+        Bytes and text are sent as they are, any other value as JSON. Raises `NotEnqueued`. Repeating it is safe.
+        """
+        return await enqueue(self._sidecar(), self._defaults, topic, key, body, options)
+
     async def close(self) -> None:
         """Ends the client. Let every effect end first: what has run and is not stored counts as unknown."""
         sidecar = self._sidecars.pop(asyncio.get_running_loop(), None)
@@ -144,19 +171,10 @@ class AsyncClient:
         await self.close()
 
 
-class Client:
-    """Asks a sidecar, for code that blocks. It may be shared by threads, and made before a fork.
+class Client(_Configured):
+    """Asks a sidecar, for code that blocks. It may be shared by threads, and made before a fork."""
 
-    The address is `ONCEWARD_ADDRESS`, or 127.0.0.1:7600, unless it is given. Options hold for every call that does not
-    say otherwise.
-    """
-
-    def __init__(self, address: str | None = None, **defaults: Unpack[Options]) -> None:
-        self._address = address_of(address)
-        self._defaults = defaults
-        self._connect: Callable[[str], Connection] = ThreadConnection
-        self._lock = threading.Lock()
-        self._sidecars: dict[int, Sidecar] = {}
+    _connect: Callable[[Endpoint], Connection] = ThreadConnection
 
     def _sidecar(self) -> Sidecar:
         """The sidecar for this process."""
@@ -165,7 +183,7 @@ class Client:
             with self._lock:
                 sidecar = self._sidecars.get(os.getpid())
                 if sidecar is None:
-                    sidecar = self._sidecars[os.getpid()] = Sidecar(ThreadRuntime(self._connect(self._address)))
+                    sidecar = self._sidecars[os.getpid()] = Sidecar(ThreadRuntime(self._connect(self._endpoint)))
         return sidecar
 
     @overload
@@ -243,6 +261,13 @@ class Client:
     def sequences(self) -> Sequences:
         """Reads and moves the position of a stream: `advance`, `get`, `reset` and `skip`."""
         return Sequences(AsyncSequences(self._sidecar, self._defaults))
+
+    def enqueue(self, topic: str, key: Key, body: Any, **options: Unpack[EventOptions]) -> Enqueued:
+        """Stores an event, which the sidecar then delivers to every target of the topic at least once.
+
+        Bytes and text are sent as they are, any other value as JSON. Raises `NotEnqueued`. Repeating it is safe.
+        """
+        return run_blocking(enqueue(self._sidecar(), self._defaults, topic, key, body, options))
 
     def close(self) -> None:
         """Ends the client. Let every effect end first: what has run and is not stored counts as unknown."""

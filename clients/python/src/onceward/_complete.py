@@ -76,7 +76,7 @@ async def complete(attempt: Attempt, request: CompleteRequest, value: Any) -> Co
                 try:
                     return (await sidecar.ask(call, settings.traceparent, _COMPLETE_TIMEOUT, CALL_TIMEOUT)).complete
                 except CallError as error:
-                    if error.is_passing or not _say_less(request):
+                    if error.is_passing or error.outcome is Outcome.DENIED or not _say_less(request):
                         raise
                 except (CancelledError, GeneratorExit):
                     raise

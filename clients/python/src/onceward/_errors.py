@@ -33,6 +33,10 @@ class Outcome(str, Enum):
     """The call itself is wrong; the error says what to mend."""
     NO_ANSWER = "NO_ANSWER"
     """The sidecar could not answer in time."""
+    DENIED = "DENIED"
+    """The sidecar rejected the caller's credentials, or its role does not allow the call."""
+    INBOX_FULL = "INBOX_FULL"
+    """Only of `NotEnqueued`: nothing was stored, because the topic's backlog is at its limit."""
     UNKNOWN = "UNKNOWN"
     """This version of the client does not know the outcome."""
     FENCED = "FENCED"
@@ -57,6 +61,8 @@ _EXPLANATIONS = {
     Outcome.CONFLICT: "another key holds this sequence number",
     Outcome.REFUSED: "the call is invalid",
     Outcome.NO_ANSWER: "the sidecar is unavailable",
+    Outcome.DENIED: "the sidecar denied access",
+    Outcome.INBOX_FULL: "the inbox is full",
     Outcome.UNKNOWN: "the sidecar returned an outcome that this client does not support; upgrade the client",
     Outcome.FENCED: "another attempt took over, so the effect may have run twice",
     Outcome.NOT_FOUND: "the record no longer exists",
@@ -91,6 +97,8 @@ class OncewardError(Exception):
 class NotRun(OncewardError):
     """The effect did not run, and there is no result to replay."""
 
+    _headline = "the effect was not run"
+
     def __init__(self, outcome: Outcome, retry_after: float = 0.0, reason: str = "") -> None:
         super().__init__(outcome, retry_after, reason)
         self.outcome = outcome
@@ -102,7 +110,13 @@ class NotRun(OncewardError):
     def __str__(self) -> str:
         later = f"; retry in {self.retry_after:g} s" if self.retry_after > 0 else ""
         reason = f": {self.reason}" if self.reason else ""
-        return f"the effect was not run: {_EXPLANATIONS[self.outcome]}{later}{reason}"
+        return f"{self._headline}: {_EXPLANATIONS[self.outcome]}{later}{reason}"
+
+
+class NotEnqueued(NotRun):
+    """`enqueue` failed. After `NO_ANSWER` the event may or may not be stored, so repeat the call."""
+
+    _headline = "enqueue failed"
 
 
 class NotStored(OncewardError):

@@ -189,6 +189,8 @@ class GuardedCall:
         """Says why there is no answer, unless that is known."""
         if self.failure is not None:
             return
+        if error.outcome is Outcome.DENIED:  # The service's own role is not for its callers. The client has logged it.
+            error = NotRun(Outcome.NO_ANSWER)
         code = _REFUSALS.get(error.outcome, grpc.StatusCode.FAILED_PRECONDITION)
         trailing: tuple[tuple[str, str | bytes], ...] = ()
         if error.retry_after > 0:

@@ -43,7 +43,7 @@ def verdict_of(error: Exception | None) -> Verdict:
         error = error.not_stored
     if isinstance(error, NotStored):
         # Where the sidecar did not answer, nobody else would end the attempt, and those behind it in a stream wait.
-        action = Action.LATER if error.outcome is Outcome.NO_ANSWER else Action.ACK
+        action = Action.LATER if error.outcome in (Outcome.NO_ANSWER, Outcome.DENIED) else Action.ACK
     elif error is None or isinstance(error, Fatal):
         action = Action.ACK
     elif isinstance(error, Retryable):

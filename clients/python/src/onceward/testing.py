@@ -40,6 +40,8 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 _ADDRESS = "unix:memory"
+_TOKEN = "unused"
+"""Hides ONCEWARD_TOKEN_FILE, which may name a file that exists only in production."""
 _LEASE_MS = 30_000
 _POLL_MS = 20
 """How soon somebody who waits for another attempt asks again."""
@@ -47,15 +49,15 @@ _POLL_MS = 20
 
 def async_client(**defaults: Unpack[Options]) -> AsyncClient:
     """A client for asyncio with no records yet."""
-    client, memory = AsyncClient(_ADDRESS, **defaults), Memory()
-    client._connect = lambda address: memory
+    client, memory = AsyncClient(_ADDRESS, token=_TOKEN, **defaults), Memory()
+    client._connect = lambda endpoint: memory
     return client
 
 
 def client(**defaults: Unpack[Options]) -> Client:
     """A blocking client with no records yet."""
-    client, memory = Client(_ADDRESS, **defaults), Memory()
-    client._connect = lambda address: memory
+    client, memory = Client(_ADDRESS, token=_TOKEN, **defaults), Memory()
+    client._connect = lambda endpoint: memory
     return client
 
 
@@ -104,7 +106,7 @@ class Memory:
             return deepcopy(SessionResponse(**{name: answer}))
 
     async def call(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
-        """Leases of resources and sequences need a sidecar."""
+        """Leases of resources, sequences and the inbox need a sidecar."""
         raise CallError(grpc.StatusCode.UNIMPLEMENTED, f"onceward.testing does not support {method}: use a sidecar")
 
     async def ask_lease(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:

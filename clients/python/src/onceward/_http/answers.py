@@ -176,7 +176,7 @@ def refusal(error: NotRun) -> Answer:
         status, detail = HTTPStatus.UNPROCESSABLE_ENTITY, "The key was used for another request."
     elif error.outcome == Outcome.REFUSED:
         status, detail = HTTPStatus.INTERNAL_SERVER_ERROR, "The service's idempotency options are invalid."
-    elif error.outcome == Outcome.NO_ANSWER:
+    elif error.outcome in (Outcome.NO_ANSWER, Outcome.DENIED, Outcome.INBOX_FULL):
         status, detail = HTTPStatus.SERVICE_UNAVAILABLE, "The request was not executed. Retry with the same key."
         retry = max(retry, 1)
     answer = problem(status, detail)

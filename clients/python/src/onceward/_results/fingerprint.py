@@ -5,7 +5,8 @@ from __future__ import annotations
 import hashlib
 import json
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 from .models import dump_model, is_model, root_field, stored_names
@@ -24,29 +25,34 @@ def fingerprints_of(value: Any) -> tuple[bytes, bytes | None]:
     def dump(model: Any) -> Any:
         nonlocal has_changed
         dumped = dump_model(model)
-        stable = _stable(model, dumped)
-        has_changed |= stable != dumped
-        return stable
+        corrected = stable(model, dumped, _hashed)
+        has_changed |= corrected != dumped
+        return corrected
 
     current = _canonical(plain(value, dump))
     return current, _canonical(plain(value)) if has_changed else None
 
 
-def _stable(value: Any, dumped: Any) -> Any:
+def _hashed(secret: Any, dumped: Any) -> str:
+    value = plain(secret.get_secret_value())
+    text = value if isinstance(value, str) else json.dumps(value, sort_keys=True)
+    return hashlib.sha256(text.encode(errors="surrogatepass")).hexdigest()
+
+
+def stable(value: Any, dumped: Any, of_secret: Callable[[Any, Any], Any]) -> Any:
     """Corrects pydantic's JSON form, which masks secrets and writes sets in an order that varies by process."""
     if hasattr(value, "get_secret_value"):
-        secret = plain(value.get_secret_value())
-        text = secret if isinstance(secret, str) else json.dumps(secret, sort_keys=True)
-        return hashlib.sha256(text.encode(errors="surrogatepass")).hexdigest()
+        return of_secret(value, dumped)
+    inner = partial(stable, of_secret=of_secret)
     if is_model(type(value)) and (root := root_field(type(value))):
-        return _stable(getattr(value, root), dumped)
+        return inner(getattr(value, root), dumped)
     if isinstance(dumped, dict) and isinstance(value, Mapping):
-        return {key: _stable(item, dumped[key]) for key, item in zip(dumped, _values(value, dumped), strict=True)}
+        return {key: inner(item, dumped[key]) for key, item in zip(dumped, _values(value, dumped), strict=True)}
     if isinstance(dumped, dict):
         names = {stored: name for name, stored in stored_names(type(value)).items()}
-        return {key: _stable(getattr(value, names.get(key) or key, None), item) for key, item in dumped.items()}
+        return {key: inner(getattr(value, names.get(key) or key, None), item) for key, item in dumped.items()}
     if isinstance(dumped, list) and isinstance(value, (list, tuple, deque, set, frozenset)):
-        items = list(map(_stable, value, dumped)) if len(value) == len(dumped) else dumped
+        items = list(map(inner, value, dumped)) if len(value) == len(dumped) else dumped
         return sorted(items, key=repr) if isinstance(value, (set, frozenset)) else items
     return dumped
 

@@ -1,4 +1,4 @@
-"""Where the sidecar is, and how it is reached. TLS and credentials belong here."""
+"""Opens gRPC channels, and detects forks that would break them."""
 
 from __future__ import annotations
 
@@ -12,24 +12,14 @@ from typing import Any
 import grpc
 import grpc.aio
 
-DEFAULT_ADDRESS = "127.0.0.1:7600"
+from .credentials import Tls, system_cas
+
 _OPTIONS: list[tuple[str, Any]] = [
     ("grpc.enable_http_proxy", 0),  # The sidecar stands beside the service: no proxy is on the way.
     ("grpc.use_local_subchannel_pool", 1),  # Two clients do not share a connection that one of them closes.
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 2000),
 ]
-
-
-def address_of(given: str | None) -> str:
-    """The address that a client is given, or ONCEWARD_ADDRESS, or the sidecar's default."""
-    address = given or os.environ.get("ONCEWARD_ADDRESS") or DEFAULT_ADDRESS
-    scheme, found, rest = address.partition("://")
-    if found:
-        raise ValueError(f"the sidecar address {address!r} must not have a scheme: use {rest.rstrip('/')!r}")
-    if scheme != "unix" and not address.startswith("unix:") and not address.rpartition(":")[2].isdecimal():
-        raise ValueError(f"the sidecar address {address!r} must be host:port or unix:/path")
-    return address
 
 
 _channels: dict[int, int] = {}
@@ -52,13 +42,15 @@ def _init_gevent() -> None:
     importlib.import_module("grpc.experimental.gevent").init_gevent()
 
 
-def open_channel(address: str) -> grpc.Channel:
+def open_channel(target: str, tls: Tls | None) -> grpc.Channel:
     """A channel for threads."""
     monkey = sys.modules.get("gevent.monkey")
     if monkey is not None and monkey.is_module_patched("threading"):
         _init_gevent()  # Otherwise gRPC blocks every greenlet of the process.
     check_process()
-    channel = grpc.insecure_channel(address, options=_OPTIONS)
+    channel = (
+        grpc.secure_channel(target, _credentials_of(tls), _OPTIONS) if tls else grpc.insecure_channel(target, _OPTIONS)
+    )
     _channels[id(channel)] = os.getpid()
     weakref.finalize(channel, _channels.pop, id(channel), None)
     return channel
@@ -70,8 +62,14 @@ def close_channel(channel: grpc.Channel) -> None:
     _channels.pop(id(channel), None)
 
 
-def open_async_channel(address: str) -> grpc.aio.Channel:
+def open_async_channel(target: str, tls: Tls | None) -> grpc.aio.Channel:
     """A channel for the running event loop."""
     check_process()
     _async_processes.add(os.getpid())
-    return grpc.aio.insecure_channel(address, options=_OPTIONS)
+    if tls is None:
+        return grpc.aio.insecure_channel(target, _OPTIONS)
+    return grpc.aio.secure_channel(target, _credentials_of(tls), _OPTIONS)
+
+
+def _credentials_of(tls: Tls) -> grpc.ChannelCredentials:
+    return grpc.ssl_channel_credentials(tls.ca or system_cas(), tls.private_key or None, tls.certificate or None)

@@ -28,12 +28,12 @@ class Connection(Protocol):
 
     address: str
 
-    async def ask(self, request: SessionRequest, timeout: float, traceparent: str) -> SessionResponse:
+    def ask(self, request: SessionRequest, timeout: float, traceparent: str) -> Work[SessionResponse]:
         """Makes one try at a call of IdempotencyService, for at most so many seconds."""
         ...
 
-    async def call(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
-        """Makes one try at a call of LeaseService or SequenceService."""
+    def call(self, method: str, request: Message, timeout: float, traceparent: str) -> Work[Any]:
+        """Makes one try at a call of any other service."""
         ...
 
     async def close(self) -> None:

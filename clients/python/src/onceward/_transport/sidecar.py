@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Awaitable, Callable
 from random import random
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 from weakref import WeakValueDictionary
 
+from .._errors import Outcome
 from ..v1.idempotency_pb2 import BeginRequest, BeginResponse, ReleaseRequest, SessionRequest, SessionResponse
 from .runtime import Runtime, T, Work
 from .status import CallError
@@ -21,6 +23,8 @@ _FIRST_TIMEOUT = 10.0
 """The same for as long as nothing has been answered: the sidecar may start together with its service."""
 _PAUSE_FIRST, _PAUSE_MAX = 0.05, 2.0
 """Bounds of the pause before another try, in seconds. It doubles each time."""
+_DENIED_LOG_PAUSE = 60.0
+"""Seconds between logged denials. They are logged because a middleware turns them into a 503 that hides the cause."""
 
 
 class Sidecar:
@@ -29,6 +33,7 @@ class Sidecar:
     def __init__(self, runtime: Runtime) -> None:
         self.runtime = runtime
         self._has_answered = False
+        self._quiet_until = 0.0
         self.pending: WeakValueDictionary[bytes, Pending] = WeakValueDictionary()
         """Results that wait for a commit, by serialized address."""
 
@@ -55,8 +60,7 @@ class Sidecar:
             try:
                 response = await send(request, min(left, one_try or left), traceparent)
             except CallError as error:
-                if not error.is_passing:
-                    self._has_answered = True
+                if not self._may_retry(request, error):
                     raise
                 pause = error.retry_delay + random() * ceiling
                 if monotonic() + pause >= end:
@@ -69,9 +73,24 @@ class Sidecar:
             await self.runtime.sleep(pause)
             ceiling = min(2 * ceiling, _PAUSE_MAX)
 
+    def _may_retry(self, request: Any, error: CallError) -> bool:
+        if error.is_passing:  # At startup, a failed handshake is a wrong setting rather than a rotation.
+            return self._has_answered or not error.handshake_advice
+        self._has_answered = True
+        if error.outcome is Outcome.DENIED and monotonic() >= self._quiet_until:
+            self._quiet_until = monotonic() + _DENIED_LOG_PAUSE
+            logging.getLogger("onceward").warning("the sidecar denied access: %s", error)
+        # The effect has run, and a rotated token may not have arrived on both sides yet.
+        return error.is_unauthenticated and isinstance(request, SessionRequest) and request.HasField("complete")
+
+    @property
+    def call_timeout(self) -> float:
+        """How long to retry a call that may be the client's first, in seconds."""
+        return CALL_TIMEOUT if self._has_answered else _FIRST_TIMEOUT
+
     async def begin(self, begin: BeginRequest, traceparent: str) -> BeginResponse:
         """Asks whether an effect may run."""
-        within = (CALL_TIMEOUT if self._has_answered else _FIRST_TIMEOUT) + begin.wait_ms / 1000
+        within = self.call_timeout + begin.wait_ms / 1000
         return (await self.ask(SessionRequest(begin=begin), traceparent, within)).begin
 
     async def give_back(self, begin: BeginRequest, response: BeginResponse | None, traceparent: str) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from typing import TypeVar
 
@@ -13,6 +14,8 @@ from google.rpc import error_details_pb2, status_pb2
 from .._errors import Outcome
 
 _CODES = {code.value[0]: code for code in grpc.StatusCode}
+_UNTRUSTED = re.compile("CERTIFICATE_VERIFY_FAILED|Hostname Verification|is not in peer certificate")
+"""gRPC reports a failed handshake only as text."""
 _Detail = TypeVar("_Detail", bound=Message)
 
 
@@ -36,14 +39,40 @@ class CallError(Exception):
         if self.code in (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED):
             return True
         if self.code is grpc.StatusCode.RESOURCE_EXHAUSTED:
-            return self._may_retry
+            return self._may_retry and not self._is_inbox_full
         # Whatever proxies make of a connection that broke. The sidecar's own errors name their reason.
         broken = (grpc.StatusCode.INTERNAL, grpc.StatusCode.CANCELLED, grpc.StatusCode.UNKNOWN)
         return self.code in broken and self.info is None
 
     @property
+    def is_unauthenticated(self) -> bool:
+        """Whether the sidecar rejected the caller's credentials. It has executed nothing then."""
+        return self.code is grpc.StatusCode.UNAUTHENTICATED
+
+    @property
+    def _is_inbox_full(self) -> bool:
+        return self.info is not None and self.info.reason == "INBOX_FULL"
+
+    @property
+    def handshake_advice(self) -> str:
+        """How to fix a TLS handshake that waiting does not fix. Empty for any other error."""
+        if self.code is not grpc.StatusCode.UNAVAILABLE:
+            return ""
+        if "WRONG_VERSION_NUMBER" in str(self):
+            return "the sidecar does not use TLS: remove https:// from the address, or set its ONCEWARD_TLS_CERTIFICATE"
+        if _UNTRUSTED.search(str(self)):
+            return (
+                "the sidecar's TLS certificate is not trusted: check its expiry, its host names and ONCEWARD_CALLER_CA"
+            )
+        return ""
+
+    @property
     def outcome(self) -> Outcome:
-        """Whether the call was wrong or found no answer."""
+        """Whether the call was wrong, was denied or found no answer."""
+        if self.is_unauthenticated or self.code is grpc.StatusCode.PERMISSION_DENIED:
+            return Outcome.DENIED
+        if self._is_inbox_full:
+            return Outcome.INBOX_FULL
         wrong = self.code in (grpc.StatusCode.INVALID_ARGUMENT, grpc.StatusCode.RESOURCE_EXHAUSTED)
         return Outcome.REFUSED if self.problems or (wrong and not self.is_passing) else Outcome.NO_ANSWER
 
@@ -51,6 +80,8 @@ class CallError(Exception):
         """What to mend, for a call to that address."""
         if self.problems:
             return "; ".join(self.problems)
+        if self.handshake_advice:
+            return f"cannot connect to {address}: {self.handshake_advice} ({self})"
         if self.code is grpc.StatusCode.UNAVAILABLE and self.info is None:
             return f"cannot reach a sidecar at {address}: run `onceward serve`, or set ONCEWARD_ADDRESS ({self})"
         return str(self)

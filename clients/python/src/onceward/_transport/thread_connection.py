@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from concurrent.futures import TimeoutError as FutureTimeoutError
 from typing import Any
@@ -15,58 +15,85 @@ from google.protobuf.message import Message
 
 from ..v1.idempotency_pb2 import SessionRequest, SessionResponse
 from ..v1.idempotency_pb2_grpc import IdempotencyServiceStub
-from .calls import call_alone, goes_alone, unary_method
+from .calls import call_alone, goes_alone, metadata_of, unary_method
 from .connection import check_process, close_channel, open_channel
+from .credentials import Tls
+from .endpoint import Credentials, Endpoint
 from .mailbox import Call, Mailbox
-from .runtime import CLOSE_TIMEOUT
+from .runtime import CLOSE_TIMEOUT, Work
 from .status import CallError, closed_error, error_of_call
 
 _UNDER_WAY_MAX = 2
 
 
+class _Link:
+    """A channel, its current Session, and the number of calls that use them."""
+
+    def __init__(self, target: str, tls: Tls | None) -> None:
+        self.tls = tls
+        self.channel = open_channel(target, tls)
+        self.stub = IdempotencyServiceStub(self.channel)
+        self.stream: _Stream | None = None
+        self.calls = 0
+
+    def close(self) -> None:
+        close_channel(self.channel)
+        if self.stream is not None:
+            self.stream.reader.join(CLOSE_TIMEOUT)
+
+
 class ThreadConnection:
     """A channel with one Session on it, which all threads share."""
 
-    def __init__(self, address: str) -> None:
+    def __init__(self, endpoint: Endpoint) -> None:
         check_process()
-        self.address = address
+        self.address = endpoint.address
+        self._endpoint = endpoint
         self._lock = threading.RLock()  # A finalizer can make a call in any thread, at any time.
-        self._open: tuple[grpc.Channel, IdempotencyServiceStub] | None = None
-        self._stream: _Stream | None = None
-        self._calls = 0
+        self._link: _Link | None = None
         self._is_closed = False
         _connections.add(self)
 
-    def _enter(self) -> tuple[grpc.Channel, IdempotencyServiceStub]:
-        """Counts a call, and opens the channel for the first one and after a fork."""
+    def _enter(self) -> _Link:
+        """Counts a call. Opens a channel for the first one, after a fork, and when the TLS files have changed."""
         with self._lock:
             if self._is_closed:
                 raise closed_error()
-            if self._open is None:
-                channel = open_channel(self.address)
-                self._open = channel, IdempotencyServiceStub(channel)
-            self._calls += 1
-            return self._open
+            tls = self._endpoint.credentials().tls
+            if self._link is None or self._link.tls is not tls:
+                self.disconnect_if_idle()  # Otherwise its last call closes it.
+                self._link = _Link(self._endpoint.target, tls)
+            self._link.calls += 1
+            return self._link
 
-    def _leave(self) -> None:
+    def _leave(self, link: _Link) -> None:
         with self._lock:
-            self._calls -= 1
+            link.calls -= 1
+            if link.calls == 0 and link is not self._link:
+                link.close()
 
-    async def ask(self, request: SessionRequest, timeout: float, traceparent: str) -> SessionResponse:
-        _, stub = self._enter()
+    def ask(self, request: SessionRequest, timeout: float, traceparent: str) -> Work[SessionResponse]:
+        return self._endpoint.authenticated(self._try, self._ask, request, timeout, traceparent)
+
+    def call(self, method: str, request: Message, timeout: float, traceparent: str) -> Work[Any]:
+        def send(link: _Link) -> Any:
+            return self._unary(unary_method(link.channel, method), request, timeout, traceparent)
+
+        return self._endpoint.authenticated(self._try, send)
+
+    async def _try(self, send: Callable[..., Any], *args: Any) -> Any:
+        link = self._enter()
         try:
-            return self._ask(stub, request, timeout, traceparent)
+            return send(link, *args)
         finally:
-            self._leave()
+            self._leave(link)
 
-    def _ask(
-        self, stub: IdempotencyServiceStub, request: SessionRequest, timeout: float, traceparent: str
-    ) -> SessionResponse:
+    def _ask(self, link: _Link, request: SessionRequest, timeout: float, traceparent: str) -> SessionResponse:
         size = request.ByteSize()
         if goes_alone(size, traceparent):
-            return self._ask_alone(stub, request, timeout, traceparent)
+            return self._ask_alone(link, request, timeout, traceparent)
         answer: Future[SessionResponse] = Future()
-        stream = self._add(stub, Call(request, size, answer))
+        stream = self._add(link, Call(request, size, answer))
         try:
             return answer.result(timeout)
         except CallError as error:
@@ -77,32 +104,25 @@ class ThreadConnection:
         finally:
             if not answer.done():
                 stream.abandon(answer)
-        return self._ask_alone(stub, request, timeout, traceparent)
+        return self._ask_alone(link, request, timeout, traceparent)
 
-    def _add(self, stub: IdempotencyServiceStub, call: Call) -> _Stream:
+    def _add(self, link: _Link, call: Call) -> _Stream:
         with self._lock:
-            if self._stream is None or not self._stream.add(call):
-                self._stream = _Stream(stub, call, self)
-            return self._stream
+            credentials = self._endpoint.credentials()
+            if link.stream is None or not link.stream.add(call, credentials):
+                link.stream = _Stream(link.stub, call, credentials, self)
+            return link.stream
 
-    def _ask_alone(
-        self, stub: IdempotencyServiceStub, request: SessionRequest, timeout: float, traceparent: str
-    ) -> SessionResponse:
-        name, method, message, metadata = call_alone(stub, request, traceparent)
+    def _ask_alone(self, link: _Link, request: SessionRequest, timeout: float, traceparent: str) -> SessionResponse:
+        name, method, message = call_alone(link.stub, request)
+        return SessionResponse(**{name: self._unary(method, message, timeout, traceparent)})
+
+    def _unary(self, method: Any, request: Message, timeout: float, traceparent: str) -> Any:
+        metadata = metadata_of(self._endpoint.credentials().token, traceparent)
         try:
-            return SessionResponse(**{name: method(message, timeout=timeout, metadata=metadata)})
+            return method(request, timeout=timeout, metadata=metadata)
         except grpc.RpcError as error:
             raise error_of_call(error) from None
-
-    async def call(self, method: str, request: Message, timeout: float, traceparent: str) -> Any:
-        channel, _ = self._enter()
-        try:
-            call, metadata = unary_method(channel, method, traceparent)
-            return call(request, timeout=timeout, metadata=metadata)
-        except grpc.RpcError as error:
-            raise error_of_call(error) from None
-        finally:
-            self._leave()
 
     async def close(self) -> None:
         with self._lock:
@@ -112,15 +132,13 @@ class ThreadConnection:
     def disconnect_if_idle(self) -> None:
         """Closes the channel unless a call is using it. The next call opens a new one."""
         with self._lock:
-            if self._calls == 0:
+            if self._link is not None and self._link.calls == 0:
                 self._disconnect()
 
     def _disconnect(self) -> None:
-        if self._open is not None:
-            close_channel(self._open[0])
-        if self._stream is not None:
-            self._stream.reader.join(CLOSE_TIMEOUT)
-        self._open = self._stream = None
+        if self._link is not None:
+            self._link.close()
+        self._link = None
 
 
 _connections: WeakSet[ThreadConnection] = WeakSet()
@@ -138,19 +156,24 @@ if hasattr(os, "register_at_fork"):
 class _Stream:
     """One Session: gRPC takes its messages in a thread of its own, and another one reads."""
 
-    def __init__(self, stub: IdempotencyServiceStub, first: Call, owner: ThreadConnection) -> None:
+    def __init__(
+        self, stub: IdempotencyServiceStub, first: Call, credentials: Credentials, owner: ThreadConnection
+    ) -> None:
+        self._credentials = credentials
         self._owner = owner  # While the stream is open, a fork must find the connection even if its client is gone.
         self._mailbox = Mailbox(_UNDER_WAY_MAX)
         self._mailbox.add(first)  # Before anything can end the stream.
         self._changed = threading.Condition()
-        self._responses: Any = stub.Session(self._messages())
+        self._responses: Any = stub.Session(self._messages(), metadata=metadata_of(credentials.token))
         self.reader = threading.Thread(target=self._read, name="onceward-reader", daemon=True)
         self.reader.start()
 
-    def add(self, call: Call) -> bool:
+    def add(self, call: Call, credentials: Credentials) -> bool:
         """Queues a call; False where the stream takes no more."""
         with self._changed:
             self._changed.notify()
+            if credentials is not self._credentials:
+                self._mailbox.retire()
             if self._mailbox.retired:
                 return False
             self._mailbox.add(call)

@@ -60,7 +60,7 @@ def idempotent(
 def _check_middleware(**_: Any) -> list[Any]:
     """A system check: without the middleware, `idempotent` has no effect."""
     if getattr(settings, "ROOT_URLCONF", None):
-        list(get_resolver().url_patterns)  # Imports the views.
+        _views = get_resolver().url_patterns  # Imports the views.
     installed = map(import_string, settings.MIDDLEWARE)
     if not _marked or any(isinstance(kind, type) and issubclass(kind, IdempotencyKey) for kind in installed):
         return []
