@@ -91,7 +91,7 @@ const PRESET_DEFAULTS: Readonly<Record<string, Readonly<Record<string, string>>>
 };
 
 /** Built when it is needed: most sidecars guard no service. */
-function httpFields() {
+export function httpFields() {
   return {
     body_max: setting(size({ min: 1, max: 1024 * MIB }), "10MiB", "Maximum body size of a guarded request."),
     body_memory: setting(size({ min: 1, max: 4096 * MIB }), "32MiB", "Total memory for those bodies."),

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { invariant } from "../base/assert.ts";
 import { decodeText, readErrorReason } from "../base/file-text.ts";
+import { isFileContents, NOT_A_PATH, showUnknownKey } from "../base/pasted-secret.ts";
 import { CLIENT_VARIABLES, checkAccessSettings } from "./access/settings.ts";
 import { type HttpRoute, readHttp } from "./http-routes.ts";
 import { type ConfigWarning, proxyWarnings } from "./http-warnings.ts";
@@ -94,7 +95,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   checkObserved(values, http.routes, problems);
   for (const name of Object.keys(file).filter((one) => !Object.hasOwn(SETTINGS, one) && !FILE_PARTS.includes(one))) {
     const meant = suggestSetting(name, [...Object.keys(SETTINGS), ...FILE_PARTS]);
-    problems.push(`${name} (in the file): is not a setting${didYouMean(meant)}`);
+    problems.push(`${showUnknownKey(name)} (in the file): is not a setting${didYouMean(meant)}`);
   }
   if (problems.length > 0) throw new ConfigError(problems);
   // Each value was checked just above by the schema of its setting.
@@ -182,6 +183,10 @@ function checkGuard(values: Partial<Settings>, file: object, problems: string[])
 
 function readFile(path: string, parseYaml: ParseYaml | undefined, problems: string[]): Record<string, unknown> {
   invariant(parseYaml !== undefined, "a file is read by whoever can read YAML");
+  if (isFileContents(path)) {
+    problems.push(`${CONFIG_FILE_VARIABLE}: ${NOT_A_PATH}`);
+    return {};
+  }
   const label = `${CONFIG_FILE_VARIABLE}: ${path}`;
   let bytes: Buffer;
   try {

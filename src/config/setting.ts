@@ -1,5 +1,7 @@
 /** What one setting is, and how values from the environment and the settings file are checked against it. */
+
 import type * as z from "zod";
+import { showUnknownKey } from "../base/pasted-secret.ts";
 import { didYouMean, suggestSetting } from "./suggest-setting.ts";
 
 /** One setting. Its environment variable is `ONCEWARD_` and its name in capitals; in the file it has its own name. */
@@ -59,7 +61,7 @@ export function readFields<const Table extends FieldTable>(
 ): FieldValues<Table> {
   const known = [...Object.keys(table), ...nested];
   for (const name of Object.keys(content).filter((one) => !known.includes(one))) {
-    problems.push(`${label}.${name}: is not known here${didYouMean(suggestSetting(name, known))}`);
+    problems.push(`${label}.${showUnknownKey(name)}: is not known here${didYouMean(suggestSetting(name, known))}`);
   }
   const entries = Object.entries(table).map(([name, one]) => {
     const given = Object.hasOwn(content, name) ? content[name] : one.default;

@@ -10,6 +10,7 @@ import {
   WAIT_MS_MAX,
 } from "../base/limits.ts";
 import { LOG_FORMATS } from "../base/log-level.ts";
+import { showSecretPath } from "../base/pasted-secret.ts";
 import { ACCESS_SETTINGS } from "./access/settings.ts";
 import type { HttpSettings } from "./http-routes.ts";
 import { HTTP_SETTINGS } from "./http-settings.ts";
@@ -210,6 +211,7 @@ export const SETTINGS = {
     path,
     "",
     "Password file for every Redis whose URL has none, including lease nodes. Keeps the password out of process lists.",
+    showSecretPath,
   ),
   strict: setting(
     flag,

@@ -1,8 +1,10 @@
 /** Schemas for the values of settings. Each converts what people type, or says what is wrong and what to write. */
+
 import { isIPv6 } from "node:net";
 import type * as z from "zod";
 import { LOG_LEVELS, type LogLevel } from "../base/log-level.ts";
 import { nearest } from "../base/nearest.ts";
+import { isFileContents, NOT_A_PATH } from "../base/pasted-secret.ts";
 import { type DurationMs, durationMs } from "../base/units.ts";
 import { possibleAmounts, possibleNumbers, showAmount, type Units } from "./amount.ts";
 import { inputSchema, plainInputSchema } from "./input-schema.ts";
@@ -173,7 +175,10 @@ export const hostNames: z.ZodType<readonly string[]> = inputSchema(
 );
 
 /** The path of a file; empty for none. */
-export const path: z.ZodType<string> = inputSchema((text) => text);
+export const path: z.ZodType<string> = inputSchema((text) => {
+  if (isFileContents(text)) throw new Error(NOT_A_PATH);
+  return text;
+});
 
 /** `host:port`, where port 0 picks a free one, or `unix:/path`. */
 export const listenAddress: z.ZodType<string> = listenAddressLike("127.0.0.1:7600");

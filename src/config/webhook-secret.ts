@@ -2,9 +2,11 @@
  * Reads the secrets of webhooks, each as its sender writes it: `whsec_…` is base64 in Standard Webhooks, and plain text
  * at Stripe. No error shows a part of a secret.
  */
+
 import { createPublicKey, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { decodeText, readErrorReason } from "../base/file-text.ts";
+import { showSecretPath, showVariableName } from "../base/pasted-secret.ts";
 import { trimInput } from "./input-schema.ts";
 
 /** Whose way of signing a webhook follows. */
@@ -70,8 +72,10 @@ export function readSecret(
 ): WebhookSecret {
   const place = `${kind}:${name}`;
   const text = trimInput((kind === "env" ? environment[name] : readSecretFile(name)) ?? "");
-  if (text === "")
-    throw new Error(`${place} ${kind === "env" ? "is not set" : "is empty"}: set it to ${CALLED[scheme]}`);
+  if (text === "") {
+    const problem = kind === "env" ? `env:${showVariableName(name)} is not set` : `${place} is empty`;
+    throw new Error(`${problem}: set it to ${CALLED[scheme]}`);
+  }
   try {
     return parseSecret(text, scheme);
   } catch (error) {
@@ -84,7 +88,7 @@ function readSecretFile(path: string): string {
     const bytes = readFileSync(path);
     return decodeText(bytes) ?? bytes.toString();
   } catch (error) {
-    throw new Error(`cannot read file:${path}: ${readErrorReason(error)}`);
+    throw new Error(`cannot read file:${showSecretPath(path)}: ${readErrorReason(error)}`);
   }
 }
 

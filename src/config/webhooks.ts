@@ -80,7 +80,7 @@ const WAIT_MS: Readonly<Record<WebhookScheme, number>> = {
 };
 
 /** Built when it is needed: most sidecars take no webhooks. */
-function fieldsOfWebhook() {
+export function fieldsOfWebhook() {
   const schemes = { svix: "standard", standardwebhooks: "standard", "standard-webhooks": "standard" } as const;
   return {
     path: setting(inputSchema(parsePath), "", "Path that the sender posts to."),

@@ -1,8 +1,10 @@
 /** Reads the files that a connection to Redis needs beside its URL. They may be renewed at any time. */
+
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { decodeText, readErrorReason } from "../../base/file-text.ts";
+import { showSecretPath } from "../../base/pasted-secret.ts";
 import { StoreOpenError } from "../port.ts";
 import type { Log } from "./login.ts";
 
@@ -72,8 +74,9 @@ function textsOf(files: RedisFiles): Texts {
 function bytesOf(path: string, setting: string): Uint8Array {
   try {
     return readFileSync(path);
-  } catch (cause) {
-    throw new StoreOpenError(`${setting}: cannot read ${path}: ${readErrorReason(cause)}`, { cause });
+  } catch (error) {
+    // The error is not kept as the cause, because it quotes the path.
+    throw new StoreOpenError(`${setting}: cannot read ${showSecretPath(path)}: ${readErrorReason(error)}`);
   }
 }
 

@@ -1,4 +1,5 @@
 import { accessSync, constants } from "node:fs";
+import { isFileContents, NOT_A_PATH } from "../../base/pasted-secret.ts";
 import { readHeaders } from "./key-values.ts";
 import type { Variables } from "./variables.ts";
 
@@ -76,7 +77,7 @@ function readEndpoint(variables: Variables, signal: Signal, protocol: Protocol):
   // gRPC also accepts an address without a scheme. It uses TLS unless OTEL_EXPORTER_OTLP_INSECURE says otherwise.
   const url = isGrpc && !text.includes("://") ? `https://${text}` : text;
   if (!(isGrpc ? /^(https?|unix):\/\/./i : /^https?:\/\/./i).test(url) || !URL.canParse(url)) {
-    const shown = text.replace(/[^/]*@/, "…@"); // without a password
+    const shown = text.replace(/^([a-z]*:?\/\/)?.*@/is, "$1…@").replace(/\?.*/s, "?…"); // without credentials
     const suggestion = `http://${shown.replace(/^[a-z]*:?\/+/i, "")}`;
     variables.report(
       `${name}=${shown} is not a URL: write ${URL.canParse(suggestion) ? suggestion : "http://collector:4318"}`,
@@ -90,6 +91,10 @@ function readEndpoint(variables: Variables, signal: Signal, protocol: Protocol):
 function readFilePath(variables: Variables, names: readonly string[]): string {
   const [name = "", path] = names.map((one) => [one, variables.text(one)]).find(([, text]) => text !== undefined) ?? [];
   if (path === undefined) return "";
+  if (isFileContents(path)) {
+    variables.report(`${name} ${NOT_A_PATH}`);
+    return "";
+  }
   try {
     accessSync(path, constants.R_OK);
     return path;
