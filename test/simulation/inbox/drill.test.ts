@@ -1,0 +1,50 @@
+/** `npm run drill` sets INBOX_DRILL_EVENTS=100000. ONCEWARD_SEED repeats the plan of a run, but not its timing. */
+import { afterAll, it } from "vitest";
+import { AOF_ALWAYS, RedisServer } from "../../support/redis-server.ts";
+import { freshFolder, killAll } from "../../support/sidecar.ts";
+import { hasTool } from "../../support/tools.ts";
+import { CONCURRENCY, Drill } from "./drill.ts";
+
+const EVENTS = Number(process.env.INBOX_DRILL_EVENTS ?? 1000);
+const KILLS = Math.max(5, Math.round(EVENTS / 1000));
+const SEED = Number(process.env.ONCEWARD_SEED ?? Math.floor(Math.random() * 2 ** 31));
+const SHOWN_MAX = 20;
+
+afterAll(killAll);
+
+it.concurrent.for([
+  { setup: "one embedded sidecar", sidecars: 1 },
+  { setup: "two sidecars on Redis", sidecars: 2 },
+])(
+  "the inbox delivers every acknowledged event to every target, in order, despite kills: $setup",
+  // The drill detects a stall itself.
+  { timeout: 600_000 + EVENTS * 200 },
+  async ({ setup, sidecars }, { expect, skip, onTestFinished }) => {
+    skip(sidecars > 1 && !hasTool("redis-server"), "needs redis-server");
+    const folder = freshFolder();
+    const redis = sidecars > 1 ? await RedisServer.start({ args: AOF_ALWAYS }) : undefined;
+    onTestFinished(async () => {
+      await redis?.remove();
+      folder.remove();
+    });
+    const drill = new Drill({
+      ...{ seed: SEED, events: EVENTS, kills: KILLS, sidecars, folder: folder.path },
+      store: redis?.url() ?? `embedded:${folder.path}/store`,
+      onProgress: (line) => void process.stderr.write(`ONCEWARD_SEED=${SEED}, ${setup}: ${line}\n`),
+    });
+    await drill.run();
+
+    for (const { name, delivered, violations, counts } of drill.targets) {
+      const missing = [...drill.acknowledged.difference(delivered)];
+      expect.soft(missing.slice(0, SHOWN_MAX), `events that ${name} never received`).toEqual([]);
+      expect.soft(violations.slice(0, SHOWN_MAX)).toEqual([]);
+      expect.soft(counts.failures, `failed requests at ${name}`).toBeGreaterThan(0);
+      expect.soft(counts.repeats, `repeats at ${name}`).toBeLessThanOrEqual(KILLS * CONCURRENCY);
+    }
+    expect(drill.problems.slice(0, SHOWN_MAX)).toEqual([]);
+    expect({ acknowledged: drill.acknowledged.size, kills: drill.kills }).toEqual({
+      acknowledged: EVENTS,
+      kills: KILLS,
+    });
+  },
+);
