@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -9,15 +10,19 @@ import { METRICS } from "../../src/telemetry/metrics.ts";
 import { prometheusName } from "../../src/telemetry/prometheus.ts";
 import { keepBusy, SECRET, type Work } from "../support/busy-sidecar.ts";
 import { openClient } from "../support/grpc.ts";
+import { openService } from "../support/guarded.ts";
 import { startLeaseNode } from "../support/lease-nodes.ts";
 import { type PrometheusServer, promtool, startPrometheus } from "../support/prometheus.ts";
 import { RedisServer } from "../support/redis-server.ts";
+import { startSecured } from "../support/secured.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
+import { sendNow } from "../support/webhook-lab.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
 
 /** What is shipped for operators, run against real sidecars that a real Prometheus scrapes. */
 const MONITORING = fileURLToPath(new URL("../../monitoring/", import.meta.url));
 const BOUND = { timeout: 60_000, interval: 500 };
+const WEBHOOK_EVERY_MS = 500;
 
 let prometheus: PrometheusServer;
 let sidecars: readonly RunningSidecar[];
@@ -35,6 +40,12 @@ async function untilTheEnd<T>(starting: Promise<T>, stop: (one: T) => unknown): 
   return one;
 }
 
+/** Keeps the inbox busy. A request that fails while the sidecar stops does not matter. */
+async function postWebhook(address: string): Promise<void> {
+  const { headers, body } = sendNow("github", {}, randomUUID());
+  await fetch(`http://${address}/hooks/github`, { method: "POST", headers, body: body.toString() }).catch(() => {});
+}
+
 beforeAll(async () => {
   const folder = freshFolder();
   started.defer(() => folder.remove());
@@ -44,11 +55,15 @@ beforeAll(async () => {
     ...[1, 2, 3].map(() => redis(startLeaseNode())),
   ]);
   // Named beforehand, a namespace is counted from the first background count on, and a webhook from the start.
-  const webhook = "{ path: /hooks/github, scheme: github, secrets: env:GITHUB_SECRET }";
+  const webhook = "{ path: /hooks/github, scheme: github, secrets: env:GITHUB_SECRET, targets: [upstream] }";
+  const service = await untilTheEnd(
+    openService((_, response) => void response.end()),
+    (one) => one.close(),
+  );
   writeFileSync(join(folder.path, "onceward.yaml"), `namespaces: { payments: {} }\nwebhooks: [${webhook}]\n`);
   const env = {
     ...{ ONCEWARD_CONFIG: join(folder.path, "onceward.yaml"), GITHUB_SECRET: SENDER_SECRETS.github },
-    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: `unix:${folder.path}/service` },
+    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: service.address },
   };
   started.defer(killAll);
   const leaseNodes = nodes.map((node) => node.url()).join();
@@ -60,8 +75,13 @@ beforeAll(async () => {
     const client = openClient(ready.listen);
     started.defer(() => client.close());
     work.push(keepBusy(client, "payments"));
+    const sender = setInterval(() => void postWebhook(ready.http), WEBHOOK_EVERY_MS);
+    started.defer(() => clearInterval(sender));
   }
-  const scraped = sidecars.map(({ ready }) => ready.ops);
+  // Its proxy gets no requests, which one of the alerts measures.
+  const idleProxy = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: service.address };
+  const secured = await untilTheEnd(startSecured({ env: idleProxy }), (one) => one.stop());
+  const scraped = [...sidecars, secured].map(({ ready }) => ready.ops);
   prometheus = await untilTheEnd(startPrometheus(scraped, join(MONITORING, "prometheus-rules.yaml")), (one) =>
     one.stop(),
   );

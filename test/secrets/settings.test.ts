@@ -118,8 +118,7 @@ describe.each(Object.entries(CASES))("%s", (_setting, cases) => {
     };
     const output = (await outputOfConfig(environment)) + (broken.starts ? await outputOfStart(environment) : "");
     expect(leaksIn(output)).toEqual([]);
-    const isReported =
-      !output.includes("SETTING ") || /^onceward: |cannot start|"level":[45]0/m.test(output);
+    const isReported = !output.includes("SETTING ") || /^onceward: |cannot start|"level":[45]0/m.test(output);
     expect(isReported, output).toBe(true);
   });
 });
