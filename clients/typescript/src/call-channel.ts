@@ -1,5 +1,14 @@
-import { Channel, type ChannelOptions, connectivityState, type InterceptingListener } from "@grpc/grpc-js";
-import type { Credentials } from "./credentials.ts";
+import {
+  Channel,
+  type ChannelCredentials,
+  type ChannelOptions,
+  connectivityState,
+  type InterceptingListener,
+  Metadata,
+  status,
+} from "@grpc/grpc-js";
+import type { Credentials, Presented } from "./credentials.ts";
+import { noteReplacedCredential } from "./retry.ts";
 
 /** A sidecar is near: it is back as soon as it can be, and a connection that went silent is noticed. */
 const OPTIONS = {
@@ -25,12 +34,17 @@ export interface CallStart {
  * before it for interceptors, streams and serializers cost a message 15 % more, and none of them is needed here.
  */
 export class CallChannel {
-  readonly #channel: Channel;
   readonly #credentials: Credentials;
+  readonly #open: (credentials: ChannelCredentials) => Channel;
+  #channel: Channel;
+  #openedWith: ChannelCredentials;
+  #isClosed = false;
 
   constructor(address: string, credentials: Credentials, options: ChannelOptions = {}) {
-    this.#channel = new Channel(address, credentials.channel, { ...OPTIONS, ...options });
     this.#credentials = credentials;
+    this.#open = (given) => new Channel(address, given, { ...OPTIONS, ...options });
+    this.#openedWith = credentials.current().channel;
+    this.#channel = this.#open(this.#openedWith);
   }
 
   get isReady(): boolean {
@@ -39,14 +53,38 @@ export class CallChannel {
 
   /** Starts a call. */
   start({ path, deadline, traceparent }: CallStart, listener: InterceptingListener): ReturnType<Channel["createCall"]> {
+    const presented = this.#credentials.current();
+    if (presented.channel !== this.#openedWith && !this.#isClosed) this.#reopen(presented.channel);
     const call = this.#channel.createCall(path, deadline, undefined, null, undefined);
-    const metadata = this.#credentials.metadata();
+    const metadata = new Metadata();
+    if (presented.authorization !== undefined) metadata.set("authorization", presented.authorization);
     if (traceparent !== undefined) metadata.set("traceparent", traceparent);
-    call.start(metadata, listener);
+    call.start(metadata, this.#credentials.hasFiles ? this.#rereading(listener, presented) : listener);
     return call;
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#channel.close();
+  }
+
+  /** A new certificate needs a new connection. Calls in flight finish on the old one. */
+  #reopen(credentials: ChannelCredentials): void {
+    this.#channel.close();
+    this.#openedWith = credentials;
+    this.#channel = this.#open(credentials);
+  }
+
+  /** Rereads the credential files when the sidecar rejects the call, because they may just have been rotated. */
+  #rereading(listener: InterceptingListener, presented: Presented): InterceptingListener {
+    return {
+      onReceiveMetadata: (metadata) => listener.onReceiveMetadata(metadata),
+      onReceiveMessage: (message) => listener.onReceiveMessage(message),
+      onReceiveStatus: (ended) => {
+        const isReplaced = ended.code === status.UNAUTHENTICATED && this.#credentials.reread() !== presented;
+        if (isReplaced) noteReplacedCredential(ended);
+        listener.onReceiveStatus(ended);
+      },
+    };
   }
 }

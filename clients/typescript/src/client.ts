@@ -1,8 +1,8 @@
-import type { ChannelCredentials } from "@grpc/grpc-js";
 import { adminOver } from "./admin.ts";
 import { Checks } from "./checks.ts";
 import { Connection, TIMEOUT } from "./connection.ts";
-import { credentialsOf } from "./credentials.ts";
+import { CREDENTIAL_OPTIONS, type CredentialOptions, credentialSources } from "./credential-options.ts";
+import { Credentials } from "./credentials.ts";
 import { enqueue } from "./enqueue.ts";
 import { handle } from "./handle.ts";
 import { health } from "./health.ts";
@@ -16,13 +16,11 @@ import { sequencesOver } from "./sequences.ts";
 import { activeTrace, type Traceparent } from "./trace.ts";
 import { workflow } from "./workflow.ts";
 
-export interface OpenOptions {
-  /** `host:port` or `unix:/path`; left out = what ONCEWARD_ADDRESS says, or 127.0.0.1:7600. */
+export interface OpenOptions extends CredentialOptions {
+  /** `host:port`, `https://host:port` or `unix:/path`; left out = ONCEWARD_ADDRESS, or 127.0.0.1:7600. */
   readonly address?: string | undefined;
   /** Longest a call may take, all tries together, ms, besides what it asks to wait; left out = 5000. */
   readonly timeoutMs?: number | undefined;
-  /** Left out = none, as fits a sidecar. */
-  readonly credentials?: ChannelCredentials | undefined;
   /**
    * Hands on the W3C trace context of a call. Left out = that of the active span, where the process uses OpenTelemetry.
    * A call of a recorded trace travels by itself, which costs more than one that shares a message.
@@ -36,15 +34,16 @@ const DEFAULT_TIMEOUT_MS = 5000;
 /** Opens a client; nothing is sent before the first call. @throws {OncewardError} when the options are wrong. */
 export function openOnceward(options: OpenOptions = {}): Onceward {
   const checks = new Checks();
-  checks.members("", options, new Set(["address", "timeoutMs", "credentials", "traceparent"]));
+  checks.members("", options, new Set(["address", "timeoutMs", "traceparent", ...CREDENTIAL_OPTIONS]));
   const address =
     checks.text("address", options.address ?? (process.env.ONCEWARD_ADDRESS || DEFAULT_ADDRESS), 1, 4096) ?? "";
   const timeoutMs = checks.duration("timeoutMs", options.timeoutMs, TIMEOUT) ?? DEFAULT_TIMEOUT_MS;
+  const sources = credentialSources(address, options, checks);
   const wrong = checks.error();
   if (wrong !== undefined) throw wrong;
   const { traceparent = activeTrace } = options;
-  const credentials = credentialsOf(options.credentials);
-  const connection = new Connection({ address, timeoutMs, credentials, traceparent });
+  const credentials = new Credentials(sources);
+  const connection = new Connection({ address: sources.target, timeoutMs, credentials, traceparent });
   const call = rpcCaller(connection);
   const client: Onceward = {
     ...idempotencyCalls(connection),

@@ -29,7 +29,7 @@ export async function completed(ending: Ending, options: CompleteOptions): Promi
     try {
       return await client.complete(address, asked);
     } catch (error) {
-      if (!(error instanceof OncewardError)) throw error;
+      if (!(error instanceof OncewardError) || error.reason === "PERMISSION_DENIED") throw error;
       const passing = isWorthAnother(error);
       const next = passing ? asked : withLess(asked);
       if (next === undefined || (passing && performance.now() > until)) throw error;
@@ -41,7 +41,8 @@ export async function completed(ending: Ending, options: CompleteOptions): Promi
 
 /** The effect has run: what ended the call, or never let it leave, is worth another. */
 function isWorthAnother(error: OncewardError): boolean {
-  return isPassing(error) || error.code === "DEADLINE_EXCEEDED" || error.reason === "CLIENT_OVERLOADED";
+  if (error.code === "DEADLINE_EXCEEDED" || error.code === "UNAUTHENTICATED") return true;
+  return isPassing(error) || error.reason === "CLIENT_OVERLOADED";
 }
 
 /**

@@ -1,16 +1,79 @@
 import { isIP } from "node:net";
-import { type ChannelCredentials, credentials, Metadata } from "@grpc/grpc-js";
+import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
+import { bearer, readText, readTlsTexts, tlsCredentials } from "./credential-files.ts";
+import type { CredentialSources } from "./credential-options.ts";
+import { messageOf } from "./errors.ts";
 
-/** How a client shows who it is: by its connections, and by what it sends along with each call. */
-export interface Credentials {
+/** Least time between two reads of the files, ms, unless a call is rejected. */
+const REREAD_MS = 1000;
+
+/** What a call is sent with. It is replaced as a whole when a file changes. */
+export interface Presented {
   readonly channel: ChannelCredentials;
-  /** Makes the metadata of one call. */
-  metadata(): Metadata;
+  /** The value of the `authorization` header. */
+  readonly authorization: string | undefined;
 }
 
-/** The one place where credentials enter. Without any, as fits a sidecar, neither TLS nor a token is used. */
-export function credentialsOf(given: ChannelCredentials | undefined): Credentials {
-  return { channel: forAnyHost(given ?? credentials.createInsecure()), metadata: () => new Metadata() };
+/** The one place where credentials enter. While a file is invalid, its last valid version stays in use. */
+export class Credentials {
+  /** True if the credentials can change. */
+  readonly hasFiles: boolean;
+  readonly #sources: CredentialSources;
+  #presented: Presented;
+  #tlsTexts = "";
+  #readAt = performance.now();
+  #lastProblem = "";
+
+  /** @throws {OncewardError} INVALID_ARGUMENT if a file or the token is invalid. */
+  constructor(sources: CredentialSources) {
+    const { token, tokenFile, tls, own = credentials.createInsecure() } = sources;
+    this.#sources = sources;
+    this.hasFiles = (tokenFile ?? tls?.ca ?? tls?.certificate) !== undefined;
+    this.#presented = { channel: forAnyHost(own), authorization: token && bearer(token, token.value) };
+    this.#readToken();
+    this.#readTls();
+  }
+
+  current(): Presented {
+    return this.hasFiles && performance.now() - this.#readAt > REREAD_MS ? this.reread() : this.#presented;
+  }
+
+  /** Reads the files now. The result is the same object as before unless one has changed. */
+  reread(): Presented {
+    this.#readAt = performance.now();
+    const problem = [() => this.#readToken(), () => this.#readTls()].flatMap(problemOf).join("; ");
+    if (problem !== "" && problem !== this.#lastProblem) {
+      process.emitWarning(`${problem}; the last valid version stays in use`, "OncewardWarning");
+    }
+    this.#lastProblem = problem;
+    return this.#presented;
+  }
+
+  #readToken(): void {
+    const { tokenFile } = this.#sources;
+    if (tokenFile === undefined) return;
+    const authorization = bearer(tokenFile, readText(tokenFile));
+    if (authorization !== this.#presented.authorization) this.#presented = { ...this.#presented, authorization };
+  }
+
+  #readTls(): void {
+    const { tls } = this.#sources;
+    if (tls === undefined) return;
+    const texts = readTlsTexts(tls);
+    const version = JSON.stringify(texts);
+    if (version === this.#tlsTexts) return;
+    this.#presented = { ...this.#presented, channel: forAnyHost(tlsCredentials(tls, texts)) };
+    this.#tlsTexts = version;
+  }
+}
+
+function problemOf(read: () => void): string[] {
+  try {
+    read();
+    return [];
+  } catch (error) {
+    return [messageOf(error)];
+  }
 }
 
 /** What grpc-js gives Node's TLS, as far as it is looked at here. */

@@ -52,7 +52,7 @@ function ofEffect(error: unknown): Verdict {
 
 /** Without an answer nobody else would end the attempt, and those behind it in a stream wait for that. */
 function ofStoring(error: NotStored): Verdict {
-  return error.outcome === "noAnswer" ? later(error) : { action: "ack", error };
+  return error.outcome === "noAnswer" || error.outcome === "denied" ? later(error) : { action: "ack", error };
 }
 
 function ofNotRun(error: NotRun): Verdict {

@@ -26,6 +26,8 @@ export type NotRunOutcome =
   | "conflict"
   /** The call is wrong; the message says what to mend. */
   | "refused"
+  /** The sidecar rejected the credential, or the role or namespace is not granted. */
+  | "denied"
   /** The sidecar could not answer in time, or the caller has left. */
   | "noAnswer"
   /** This version of the client does not know what the sidecar said. */
@@ -41,6 +43,7 @@ export type NotStoredOutcome =
   | "differs"
   /** The result is no JSON, or the sidecar refuses it. */
   | "refused"
+  | "denied"
   | "noAnswer"
   | "unknown";
 
@@ -55,6 +58,7 @@ const EXPLANATIONS: Readonly<Record<NotRunOutcome | NotStoredOutcome, string>> =
   gap: "an earlier sequence number of the stream must be processed first",
   conflict: "its sequence number belongs to another key",
   refused: "the call is invalid",
+  denied: "the sidecar denied access",
   noAnswer: "the sidecar did not respond",
   unknown: "the sidecar returned an outcome that this client does not recognize; upgrade the client",
   fenced: "another attempt took over, and the effect may have happened twice",
@@ -112,7 +116,7 @@ export function notRun(error: unknown): NotRun {
   if (error instanceof NotRun) return error;
   if (error instanceof RunError && error.outcome !== undefined) return ofBegin(error.outcome as BeginOutcome);
   const retryAfterMs = error instanceof OncewardError ? error.retryAfterMs : undefined;
-  return new NotRun(isRefusal(error) ? "refused" : "noAnswer", { cause: error, retryAfterMs });
+  return new NotRun(outcomeOfError(error), { cause: error, retryAfterMs });
 }
 
 function ofBegin(outcome: BeginOutcome): NotRun {
@@ -125,7 +129,7 @@ function ofBegin(outcome: BeginOutcome): NotRun {
 /** What an error of `run` means where the effect ran and returned `result`. */
 export function notStored(error: unknown, result: unknown): NotStored {
   const { outcome, cause = error } = error instanceof RunError ? error : {};
-  if (outcome === undefined) return new NotStored(isRefusal(cause) ? "refused" : "noAnswer", { cause, result });
+  if (outcome === undefined) return new NotStored(outcomeOfError(cause), { cause, result });
   return new NotStored(ofComplete(outcome as CompleteOutcome), { result });
 }
 
@@ -134,9 +138,10 @@ function ofComplete({ kind }: CompleteOutcome): NotStoredOutcome {
   return kind === "fenced" || kind === "notFound" ? kind : "unknown";
 }
 
-/** Whether the call itself was wrong, so that making it again does not help. */
-function isRefusal(error: unknown): boolean {
-  if (!(error instanceof OncewardError)) return false;
+/** `refused`: the call itself was wrong, so that making it again does not help. */
+function outcomeOfError(error: unknown): "refused" | "denied" | "noAnswer" {
+  if (!(error instanceof OncewardError)) return "noAnswer";
+  if (error.code === "UNAUTHENTICATED" || error.code === "PERMISSION_DENIED") return "denied";
   const tooLarge = error.code === "RESOURCE_EXHAUSTED" && error.reason === undefined && !isPassing(error);
-  return error.code === "INVALID_ARGUMENT" || tooLarge;
+  return error.code === "INVALID_ARGUMENT" || tooLarge ? "refused" : "noAnswer";
 }

@@ -28,11 +28,13 @@ export type BatchOutcomes<Out> = readonly (Out | OncewardError | undefined)[] | 
 
 /** A unary call each. */
 export class UnaryQueue<Out> implements CallQueue<Out> {
+  readonly retriesUnauthenticated: boolean;
   readonly #send: Send;
   readonly #path: string;
   readonly #decode: Decode<Out>;
 
   constructor(send: Send, path: string, decode: Decode<Out>) {
+    this.retriesUnauthenticated = path.endsWith("/Complete");
     this.#send = send;
     this.#path = path;
     this.#decode = decode;
@@ -72,12 +74,14 @@ interface BatchDeps<Out> {
  * what there is as soon as those who call have no more to do: another turn would take a lone caller a tenth of its CPU.
  */
 export class BatchQueue<Out> implements CallQueue<Out> {
+  readonly retriesUnauthenticated: boolean;
   readonly #deps: BatchDeps<Out>;
   #queue: PendingCall<Out>[] = [];
   #scheduled = false;
   #underWay = 0;
 
   constructor(deps: BatchDeps<Out>) {
+    this.retriesUnauthenticated = deps.single.retriesUnauthenticated;
     this.#deps = deps;
   }
 

@@ -7,6 +7,8 @@ const PAUSE_MS_MAX = 2000;
 
 /** Takes calls and settles them in the end. */
 export interface CallQueue<Out> {
+  /** True for Complete: its effect has run, so it waits for a rejected credential to be fixed. */
+  readonly retriesUnauthenticated: boolean;
   push(call: PendingCall<Out>): void;
 }
 
@@ -38,6 +40,14 @@ export function isPassing(error: OncewardError): boolean {
   return code === "UNAVAILABLE" || (reason === undefined && BROKEN.has(code) && !isRefusedByProxy(error));
 }
 
+/** The statuses of calls that were rejected with a credential that has been replaced since. */
+const replaced = new WeakSet<object>();
+
+/** Has the call resent with the new credential, even one without retries: the sidecar executed nothing. */
+export function noteReplacedCredential(status: object): void {
+  replaced.add(status);
+}
+
 /** Full jitter, after what the sidecar asked for. */
 function pauseBefore(tries: number, { retryAfterMs = 0 }: OncewardError): number {
   const ceiling = Math.min(PAUSE_MS_MAX, PAUSE_MS_FIRST * 2 ** Math.min(tries - 1, 10));
@@ -49,15 +59,18 @@ function pauseBefore(tries: number, { retryAfterMs = 0 }: OncewardError): number
  * again together, after one pause: they share a message again.
  */
 export function settleOrRetry<Out>(failed: readonly Failed<Out>[], queue: CallQueue<Out>): void {
+  const isTransient = (error: OncewardError) =>
+    isPassing(error) || (queue.retriesUnauthenticated && error.code === "UNAUTHENTICATED");
   let pause = 0;
   for (const { call, error } of failed) {
     call.tryFailed(error);
-    if (isPassing(error)) pause = Math.max(pause, pauseBefore(call.tries, error));
+    if (isTransient(error)) pause = Math.max(pause, pauseBefore(call.tries, error));
   }
   const next = Date.now() + pause;
   const again: PendingCall<Out>[] = [];
   for (const { call, error } of failed) {
-    if (call.retry && isPassing(error) && next < call.deadline && !call.settled) again.push(call);
+    const mayResend = (call.retry && isTransient(error)) || replaced.has(Object(error.cause));
+    if (mayResend && next < call.deadline && !call.settled) again.push(call);
     else call.fail(error);
   }
   if (again.length === 0) return;

@@ -39,6 +39,7 @@ const CODES: Partial<Record<NotRunOutcome, status>> = {
   inProgress: status.ABORTED,
   backingOff: status.ABORTED,
   refused: status.INTERNAL,
+  denied: status.UNAVAILABLE,
   noAnswer: status.UNAVAILABLE,
 };
 

@@ -102,6 +102,7 @@ export function refusalOf({ outcome, retryAfterMs = 0 }: Pick<NotRun, "outcome" 
       return problem(409, "The request was already processed, but its response was not kept.");
     case "mismatch":
       return problem(422, "The key was already used for a different request.");
+    case "denied":
     case "noAnswer":
       return problem(503, "The request was not processed. Retry it.", later(retryAfterMs));
     default:
