@@ -14,6 +14,8 @@ export interface RetryOptions {
   readonly tryMs?: number;
   /** After it is aborted there is no further try. */
   readonly signal?: AbortSignal;
+  /** For Complete, whose effect has run: the token file may be fixed in time. */
+  readonly retriesUnauthenticated?: boolean;
 }
 
 /**
@@ -22,14 +24,15 @@ export interface RetryOptions {
  */
 export async function callUntilAnswered<Answer>(
   send: (timeoutMs: number) => Promise<Answer>,
-  { forMs, tryMs = forMs, signal }: RetryOptions,
+  { forMs, tryMs = forMs, signal, retriesUnauthenticated = false }: RetryOptions,
 ): Promise<Answer> {
   const end = monotonicMs() + forMs;
   for (let pauseMs = PAUSE_MS_FIRST; ; pauseMs = Math.min(PAUSE_MS_MAX, pauseMs * 2)) {
     try {
       return await send(Math.max(1, Math.min(tryMs, end - monotonicMs())));
     } catch (error) {
-      if (!(error instanceof OncewardError) || isRefusal(error)) throw error;
+      if (!(error instanceof OncewardError)) throw error;
+      if (isRefusal(error) && !(retriesUnauthenticated && error.code === "UNAUTHENTICATED")) throw error;
       const restMs = Math.max(pauseMs, error.retryAfterMs ?? 0);
       if (monotonicMs() + restMs >= end || (await sleep(restMs, signal)) === "aborted") throw error;
     }

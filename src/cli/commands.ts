@@ -141,6 +141,18 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./commands/info.ts")).infoCommand,
   },
   {
+    name: "whoami",
+    group: OPERATORS,
+    summary: "show the name, role and namespaces of your credential",
+    load: async () => (await import("./commands/whoami.ts")).whoamiCommand,
+  },
+  {
+    name: "token",
+    group: OPERATORS,
+    summary: "create a token and its entry for the access file",
+    load: async () => (await import("./commands/token.ts")).tokenCommand,
+  },
+  {
     name: "stats",
     group: OPERATORS,
     summary: "show counts of call outcomes and unfinished records",

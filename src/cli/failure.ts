@@ -104,7 +104,26 @@ function refusals({ message, violations }: OncewardError, { typed }: Asked): str
   );
 }
 
+/** Node's TLS errors, each with its fix. */
+const TLS_FAILURES: readonly (readonly [message: RegExp, text: string])[] = [
+  [/certificate has expired/, "its certificate has expired: renew ONCEWARD_TLS_CERTIFICATE on the sidecar"],
+  [/certificate is not yet valid/, "its certificate is not valid yet: check the clocks"],
+  [/does not match certificate's altnames/, "its certificate is for another host name: use a name that it lists"],
+  [
+    /self.signed certificate|unable to (verify the first|get (local )?issuer) certificate|certificate signature/,
+    "its certificate is not signed by a trusted CA: set ONCEWARD_CALLER_CA to the CA's PEM file",
+  ],
+  [/wrong version number|packet length too long/, "it does not use TLS: remove https:// from the address"],
+];
+
+/** Explains a failed TLS handshake; undefined for any other error. */
+export function tlsFailure({ message }: OncewardError): string | undefined {
+  return TLS_FAILURES.find(([pattern]) => pattern.test(message))?.[1];
+}
+
 function noSidecar(error: OncewardError, { address }: Asked): string {
+  const failure = tlsFailure(error);
+  if (failure !== undefined) return `cannot connect to the sidecar at ${address}: ${failure}`;
   const why = /\bE[A-Z]{4,}\b/.exec(error.message)?.[0];
   const where = `cannot reach a sidecar at ${address}${why === undefined ? "" : ` (${why})`}`;
   return `${where}: start one with "onceward serve", or set --address or ONCEWARD_ADDRESS`;

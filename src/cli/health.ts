@@ -1,4 +1,5 @@
 import { OncewardError } from "../../clients/typescript/src/index.ts";
+import { tlsFailure } from "./failure.ts";
 import { connected } from "./sidecar.ts";
 
 /** The health that a sidecar reports; `unreachable` = there is no answer. */
@@ -13,7 +14,7 @@ interface HealthCheck {
   readonly timeoutMs: number;
 }
 
-/** Asks once over a connection of its own. Never rejects. */
+/** Asks once over a connection of its own. Rejects only if the client's credential settings are invalid. */
 export async function checkHealth({ address, service, timeoutMs }: HealthCheck): Promise<SidecarHealth> {
   try {
     const { status } = await connected(address, timeoutMs, (call) => call("Health/Check", { service }));
@@ -21,6 +22,6 @@ export async function checkHealth({ address, service, timeoutMs }: HealthCheck):
   } catch (error) {
     if (!(error instanceof OncewardError)) throw error;
     if (error.code === "NOT_FOUND") return { kind: "no such service" };
-    return { kind: "unreachable", why: error.message };
+    return { kind: "unreachable", why: tlsFailure(error) ?? error.message };
   }
 }

@@ -71,13 +71,19 @@ export function withOneOf(command: Command, choices: Readonly<Record<string, str
   return command;
 }
 
+/** The client validates an https:// address. */
+function parseAddress(given: string): string {
+  const text = trimInput(given);
+  return /^https:\/\/[^@]+$/i.test(text) ? text : parseWith(listenAddress)(given);
+}
+
 export function withConnection(command: Command): Command {
   return command
     .addOption(
-      new Option("--address <host:port>", "sidecar address, or unix:/path")
+      new Option("--address <host:port>", "sidecar address, https://host:port or unix:/path")
         .env("ONCEWARD_ADDRESS")
         .default(DEFAULT_ADDRESS)
-        .argParser(parseWith(listenAddress)),
+        .argParser(parseAddress),
     )
     .addOption(
       new Option("--timeout <duration>", "request timeout")

@@ -10,15 +10,21 @@ const ABOUT = `
 Exit status:
   0   success
   1   negative outcome, such as not started, fenced or not found; see each command's --help
-  2   usage error, or arguments that the sidecar rejects
+  2   usage error, or arguments or credentials that the sidecar rejects
   69  the sidecar or store did not respond in time
   70  internal error
   78  invalid configuration
 
 Environment:
-  ONCEWARD_ADDRESS  sidecar address, overridden by --address (default: 127.0.0.1:7600)
-  NO_COLOR          disables colours, which are also off in a pipe
-  ONCEWARD_*        settings of the sidecar itself: see "onceward config"
+  ONCEWARD_ADDRESS             sidecar address, overridden by --address (default: 127.0.0.1:7600)
+  ONCEWARD_TOKEN               bearer token
+  ONCEWARD_TOKEN_FILE          file with the bearer token
+  ONCEWARD_CALLER_CA           PEM file of the CAs to trust for an https:// address
+  ONCEWARD_CALLER_CERTIFICATE  PEM file of the client certificate
+  ONCEWARD_CALLER_PRIVATE_KEY  PEM file of its private key
+  ONCEWARD_CALLER_PLAINTEXT    true allows a token without TLS to another host
+  NO_COLOR                     disables colours, which are also off in a pipe
+  ONCEWARD_*                   settings of the sidecar itself: see "onceward config"
 
 Example:
   $ onceward serve &

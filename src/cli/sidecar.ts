@@ -1,10 +1,13 @@
 import {
+  type Onceward,
   OncewardError,
   openOnceward,
   type Rpc,
   type RpcRequest,
   type RpcResponse,
 } from "../../clients/typescript/src/index.ts";
+import { EXIT_CODE } from "../base/exit-code.ts";
+import { CommandFailed } from "./exit.ts";
 import { failureOf } from "./failure.ts";
 import type { ConnectionOptions } from "./options.ts";
 
@@ -53,7 +56,7 @@ export async function connected<Answer>(
   timeoutMs: number,
   act: (call: CallSidecar) => Promise<Answer>,
 ): Promise<Answer> {
-  const client = openOnceward({ address });
+  const client = openClient(address);
   try {
     return await act((rpc, message, limits) => {
       const { timeoutMs: ownMs = timeoutMs, signal } = limits ?? {};
@@ -61,5 +64,16 @@ export async function connected<Answer>(
     });
   } finally {
     client.close();
+  }
+}
+
+/** The client reads the token and the TLS files from the environment. */
+function openClient(address: string): Onceward {
+  try {
+    return openOnceward({ address });
+  } catch (error) {
+    if (!(error instanceof OncewardError)) throw error;
+    const lines = error.violations.map(({ field, problem }) => `${field} ${problem}`);
+    throw new CommandFailed(EXIT_CODE.config, lines, error);
   }
 }

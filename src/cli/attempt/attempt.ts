@@ -42,7 +42,10 @@ export async function completeAttempt(
 ): Promise<Messages["CompleteResponse"] | undefined> {
   if (fencingToken === UNGUARDED) return undefined;
   const request = { ...how, address, fencingToken };
-  return await callUntilAnswered((timeoutMs) => call("IdempotencyService/Complete", request, { timeoutMs }), patience);
+  return await callUntilAnswered((timeoutMs) => call("IdempotencyService/Complete", request, { timeoutMs }), {
+    ...patience,
+    retriesUnauthenticated: true,
+  });
 }
 
 /** When an attempt that ran nothing could not be given up. */

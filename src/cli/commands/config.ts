@@ -1,8 +1,11 @@
 import { Command } from "commander";
+import { systemClock } from "../../base/clock.ts";
 import { EXIT_CODE } from "../../base/exit-code.ts";
 import { ConfigError, type Loaded, readSettings, variableName } from "../../config/load.ts";
 import { POLICIES, type Settings } from "../../config/settings.ts";
 import { showDuration } from "../../config/values.ts";
+import { AccessFiles } from "../../service/access/files.ts";
+import { silentLogger } from "../../telemetry/logger.ts";
 import { printError, withExitCode } from "../exit.ts";
 import { printable } from "../format.ts";
 import type { Json } from "../json.ts";
@@ -40,7 +43,9 @@ async function config(options: ConfigOptions) {
 
 async function load(): Promise<Loaded | ConfigError> {
   try {
-    return await readSettings(process.env);
+    const loaded = await readSettings(process.env);
+    (await AccessFiles.open({ settings: loaded.settings, logger: silentLogger, clock: systemClock })).close();
+    return loaded;
   } catch (error) {
     if (error instanceof ConfigError) return error;
     throw error;

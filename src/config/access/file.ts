@@ -9,7 +9,7 @@ import { CALLER_NAME, type Callers, type Grant, ROLES, TOKEN_PREFIX } from "./gr
 
 const LIST = { list: true };
 
-const FIELDS = {
+export const ENTRY_FIELDS = {
   name: setting(inputSchema(parseName), "", "Identifies the caller in errors and the audit log."),
   token_sha256: setting(inputSchema(parseDigests, LIST), "", "Hex SHA-256 of each token."),
   certificate: setting(inputSchema(parseCertificateName), "", "A URI or DNS name of the client certificate."),
@@ -28,7 +28,7 @@ export function parseAccessFile(text: string, { hasClientCa }: { readonly hasCli
     const label = `callers[${index}]`;
     const problemsBefore = problems.length;
     const content = readMapping(entry, label, []);
-    const { token_sha256: digests, certificate, ...grant } = readFields(FIELDS, content, { label, problems });
+    const { token_sha256: digests, certificate, ...grant } = readFields(ENTRY_FIELDS, content, { label, problems });
     if (problems.length > problemsBefore) continue;
     const add = (grants: Map<string, Grant>, field: string, credential: string) => {
       const other = grants.get(credential) ?? grant;
@@ -52,6 +52,8 @@ function entriesOf(text: string, problems: string[]): readonly unknown[] {
     problems.push(error instanceof Error ? error.message : "is not valid YAML");
     return [];
   }
+  // The output of `onceward token` can start a file as well as extend one.
+  if (Array.isArray(content)) return content;
   const file = readMapping(content, "the file", []);
   if (Object.keys(file).join() !== "callers") {
     problems.push('must contain only the list "callers:", with entries as `onceward token NAME` prints them');
