@@ -37,14 +37,14 @@ interface Method<Request, Response> {
 export type Client = ReturnType<typeof openClient>;
 
 /** Clients for one address on one connection of their own. Every call rejects with grpc-js's ServiceError. */
-export function openClient(address: string) {
+export function openClient(address: string, credentials = grpc.credentials.createInsecure()) {
   const { IdempotencyService, SequenceService, LeaseService, AdminService } = protos().onceward.v1;
   // A pool of its own: a test that breaks its connection breaks no other's.
   const options = { "grpc.use_local_subchannel_pool": 1, "grpc.enable_http_proxy": 0, "grpc.enable_retries": 0 };
-  const calls = new IdempotencyService(address, grpc.credentials.createInsecure(), options);
-  const sequences = new SequenceService(address, grpc.credentials.createInsecure(), options);
-  const leases = new LeaseService(address, grpc.credentials.createInsecure(), options);
-  const admin = new AdminService(address, grpc.credentials.createInsecure(), options);
+  const calls = new IdempotencyService(address, credentials, options);
+  const sequences = new SequenceService(address, credentials, options);
+  const leases = new LeaseService(address, credentials, options);
+  const admin = new AdminService(address, credentials, options);
   return {
     calls,
     begin: unary(calls, calls.begin),
