@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { startInbox } from "./inbox.ts";
 import { HAS_JAVA, JAVA_MS_MAX, maven } from "./java.ts";
 import { startSecuredSidecars } from "./secured.ts";
 import { startServers } from "./servers.ts";
 
 let servers: readonly { readonly env: Record<string, string>; stop(): Promise<void> }[] = [];
 beforeAll(async () => {
-  if (HAS_JAVA) servers = await Promise.all([startSecuredSidecars(), startServers()]);
+  if (HAS_JAVA) servers = await Promise.all([startSecuredSidecars(), startInbox(), startServers()]);
 }, JAVA_MS_MAX);
 afterAll(async () => {
   for (const server of servers) await server.stop();

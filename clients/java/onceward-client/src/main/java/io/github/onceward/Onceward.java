@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
 /** Asks a sidecar. One client serves all threads of a process. */
 public final class Onceward implements AutoCloseable {
@@ -78,6 +79,26 @@ public final class Onceward implements AutoCloseable {
   /** Reads and moves streams without running an effect. */
   public Sequences sequences() {
     return new Sequences(channel, defaults);
+  }
+
+  /**
+   * Stores an event in the sidecar's inbox, which delivers it to the topic's targets. A retry with
+   * the same key and body is a duplicate. Bytes are sent unchanged, a string as UTF-8, and any
+   * other body as JSON.
+   *
+   * @throws OncewardNotRunException if the key was used for a different body, the call is invalid,
+   *     or the sidecar is unavailable or full. After {@link Outcome#NO_ANSWER} the event may be
+   *     stored: retry it with the same key.
+   */
+  public Enqueued enqueue(String topic, String key, Object body) {
+    return enqueue(topic, key, body, options -> {});
+  }
+
+  /** The same with options, as in {@code options -> options.stream(orderId).sequence(3)}. */
+  public Enqueued enqueue(String topic, String key, Object body, Consumer<EnqueueOptions> setUp) {
+    EnqueueOptions options = new EnqueueOptions(defaults, topic, key);
+    setUp.accept(options);
+    return options.send(channel, body);
   }
 
   /**

@@ -95,12 +95,17 @@ final class Settings {
    */
   BeginRequest request() {
     if (!faults.isEmpty()) {
-      throw OncewardNotRunException.refused(String.join("; ", faults));
+      throw OncewardNotRunException.refused(faults());
     }
     byte[] nonce = new byte[ATTEMPT_ID_BYTES];
     RANDOM.nextBytes(nonce);
     String attemptId = Base64.getUrlEncoder().encodeToString(nonce);
     return begin.clone().setAddress(address).setAttemptId(attemptId).build();
+  }
+
+  /** Everything that is wrong with the call; null if nothing is. */
+  String faults() {
+    return faults.isEmpty() ? null : String.join("; ", faults);
   }
 
   /** The W3C trace context of the call; empty where there is none. */

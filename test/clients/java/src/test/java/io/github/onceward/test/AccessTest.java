@@ -89,6 +89,7 @@ class AccessTest extends ClientTestBase {
       client.sequences().get(id);
       String sampled = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"; // Unary calls.
       client.once(id, "order", String.class).traceparent(() -> sampled).run(attempt -> "paid");
+      expectText("topic", notRun(Outcome.REFUSED, () -> client.enqueue("unknown", id, "")));
     }
   }
 
