@@ -31,6 +31,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -40,6 +42,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tokens and certificates against sidecars with access control. */
 class AccessTest extends ClientTestBase {
   private static final String WITHOUT_TLS = System.getenv("TEST_TOKEN_ADDRESS");
+
+  /** gRPC sets SO_KEEPALIVE on Unix sockets too, and Netty logs a warning for it. */
+  private static final Logger NETTY = Logger.getLogger("io.grpc.netty.shaded.io.netty.bootstrap");
+
+  static {
+    NETTY.setLevel(Level.SEVERE);
+  }
 
   @TempDir Path folder;
 

@@ -63,9 +63,10 @@ class RotationTest extends ClientTestBase {
     }
   }
 
+  /** Only reads: a Complete that meets the revocation would be retried for 30 s. */
   private Status.Code statusOf(Onceward client) {
     try {
-      pay(client);
+      client.once(id, "probe", String.class).peek();
       return Status.Code.OK;
     } catch (OncewardException e) {
       return Status.fromThrowable(e).getCode();
