@@ -31,7 +31,7 @@ interface QueueState {
 export class TargetWorker {
   readonly breaker = new Breaker();
   readonly #context: DispatchContext;
-  /** In round-robin order: a queue that has claimed moves to the end. */
+  /** In round-robin order: a queue moves to the end when it asks for entries, and again if it gets any. */
   #queues: QueueState[] = [];
   #running = 0;
   /** Places that steps in flight may fill. */
@@ -112,9 +112,9 @@ export class TargetWorker {
     this.#queues = this.#queues.filter((state) => state.isConfigured || isBusy(state));
     if (this.#onIdle !== undefined && !this.#queues.some(isBusy)) this.#onIdle();
     const ready = this.#queues.filter((state) => !state.isStepping && state.pausedUntil <= now);
-    const isDue = (state: QueueState) => this.#claimAt(state) <= now;
     // The queues share the rate. They claim together, or the one whose timer fires first would always get all of it.
-    if (ready.some((state) => state.route.target.rate > 0 && isDue(state))) for (const state of ready) state.dueAt = 0;
+    const isShared = ready.some((state) => state.route.target.rate > 0 && this.#claimAt(state) <= now);
+    const isDue = (state: QueueState) => this.#claimAt(state, isShared ? 0 : state.dueAt) <= now;
     let due = ready.filter(isDue).length;
     for (const state of ready) {
       const count = isDue(state) ? Math.ceil(this.#free(state) / Math.max(1, due--)) : 0;
@@ -130,9 +130,9 @@ export class TargetWorker {
   }
 
   /** When the queue may claim next; Infinity if a delivery or step has to end first. */
-  #claimAt(state: QueueState): number {
+  #claimAt(state: QueueState, dueAt = state.dueAt): number {
     const mayClaim = state.isConfigured && !this.#context.deps.stopping.aborted && this.#free(state) > 0;
-    return mayClaim ? Math.max(state.dueAt, this.breaker.probeAt ?? 0) : Number.POSITIVE_INFINITY;
+    return mayClaim ? Math.max(dueAt, this.breaker.probeAt ?? 0) : Number.POSITIVE_INFINITY;
   }
 
   #free({ route }: QueueState): number {
@@ -147,14 +147,17 @@ export class TargetWorker {
     state.isStepping = true;
     this.#reserved += count;
     this.#isProbing ||= probe;
-    // A nudge during the step resets this, so it is not lost.
-    if (count > 0) state.dueAt = Number.POSITIVE_INFINITY;
+    if (count > 0) {
+      // A nudge during the step resets this, so it is not lost.
+      state.dueAt = Number.POSITIVE_INFINITY;
+      this.#moveToEnd(state);
+    }
     let hasStarted = false;
     try {
       const ratePerSecond = route.target.rate || undefined;
       const outcome = await this.#context.inbox.step(route.queue, { results, count, probe, ratePerSecond });
       for (const claim of outcome.claims) hasStarted = this.#start(state, claim, probe) || hasStarted;
-      if (hasStarted && this.#queues.length > 1) this.#queues.sort((a, b) => Number(a === state) - Number(b === state));
+      if (hasStarted) this.#moveToEnd(state);
       if (count > 0) state.dueAt = Math.min(state.dueAt, nextDueAt(outcome, count));
     } catch (error) {
       state.results.unshift(...results);
@@ -166,6 +169,10 @@ export class TargetWorker {
     state.isStepping = false;
     this.#reserved -= count;
     this.#pumpSoon();
+  }
+
+  #moveToEnd(state: QueueState): void {
+    if (this.#queues.length > 1) this.#queues.sort((a, b) => Number(a === state) - Number(b === state));
   }
 
   /** Returns whether a delivery was started. */

@@ -1,5 +1,6 @@
 /** Each test does by hand what a sidecar did before it crashed, and then starts a dispatcher on what is left. */
 import { expect, it, type TestContext } from "vitest";
+import { OncewardError } from "../../../src/base/errors.ts";
 import { durationMs } from "../../../src/base/units.ts";
 import { sleep } from "../../../src/base/wait.ts";
 import type { InboxStore } from "../../../src/store/inbox-port.ts";
@@ -63,6 +64,19 @@ onBothStores("a delivery", (store) => {
     const results = () => steps.flatMap(([, request]) => request.results);
     await eventually(() => expect(results()).toMatchObject([{ kind: "later", delayMs: expect.closeTo(HOUR, -6) }]));
     expect(lab.upstream.received).toEqual([]);
+  });
+
+  it("never runs without a record, even with fail_open", async (context) => {
+    const lab = await openLab(context, store(), { file: { fail_open: true } });
+    const begin = lab.deps.store.begin.bind(lab.deps.store);
+    lab.deps.store.begin = () => Promise.reject(new OncewardError("STORE_UNAVAILABLE", "the record's shard is down"));
+    const begins = callsOf<"begin", Parameters<typeof begin>>(lab.deps.store, "begin");
+    await lab.accept(event("a"));
+    await eventually(() => expect(begins.length).toBeGreaterThan(2));
+    expect(lab.upstream.received).toEqual([]);
+    lab.deps.store.begin = begin;
+    await lab.settled();
+    expect(lab.upstream.attempts()).toEqual(["a@1"]);
   });
 
   it("is sent only once if it outlasts its claim and its first lease", async (context) => {

@@ -5,7 +5,18 @@ import { epochMs } from "../../../src/base/units.ts";
 import { sleep } from "../../../src/base/wait.ts";
 import { acceptEvent } from "../../../src/service/inbox/accept.ts";
 import { forgetCommand } from "../../support/commands.ts";
-import { event, eventually, type Lab, onBothStores, openLab, openReceiver, PATH, QUICK, resolve } from "./lab.ts";
+import {
+  callsOf,
+  event,
+  eventually,
+  type Lab,
+  onBothStores,
+  openLab,
+  openReceiver,
+  PATH,
+  QUICK,
+  resolve,
+} from "./lab.ts";
 
 const ids = (count: number) => Array.from({ length: count }, (_, n) => `e${n}`);
 
@@ -137,17 +148,33 @@ onBothStores("the limits of a target", (store) => {
     expect(lab.upstream.received).toHaveLength(22);
   });
 
-  it.for([{ rate: "20/s" }, { concurrency: 1 }])("are shared fairly by its sources: %o", async (upstream, context) => {
+  it.for([{ rate: "20/s" }, { concurrency: 1 }, { rate: "20/s", concurrency: 1 }])(
+    "are shared fairly by its sources: %o",
+    async (upstream, context) => {
+      const lab = await openLab(context, store(), { isPaused: true });
+      const common = { scheme: "github", secrets: "env:github", namespace: lab.namespace, targets: ["upstream"] };
+      const paths = [PATH, "/second"];
+      const file = { webhooks: paths.map((path) => ({ ...common, path })) };
+      await lab.restart({ isPaused: true, targets: { upstream }, file });
+      for (const path of paths) await Promise.all(ids(30).map((id) => lab.post(event(id), path)));
+      await lab.dispatch();
+      await eventually(() => expect(lab.upstream.received.length).toBeGreaterThanOrEqual(30));
+      const first = lab.upstream.received.slice(0, 30);
+      for (const path of paths) expect(first.filter(({ url }) => url === path).length).toBeGreaterThan(7);
+    },
+  );
+
+  it("leave no source waiting behind an idle one", async (context) => {
     const lab = await openLab(context, store(), { isPaused: true });
     const common = { scheme: "github", secrets: "env:github", namespace: lab.namespace, targets: ["upstream"] };
-    const paths = [PATH, "/second"];
-    const file = { webhooks: paths.map((path) => ({ ...common, path })) };
-    await lab.restart({ isPaused: true, targets: { upstream }, file });
-    for (const path of paths) await Promise.all(ids(30).map((id) => lab.post(event(id), path)));
-    await lab.dispatch();
-    await eventually(() => expect(lab.upstream.received.length).toBeGreaterThanOrEqual(30));
-    const first = lab.upstream.received.slice(0, 30);
-    for (const path of paths) expect(first.filter(({ url }) => url === path).length).toBeGreaterThan(7);
+    const file = { webhooks: ["/idle", PATH].map((path) => ({ ...common, path })) };
+    await lab.restart({ targets: { upstream: { rate: "100/s", concurrency: 1 } }, file });
+    await lab.accept(event("a"), event("b"));
+    await lab.settled();
+    const steps = callsOf(await lab.inbox(), "step");
+    const began = monotonicMs();
+    await sleep(1000);
+    expect(steps.length / (monotonicMs() - began)).toBeLessThan(0.05);
   });
 
   it("do not open the breaker for one poison event or for client errors", async (context) => {

@@ -93,6 +93,29 @@ onBothStores("a delivery a day after the sender signed it", (store) => {
     expect(Stripe.webhooks.constructEvent(body, headers["stripe-signature"] ?? "", expected).id).toBe("a");
   });
 
+  it("keeps Svix's header names, and a timestamp in milliseconds", async (context) => {
+    const { body, headers } = sendAs("standard", { body: "{}", id: "a", at: yesterday() });
+    const renamed = Object.entries(headers).map(([name, value]) => [name.replace("webhook", "svix"), value]);
+    const cases = [
+      [{ scheme: "standard" }, { body, headers: Object.fromEntries(renamed) }, "svix-timestamp", 10],
+      [
+        { scheme: "hmac", ...HMAC_SENDER },
+        sendAs("hmac", { body: '{"id":"a"}', at: yesterday() * 1000 }),
+        "x-timestamp",
+        13,
+      ],
+    ] as const;
+    for (const [webhook, sent, name, digits] of cases) {
+      const lab = await openLab(context, store(), { webhook, ...YESTERDAY });
+      await lab.accept(sent);
+      await lab.restart({ webhook });
+      await lab.settled();
+      const [request, [settings]] = [onlyRequest(lab.upstream), lab.deps.settings.webhooks];
+      expect(request.headers[name]).toHaveLength(digits);
+      expect(settings && verifyDelivery(settings, request, systemClock.now()).kind).toBe("genuine");
+    }
+  });
+
   it("keeps a public-key signature unchanged", async (context) => {
     const [sender, lab] = [new KeyedSender(), await openLab(context, store())];
     writeFileSync(join(lab.folder, "key"), sender.publicKey);
@@ -180,5 +203,19 @@ onBothStores("a corrupt payload", (store) => {
     expect(lab.metrics().deliveries.corrupt).toBe(2);
     const lastError = expect.stringMatching(/is corrupt: its checksum does not match$/);
     expect(await lab.deps.store.get(lab.address("large"))).toMatchObject({ record: { lastError } });
+  });
+
+  it("becomes a dead letter if its head cannot be read", async (context) => {
+    const lab = await openLab(context, store());
+    const inbox = await lab.inbox();
+    const step = inbox.step.bind(inbox);
+    inbox.step = async (queue, request) => {
+      const outcome = await step(queue, request);
+      return { ...outcome, claims: outcome.claims.map((claim) => ({ ...claim, head: undefined })) };
+    };
+    await lab.accept(event("a"));
+    await lab.settled({ dead: 1 });
+    expect(lab.messages()).toContain("a stored event is corrupt and became a dead letter");
+    expect(lab.upstream.received).toEqual([]);
   });
 });
