@@ -20,7 +20,8 @@ const EXTENDED = [
   "test/docs/{effects,pages}.test.ts",
   "test/proxy/guard/clients.test.ts",
   "test/monitoring/prometheus.test.ts",
-  "test/{bench,package,simulation}/**/*.test.ts",
+  "test/app/{collector-trouble,v8-*}.test.ts",
+  "test/{bench,examples,package,simulation}/**/*.test.ts",
   "test/**/drill.test.ts",
 ];
 

@@ -110,7 +110,7 @@ const PARTS = {
   servers: { prepare: [REDIS], covers: "the running sidecar and the TypeScript client (needs redis-server 7)" },
   extended: {
     prepare: [REDIS, POSTGRES, MARIADB, NATS, JAVA, GO, CHROMIUM, PROMETHEUS],
-    covers: "Python, Go and Java clients, installation, docs, benchmarks, drills (needs those languages and databases)",
+    covers: "the other clients, installation, examples, drills and slow tests (needs Python, Go, Java and databases)",
   },
   chart: { prepare: [KUBERNETES], covers: "the Helm charts (downloads Helm and kubectl)" },
   proxy: { prepare: [REDIS, PROXIES], covers: "load balancers (downloads nginx, HAProxy and Envoy)" },

@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { startSidecar } from "../../src/app/sidecar.ts";
 import { loadSettings } from "../../src/config/load.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
+import { COMPILE_CACHE } from "../support/compile-cache.ts";
 
 export const MAIN = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
 
@@ -22,7 +23,7 @@ interface Given {
 }
 
 /** Nothing of this machine's settings, so that a run is the same everywhere; `CI` makes some programs colour a pipe. */
-const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: tmpdir(), TZ: "Etc/GMT-2", CI: "1" };
+const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: tmpdir(), TZ: "Etc/GMT-2", CI: "1", ...COMPILE_CACHE };
 
 /** Runs one command to its end. */
 export function onceward(args: readonly string[], { env = {}, stdin = "" }: Given = {}): Promise<Ended> {

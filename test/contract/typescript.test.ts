@@ -2,7 +2,7 @@
 
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
@@ -96,6 +96,10 @@ describe.skipIf(tree === undefined)("after an upgrade from the released TypeScri
       "src/cli",
       ...tests.map((name) => `test/clients/typescript/${name}.test.ts`),
     ];
+    // The released sidecar, which these files import, was written for the types of a later Node.
+    for (const file of ["src/base/sha256.ts", ...globSync("src/server/guard/*.ts", { cwd: path })]) {
+      writeFileSync(join(path, file), `// @ts-nocheck\n${readFileSync(join(path, file), "utf8")}`);
+    }
     writeFileSync(join(path, "tsconfig.json"), JSON.stringify({ extends: join(ROOT, "tsconfig.json"), include }));
     const { status, stdout } = spawnSync(join(ROOT, "node_modules/.bin/tsc"), { cwd: path, encoding: "utf8" });
     expect({ status, stdout }).toEqual({ status: 0, stdout: "" });

@@ -3,11 +3,10 @@ import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
+import { COMPILE_CACHE } from "../support/compile-cache.ts";
 import type { Charge, Step } from "./charge.ts";
 
 const PROGRAM = fileURLToPath(new URL("charge.ts", import.meta.url));
-/** There are dozens of them, and this takes two thirds off each start. */
-const COMPILED = fileURLToPath(new URL("../../node_modules/.cache/callers", import.meta.url));
 
 export class Caller {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>;
@@ -18,7 +17,7 @@ export class Caller {
     // In a group of its own: the database's client dies with it, as a driver would.
     this.#child = spawn(process.execPath, [PROGRAM, JSON.stringify(charge)], {
       detached: true,
-      env: { ...process.env, NODE_COMPILE_CACHE: COMPILED },
+      env: { ...process.env, ...COMPILE_CACHE },
       stdio: ["pipe", "pipe", "inherit"],
     });
     this.#child.stdin.on("error", () => {});

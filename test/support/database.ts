@@ -5,10 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
-import { fileURLToPath } from "node:url";
+import { findTool } from "./tools.ts";
 
-/** Where `npm run test:all` puts links to what the machine keeps elsewhere. */
-const TOOLS = fileURLToPath(new URL("../../node_modules/.bin/", import.meta.url));
 /** No database server runs as root; this user has no rights on any system. */
 const NOBODY = 65_534;
 const START_MS_MAX = 30_000;
@@ -29,13 +27,11 @@ export interface RunningDatabase {
   stop(): Promise<void>;
 }
 
-/** A program by its real path: whoever it runs as may not read this checkout. */
+/** A program's real path: the user it runs as may not be able to read this checkout. */
 export function toolPath(name: string): string {
-  try {
-    return realpathSync(join(TOOLS, name));
-  } catch (cause) {
-    throw new Error(`${name} is missing: npm run test:all installs it, or says what to install`, { cause });
-  }
+  const file = findTool(name);
+  if (file === undefined) throw new Error(`${name} is missing: npm run test:all installs it, or says what to install`);
+  return realpathSync(file);
 }
 
 export async function startDatabase(kind: DatabaseKind): Promise<RunningDatabase> {

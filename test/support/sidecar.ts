@@ -9,6 +9,7 @@ import type { Policies } from "../../src/config/settings.ts";
 import { startGrpcServer } from "../../src/server/grpc/server.ts";
 import type { IdempotencyStore, LeaseStore } from "../../src/store/port.ts";
 import type { Logger } from "../../src/telemetry/logger.ts";
+import { COMPILE_CACHE } from "./compile-cache.ts";
 import { openClient } from "./grpc.ts";
 import { serviceOver } from "./service.ts";
 
@@ -95,7 +96,7 @@ export function spawnSidecar(
   [command, ...args]: readonly [string, ...string[]] = [process.execPath, MAIN, "serve"],
 ): SidecarProcess {
   const child = spawn(command, args, {
-    env: { ...ENVIRONMENT, ...env },
+    env: { ...ENVIRONMENT, ...(args.includes(MAIN) ? COMPILE_CACHE : {}), ...env },
     cwd: fileURLToPath(new URL("../../", import.meta.url)),
     stdio: ["ignore", "pipe", "pipe"],
   });
