@@ -81,7 +81,7 @@ export function targetFields() {
 }
 
 export type InboxLimits = FieldValues<ReturnType<typeof limitFields>>;
-export type TopicSettings = FieldValues<ReturnType<typeof topicFields>> & { readonly inbox: InboxLimits };
+type TopicSettings = FieldValues<ReturnType<typeof topicFields>> & { readonly inbox: InboxLimits };
 
 /** `url` is empty for `upstream`. `rate` is in requests per second; 0 means no limit. */
 export interface TargetSettings extends Omit<FieldValues<ReturnType<typeof targetFields>>, "sign" | "secrets"> {

@@ -14,7 +14,7 @@ export type Distrust =
   /** `byMs`: how far the signed time lies from now. */
   | { readonly kind: "too_old" | "too_new"; readonly byMs: number };
 
-export interface Genuine {
+interface Genuine {
   readonly kind: "genuine";
   /** The event's id, if it is in a signed header. */
   readonly id: string | undefined;

@@ -3,7 +3,6 @@ import { expect, it, type TestContext } from "vitest";
 import { OncewardError } from "../../../src/base/errors.ts";
 import { durationMs } from "../../../src/base/units.ts";
 import { sleep } from "../../../src/base/wait.ts";
-import type { InboxStore } from "../../../src/store/inbox-port.ts";
 import { beginCommand, completeCommand, HOUR } from "../../support/commands.ts";
 import { callsOf, event, eventually, onBothStores, openLab } from "./lab.ts";
 
@@ -59,7 +58,7 @@ onBothStores("a delivery", (store) => {
     const { lab, begin } = await claimed(context);
     const failed = { kind: "retryable", retryAfterMs: HOUR } as const;
     await lab.deps.store.complete(lab.address("a"), completeCommand(await begin(HOUR), failed));
-    const steps = callsOf<"step", Parameters<InboxStore["step"]>>(await lab.inbox(), "step");
+    const steps = callsOf(await lab.inbox(), "step");
     await lab.dispatch();
     const results = () => steps.flatMap(([, request]) => request.results);
     await eventually(() => expect(results()).toMatchObject([{ kind: "later", delayMs: expect.closeTo(HOUR, -6) }]));
@@ -70,7 +69,7 @@ onBothStores("a delivery", (store) => {
     const lab = await openLab(context, store(), { file: { fail_open: true } });
     const begin = lab.deps.store.begin.bind(lab.deps.store);
     lab.deps.store.begin = () => Promise.reject(new OncewardError("STORE_UNAVAILABLE", "the record's shard is down"));
-    const begins = callsOf<"begin", Parameters<typeof begin>>(lab.deps.store, "begin");
+    const begins = callsOf(lab.deps.store, "begin");
     await lab.accept(event("a"));
     await eventually(() => expect(begins.length).toBeGreaterThan(2));
     expect(lab.upstream.received).toEqual([]);

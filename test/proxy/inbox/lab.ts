@@ -34,13 +34,11 @@ export const QUICK = { backoff_base: "10ms", backoff_cap: "20ms", breaker_failur
 type Section = Readonly<Record<string, unknown>>;
 type Cleanup = Pick<TestContext, "onTestFinished">;
 
-export interface Received extends Pick<IncomingMessage, "method" | "url" | "headers"> {
+interface Received extends Pick<IncomingMessage, "method" | "url" | "headers"> {
   readonly body: Buffer;
   /** The `id` field of a JSON body. */
   readonly id: string;
 }
-
-export type Receiver = Awaited<ReturnType<typeof openReceiver>>;
 
 /** Polls until `check` stops throwing. */
 export function eventually<T>(check: () => T | Promise<T>): Promise<T> {
@@ -213,12 +211,14 @@ export function resolve({ deps }: Lab, at: RecordAddress, resolution: ResolveCom
 }
 
 /** Records the arguments of a method's calls. Vitest's spies are cleared whenever a concurrent test starts. */
-export function callsOf<Name extends string, Args extends unknown[]>(
-  owner: Record<NoInfer<Name>, (...args: Args) => unknown>,
+export function callsOf<Name extends string, Owner extends Record<Name, (...args: never[]) => unknown>>(
+  owner: Owner,
   name: Name,
-): readonly Args[] {
-  const [calls, original] = [[] as Args[], owner[name].bind(owner)];
-  owner[name] = (...args) => calls.push(args) && original(...args);
+): readonly Parameters<Owner[Name]>[] {
+  const calls: Parameters<Owner[Name]>[] = [];
+  const original = owner[name];
+  const recording = (...args: Parameters<Owner[Name]>) => calls.push(args) && original.apply(owner, args);
+  Object.assign(owner, { [name]: recording });
   return calls;
 }
 
