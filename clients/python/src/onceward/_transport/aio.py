@@ -40,12 +40,18 @@ class AioRuntime:
     def stoppable(self, reason: str) -> _Stoppable:
         return _Stoppable(reason)
 
+    def _end_of(self, task: asyncio.Task[Any]) -> asyncio.Future[None]:
+        """Like `asyncio.wait([task])`, which costs several times as much. Cancelling it does not cancel the task."""
+        ended: asyncio.Future[None] = self._loop.create_future()
+        task.add_done_callback(lambda _: None if ended.done() else ended.set_result(None))
+        return ended
+
     async def to_its_end(self, work: Work[T]) -> T:
         task = self.start(work)
         left: asyncio.CancelledError | None = None
         while not task.done():
             try:
-                await asyncio.wait([task])
+                await self._end_of(task)
             except asyncio.CancelledError as error:
                 left = error
         if left is not None:
@@ -57,11 +63,11 @@ class AioRuntime:
     async def unless_left(self, work: Work[T], left: Callable[[T | None], Work[None]]) -> T:
         task = self.start(work)
         try:
-            await asyncio.wait([task])
+            await self._end_of(task)
         except asyncio.CancelledError:
 
             async def clean() -> None:
-                await asyncio.wait([task])
+                await self._end_of(task)
                 known = not task.cancelled() and task.exception() is None
                 await left(task.result() if known else None)
 

@@ -52,32 +52,37 @@ class AioConnection:
         self._is_closed = False
 
     def ask(self, request: SessionRequest, timeout: float, traceparent: str) -> Work[SessionResponse]:
-        return self._endpoint.authenticated(self._try, self._ask, request, timeout, traceparent)
+        return self._send(self._ask, request, timeout, traceparent)
 
     def call(self, method: str, request: Message, timeout: float, traceparent: str) -> Work[Any]:
         def send(link: _Link) -> Work[Any]:
             return self._unary(unary_method(link.channel, method), request, timeout, traceparent)
 
-        return self._endpoint.authenticated(self._try, send)
+        return self._send(send)
 
-    async def _try(self, send: Callable[..., Awaitable[Any]], *args: Any) -> Any:
+    async def _send(self, send: Callable[..., Awaitable[Any]], *args: Any, may_resend: bool = True) -> Any:
         if self._is_closed:
             raise closed_error()
-        link = self._link
-        if (tls := self._endpoint.credentials().tls) is not link.tls:
-            self._link = _Link(self._endpoint.target, tls)
-            self._close_if_replaced(link)
+        link, sent = self._link, self._endpoint.credentials()
+        if sent.tls is not link.tls:
+            self._link = _Link(self._endpoint.target, sent.tls)
+            self._close_if_idle(link)
             link = self._link
         link.calls += 1
         try:
             return await send(link, *args)
+        except CallError as error:
+            if not (may_resend and self._endpoint.should_resend(sent, error)):
+                raise
         finally:
             link.calls -= 1
-            self._close_if_replaced(link)
+            if link is not self._link:
+                self._close_if_idle(link)
+        return await self._send(send, *args, may_resend=False)
 
-    def _close_if_replaced(self, link: _Link) -> None:
+    def _close_if_idle(self, link: _Link) -> None:
         """gRPC cannot change the TLS files of a channel, so the old channel is closed after its last call."""
-        if link is not self._link and link.calls == 0:
+        if link.calls == 0:
             task = asyncio.create_task(link.close())
             self._closing.add(task)
             task.add_done_callback(self._closing.discard)

@@ -6,13 +6,10 @@ import contextlib
 import ipaddress
 import os
 import re
-from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from time import monotonic
-from typing import Any
 
 from .credentials import Tls, TlsFiles, parse_token, read_token
-from .runtime import T
 from .status import CallError
 
 Path = str | os.PathLike[str]
@@ -81,18 +78,12 @@ class Endpoint:
         if (fresh := Credentials(token, tls)) != self._current:
             self._current = fresh
 
-    async def authenticated(self, send: Callable[..., Awaitable[T]], *args: Any) -> T:
-        """Makes a call, and sends it again if it was rejected with credentials that have been replaced since."""
-        sent = self.credentials()
-        try:
-            return await send(*args)
-        except CallError as error:
-            if not error.is_unauthenticated:
-                raise
-            self._reread()
-            if self._current == sent:
-                raise
-        return await send(*args)
+    def should_resend(self, sent: Credentials, error: CallError) -> bool:
+        """Whether a call was rejected as unauthenticated, and the credentials have changed since it was sent."""
+        if not error.is_unauthenticated:
+            return False
+        self._reread()
+        return self._current != sent
 
 
 def _setting(given: Path | None, name: str) -> str:

@@ -73,20 +73,24 @@ class ThreadConnection:
                 link.close()
 
     def ask(self, request: SessionRequest, timeout: float, traceparent: str) -> Work[SessionResponse]:
-        return self._endpoint.authenticated(self._try, self._ask, request, timeout, traceparent)
+        return self._send(self._ask, request, timeout, traceparent)
 
     def call(self, method: str, request: Message, timeout: float, traceparent: str) -> Work[Any]:
         def send(link: _Link) -> Any:
             return self._unary(unary_method(link.channel, method), request, timeout, traceparent)
 
-        return self._endpoint.authenticated(self._try, send)
+        return self._send(send)
 
-    async def _try(self, send: Callable[..., Any], *args: Any) -> Any:
-        link = self._enter()
+    async def _send(self, send: Callable[..., Any], *args: Any, may_resend: bool = True) -> Any:
+        sent, link = self._endpoint.credentials(), self._enter()
         try:
             return send(link, *args)
+        except CallError as error:
+            if not (may_resend and self._endpoint.should_resend(sent, error)):
+                raise
         finally:
             self._leave(link)
+        return await self._send(send, *args, may_resend=False)
 
     def _ask(self, link: _Link, request: SessionRequest, timeout: float, traceparent: str) -> SessionResponse:
         size = request.ByteSize()
