@@ -8,12 +8,14 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import grpc
 import httpx
 import uvicorn
 
+import onceward
 from onceward.v1.idempotency_pb2 import GetRequest
 from onceward.v1.idempotency_pb2_grpc import IdempotencyServiceStub
 from onceward.v1.types_pb2 import Record
@@ -47,6 +49,21 @@ async def serving(app):
         yield http
     server.should_exit = True
     await running
+
+
+@contextlib.contextmanager
+def serving_grpc(client: onceward.Client, handler: grpc.RpcMethodHandler) -> Iterator[Callable[[str], grpc.Call]]:
+    """Serves a guarded gRPC method, and gives a function that calls it with a key."""
+    guard = onceward.grpc.Once(client, {"/Pay/Charge": bytes.decode}, lambda context: "alice", wait=0)
+    service = grpc.method_handlers_generic_handler("Pay", {"Charge": handler})
+    server = grpc.server(ThreadPoolExecutor(1), [service], [guard])
+    port = server.add_insecure_port("127.0.0.1:0")
+    server.start()
+    try:
+        with grpc.insecure_channel(f"127.0.0.1:{port}") as channel:
+            yield lambda key: channel.unary_unary("/Pay/Charge").future(key.encode())
+    finally:
+        server.stop(None)
 
 
 def record_of(operation: str, key: str) -> Record:

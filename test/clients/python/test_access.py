@@ -10,8 +10,9 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import flask
+import grpc
 import pytest
-from support import until
+from support import serving_grpc, until
 
 import onceward
 
@@ -136,6 +137,13 @@ def test_a_middleware_responds_with_503_and_logs_the_cause(key, caplog):
         app.wsgi_app = onceward.wsgi.IdempotencyKey(app.wsgi_app, client, lambda environ: "alice")
         statuses = [app.test_client().post("/pay", headers={"idempotency-key": key}).status_code for _ in range(2)]
     assert (statuses, caplog.text.count("not in the sidecar's access file")) == ([503, 503], 1)
+
+
+def test_a_grpc_server_hides_a_denial_from_its_callers(key):
+    handler = grpc.unary_unary_rpc_method_handler(lambda request, context: b"the handler ran")
+    with onceward.Client(**TLS, token=TOKENS["observer"]) as client, serving_grpc(client, handler) as charge:
+        call = charge(key)
+        assert (call.code().name, "observer" in call.details()) == ("UNAVAILABLE", False)
 
 
 def test_files_may_have_a_byte_order_mark_and_crlf(tmp_path, key):

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import sqlite3
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import grpc
@@ -12,7 +13,7 @@ from sqlalchemy import create_engine
 from sqlalchemy.exc import ProgrammingError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
-from support import LONG_LEASE, insert, postgres_url, record_of
+from support import LONG_LEASE, insert, postgres_url, record_of, serving_grpc
 
 import onceward
 from onceward import attempt
@@ -176,15 +177,21 @@ def test_after_a_rollback_a_grpc_handler_may_decline_but_not_succeed(client, ses
         session.rollback()
         return context.abort(grpc.StatusCode.NOT_FOUND, "no card") if declines else b"receipt"
 
-    guard = onceward.grpc.Once(client, {"/Pay/Charge": bytes.decode}, lambda context: "alice", wait=0)
-    handler = grpc.method_handlers_generic_handler("Pay", {"Charge": grpc.unary_unary_rpc_method_handler(pay)})
-    server = grpc.server(ThreadPoolExecutor(1), [handler], [guard])
-    port = server.add_insecure_port("127.0.0.1:0")
-    server.start()
-    with grpc.insecure_channel(f"127.0.0.1:{port}") as channel:
-        codes = [channel.unary_unary("/Pay/Charge").future(key.encode()).code().name for _ in range(2)]
-    server.stop(None)
+    with serving_grpc(client, grpc.unary_unary_rpc_method_handler(pay)) as charge:
+        codes = [charge(key).code().name for _ in range(2)]
     assert (codes, len(runs)) == (["NOT_FOUND"] * 2 if declines else ["UNKNOWN", "ABORTED"], 1)
+
+
+def test_a_retryable_grpc_handler_runs_again_without_a_backoff(client, key):
+    def pay(request, context):
+        if attempt().number == 1:
+            raise onceward.Retryable
+        return b"receipt"
+
+    with serving_grpc(client, grpc.unary_unary_rpc_method_handler(pay)) as charge:
+        assert charge(key).code().name == "UNKNOWN"
+        time.sleep(0.01)  # Outlasts the backoff of 1 ms.
+        assert charge(key).code().name == "OK"
 
 
 def test_a_rollback_inside_in_tx_commits_nothing(once, session, key, rows):
