@@ -13,11 +13,8 @@ import (
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
-	"github.com/onceward/onceward/clients/go/oncewardgrpc"
 	"github.com/onceward/onceward/clients/go/oncewardhttp"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 )
@@ -76,7 +73,8 @@ func TestStreamsAndUnaryCallsAreAuthenticated(t *testing.T) {
 	for _, credentials := range []options{s.token("caller"), s.certificate("good")} {
 		client := dial(t, credentials...)
 		equal(t, need(call(t, client, returning("receipt"))), "receipt")
-		equal(t, client.WithLease(ctx, keyOf(t), time.Minute, func(context.Context, onceward.Lease) error { return nil }), nil)
+		nothing := func(context.Context, onceward.Lease) error { return nil }
+		equal(t, client.WithLease(ctx, keyOf(t), time.Minute, nothing), nil)
 	}
 }
 
@@ -122,8 +120,7 @@ func TestMiddlewaresHideADenialFromTheirCallersAndLogIt(t *testing.T) {
 	logs, client := captureLogs(t), dial(t, securedOf(t).token("unknown")...)
 	handler := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the handler ran") })
 	expect(t, serve(t, oncewardhttp.IdempotencyKey(client, oneUser)(handler)).send(t, "/pay"), "503 ")
-	guard := oncewardgrpc.UnaryServerInterceptor(client, oneUser, oncewardgrpc.Key((*healthv1.HealthCheckRequest).GetService))
-	_, err := guard(t.Context(), &healthv1.HealthCheckRequest{Service: "k"}, &grpc.UnaryServerInfo{FullMethod: "/h/C"}, nil)
+	err := callGuarded(t, client, nil)
 	equal(t, status.Code(err), codes.Unavailable)
 	equal(t, strings.Contains(err.Error(), "token"), false)
 	equal(t, logs.count("not in the sidecar's access file"), 1)
@@ -142,14 +139,15 @@ func TestFilesMayHaveAByteOrderMarkAndCRLF(t *testing.T) {
 
 func TestDialNamesTheCauseOfAFailure(t *testing.T) {
 	s := securedOf(t)
-	token, good := onceward.Token(s.Tokens["caller"]), s.Client["good"]
+	token, good, foreign := onceward.Token(s.Tokens["caller"]), s.Client["good"], s.Client["foreign"]
+	open := variable(t, "ONCEWARD_ADDRESS")
 	for cause, given := range map[string]options{
 		"not trusted.*unknown authority":       s.with(onceward.CA(s.ForeignCA)),
 		"not trusted.*certificate has expired": s.Expired.with(),
 		"not trusted.*IP SANs":                 s.WrongName.with(),
 		"accepts only TLS":                     {onceward.Address(strings.TrimPrefix(s.Address, "https://"))},
-		"sidecar does not use TLS":             {onceward.Address("https://" + variable(t, "ONCEWARD_ADDRESS"))},
-		"without a user":                       {onceward.Address("https://user:ow_secret@" + variable(t, "ONCEWARD_ADDRESS"))},
+		"sidecar does not use TLS":             {onceward.Address("https://" + open)},
+		"without a user":                       {onceward.Address("https://user:ow_secret@" + open)},
 		"is set, but .* does not use TLS":      {onceward.CA(s.CA)},
 		"remove one":                           {token, onceward.TokenFile(s.CA)},
 		"without spaces":                       {onceward.Token("Bearer ow_a")},
@@ -159,7 +157,7 @@ func TestDialNamesTheCauseOfAFailure(t *testing.T) {
 		"is empty":                             {onceward.TokenFile(tempFile(t, "\n"))},
 		"no PEM certificate":                   s.with(onceward.CA(good.PrivateKey)),
 		"needs both":                           s.with(onceward.Certificate(good.Certificate, "")),
-		"matching":                             s.with(onceward.Certificate(good.Certificate, s.Client["foreign"].PrivateKey)),
+		"matching":                             s.with(onceward.Certificate(good.Certificate, foreign.PrivateKey)),
 	} {
 		_, err := onceward.Dial(t.Context(), given...)
 		namesCause(t, err, cause)
@@ -170,11 +168,12 @@ func TestATokenIsSentInPlaintextOnlyToLoopbackOrInAMesh(t *testing.T) {
 	// Dial reads the token after it has checked the address, so an empty file stops it before it connects.
 	check := func(address, cause string, others ...onceward.Option) {
 		t.Helper()
-		_, err := onceward.Dial(t.Context(), append(others, onceward.Address(address), onceward.TokenFile(tempFile(t, "")))...)
+		given := append(others, onceward.Address(address), onceward.TokenFile(tempFile(t, "")))
+		_, err := onceward.Dial(t.Context(), given...)
 		namesCause(t, err, cause)
 	}
 	const allowed, rejected = "is empty", "unencrypted.*https://.*ONCEWARD_CALLER_PLAINTEXT"
-	for _, address := range []string{"localhost:1", "127.0.0.2:1", "[::1]:1", stoppedSidecar(t), "https://sidecar.invalid"} {
+	for _, address := range []string{"localhost:1", "127.0.0.2:1", "[::1]:1", stoppedSidecar(t), "https://a.invalid"} {
 		check(address, allowed)
 	}
 	check("sidecar.invalid:7600", rejected)

@@ -58,7 +58,8 @@ func TestAFullBacklogSaysWhenToRetry(t *testing.T) {
 	client := dial(t)
 	_, _ = client.Enqueue(t.Context(), "full", keyOf(t)+"a", nil)
 	_, err := client.Enqueue(t.Context(), "full", keyOf(t)+"b", nil)
-	if full := (*onceward.NotRun)(nil); !errors.As(err, &full) || full.Outcome != onceward.InboxFull || full.RetryAfter <= 0 {
+	var full *onceward.NotRun
+	if !errors.As(err, &full) || full.Outcome != onceward.InboxFull || full.RetryAfter <= 0 {
 		t.Error(err)
 	}
 }

@@ -91,12 +91,18 @@ func TestARepeatedCallGetsTheFirstAnswer(t *testing.T) {
 	}
 }
 
-func TestARetryableStatusIsNotStored(t *testing.T) {
-	guard := oncewardgrpc.UnaryServerInterceptor(dial(t), oneUser, oncewardgrpc.Key((*healthv1.HealthCheckRequest).GetService))
+// callGuarded calls a handler through the interceptor, with the test's key.
+func callGuarded(t *testing.T, client *onceward.Client, handler grpc.UnaryHandler) error {
+	method := oncewardgrpc.Key((*healthv1.HealthCheckRequest).GetService)
 	request, info := &healthv1.HealthCheckRequest{Service: keyOf(t)}, &grpc.UnaryServerInfo{FullMethod: "/health/Check"}
-	calls := 0
+	_, err := oncewardgrpc.UnaryServerInterceptor(client, oneUser, method)(t.Context(), request, info, handler)
+	return err
+}
+
+func TestARetryableStatusIsNotStored(t *testing.T) {
+	client, calls := dial(t), 0
 	for range 2 {
-		_, err := guard(t.Context(), request, info, func(context.Context, any) (any, error) {
+		err := callGuarded(t, client, func(context.Context, any) (any, error) {
 			calls++
 			return nil, onceward.Retryable(status.Error(codes.FailedPrecondition, "the account is locked"))
 		})

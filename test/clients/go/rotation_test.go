@@ -24,7 +24,8 @@ func (s secured) grant(namespace string, tokens ...string) {
 	for _, token := range tokens {
 		digests = append(digests, fmt.Sprintf("%x", sha256.Sum256([]byte(token))))
 	}
-	file.Callers = append(slices.DeleteFunc(file.Callers, func(one map[string]any) bool { return one["name"] == "rotating" }),
+	isRotating := func(caller map[string]any) bool { return caller["name"] == "rotating" }
+	file.Callers = append(slices.DeleteFunc(file.Callers, isRotating),
 		map[string]any{"name": "rotating", "role": "caller", "namespaces": []string{namespace}, "token_sha256": digests})
 	replaceFile(s.Access, string(need(json.Marshal(file))))
 }
