@@ -1,9 +1,10 @@
 /** Opens either store's inbox under a clock that only the test moves. */
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { Redis } from "ioredis";
 import { type InboxSource, sourceIdOf } from "../../src/domain/inbox/entry.ts";
-import type { EventHead } from "../../src/domain/inbox/event.ts";
-import { chunkKey, headKey, toKey } from "../../src/store/embedded/inbox/keys.ts";
-import { EVERY_KEY } from "../../src/store/embedded/keys.ts";
+import { CHUNK_BYTES, chunkCount, type EventHead } from "../../src/domain/inbox/event.ts";
+import { chunkKey, headKey, rangeOf, toKey } from "../../src/store/embedded/inbox/keys.ts";
 import { type Database, openDatabase, type Write } from "../../src/store/embedded/leveldb/database.ts";
 import type { InboxStore } from "../../src/store/inbox-port.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
@@ -53,6 +54,7 @@ export async function openEmbeddedInbox(parts: EmbeddedParts = {}) {
       },
     },
   });
+  const payloads = join(directory, "inbox", "payloads");
   const harness: InboxHarness = {
     store,
     inbox: await store.inbox.open(),
@@ -60,12 +62,19 @@ export async function openEmbeddedInbox(parts: EmbeddedParts = {}) {
     advance,
     close,
     overwrite: async (at, { position, uploadId }, part, value) => {
-      const key = part === "head" ? headKey(sourceIdOf(at), position.eventId) : chunkKey(uploadId, part);
-      await database?.write([{ key: toKey(key), value }]);
+      if (part === "head" || part === 0) {
+        const key = part === "head" ? headKey(sourceIdOf(at), position.eventId) : chunkKey(uploadId);
+        return database?.write([{ key: toKey(key), value }]);
+      }
+      const file = join(payloads, uploadId);
+      if (value === undefined) return rmSync(file);
+      const [bytes, start] = [readFileSync(file), (part - 1) * CHUNK_BYTES];
+      writeFileSync(file, Buffer.concat([bytes.subarray(0, start), value, bytes.subarray(start + CHUNK_BYTES)]));
     },
     chunkCount: async () => {
-      const keys = (await database?.keys(EVERY_KEY, 1_000_000)) ?? [];
-      return keys.filter((key) => key.toString("latin1").startsWith("p")).length;
+      const firstChunks = (await database?.keys(rangeOf(chunkKey("")), 1_000_000)) ?? [];
+      const sizes = readdirSync(payloads).map((name) => statSync(join(payloads, name)).size);
+      return sizes.reduce((sum, size) => sum + chunkCount(size), firstChunks.length);
     },
   };
   return { ...harness, disk, directory };

@@ -99,6 +99,14 @@ export async function readGuardedBody(
   return refused === "gone" ? undefined : refused;
 }
 
+/**
+ * Frees a large body at once, which makes it empty. Otherwise it survives until a full garbage collection, and several
+ * such bodies add up.
+ */
+export function releaseBody({ buffer, length }: Buffer): void {
+  if (length > JOINED_BYTES_MAX && buffer instanceof ArrayBuffer && buffer.byteLength === length) buffer.transfer(0);
+}
+
 function tooLong(max: number, setting: string): Problem {
   const detail = `The body exceeds ${showSize(max)}. Send less, or raise ${setting} in the settings file.`;
   return { name: "body_too_long", detail };

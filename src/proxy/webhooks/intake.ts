@@ -10,7 +10,7 @@ import { describeFull, FULL_RETRY_MS } from "../../service/inbox/accept.ts";
 import type { SourceSettings } from "../../service/inbox/hub.ts";
 import type { ThrottledWarn } from "../../telemetry/throttled-warnings.ts";
 import type { WebhookResult } from "../../telemetry/webhook-counters.ts";
-import { type BodyMemory, readGuardedBody } from "../http/body.ts";
+import { type BodyMemory, readGuardedBody, releaseBody } from "../http/body.ts";
 import { formValues, isUrlencoded } from "../http/content.ts";
 import { forward } from "../http/forward.ts";
 import { endToEnd, without } from "../http/headers.ts";
@@ -70,6 +70,7 @@ export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<
     deps.webhooks.count(webhook.path, body.name === "body_too_long" ? "too_long" : "unavailable");
     return;
   }
+  const { length } = body;
   try {
     deps.webhooks.count(webhook.path, await answer(intake, { ...exchange, body }));
   } catch (error) {
@@ -77,7 +78,7 @@ export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<
     deps.webhooks.count(webhook.path, "unavailable");
     postpone(response, { name: "busy", detail: "The webhook could not be processed. See the sidecar's log." });
   } finally {
-    memory.free(body.length);
+    memory.free(length);
   }
 }
 
@@ -108,6 +109,7 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   if (event.kind !== "event") return refuse(deps, read, event);
   if (source !== undefined) {
     const stored = await enqueueWebhook(deps, source, { request, body, event, key: verified.key });
+    releaseBody(body);
     return answerFromInbox(intake, { ...read, source }, stored);
   }
   const caller = httpCaller({ request, response }, { identity: INTERNAL, stopping: deps.stopping });

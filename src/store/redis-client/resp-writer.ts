@@ -9,6 +9,8 @@ const LF = 0x0a;
 const FRAME_BYTES = 15;
 /** Size of the buffer that is kept for the next command, bytes. A larger one is given back. */
 const KEPT_BYTES = 64 * 1024;
+/** Added when the buffer grows, so that short arguments after a large one do not double it. */
+const SPARE_BYTES = 1024;
 
 /** Writes a command, or part of one, in the protocol of Redis (RESP), into a buffer that is used again and again. */
 export class RespWriter {
@@ -124,7 +126,7 @@ export class RespWriter {
 
   #reserve(bytes: number): void {
     if (this.#end + bytes <= this.#room.length) return;
-    const room = Buffer.allocUnsafe(Math.max(this.#room.length * 2, this.#end + bytes));
+    const room = Buffer.allocUnsafe(Math.max(this.#room.length * 2, this.#end + bytes + SPARE_BYTES));
     this.#room.copy(room, 0, 0, this.#end);
     this.#room = room;
   }

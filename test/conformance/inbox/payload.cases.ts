@@ -39,11 +39,14 @@ function intactCases(setUp: SetUp): void {
     const { queue, chunkCount } = setUp();
     const before = await chunkCount();
     const options = { body: THREE_CHUNKS, limits: { backlogEntries: 1 } };
-    const outcomes = await Promise.all(["a", "a", "b"].map((key) => queue.add(key, options)));
-    expect(outcomes).toEqual(["accepted", "duplicate", "backlog_entries"]);
-    expect([await queue.add("a", options), await queue.add("b", options)]).toEqual(["duplicate", "backlog_entries"]);
+    // Any of the concurrent uploads can finish first.
+    const keys = ["a", "a", "b", "b"];
+    const outcomes = await Promise.all(keys.map((key) => queue.add(key, options)));
+    expect(outcomes.toSorted()).toEqual(["accepted", "backlog_entries", "backlog_entries", "duplicate"]);
+    const key = keys[outcomes.indexOf("accepted")] ?? "";
+    expect([await queue.add(key, options), await queue.add("c", options)]).toEqual(["duplicate", "backlog_entries"]);
     expect(await chunkCount()).toBe(before + 3);
-    expect((await queue.body("a")).equals(THREE_CHUNKS)).toBe(true);
+    expect((await queue.body(key)).equals(THREE_CHUNKS)).toBe(true);
   });
 }
 

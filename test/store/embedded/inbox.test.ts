@@ -173,10 +173,7 @@ describe("disk space", () => {
     const { queue, disk, store, chunkCount: storedChunks } = await open();
     await queue.addAll(["a", "b"]);
     await queue.claim();
-    let writesLeft = 2;
-    disk.beforeWrite = () => {
-      if (writesLeft-- <= 0) throw new Error("IO error: No space left on device");
-    };
+    disk.beforeWrite = () => Promise.reject(new Error("IO error: No space left on device"));
     const diskFull = { ...UNAVAILABLE, message: expect.stringContaining("the disk is full") };
     await expect(queue.add("large", { body: bodyOf("large") })).rejects.toMatchObject(diskFull);
     await expect(queue.report("done", "a")).rejects.toMatchObject(UNAVAILABLE);
@@ -186,6 +183,13 @@ describe("disk space", () => {
     await expect.poll(() => store.status().serving, SOON).toBe(true);
     expect([await queue.drain(), await storedChunks()]).toEqual([["a", "b"], 2]);
     expect(await queue.add("large", { body: bodyOf("large") })).toBe("accepted");
+  });
+
+  it("rejects a large event whose file cannot be written, and keeps accepting others", async () => {
+    const { queue, directory } = await open();
+    rmSync(join(directory, "inbox", "payloads"), { recursive: true });
+    await expect(queue.add("large", { body: bodyOf("large") })).rejects.toMatchObject(UNAVAILABLE);
+    expect([await queue.add("small"), await queue.events()]).toEqual(["accepted", ["small"]]);
   });
 
   it("does not acknowledge a duplicate of an event whose write fails", async () => {

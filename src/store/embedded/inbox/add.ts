@@ -7,13 +7,14 @@ import { encodePayload, newHead } from "../../inbox-payload.ts";
 import type { AddOptions, AddOutcome, ReplayOutcome } from "../../inbox-port.ts";
 import { type InboxDisk, Writes } from "./disk.ts";
 import type { FreeSpace } from "./free-space.ts";
-import { chunkKey, headKey, uploadKey } from "./keys.ts";
-import { deleteUpload } from "./load.ts";
+import { chunkKey, headKey } from "./keys.ts";
+import type { PayloadFiles } from "./payload-files.ts";
 import type { Addition, Source } from "./source.ts";
 
 export interface AddContext {
   readonly disk: InboxDisk;
   readonly source: Source;
+  readonly files: PayloadFiles;
   readonly space: FreeSpace;
   readonly clock: Clock;
   /** Throws if the database was reopened meanwhile, which deletes unfinished uploads. */
@@ -21,7 +22,7 @@ export interface AddContext {
 }
 
 export async function addEvent(context: AddContext, event: NewEvent, options: AddOptions): Promise<AddOutcome> {
-  const { disk, source, space } = context;
+  const { disk, source, files, space } = context;
   const { chunks, ...payload } = encodePayload(event);
   // Ascending ids put new chunks at the end of their range, so LevelDB rarely rewrites them.
   const uploadId = disk.nextToken().toString(16).padStart(UPLOAD_ID_LENGTH, "0");
@@ -32,17 +33,17 @@ export async function addEvent(context: AddContext, event: NewEvent, options: Ad
   if (isUploaded) {
     await upload(context, uploadId, chunks);
     decision = decide(context, writes, { template, options });
-    if (decision.kind === "new") writes.delete(uploadKey(uploadId));
-    else deleteUpload(writes, uploadId, chunks.length);
   }
   if (decision.kind === "new") {
-    writes.set(chunkKey(uploadId, 0), chunks[0]);
+    writes.set(chunkKey(uploadId), chunks[0]);
     source.addEvent(writes, decision.head, decision.addition);
     space.use(payload.payloadBytes);
   }
   source.save(writes);
   await disk.commit(writes);
-  return decision.kind === "new" ? { kind: "accepted" } : decision;
+  if (decision.kind === "new") return { kind: "accepted" };
+  if (isUploaded) await files.delete(uploadId);
+  return decision;
 }
 
 export async function replayEvent(
@@ -60,14 +61,13 @@ export async function replayEvent(
   return outcome;
 }
 
-/** Writes all chunks but the first, one per flush, so that other events are stored in between. */
-async function upload({ disk, assertCurrent }: AddContext, uploadId: string, chunks: readonly Buffer[]) {
-  for (let index = 1; index < chunks.length; index++) {
-    const writes = new Writes();
-    if (index === 1) writes.set(uploadKey(uploadId), Buffer.from(String(chunks.length)));
-    writes.set(chunkKey(uploadId, index), chunks[index]);
-    await disk.commit(writes);
+async function upload({ disk, files, assertCurrent }: AddContext, uploadId: string, chunks: readonly Buffer[]) {
+  try {
+    await files.write(uploadId, chunks.slice(1));
     assertCurrent();
+  } catch (cause) {
+    await files.delete(uploadId);
+    throw disk.toError(cause);
   }
 }
 

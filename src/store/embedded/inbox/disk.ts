@@ -105,6 +105,11 @@ export class InboxDisk {
     }
   }
 
+  /** Makes the error for callers, with the cause and its fix. */
+  toError(cause: unknown): Error {
+    return this.#database.toError(cause);
+  }
+
   #missingIfCorrupt(cause: unknown): undefined {
     if (!hasCode(cause, "LEVEL_CORRUPTION")) throw this.#database.toError(cause);
   }

@@ -6,8 +6,7 @@
  * | `m`, name | as in the records' database; the token is the time of the last write in µs |
  * | `n`, source id | the source's name and counts, in JSON |
  * | `e`, source id, event id | a head |
- * | `p`, upload id, index | a chunk |
- * | `u`, upload id | the number of chunks of an unfinished upload |
+ * | `p`, upload id | the first chunk of a payload; see `payload-files.ts` for the others |
  * | `i`, source id, position | empty: a stored event |
  * | `k`, source id, accept time, position | empty: a delivered event |
  * | `q` or `d`, source id, target, space, entry | empty: an entry in line, or a dead one |
@@ -16,19 +15,14 @@ import { ID_LENGTH } from "../../../domain/address.ts";
 import type { Entry } from "../../../domain/inbox/entry.ts";
 import type { KeyRange } from "../keys.ts";
 
-export const KIND = { source: "n", chunk: "p", upload: "u", line: "q", dead: "d" } as const;
+export const KIND = { source: "n", line: "q", dead: "d" } as const;
 const TIME_DIGITS = 12;
-const INDEX_DIGITS = 4;
 
 export const sourceKey = (sourceId: string) => `${KIND.source}${sourceId}`;
 export const headKey = (sourceId: string, eventId: string) => `e${sourceId}${eventId}`;
-export const uploadKey = (uploadId: string) => `${KIND.upload}${uploadId}`;
+export const chunkKey = (uploadId: string) => `p${uploadId}`;
 export const eventKey = (sourceId: string, position: Entry) => `i${sourceId}${position}`;
 export const keptPrefix = (sourceId: string) => `k${sourceId}`;
-
-export function chunkKey(uploadId: string, index: number): string {
-  return `${KIND.chunk}${uploadId}${index.toString(16).padStart(INDEX_DIGITS, "0")}`;
-}
 
 export function keptKey(sourceId: string, acceptedAt: number, position: Entry): string {
   return `${keptPrefix(sourceId)}${acceptedAt.toString(16).padStart(TIME_DIGITS, "0")}${position}`;

@@ -1,7 +1,6 @@
-/** Reads the inbox's sources and entries into memory, and deletes unfinished uploads. */
+/** Reads the inbox's sources and entries into memory. */
 import type { Database } from "../leveldb/database.ts";
-import { Writes } from "./disk.ts";
-import { chunkKey, KIND, parseEntryKey, rangeOf, uploadKey } from "./keys.ts";
+import { KIND, parseEntryKey, rangeOf } from "./keys.ts";
 import { Source } from "./source.ts";
 
 /** Keys read at once. Other calls are served between two reads. */
@@ -28,17 +27,7 @@ export async function loadSources(database: Database): Promise<Map<string, Sourc
       else source.queue(target).addDead(entry);
     });
   }
-  const writes = new Writes();
-  await forEachKey(database, KIND.upload, (key) => {
-    deleteUpload(writes, key.toString("latin1", 1), Number(String(database.read(key))));
-  });
-  if (writes.list.length > 0) await database.write(writes.list);
   return sources;
-}
-
-export function deleteUpload(writes: Writes, uploadId: string, chunks: number): void {
-  for (let index = 0; index < chunks; index++) writes.delete(chunkKey(uploadId, index));
-  writes.delete(uploadKey(uploadId));
 }
 
 async function forEachKey(database: Database, prefix: string, visit: (key: Buffer) => void): Promise<void> {

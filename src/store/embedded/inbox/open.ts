@@ -10,7 +10,14 @@ import { KnownLosses } from "../losses.ts";
 import { openChecked, openDirectory } from "../open-database.ts";
 import { FreeSpace, readFreeBytes } from "./free-space.ts";
 import { loadSources } from "./load.ts";
+import { PayloadFiles } from "./payload-files.ts";
 import { EmbeddedInbox, type LoadedDatabase } from "./store.ts";
+
+/**
+ * LevelDB maps each open table into memory, and every page that was read counts as resident until the table is closed.
+ * These are its lowest limits, 64 tables of 1 MiB, so that memory does not grow with the backlog.
+ */
+const TUNING = { maxOpenFiles: 74, maxFileSize: 1024 * 1024, writeBufferSize: 4 * 1024 * 1024 } as const;
 
 /** Lets a test stand between the inbox and its disk. */
 export interface InboxTestOptions {
@@ -38,15 +45,19 @@ export async function openEmbeddedInbox(options: InboxOptions): Promise<LoadedIn
   if (replaced !== undefined) throw new StoreOpenError(`${replaced} was removed or replaced: restart this sidecar`);
   const own = openDirectory(directory);
   const losses = new KnownLosses({ clock, retentionMax });
+  const files = new PayloadFiles(directory);
+  const openTuned: OpenDatabase = (path, { create }) =>
+    (options.openDatabase ?? openDatabase)(path, { create, tuning: TUNING });
   const open = async (): Promise<LoadedDatabase> => {
     const opened = await openChecked({
       own,
       losses,
       logger,
       strict,
-      openDatabase: options.openDatabase ?? openDatabase,
+      openDatabase: openTuned,
     });
     try {
+      await files.cleanUp(opened.database);
       return { ...opened, sources: await loadSources(opened.database) };
     } catch (cause) {
       await opened.database.close();
@@ -56,7 +67,7 @@ export async function openEmbeddedInbox(options: InboxOptions): Promise<LoadedIn
   };
   const space = new FreeSpace(options.readFreeBytes ?? (() => readFreeBytes(directory)), clock);
   try {
-    return new EmbeddedInbox(await open(), { own, clock, logger, losses, space, reopen: open });
+    return new EmbeddedInbox(await open(), { own, clock, logger, losses, files, space, reopen: open });
   } catch (cause) {
     own.close();
     throw cause;

@@ -6,7 +6,7 @@ import {
   positionIn,
   sourceIdOf,
 } from "../../../domain/inbox/entry.ts";
-import { chunkCount, countedBytes, type EventHead } from "../../../domain/inbox/event.ts";
+import { countedBytes, type EventHead } from "../../../domain/inbox/event.ts";
 import { packHead, unpackHead } from "../../format/event-head.ts";
 import {
   type AddOptions,
@@ -113,13 +113,13 @@ export class Source {
     return true;
   }
 
-  /** Deletes a delivered event. Without a head, its chunks cannot be found. */
+  /** Deletes a delivered event, except for its file. Without a head, its chunks cannot be found. */
   deleteEvent(writes: Writes, kept: { acceptedAt: number; position: Entry }, head: EventHead | undefined): void {
     this.#unkeep(writes, kept, head);
     writes.delete(eventKey(this.id, kept.position));
     if (head === undefined) return;
     writes.setHead(headKey(this.id, head.position.eventId), undefined);
-    for (let index = 0; index < chunkCount(head.bodyBytes); index++) writes.delete(chunkKey(head.uploadId, index));
+    writes.delete(chunkKey(head.uploadId));
   }
 
   /** Must be the last part of every change. */

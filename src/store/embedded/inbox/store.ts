@@ -26,6 +26,7 @@ import { type AddContext, addEvent, replayEvent } from "./add.ts";
 import { InboxDisk } from "./disk.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { chunkKey, eventKey, headKey, toKey } from "./keys.ts";
+import type { PayloadFiles } from "./payload-files.ts";
 import { Source } from "./source.ts";
 import { type Pace, step } from "./step.ts";
 import { oldestKept, trimSource } from "./trim.ts";
@@ -43,6 +44,7 @@ interface EmbeddedInboxDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly losses: KnownLosses;
+  readonly files: PayloadFiles;
   readonly space: FreeSpace;
   /** Opens and loads the database again after a failed write. */
   readonly reopen: () => Promise<LoadedDatabase>;
@@ -114,7 +116,10 @@ export class EmbeddedInbox implements LoadedInbox {
   }
 
   async chunk(_at: InboxSource, { uploadId, payloadBytes }: EventHead, index: number) {
-    const key = chunkKey(uploadId, index);
+    if (index > 0) {
+      return this.#deps.files.read(uploadId, index).catch((cause) => Promise.reject(this.#disk.toError(cause)));
+    }
+    const key = chunkKey(uploadId);
     return payloadBytes > INLINE_READ_BYTES_MAX ? this.#disk.readLarge(key) : this.#disk.read(key);
   }
 
@@ -171,8 +176,8 @@ export class EmbeddedInbox implements LoadedInbox {
   }
 
   #addContext(at: InboxSource): AddContext {
-    const { space, clock } = this.#deps;
-    return { disk: this.#disk, source: this.#sourceAt(at), space, clock, assertCurrent: this.#guard() };
+    const { files, space, clock } = this.#deps;
+    return { disk: this.#disk, source: this.#sourceAt(at), files, space, clock, assertCurrent: this.#guard() };
   }
 
   #heads(at: InboxSource, entries: readonly Entry[]) {
@@ -200,12 +205,12 @@ export class EmbeddedInbox implements LoadedInbox {
   }
 
   async #trim(namespace: string, retention: ReadonlyMap<string, Retention>): Promise<TrimOutcome> {
-    const { clock, space } = this.#deps;
+    const { clock, files, space } = this.#deps;
     const [shortage, assertCurrent] = [space.shortage(), this.#guard()];
     const total = { deleted: 0, more: false };
     for (const source of this.#sourcesIn(namespace)) {
       const rule = trimRule(retention.get(source.record.source) ?? source.record.retention, clock.now(), shortage);
-      const { deleted, more } = await trimSource(this.#disk, source, { rule, assertCurrent });
+      const { deleted, more } = await trimSource(this.#disk, source, { rule, files, assertCurrent });
       total.deleted += deleted;
       total.more ||= more;
     }

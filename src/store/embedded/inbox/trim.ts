@@ -1,9 +1,11 @@
 /** Reads and deletes a source's delivered events, the oldest first. */
 
+import { chunkCount } from "../../../domain/inbox/event.ts";
 import { TRIM_EVENTS_MAX, type TrimOutcome } from "../../inbox-port.ts";
 import { isTrimmable, type TrimRule } from "../../inbox-retention.ts";
 import { type InboxDisk, Writes } from "./disk.ts";
 import { keptKey, keptPrefix, parseKeptKey, rangeOf } from "./keys.ts";
+import type { PayloadFiles } from "./payload-files.ts";
 import type { Source } from "./source.ts";
 
 export async function oldestKept(disk: InboxDisk, source: Source, limit: number) {
@@ -19,7 +21,7 @@ export async function oldestKept(disk: InboxDisk, source: Source, limit: number)
 export async function trimSource(
   disk: InboxDisk,
   source: Source,
-  { rule, assertCurrent }: { readonly rule: TrimRule; readonly assertCurrent: () => void },
+  { rule, files, assertCurrent }: { rule: TrimRule; files: PayloadFiles; assertCurrent: () => void },
 ): Promise<TrimOutcome> {
   const { record } = source;
   const isDue = (acceptedAt: number) => isTrimmable(rule, { acceptedAt, keptBytes: record.keptBytes });
@@ -29,17 +31,21 @@ export async function trimSource(
   assertCurrent();
   const heads = oldest.map(({ position }) => source.headOf(disk, position));
   const writes = new Writes();
+  const uploadIds: string[] = [];
   let [deleted, stoppedEarly, keptFrom] = [0, false, source.keptFrom];
   for (const [n, kept] of oldest.entries()) {
     keptFrom = kept.acceptedAt;
     stoppedEarly = !isDue(kept.acceptedAt);
     if (stoppedEarly) break;
-    if (heads[n]?.openEntries) continue; // a duplicate or replay has just added an entry
-    source.deleteEvent(writes, kept, heads[n]);
+    const head = heads[n];
+    if (head?.openEntries) continue; // a duplicate or replay has just added an entry
+    source.deleteEvent(writes, kept, head);
+    if (head !== undefined && chunkCount(head.bodyBytes) > 1) uploadIds.push(head.uploadId);
     deleted += 1;
   }
   source.keptFrom = Math.min(keptFrom, source.newlyKeptFrom);
   source.save(writes);
   await disk.commit(writes);
+  for (const uploadId of uploadIds) await files.delete(uploadId);
   return { deleted, more: !stoppedEarly && oldest.length === TRIM_EVENTS_MAX };
 }

@@ -34,6 +34,8 @@ type Snapshot = Pick<Database, "readMany" | "close">;
 interface OpenOptions {
   /** Creates the database if there is none. LevelDB then deletes all tables and logs in the directory. */
   readonly create: boolean;
+  /** Overrides the sizes that suit records. */
+  readonly tuning?: { readonly maxOpenFiles: number; readonly maxFileSize: number; readonly writeBufferSize: number };
 }
 
 export type OpenDatabase = (directory: string, options: OpenOptions) => Promise<Database>;
@@ -59,8 +61,8 @@ const LEVEL_OPTIONS = {
 const NO_KEY = Buffer.alloc(0);
 
 /** Opens a LevelDB. */
-export const openDatabase: OpenDatabase = async (directory, { create }) => {
-  const level = new ClassicLevel<Buffer, Buffer>(directory, { ...LEVEL_OPTIONS, createIfMissing: create });
+export const openDatabase: OpenDatabase = async (directory, { create, tuning }) => {
+  const level = new ClassicLevel<Buffer, Buffer>(directory, { ...LEVEL_OPTIONS, ...tuning, createIfMissing: create });
   await level.open();
   return {
     read: (key) => level.getSync(key),
