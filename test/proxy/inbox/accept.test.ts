@@ -35,6 +35,15 @@ onBothStores("accepting a webhook", (store) => {
     expect([...lab.deps.counters.calls()].filter(({ outcome }) => outcome === "replay")).toEqual([]);
   });
 
+  it("frees the memory of each large body once it is stored, and delivers it whole", async (context) => {
+    const lab = await openLab(context, store(), { file: { http: { body_max: "3MiB", body_memory: "3MiB" } } });
+    const events = ["a", "b", "c"].map((id) => event(id, { text: randomBytes(1_000_000).toString("hex") }));
+    for (const sent of events) await lab.accept(sent);
+    await lab.settled();
+    const received = lab.upstream.received.toSorted((a, b) => a.id.localeCompare(b.id));
+    expect(received.map(({ body }, n) => events[n]?.body.equals(body))).toEqual([true, true, true]);
+  });
+
   it("stores nothing that is forged, too long or reuses an id", async (context) => {
     const lab = await openLab(context, store(), {
       webhook: { scheme: "standard" },
