@@ -1,6 +1,6 @@
 /** Finds what blocks an `order: next` stream. */
 
-export interface SequenceRange {
+interface SequenceRange {
   readonly from: bigint;
   /** Inclusive. */
   readonly to: bigint;

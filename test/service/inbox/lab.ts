@@ -25,7 +25,7 @@ export interface InboxConfig {
   readonly target?: Fields;
 }
 
-export interface Received {
+interface Received {
   /** `a`, `b`, or `hook` for the upstream. */
   readonly target: string;
   readonly headers: IncomingHttpHeaders;
