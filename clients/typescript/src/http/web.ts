@@ -71,12 +71,15 @@ function headOf({ method, url, headers }: Request): RequestHead {
   return { method, target: pathname + search, contentType, keys: key === null ? [] : [key] };
 }
 
-/** Node 22 cancels the original's body when a clone is garbage collected, so a clone lives as long as that body. */
-const clones = new WeakMap<object, Request | Response>();
+/**
+ * After `clone()`, Node cancels the original's body when the clone (Node 22) or the original (Node 24) is garbage
+ * collected, even if a framework has moved that body to a new object. This keeps both for as long as the body exists.
+ */
+const keptFor = new WeakMap<object, readonly (Request | Response)[]>();
 
 function readerOfCopy(message: Request | Response): ReadableStreamDefaultReader<Uint8Array> | undefined {
   const clone = message.clone();
-  if (message.body !== null) clones.set(message.body, clone);
+  if (message.body !== null) keptFor.set(message.body, [message, clone]);
   return clone.body?.getReader();
 }
 
