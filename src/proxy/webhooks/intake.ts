@@ -109,7 +109,8 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   if (event.kind !== "event") return refuse(deps, read, event);
   if (source !== undefined) {
     const stored = await enqueueWebhook(deps, source, { request, body, event, key: verified.key });
-    releaseBody(body);
+    // After a timeout, a write to the store may still be reading the body.
+    if (stored.kind !== "unavailable") releaseBody(body);
     return answerFromInbox(intake, { ...read, source }, stored);
   }
   const caller = httpCaller({ request, response }, { identity: INTERNAL, stopping: deps.stopping });
