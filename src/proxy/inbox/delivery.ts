@@ -80,7 +80,10 @@ export class Delivery {
     const queued = { maxAttempts: target.max_attempts };
     const request = { event: places, order, ordering, waitMs: 0, leaseMs: LEASE_MS_MAX, queued };
     const begun = await beginForSubscription(deps, request, this.#caller());
-    if ("error" in begun) return { next: Math.max(RETRY_MS, begun.error.retryAfterMs ?? 0) };
+    if ("error" in begun) {
+      const { retryAfterMs = 0, message } = begun.error;
+      return { next: Math.max(RETRY_MS, retryAfterMs), reason: `Begin failed: ${message}` };
+    }
     if (begun.attempt === undefined) return this.#withoutAttempt(begun, isTie({ order }, event, begun));
     // Redrive resets the count, but the target must still be told that it may have seen the event.
     const number = Math.max(begun.attempt.number, begun.response.record?.lastError ? 2 : 1);
