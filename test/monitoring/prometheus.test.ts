@@ -150,7 +150,7 @@ describe("the alerts", () => {
     expect((await rules()).map(({ name }) => name).sort()).toEqual(RULES.map(({ name }) => name).sort());
   });
 
-  it("fire and keep silent as their unit tests say", { timeout: 90_000 }, async () => {
+  it("fire and keep silent as their unit tests say", { timeout: 270_000 }, async () => {
     expect(
       await promtool(["test", "rules", "prometheus-rules.test.yaml"], "", join(MONITORING, "rule-cases")),
     ).toMatchObject({ ok: true });

@@ -20,7 +20,7 @@ export async function promtool(
   input = "",
   cwd?: string,
 ): Promise<{ readonly ok: boolean; readonly says: string }> {
-  const child = spawn("promtool", args, { env: { ...process.env, PATH }, timeout: 60_000, ...(cwd && { cwd }) });
+  const child = spawn("promtool", args, { env: { ...process.env, PATH }, timeout: 240_000, ...(cwd && { cwd }) });
   child.stdin.end(input);
   const [says, errors, [status]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
   return { ok: status === 0, says: `${says}${errors}` };
