@@ -3,6 +3,7 @@ import { runAfter } from "../base/wait.ts";
 import type { Environment } from "../config/load.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import type { SourceSettings } from "../service/inbox/hub.ts";
+import { type ThrottledWarn, throttledWarnings } from "../telemetry/throttled-warnings.ts";
 import type { Dispatcher } from "./inbox/dispatcher.ts";
 import type { GuardServer } from "./listener.ts";
 import { watchSettingsFile } from "./reload.ts";
@@ -38,6 +39,7 @@ export async function startBackground(
 /** Loads the dispatcher only when a source has targets, or a synchronous path may still have stored events. */
 class LazyDispatcher {
   readonly #deps: ServiceDeps;
+  readonly #warn: ThrottledWarn;
   #dispatcher: Dispatcher | undefined;
   /** Updates run one after another, so that the last one wins. */
   #updating: Promise<void> = Promise.resolve();
@@ -45,6 +47,7 @@ class LazyDispatcher {
 
   constructor(deps: ServiceDeps) {
     this.#deps = deps;
+    this.#warn = throttledWarnings(deps.logger);
   }
 
   /** Does not wait for the store, which may be unavailable. */
@@ -78,7 +81,12 @@ class LazyDispatcher {
     const { sources } = inbox;
     const needed = await Promise.allSettled(sources.map((one) => one.targets.length > 0 || store.inbox.hasSource(one)));
     await this.#configure(sources.filter((_, n) => needed[n]?.status === "fulfilled" && needed[n].value));
-    return needed.every(({ status }) => status === "fulfilled");
+    const failed = needed.find((one) => one.status === "rejected");
+    // An unavailable store reports itself.
+    if (failed !== undefined && failed.reason?.code !== "STORE_UNAVAILABLE") {
+      this.#warn("", { err: failed.reason }, "cannot check the inbox for a backlog; retrying");
+    }
+    return failed === undefined;
   }
 
   async #configure(sources: readonly SourceSettings[]): Promise<void> {
