@@ -130,6 +130,8 @@ export interface StepRequest {
   readonly count: number;
   /** Claims at most one entry: the newest untried one, or else the one that has been due longest. */
   readonly probe?: boolean;
+  /** Claims due retries before untried entries. A probe ignores it. */
+  readonly retriesFirst?: boolean;
   /** Limits the claims of all sidecars, for all of the target's queues in the namespace together. */
   readonly ratePerSecond?: number | undefined;
 }

@@ -13,6 +13,9 @@ const POLL_MS = 250;
 /** How long results are collected while other requests are in flight, ms. Batches halve the cost of a delivery. */
 const COLLECT_MS = 5;
 
+/** Every so many claims prefer due retries. Otherwise a steady backlog of new events would postpone them forever. */
+const RETRIES_FIRST_EVERY = 4;
+
 interface QueueState {
   route: Route;
   metrics: QueueMetrics;
@@ -23,10 +26,14 @@ interface QueueState {
   /** After a store error, no step starts before this time. */
   pausedUntil: number;
   isStepping: boolean;
+  /** Counts the steps that claimed anything. */
+  claims: number;
   results: EntryResult[];
   /** `claim` is the latest claim of an entry whose delivery is running. */
   readonly running: Map<Entry, { readonly delivery: Delivery; claim: number }>;
 }
+
+const IDLE = { pausedUntil: 0, isStepping: false, claims: 0 };
 
 export class TargetWorker {
   readonly breaker = new Breaker();
@@ -56,7 +63,7 @@ export class TargetWorker {
         ({ route: { queue } }) => queue.source === source && queue.namespace === namespace,
       );
       if (known !== undefined) Object.assign(known, current);
-      else this.#queues.push({ ...current, pausedUntil: 0, isStepping: false, results: [], running: new Map() });
+      else this.#queues.push({ ...current, ...IDLE, results: [], running: new Map() });
     }
     this.#pumpSoon();
   }
@@ -155,7 +162,10 @@ export class TargetWorker {
     let hasStarted = false;
     try {
       const ratePerSecond = route.target.rate || undefined;
-      const outcome = await this.#context.inbox.step(route.queue, { results, count, probe, ratePerSecond });
+      const retriesFirst = state.claims % RETRIES_FIRST_EVERY === 0;
+      const request = { results, count, probe, retriesFirst, ratePerSecond };
+      const outcome = await this.#context.inbox.step(route.queue, request);
+      if (outcome.claims.length > 0) state.claims++;
       for (const claim of outcome.claims) hasStarted = this.#start(state, claim, probe) || hasStarted;
       if (hasStarted) this.#moveToEnd(state);
       if (count > 0) state.dueAt = Math.min(state.dueAt, nextDueAt(outcome, count));

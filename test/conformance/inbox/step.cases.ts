@@ -40,6 +40,18 @@ function claimCases(setUp: SetUp): void {
     expect(await queue.claim()).toEqual(["new", "b", "a"]);
   });
 
+  it("claims due retries before untried entries on request", async () => {
+    const { queue, advance } = setUp();
+    await queue.addAll(["a", "b", "c", "d", "e", "f"]);
+    await queue.claim({ count: 3 });
+    await queue.report("later", "a", 20);
+    await queue.report("later", "b", 10);
+    await advance(20);
+    const claims = [];
+    for (const count of [1, 2, 5]) claims.push(await queue.claim({ count, retriesFirst: true }));
+    expect(claims).toEqual([["b"], ["a", "d"], ["e", "f"]]);
+  });
+
   it("probes with the newest untried entry, or else the one that has been due longest", async () => {
     const { queue, advance } = setUp();
     await queue.addAll(["a", "b", "c", "d"]);

@@ -59,6 +59,18 @@ onBothStores("a failed delivery", (store) => {
     expect(lab.upstream.received).toHaveLength(3);
   });
 
+  it("is retried while new events are still waiting", async (context) => {
+    const lab = await openLab(context, store(), {
+      isPaused: true,
+      targets: { upstream: { ...QUICK, concurrency: 1 } },
+    });
+    lab.upstream.respond = () => (lab.upstream.received.length === 1 ? 500 : sleep(10).then(() => 200));
+    await lab.accept(...ids(12).map((id) => event(id)));
+    await lab.dispatch();
+    await lab.settled();
+    expect(lab.upstream.attempts().slice(0, 6)).toEqual(["e0@1", "e1@1", "e2@1", "e3@1", "e0@2", "e4@1"]);
+  });
+
   it("uses no attempt while the target cannot be reached", async (context) => {
     const lab = await openLab(context, store(), { targets: { upstream: { ...QUICK, max_attempts: 1 } } });
     const { server, address } = lab.upstream;

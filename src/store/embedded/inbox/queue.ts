@@ -1,6 +1,12 @@
 import { arrivalOf, type Entry, streamIdOf } from "../../../domain/inbox/entry.ts";
 import type { IndexRange, IndexRow } from "../../inbox-page.ts";
-import { type EntryResult, type EntrySet, type EntryState, UNTRIED_SCORE_MAX } from "../../inbox-port.ts";
+import {
+  type EntryResult,
+  type EntrySet,
+  type EntryState,
+  type StepRequest,
+  UNTRIED_SCORE_MAX,
+} from "../../inbox-port.ts";
 import { SortedList } from "./sorted-list.ts";
 
 /** The score of an entry that is parked or waits behind another one. */
@@ -14,6 +20,9 @@ export interface Item {
 
 /** What a result changed on disk. `scheduled` changes only memory. */
 export type Change = "none" | "scheduled" | "died" | "revived" | "removed";
+
+/** Sorts after all untried entries and before all others. */
+const FIRST_RETRY: Item = { entry: "", score: UNTRIED_SCORE_MAX };
 
 const byEntry = (a: Item, b: Item) => a.entry < b.entry;
 const byScore = (a: Item, b: Item) => (a.score === b.score ? a.entry < b.entry : a.score < b.score);
@@ -86,9 +95,10 @@ export class Queue {
   }
 
   /** Claims one due entry by moving it to `untilUs`. */
-  claim({ nowUs, untilUs, probe }: { nowUs: number; untilUs: number; probe: boolean }): Entry | undefined {
-    const newestUntried = probe ? this.#scheduled.lastBefore({ entry: "", score: UNTRIED_SCORE_MAX }) : undefined;
-    const item = newestUntried ?? this.#scheduled.first;
+  claim(nowUs: number, untilUs: number, { probe, retriesFirst }: StepRequest): Entry | undefined {
+    const retry = retriesFirst ? this.#scheduled.firstFrom(FIRST_RETRY) : undefined;
+    const preferred = probe ? this.#scheduled.lastBefore(FIRST_RETRY) : retry;
+    const item = preferred !== undefined && preferred.score <= nowUs ? preferred : this.#scheduled.first;
     if (item === undefined || item.score > nowUs) return undefined;
     this.#schedule(item, untilUs);
     return item.entry;

@@ -51,7 +51,7 @@ function claim({ source, target, pace, nowUs }: StepContext, request: StepReques
   // The clock moves in whole ms, but an entry that is woken and claimed again within one needs another claim.
   const untilUs = nowUs + CLAIM_MS * 1000 + (queue.steps++ % 1000);
   while (claimed.length < (probe ? 1 : count) && nextUs <= nowUs) {
-    const entry = queue.claim({ nowUs, untilUs, probe });
+    const entry = queue.claim(nowUs, untilUs, request);
     if (entry === undefined) break;
     claimed.push({ entry, claim: untilUs });
     nextUs += intervalUs;

@@ -50,10 +50,12 @@ export class RedisInbox implements LoadedInbox {
     return this.#adder.replay(this.#destination(at, options, options.run), eventId);
   }
 
-  async step(queue: InboxQueue, { results, count, probe, ratePerSecond }: StepRequest): Promise<StepOutcome> {
+  async step(queue: InboxQueue, request: StepRequest): Promise<StepOutcome> {
+    const { results, count, probe, retriesFirst, ratePerSecond } = request;
+    const order = probe ? "probe" : retriesFirst ? "retries" : "";
     const { shard, keys } = this.#locate(queue);
     const scriptKeys = [keys.counts, keys.events, keys.kept, ...keys.queue(queue.target), keys.rate(queue.target)];
-    const args: Argument[] = [count, probe ? 1 : 0, ratePerSecond === undefined ? 0 : 1e6 / ratePerSecond];
+    const args: Argument[] = [count, order, ratePerSecond === undefined ? 0 : 1e6 / ratePerSecond];
     for (const result of results) {
       if (result.kind === "done") scriptKeys.push(keys.head(eventIdIn(result.entry)));
       const claim = "claim" in result ? (result.claim ?? "") : "";

@@ -2,8 +2,8 @@
 step: applies delivery results to one queue, then claims due entries. embedded/inbox/queue.ts has the same rules.
 KEYS     two for start.lua; the source's counts, events and kept; the queue's line, dead, due and parked; the target's
          rate; for each "done" result its event's head
-ARGV     two for start.lua; the number of entries to claim; "1" for a probe; the time between two claims in µs, or 0;
-         for each result its kind, entry, claim (or empty) and delay in µs
+ARGV     two for start.lua; the number of entries to claim; "probe", "retries" (first) or empty; the time between two
+         claims in µs, or 0; for each result its kind, entry, claim (or empty) and delay in µs
 Returns  {now in ms, the claim, ms until the next claim is possible or -1, "1" or "0" for each result, claimed entries}
 Writes   entries, open entries in heads, counts, and the time of the target's next claim. Nothing if there is no result
          and nothing is due
@@ -83,9 +83,12 @@ for at = 6, #ARGV, 4 do
 end
 if counts then write_counts(counts_key, counts) end
 
-local count, is_probe, interval_us = tonumber(ARGV[3]), ARGV[4] == '1', tonumber(ARGV[5])
+local count, is_probe, interval_us = tonumber(ARGV[3]), ARGV[4] == 'probe', tonumber(ARGV[5])
 local claimed, next_in_ms, claim = {}, -1, now_us + CLAIM_US
 local function first_score() return tonumber(call('ZRANGE', due, '0', '0', 'WITHSCORES')[2]) end
+local function between(from, to, most)
+  return call('ZRANGE', due, from, to, 'BYSCORE', 'LIMIT', '0', format('%d', most))
+end
 local score = count > 0 and first_score()
 if score then
   local next_us = 0
@@ -96,8 +99,11 @@ if score then
   end
   if count > 0 and score <= now_us then
     if is_probe then claimed = call('ZRANGE', due, UNTRIED_SCORE_MAX, '0', 'BYSCORE', 'REV', 'LIMIT', '0', '1') end
-    if #claimed == 0 then
-      claimed = call('ZRANGE', due, '0', format('%d', now_us), 'BYSCORE', 'LIMIT', '0', format('%d', count))
+    if ARGV[4] == 'retries' then
+      claimed = between(UNTRIED_SCORE_MAX, format('%d', now_us), count)
+      for _, entry in ipairs(between('0', UNTRIED_SCORE_MAX, count - #claimed)) do claimed[#claimed + 1] = entry end
+    elseif #claimed == 0 then
+      claimed = between('0', format('%d', now_us), count)
     end
     local members, claim_text = {}, format('%d', claim)
     for n, entry in ipairs(claimed) do members[2 * n - 1], members[2 * n] = claim_text, entry end
