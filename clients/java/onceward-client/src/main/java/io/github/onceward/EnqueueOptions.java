@@ -7,6 +7,7 @@ import com.onceward.v1.InboxServiceGrpc;
 import io.grpc.Channel;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
+import java.util.Objects;
 
 /** The options of one call of {@link Onceward#enqueue}. */
 public final class EnqueueOptions {
@@ -86,7 +87,7 @@ public final class EnqueueOptions {
       request.setBody(bytes);
     } else {
       boolean isText = body == null || body instanceof CharSequence;
-      String text = isText ? (body == null ? null : body.toString()) : jsonOf(body);
+      String text = isText ? Objects.toString(body, null) : jsonOf(body);
       request.setBody(ByteString.copyFromUtf8(settings.checked("body", text, Integer.MAX_VALUE)));
       type = isText ? "text/plain; charset=utf-8" : "application/json";
     }
@@ -97,7 +98,12 @@ public final class EnqueueOptions {
 
   private String jsonOf(Object body) {
     try {
-      return settings.json.write(body);
+      String json = settings.json.write(body);
+      if (json.equals("null")) {
+        // Gson does this for anonymous classes, including a map with an initializer block.
+        throw new IllegalArgumentException("the codec wrote null: use a record or a plain map");
+      }
+      return json;
     } catch (Exception | StackOverflowError e) {
       throw new IllegalArgumentException(
           "the body cannot be written as JSON: " + OncewardException.reasonOf(e), e);

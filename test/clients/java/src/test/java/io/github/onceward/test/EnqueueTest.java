@@ -104,6 +104,8 @@ class EnqueueTest extends ClientTestBase {
         notRun(Outcome.REFUSED, () -> client.enqueue("orders", null, null, o -> o.sequence(-1))));
     expectText("topic", notRun(Outcome.REFUSED, () -> client.enqueue("ordres", id, "")));
     expectText("JSON", notRun(Outcome.REFUSED, () -> client.enqueue("orders", id, Double.NaN)));
+    expectText(
+        "wrote null", notRun(Outcome.REFUSED, () -> client.enqueue("orders", id, new Object() {})));
     notRun(Outcome.REFUSED, () -> client.enqueue("orders", id, new byte[5 << 20]));
   }
 
