@@ -8,7 +8,7 @@ export interface Place {
   readonly redis: readonly [strict: string, echoing: string];
 }
 
-export interface Broken {
+interface Broken {
   readonly env?: Readonly<Record<string, string>>;
   /** The settings file. */
   readonly file?: object;

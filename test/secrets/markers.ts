@@ -2,7 +2,7 @@
 import { authority } from "../support/certificates.ts";
 
 /** Valid in base64, in a URL and in a variable's name. */
-export const MARKER = "m4rk3rzz";
+const MARKER = "m4rk3rzz";
 export const PASSWORD = MARKER.repeat(4);
 export const WHSEC = `whsec_${PASSWORD}`;
 export const TOKEN = `ow_${PASSWORD.padEnd(43, "z")}`;
