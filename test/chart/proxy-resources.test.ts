@@ -25,6 +25,11 @@ describe.each(HELMS)("resources of the HTTP proxy, by %s", (_major, helm) => {
     expect(heapMiB + 2 * poolMiB + idleMiB).toBeLessThanOrEqual(limitMiB);
   });
 
+  it("writes a large number in a setting without an exponent", () => {
+    const { env } = render({ settings: { in_flight: 1_000_000 } });
+    expect(env).toContainEqual({ name: "ONCEWARD_IN_FLIGHT", value: "1000000" });
+  });
+
   it("writes the observation log to an emptyDir, in a file named after the pod", () => {
     const { env, volumes, volumeMounts } = render({ observations: { enabled: true, sizeLimit: "2Gi" } });
     expect(volumes).toEqual([{ name: "onceward-observations", emptyDir: { sizeLimit: "2Gi" } }]);

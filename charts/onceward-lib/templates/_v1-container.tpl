@@ -44,7 +44,7 @@
 {{- end }}
 {{- range $name, $value := $o.settings }}
 - name: ONCEWARD_{{ upper $name }}
-  value: {{ $value | toString | quote }}
+  value: {{ ternary (toJson $value) (toString $value) (kindIs "float64" $value) | quote }}
 {{- end }}
 - name: NODE_OPTIONS
   value: "--max-old-space-size={{ int $o.heapMiB }}"
