@@ -4,10 +4,12 @@ import { join } from "node:path";
 import { inspect } from "node:util";
 import { afterAll, afterEach, describe, expect, it, vi } from "vitest";
 import { startSidecar } from "../../src/app/sidecar.ts";
+import { NOT_A_PATH } from "../../src/base/pasted-secret.ts";
 import { configCommand } from "../../src/cli/commands/config.ts";
 import { httpFields } from "../../src/config/http-routes.ts";
 import { limitFields, targetFields, topicFields } from "../../src/config/inbox.ts";
-import { type Environment, readSettings } from "../../src/config/load.ts";
+import { INJECTOR_SETTINGS, injectorVariable, loadInjectorSettings } from "../../src/config/injector-settings.ts";
+import { ConfigError, type Environment, readSettings } from "../../src/config/load.ts";
 import type { Setting } from "../../src/config/setting.ts";
 import { SETTINGS } from "../../src/config/settings.ts";
 import { hmacFields } from "../../src/config/webhook-hmac.ts";
@@ -121,6 +123,16 @@ describe.each(Object.entries(CASES))("%s", (_setting, cases) => {
     const isReported = !output.includes("SETTING ") || /^onceward: |cannot start|"level":[45]0/m.test(output);
     expect(isReported, output).toBe(true);
   });
+});
+
+it.each(
+  Object.keys(INJECTOR_SETTINGS)
+    .map(injectorVariable)
+    .filter((name) => !/LISTEN|RELOAD|DRAIN|LOG/.test(name)),
+)("%s rejects a key without printing it", (variable) => {
+  for (const key of Object.values(PASTED_KEYS)) {
+    expect(() => loadInjectorSettings({ [variable]: key })).toThrow(new ConfigError([`${variable}: ${NOT_A_PATH}`]));
+  }
 });
 
 describe.each(["", "TRACES_", "METRICS_"])("OTEL_EXPORTER_OTLP_%s*", (signal) => {
