@@ -1,4 +1,5 @@
 import { inspect } from "node:util";
+import { credentials } from "@grpc/grpc-js";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { type OpenOptions, openOnceward } from "../../clients/typescript/src/index.ts";
 import { type SecuredSidecar, startSecured, TOKENS } from "../support/secured.ts";
@@ -141,6 +142,12 @@ describe("opening a client", () => {
       openOnceward({ address, token }).close();
     },
   );
+
+  it("allows a token with channel credentials of the caller's own only if they use TLS", () => {
+    const address = "sidecar.test:1";
+    openOnceward({ address, token, credentials: credentials.createSsl() }).close();
+    expect(() => openOnceward({ address, token, credentials: credentials.createInsecure() })).toThrow("unencrypted");
+  });
 
   it("rejects invalid credentials, and quotes no secret", () => {
     const { access, client, write } = sidecar.files;

@@ -1,7 +1,13 @@
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { type Client, refusalOf } from "../support/grpc.ts";
 import { type SecuredSidecar, startSecured, TOKENS } from "../support/secured.ts";
-import { BOUND, bearer, tlsClient } from "./wire.ts";
+import { freshFolder } from "../support/sidecar.ts";
+import { BOUND, bearer, postJson, tlsClient } from "./wire.ts";
 
 const [OBSERVER, CALLER, OPERATOR, ROOT] = [TOKENS.observer, TOKENS.caller, TOKENS.operator, TOKENS.root].map(bearer);
 const FINISHED = { namespace: "payments", key: "finished" };
@@ -9,11 +15,22 @@ const RUNNING = { namespace: "payments", key: "running" };
 /** Every name in the foreign namespace contains "hidden". */
 const FOREIGN = { namespace: "hidden-team", operation: "hidden-operation", key: "hidden-key" };
 
+/** Rejects every delivery, so that events stay in the inbox. */
+const target = createServer((_request, response) => response.writeHead(500).end());
+const settingsFor = (port: number) => `
+targets: { hidden-target: { url: "http://127.0.0.1:${port}/", sign: none } }
+topics: [{ name: hidden-topic, namespace: hidden-team, targets: [hidden-target] }]
+`;
+
+const folder = freshFolder();
 let sidecar: SecuredSidecar;
 let client: Client;
 let runningToken: string;
 beforeAll(async () => {
-  sidecar = await startSecured();
+  const config = join(folder.path, "onceward.yaml");
+  await once(target.listen(0, "127.0.0.1"), "listening");
+  writeFileSync(config, settingsFor((target.address() as AddressInfo).port));
+  sidecar = await startSecured({ env: { ONCEWARD_CONFIG: config } });
   client = tlsClient(sidecar);
   const begin = async (address: object) =>
     (await client.begin({ address, leaseMs: 600_000 }, ROOT)).attempt?.fencingToken ?? "";
@@ -33,6 +50,8 @@ beforeAll(async () => {
 afterAll(async () => {
   client.close();
   await sidecar.stop();
+  target.close();
+  folder.remove();
 });
 
 describe("another namespace", () => {
@@ -50,6 +69,28 @@ describe("another namespace", () => {
     expect(pageToken).not.toBe("");
     const page = await client[list]({ namespace: "payments", pageToken }, OPERATOR).catch(String);
     expect(JSON.stringify(page)).not.toContain("hidden");
+  });
+
+  it("is not reached by naming its topic in a granted namespace", async () => {
+    const call = (rpc: string, message: object, token = TOKENS.operator) =>
+      postJson(sidecar, `InboxService/${rpc}`, message, { token });
+    const [event, queue] = [
+      { topic: "hidden-topic", key: FOREIGN.key },
+      { source: "hidden-topic", target: "hidden-target" },
+    ];
+    const { body } = await call("Enqueue", { ...event, namespace: FOREIGN.namespace }, TOKENS.root);
+    const listed = () => call("ListDeliveries", { ...queue, namespace: FOREIGN.namespace }, TOKENS.root);
+    expect(JSON.stringify(await listed())).toContain(FOREIGN.key);
+    const namespace = "payments";
+    expect(await call("Enqueue", { ...event, namespace })).toMatchObject({ status: 400 });
+    expect(JSON.stringify(await call("ListQueues", { namespace }))).not.toContain("hidden");
+    const responses = [
+      await call("ListDeliveries", { ...queue, namespace }),
+      await call("GetEvent", { source: queue.source, eventId: body.eventId, namespace }),
+      await call("Discard", { ...queue, namespace, state: "WAITING", reason: "test" }),
+    ];
+    for (const response of responses) expect(response.body.message).toMatch(/^source: is no .* in namespace payments$/);
+    expect(JSON.stringify(await listed())).toContain(FOREIGN.key);
   });
 
   it("gives the same error for a record that exists and one that does not", async () => {
@@ -120,7 +161,7 @@ describe("the audit log", () => {
     await client.forceRelease({ resource: "a", ...claimed }, OPERATOR);
     await client.reset({ stream: "a", to: 1, ...claimed }, OPERATOR);
     await client.skip({ stream: "a", expectedLast: 1, to: 2, ...claimed }, OPERATOR);
-    const audited = () => sidecar.stdout().match(/^.*"audit":.*\n/gm) ?? [];
+    const audited = () => sidecar.stdout().match(/^.*"actor":"claimed".*\n/gm) ?? [];
     await vi.waitUntil(() => audited().length === 5, BOUND);
     for (const line of audited()) expect(JSON.parse(line)).toMatchObject({ actor: "claimed", credential: "operator" });
   });

@@ -1,5 +1,5 @@
 /** Resolves the options and variables that say how to reach a sidecar and how to authenticate. */
-import type { ChannelCredentials } from "@grpc/grpc-js";
+import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
 import type { Checks } from "./checks.ts";
 
 export interface CredentialOptions {
@@ -71,7 +71,7 @@ export function credentialSources(address: string, options: CredentialOptions, c
   const files = { ca: read("ca"), certificate: read("certificate"), privateKey: read("privateKey") };
   const isHttps = /^https:/i.test(address);
   if (own === undefined && !address.startsWith("unix")) checkTlsFiles(files, isHttps, checks);
-  const isProtected = own === undefined ? isHttps : own._isSecure();
+  const isProtected = own === undefined ? isHttps : isSecure(own);
   const secret = token ?? tokenFile;
   if (secret && !isProtected && !LOCAL.test(address) && !allowsPlaintext(options, checks)) {
     checks.refuse(secret.name, `would be sent unencrypted: use an https:// address, or set ${PLAINTEXT}=true`);
@@ -85,6 +85,16 @@ function checkTlsFiles({ ca, certificate, privateKey }: TlsFiles, isHttps: boole
   if (first && !isHttps) checks.refuse(first.name, "needs TLS: write the address as https://host:port");
   if (certificate && !privateKey) checks.refuse(certificate.name, `needs its key: set ${VARIABLES.privateKey}`);
   if (privateKey && !certificate) checks.refuse(privateKey.name, `needs its certificate: set ${VARIABLES.certificate}`);
+}
+
+/** grpc-js has no public query for this, but only combines call credentials with secure channel credentials. */
+function isSecure(given: ChannelCredentials): boolean {
+  try {
+    credentials.combineChannelCredentials(given, credentials.createEmpty());
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function allowsPlaintext({ plaintext }: CredentialOptions, checks: Checks): boolean {

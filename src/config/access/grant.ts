@@ -19,7 +19,7 @@ export interface Callers {
   readonly byCertificate: ReadonlyMap<string, Grant>;
 }
 
-export const CALLER_NAME = /^[^\p{C}\ufffd]{1,128}$/u;
+export const CALLER_NAME = /^[^\p{Cc}\ufffd]{1,128}$/u;
 
 /** Lets secret scanners recognize a token. */
 export const TOKEN_PREFIX = "ow_";
