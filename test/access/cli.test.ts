@@ -5,7 +5,7 @@ import { parseAccessFile } from "../../src/config/access/file.ts";
 import { tokenDigest } from "../../src/config/access/grant.ts";
 import { labels, onceward } from "../cli/process.ts";
 import { ENTRIES, type SecuredSidecar, startSecured, TOKENS } from "../support/secured.ts";
-import { BOUND, rejections } from "./wire.ts";
+import { BOUND, metric, rejections } from "./wire.ts";
 
 let sidecar: SecuredSidecar;
 beforeAll(async () => {
@@ -61,6 +61,17 @@ describe("onceward whoami", () => {
     expect(JSON.parse(stdout)).toEqual({ authenticated: false, name: "", role: "operator", namespaces: ["*"] });
     const { stderr } = await run(["whoami", "--address", `https://${open.address}`]);
     expect(stderr).toContain("it does not use TLS: remove https://");
+  });
+});
+
+describe("a listener beyond loopback without access control", () => {
+  it("stays open, and warns once in the log, in onceward info and by a metric", async () => {
+    const open = await startSecured({ server: "none", env: { ONCEWARD_ACCESS: "", ONCEWARD_LISTEN: "0.0.0.0:0" } });
+    onTestFinished(() => open.stop());
+    const { stdout } = await onceward(["info", "--address", open.address.replace("0.0.0.0", "127.0.0.1")]);
+    expect(stdout).toContain("OPEN_LISTENER: anyone who can connect to ONCEWARD_LISTEN");
+    expect(open.stdout().match(/OPEN_LISTENER/g)).toHaveLength(1);
+    expect(await metric(open, "onceward_access_open_listeners")).toBe(1);
   });
 });
 

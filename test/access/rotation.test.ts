@@ -17,7 +17,7 @@ import {
 } from "../support/secured.ts";
 import { openSession } from "../support/session.ts";
 import { freshFolder } from "../support/sidecar.ts";
-import { BOUND, bearer, metric, postJson, tlsClient } from "./wire.ts";
+import { BOUND, bearer, metric, postJson, rejections, tlsClient } from "./wire.ts";
 
 const WITHOUT_CALLER = ENTRIES.filter(({ name }) => name !== "caller");
 
@@ -172,6 +172,7 @@ describe("a changed file", () => {
     );
     expect((await waiting).begin).toMatchObject({ outcome: "REPLAY" });
     await late;
+    expect(await rejections(sidecar, "unknown_token"), "one for each stream").toBe(3);
     expect(await client.get({ address: { key: "late" } }, bearer(TOKENS.root))).toMatchObject({ found: false });
   });
 

@@ -33,6 +33,7 @@ export function serveSession(deps: GrpcDeps): grpc.handleBidiStreamingCall<Sessi
     const isFull = () => isBlocked || outstanding >= OUTSTANDING_MAX || room.full;
     const mustEnd = () => deps.stopping.aborted || caller.identity.rejection !== undefined;
     const goOn = () => {
+      if (call.writableEnded) return;
       if (outstanding === 0 && hasEnded) call.end();
       else if (outstanding === 0 && mustEnd()) breakOff(deps, call, caller);
       else if (!isFull() && !mustEnd()) call.resume();
