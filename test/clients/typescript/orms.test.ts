@@ -24,7 +24,7 @@ const RECEIPT = "it's $1 ? \\ 💶";
 const NAMES = ["pool", "TypeORM", "Knex", "Drizzle"];
 
 for (const [kind, tool, names] of [
-  ["postgres", "postgres", [...NAMES, "Drizzle with Postgres.js"]],
+  ["postgres", "postgres", [...NAMES, "Drizzle with Postgres.js", "pg 8.16"]],
   ["mariadb", "mariadbd", NAMES],
 ] as const) {
   describe.skipIf(!hasTool(tool))(kind, () => {

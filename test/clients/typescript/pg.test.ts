@@ -54,6 +54,16 @@ describe.skipIf(!hasTool("postgres"))("a single pg connection", () => {
     expect(await stateOf(lab.client, { operation: "charge", key })).toBe("unknown");
   });
 
+  it("notices a failed query when the COMMIT is already queued behind it", async () => {
+    const swallowed = once(async (attempt) => {
+      await client.query("BEGIN");
+      await attempt.firstTime(client);
+      await Promise.allSettled([client.query("SELECT 1 / 0"), client.query("COMMIT")]);
+    });
+    await expect(swallowed).rejects.toThrow("rolled back");
+    expect(await stateOf(lab.client, { operation: "charge", key })).toBe("unknown");
+  });
+
   it("allows another try after a failed COMMIT", async () => {
     await once((attempt) => attempt.inTx(client, () => pay().then(pay)).catch(() => attempt.inTx(client, pay)));
     expect(await rows()).toBe(1);

@@ -1,4 +1,5 @@
 /** Real drivers and ORMs on one database, each used as its own documentation shows. */
+import { createRequire } from "node:module";
 import { join } from "node:path";
 import { mysqlTable, varchar } from "drizzle-orm/mysql-core";
 import { drizzle as drizzleMysql } from "drizzle-orm/mysql2";
@@ -19,6 +20,9 @@ import {
   type Tx,
 } from "../../../clients/typescript/src/index.ts";
 import { DATABASE, startDatabase } from "../../support/database.ts";
+
+const require = createRequire(import.meta.url);
+const OlderPool: typeof Pool = require("pg-old").Pool;
 
 /** Inserts a payment. Knex and Drizzle return a lazy query builder. */
 type Pay = (ref: string) => PromiseLike<unknown>;
@@ -59,7 +63,13 @@ async function manually<Pooled extends Tx & { release(): void }>(tx: Pooled, wor
 
 function onPostgres(host: string) {
   const connection = { host, user: "test", database: DATABASE };
-  const pool = new Pool(connection);
+  const [pool, olderPool] = [new Pool(connection), new OlderPool(connection)];
+  const pooled = (source: Pool) =>
+    stack(
+      source,
+      async (work) => manually(await source.connect(), work),
+      (tx, ref) => tx.query("INSERT INTO payments VALUES ($1)", [ref]),
+    );
   const sql = postgres(connection);
   const payments = pgTable("payments", { ref: text() });
   const [db, other] = [drizzle(pool), drizzlePostgresJs(sql)];
@@ -67,11 +77,8 @@ function onPostgres(host: string) {
     typeorm: new DataSource({ type: "postgres", host, username: "test", database: DATABASE }),
     builder: knex({ client: "pg", connection }),
     stacks: {
-      pool: stack(
-        pool,
-        async (work) => manually(await pool.connect(), work),
-        (tx, ref) => tx.query("INSERT INTO payments VALUES ($1)", [ref]),
-      ),
+      pool: pooled(pool),
+      "pg 8.16": pooled(olderPool),
       Drizzle: stack(
         db,
         (work) => db.transaction(work),
@@ -83,7 +90,7 @@ function onPostgres(host: string) {
         (tx, ref) => tx.insert(payments).values({ ref }),
       ),
     },
-    close: () => Promise.all([pool.end(), sql.end()]),
+    close: () => Promise.all([pool.end(), olderPool.end(), sql.end()]),
   };
 }
 

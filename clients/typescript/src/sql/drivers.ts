@@ -3,7 +3,7 @@ import { hasMethod } from "../lazy.ts";
 import type { Maybe } from "../maybe.ts";
 import type { SyncTx, Tx } from "./databases.ts";
 import { mysqlSession } from "./mysql.ts";
-import { isPgOpen, type PgClient, transactionId, watchByQuery, watchPg } from "./postgres.ts";
+import { askPgOpen, isPg, type PgClient, transactionId, watchByQuery, watchPg } from "./postgres.ts";
 import {
   type Dialect,
   dialectNamed,
@@ -110,12 +110,12 @@ async function connectionSession(connection: Tx & PgClient): Promise<Session> {
   const run: Run = async (sql, text) =>
     replyOf(await connection.query(withPlaceholder(sql, dialect), text === undefined ? text : [text]), dialect);
   if (dialect === "mysql") return mysqlSession(run);
-  return { dialect, run, isOpen: () => isPgOpen(connection), watch: () => watchPg(connection) };
+  return { dialect, run, isOpen: () => askPgOpen(connection, run), watch: () => watchPg(connection) };
 }
 
 /** Tests an unknown driver with a read, so that an unsupported one is rejected before it writes anything. */
 async function dialectOf(connection: Tx): Promise<Dialect> {
-  if (hasMethod(connection, "getTransactionStatus") || hasMethod(connection, "escapeIdentifier")) return "postgres";
+  if (isPg(connection)) return "postgres";
   if (hasMethod(connection, "escapeId")) return "mysql";
   const response = Object(await connection.query("SELECT 1"));
   if ("rowCount" in response) return "postgres";
