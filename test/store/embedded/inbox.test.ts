@@ -129,6 +129,8 @@ describe("damage", () => {
     const survivors = await queue.drain();
     expect(survivors).not.toContain("e00003");
     for (const key of survivors) expect(await queue.body(key)).toHaveLength(10_000);
+    await queue.trim({ keepMs: 0 });
+    expect(await queue.status()).toMatchObject({ backlogBytes: 0, backlogEntries: 0, keptBytes: 0 });
   });
 });
 

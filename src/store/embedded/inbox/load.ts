@@ -27,6 +27,8 @@ export async function loadSources(database: Database): Promise<Map<string, Sourc
       else source.queue(target).addDead(entry);
     });
   }
+  // After lost writes, the count can include events that are not stored.
+  for (const { record } of sources.values()) if (record.backlogEntries === 0) record.backlogBytes = 0;
   return sources;
 }
 

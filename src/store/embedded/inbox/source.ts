@@ -158,7 +158,7 @@ export class Source {
   #unkeep(writes: Writes, kept: { acceptedAt: number; position: Entry }, head: EventHead | undefined): void {
     const { record } = this;
     writes.delete(keptKey(this.id, kept.acceptedAt, kept.position));
-    record.keptEvents -= 1;
+    record.keptEvents = Math.max(0, record.keptEvents - 1);
     record.keptBytes = record.keptEvents === 0 ? 0 : record.keptBytes - (head === undefined ? 0 : countedBytes(head));
   }
 

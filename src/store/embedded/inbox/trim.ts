@@ -29,6 +29,8 @@ export async function trimSource(
   source.newlyKeptFrom = Infinity;
   const oldest = await oldestKept(disk, source, TRIM_EVENTS_MAX);
   assertCurrent();
+  // After lost writes, the counts can include events that are not stored.
+  if (oldest.length === 0 && source.newlyKeptFrom === Infinity) [record.keptEvents, record.keptBytes] = [0, 0];
   const heads = oldest.map(({ position }) => source.headOf(disk, position));
   const writes = new Writes();
   const uploadIds: string[] = [];

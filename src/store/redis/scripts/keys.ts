@@ -1,6 +1,6 @@
 /**
- * All keys of the store, except those in `inbox/keys.ts`.
- * Keys of one record or one stream have the hash tag of its slot, `{ow0000}` to `{ow4095}`.
+ * All keys of the store, except those in `inbox/keys.ts`. Keys of one record or one stream have the hash tag of its
+ * slot, `{ow0000}` to `{ow4095}`.
  *
  * | key | holds |
  * |---|---|
