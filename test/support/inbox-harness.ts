@@ -26,7 +26,7 @@ export interface InboxHarness {
 }
 
 /** A test's control over the embedded inbox's disk. */
-export interface InboxDisk {
+interface InboxDisk {
   freeBytes: number;
   /** Runs before each write, and may throw as a disk would. */
   beforeWrite: (writes: readonly Write[]) => void | Promise<void>;

@@ -15,7 +15,7 @@ import type {
   StepRequest,
 } from "../../src/store/inbox-port.ts";
 
-export const ROOMY: SourceLimits = {
+const ROOMY: SourceLimits = {
   backlogBytes: 2 ** 30,
   backlogEntries: 1_000_000,
   bodyBytesMax: 2 ** 25,
