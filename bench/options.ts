@@ -5,8 +5,11 @@ import { LANGUAGES } from "./clients/languages.ts";
 import { BUILD_VARIANT_NAMES, buildVariants, QUICK_NAMES, VARIANT_NAMES } from "./side-by-side/variants.ts";
 import { AGAINST, AGAINST_QUICK, CLIENTS, FULL, LATENCY, QUICK, type RunSize } from "./size.ts";
 
-export const SUITES = ["side-by-side", "embedded", "scale", "process", "latency", "clients"] as const;
+export const SUITES = ["side-by-side", "embedded", "scale", "process", "latency", "inbox", "clients"] as const;
 export type SuiteName = (typeof SUITES)[number];
+
+/** The comparison, and the backlog on each store. */
+export const INBOX_PARTS = ["bullmq", "redis", "embedded"] as const;
 
 /** Two copies of one build differ by a tenth for as long as they run: fewer sets of processes tell of these alone. */
 const SETS_MIN = 5;
@@ -44,6 +47,8 @@ export const USAGE = `npm run bench -- [${SUITES.join(" | ")}] [options]
   scale           latency and record size with ${FULL.scaleRecords.join(", ")} records; expiry; one to three shards
   process         the sidecar's memory, idle and under load, and its startup time
   latency         latency and throughput of the client, gRPC and the guard
+  inbox           the inbox's CPU per event compared with BullMQ, and its CPU and memory with a large backlog;
+                  --only accepts parts: ${INBOX_PARTS.join(", ")}
   clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
                   --only accepts languages: ${LANGUAGES.join(", ")}
 
@@ -90,6 +95,7 @@ function wrapNames(names: readonly string[]): string {
 
 /** What `--only` chooses from. */
 function namesOf(suite: SuiteName): readonly string[] {
+  if (suite === "inbox") return INBOX_PARTS;
   return suite === "clients" ? LANGUAGES : VARIANT_NAMES;
 }
 

@@ -43,6 +43,8 @@ export interface RunSize {
   readonly starts: number;
   /** How long a sidecar is called while its memory is watched, s. */
   readonly loadSeconds: number;
+  /** The inbox's large backlog, in events. The small one is a tenth of it, and a round of the comparison 2%. */
+  readonly backlog: number;
 }
 
 export const QUICK: RunSize = {
@@ -62,6 +64,7 @@ export const QUICK: RunSize = {
   expiring: 20_000,
   starts: 2,
   loadSeconds: 3,
+  backlog: 10_000,
 };
 
 export const FULL: RunSize = {
@@ -80,6 +83,7 @@ export const FULL: RunSize = {
   expiring: 50_000,
   starts: 9,
   loadSeconds: 20,
+  backlog: 100_000,
 };
 
 /** For the clients of all languages beside what they are made of. */

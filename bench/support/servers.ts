@@ -191,7 +191,7 @@ function addressesOf(line: string) {
 }
 
 /** The address in the first line of any other server. */
-function listenOf(line: string): string | undefined {
+export function listenOf(line: string): string | undefined {
   const { listen }: { readonly listen?: string } = JSON.parse(line);
   return listen;
 }

@@ -1,0 +1,120 @@
+/** Both ends of the benchmark: senders of signed GitHub webhooks, and the target that has to receive each of them. */
+import { createHmac, randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { Agent, createServer, type IncomingMessage, request, type Server, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { setTimeout as pause } from "node:timers/promises";
+import { repeat } from "../load/loops.ts";
+
+export const SECRET = "a secret only for the benchmark";
+export const SENDERS = 32;
+/** Concurrent deliveries; the inbox's default. */
+export const CONCURRENCY = 16;
+/** The run fails if no event arrives for this long, ms. */
+const STALL_MS = 60_000;
+const LOOK_EVERY_MS = 20;
+
+export interface Sending {
+  /** Host and port. */
+  readonly address: string;
+  readonly path: string;
+  readonly events: number;
+  readonly bytes: number;
+  readonly senders?: number;
+}
+
+export class Traffic implements Disposable {
+  readonly #target: Server = createServer((incoming, response) => this.#receive(incoming, response));
+  /** The size of each event that was sent and not delivered yet, by id. */
+  readonly #pending = new Map<string, number>();
+  /** Responses that are held back, so that a backlog builds up; undefined while the target responds. */
+  #held: ServerResponse[] | undefined;
+  readonly #signal: AbortSignal;
+
+  private constructor(signal: AbortSignal) {
+    this.#signal = signal;
+  }
+
+  static async start(signal: AbortSignal): Promise<Traffic> {
+    const traffic = new Traffic(signal);
+    traffic.#target.keepAliveTimeout = 0;
+    await once(traffic.#target.listen(0, "127.0.0.1"), "listening");
+    return traffic;
+  }
+
+  get targetPort(): number {
+    return (this.#target.address() as AddressInfo).port; // it listens on a port
+  }
+
+  get pending(): number {
+    return this.#pending.size;
+  }
+
+  /** Resolves when every event is acknowledged. Rejects on any other response. */
+  async send({ address, path, events, bytes, senders = SENDERS }: Sending): Promise<void> {
+    const agent = new Agent({ keepAlive: true });
+    const body = jsonOf(bytes);
+    await repeat(events, senders, async () => {
+      this.#signal.throwIfAborted();
+      const id = randomUUID();
+      const start = `{"id":"${id}",`;
+      const signature = createHmac("sha256", SECRET).update(start).update(body).digest("hex");
+      const headers = {
+        "content-type": "application/json",
+        "content-length": start.length + body.length,
+        "x-github-event": "push",
+        "x-github-delivery": id,
+        "x-hub-signature-256": `sha256=${signature}`,
+      };
+      this.#pending.set(id, headers["content-length"]);
+      const outgoing = request(`http://${address}${path}`, { method: "POST", headers, agent });
+      outgoing.write(start);
+      const [response] = (await once(outgoing.end(body), "response")) as [IncomingMessage]; // the event's argument
+      const text = Buffer.concat(await response.toArray());
+      if (response.statusCode !== 200) throw new Error(`an event got status ${response.statusCode}: ${text}`);
+    }).finally(() => agent.destroy());
+  }
+
+  /** From now on, requests to /hooks get no response. */
+  hold(): void {
+    this.#held = [];
+  }
+
+  release(): void {
+    for (const response of this.#held ?? []) response.end();
+    this.#held = undefined;
+  }
+
+  /** Resolves when at most `left` events have not arrived whole. */
+  async delivered(left = 0): Promise<void> {
+    let [pending, changedAt] = [this.pending, performance.now()];
+    while (this.pending > left) {
+      if (this.pending !== pending) [pending, changedAt] = [this.pending, performance.now()];
+      if (performance.now() - changedAt > STALL_MS) throw new Error(`${pending - left} events were not delivered`);
+      await pause(LOOK_EVERY_MS, undefined, { signal: this.#signal });
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#target.close().closeAllConnections();
+  }
+
+  #receive(incoming: IncomingMessage, response: ServerResponse): void {
+    const id = String(incoming.headers["x-github-delivery"]);
+    let bytes = 0;
+    incoming.on("data", (part: Buffer) => {
+      bytes += part.length;
+    });
+    incoming.on("end", () => {
+      if (this.#pending.get(id) === bytes) this.#pending.delete(id);
+      if (this.#held !== undefined && incoming.url === "/hooks") this.#held.push(response);
+      else response.end();
+    });
+  }
+}
+
+/** The rest of a JSON object of about this size, with short fields like a real payload. */
+function jsonOf(bytes: number): Buffer {
+  const item = '{"name":"example","url":"https://git.example/repos/example/commits","size":1234},';
+  return Buffer.from(`"items":[${item.repeat(Math.round((bytes - 60) / item.length))}null]}`);
+}
