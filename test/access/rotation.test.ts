@@ -1,4 +1,6 @@
+import { once } from "node:events";
 import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { request } from "node:https";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { type OpenOptions, openOnceward } from "../../clients/typescript/src/index.ts";
@@ -174,6 +176,18 @@ describe("a changed file", () => {
     await late;
     expect(await rejections(sidecar, "unknown_token"), "one for each stream").toBe(3);
     expect(await client.get({ address: { key: "late" } }, bearer(TOKENS.root))).toMatchObject({ found: false });
+  });
+
+  it("rejects a JSON request whose body arrives after its caller was removed", async () => {
+    const headers = { "content-type": "application/json", expect: "100-continue", ...bearer(TOKENS.caller).metadata };
+    const url = `https://${sidecar.ready.web}/onceward.v1.IdempotencyService/Begin`;
+    const sent = request(url, { method: "POST", headers, ca: readFileSync(sidecar.files.ca) });
+    await once(sent, "continue");
+    await sidecar.setCallers(WITHOUT_CALLER);
+    const address = { key: "late-body" };
+    const [response] = await once(sent.end(JSON.stringify({ address })), "response");
+    expect(response.resume().statusCode).toBe(401);
+    expect(await client.get({ address }, bearer(TOKENS.root))).toMatchObject({ found: false });
   });
 
   it("disconnects a certificate whose CA was removed", async () => {

@@ -50,7 +50,7 @@ export async function startRpcServer(deps: ServiceDeps, listen: string): Promise
   const serve = (request: IncomingMessage, response: ServerResponse) => {
     const head = refuseStranger(request, known) ?? readHead(request);
     if ("status" in head) send(deps, { request, response }, head);
-    else void serveCall(deps, { request, response }, head, identityOf(request));
+    else void serveCall(deps, { request, response }, head, () => identityOf(request));
   };
   const server = createServer({ keepAliveTimeout: IDLE_MS_MAX }, serve);
   // Who asks first whether to send its body is told by readBody.
@@ -86,8 +86,14 @@ interface Exchange {
   readonly response: ServerResponse;
 }
 
-async function serveCall(deps: ServiceDeps, exchange: Exchange, head: RequestHead, identity: Identity): Promise<void> {
+async function serveCall(
+  deps: ServiceDeps,
+  exchange: Exchange,
+  head: RequestHead,
+  identify: () => Identity,
+): Promise<void> {
   const { request, response } = exchange;
+  const identity = identify();
   // The body of an unauthenticated request is not read.
   const rejection = deps.access.rejectionOf(identity);
   if (rejection !== undefined) return send(deps, exchange, errorAnswer(toErrorStatus(deps, rejection)));
@@ -100,7 +106,8 @@ async function serveCall(deps: ServiceDeps, exchange: Exchange, head: RequestHea
     const message = head.format.read(await readBody(request, response));
     // An attempt that began for nobody would hold its lease for nothing.
     if (response.closed || caller.timeLeft() <= 0) return;
-    send(deps, exchange, await run(deps, head, { message, caller, response }));
+    // The access file may have changed while the body arrived.
+    send(deps, exchange, await run(deps, head, { message, caller: { ...caller, identity: identify() }, response }));
   } catch (thrown) {
     // Where the caller broke its request off, that is what was thrown.
     if (request.errored === null) send(deps, exchange, errorAnswer(toErrorStatus(deps, thrown)));
