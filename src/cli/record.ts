@@ -36,8 +36,11 @@ export function addressFields(address: Messages["RecordAddress"] | undefined): O
   ];
 }
 
-/** Describes a record. Instants are shown in full and relative to `now`, ms, by the local clock. */
-export function recordFields(record: Messages["Record"], now: number): OutputField[] {
+/**
+ * Describes a record. Instants are shown in full and relative to `now`, ms, by the local clock.
+ * @param isRedacted true if the sidecar left out the result and checkpoint data because of the caller's role
+ */
+export function recordFields(record: Messages["Record"], now: number, isRedacted = false): OutputField[] {
   const at = (label: string, instant: string | undefined): OutputField =>
     instant === undefined
       ? undefined
@@ -57,7 +60,8 @@ export function recordFields(record: Messages["Record"], now: number): OutputFie
     textField("trace", record.traceparent),
     textField("last error", record.lastError),
     ...checkpointFields(record.checkpoint, now),
-    ...(record.result === undefined ? [] : resultFields(record.result, record.resultOmitted)),
+    ...(record.result === undefined ? [] : resultFields(record.result, record.resultOmitted, isRedacted)),
+    isRedacted ? ["hidden", "results and checkpoint data need the role caller"] : undefined,
   ];
 }
 
@@ -69,15 +73,17 @@ export function checkpointFields(checkpoint: Messages["Checkpoint"] | undefined,
   return [["checkpoint", printable(name) + numbered + saved], bodyField("data", data)];
 }
 
-function resultFields(result: Messages["Result"], omitted: boolean): OutputField[] {
+function resultFields(result: Messages["Result"], omitted: boolean, isRedacted: boolean): OutputField[] {
   const { body, contentType, metadata, reference, bodySize, bodySha256 } = result;
   const type = contentType === "" ? "" : `${printable(contentType)}, `;
   const digest = bodySha256 === "" ? "" : `, sha256 ${bodySha256}`;
+  const summary: OutputField = ["result", `${type}${bodySize} bytes${digest}`];
+  if (isRedacted) return [summary];
   const missing = result.omitted.filter((field) => field !== "body");
   const pairs = Object.entries(metadata).map(([name, value]) => `${printable(name)}=${printable(value)}`);
   return [
     // The caller knows its own result, so only the missing parts are listed.
-    missing.length > 0 && bodySize === "0" ? undefined : ["result", `${type}${bodySize} bytes${digest}`],
+    missing.length > 0 && bodySize === "0" ? undefined : summary,
     textField("kept at", reference),
     pairs.length === 0 ? undefined : ["metadata", pairs.join("\n")],
     missing.length === 0 ? undefined : ["left out", `${missing.join(", ")}: too large to store`],

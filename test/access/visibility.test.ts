@@ -3,9 +3,10 @@ import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { labels, onceward } from "../cli/process.ts";
 import { type Client, refusalOf } from "../support/grpc.ts";
-import { type SecuredSidecar, startSecured, TOKENS } from "../support/secured.ts";
+import { ENTRIES, type SecuredSidecar, startSecured, TOKENS } from "../support/secured.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { BOUND, bearer, postJson, tlsClient } from "./wire.ts";
 
@@ -93,6 +94,18 @@ describe("another namespace", () => {
     expect(JSON.stringify(await listed())).toContain(FOREIGN.key);
   });
 
+  it("is not named by the warning about an invalid access file", async () => {
+    const entry = { name: "hidden-caller", role: "caller", tokens: [TOKENS.unknown] } as const;
+    await sidecar.setCallers([...ENTRIES, entry, entry]);
+    onTestFinished(() => sidecar.setCallers(ENTRIES));
+    const warnings = async (sender: typeof ROOT) => JSON.stringify((await client.getServerInfo({}, sender)).warnings);
+    expect(await warnings(ROOT)).toContain("is already used by hidden-caller");
+    for (const sender of [OBSERVER, CALLER, OPERATOR]) {
+      expect(await warnings(sender)).toContain("RELOAD_FAILED");
+      expect(await warnings(sender)).not.toContain("hidden");
+    }
+  });
+
   it("gives the same error for a record that exists and one that does not", async () => {
     const get = (key: string) => refusalOf(client.get({ address: { ...FOREIGN, key } }, OPERATOR));
     expect(await get(`${FOREIGN.key}-0`)).toEqual(await get("absent"));
@@ -140,6 +153,25 @@ describe("an observer", () => {
     });
     const full = (await client.get({ address: FINISHED }, CALLER)).record;
     expect(full).toMatchObject({ resultOmitted: false, result: { body: Buffer.from("receipt"), reference: "s3://r" } });
+  });
+
+  it("is told by the CLI that its role hides the content, and is shown no token", async () => {
+    const env = {
+      ONCEWARD_ADDRESS: sidecar.address,
+      ONCEWARD_CALLER_CA: sidecar.files.ca,
+      ONCEWARD_TOKEN: TOKENS.observer,
+    };
+    const run = async (...args: string[]) => (await onceward([...args, "-n", "payments"], { env })).stdout;
+    const [finished, running, list] = await Promise.all([
+      run("get", FINISHED.key),
+      run("get", RUNNING.key),
+      run("list"),
+    ]);
+    const hidden = "results and checkpoint data need the role caller";
+    expect([labels(finished), labels(running)]).toMatchObject([{ result: "text/plain, 7 bytes", hidden }, { hidden }]);
+    expect(finished).not.toContain("too large");
+    expect(list).toContain(RUNNING.key);
+    expect(list).not.toMatch(/ 0\b/);
   });
 
   it("sees a checkpoint's name, but not its data", async () => {

@@ -18,7 +18,7 @@ import {
 import { failure, headline } from "../outcome-text.ts";
 import { formatFields, printAnswer } from "../output.ts";
 import { addressFields, recordFields } from "../record.ts";
-import { withClient } from "../sidecar.ts";
+import { type CallSidecar, withClient } from "../sidecar.ts";
 
 interface GetOptions extends ConnectionOptions, AddressOptions {
   readonly wait?: DurationMs;
@@ -38,15 +38,27 @@ export function getCommand(): Command {
 
 async function get(key: string, options: GetOptions) {
   const request = { address: addressOf(key, options), waitMs: options.wait ?? 0 };
-  const response = await withClient(options, (call) => call("IdempotencyService/Get", request), {
-    waitMs: options.wait,
-  });
+  const read = async (call: CallSidecar) => {
+    const response = await call("IdempotencyService/Get", request);
+    return { response, isRedacted: !options.json && lacksContent(response) && (await isObserver(call)) };
+  };
+  const { response, isRedacted } = await withClient(options, read, { waitMs: options.wait });
   const { record } = response;
   printAnswer(response, options, () => {
-    if (record !== undefined) return formatFields(recordFields(record, systemClock.now()));
+    if (record !== undefined) return formatFields(recordFields(record, systemClock.now(), isRedacted));
     return `${headline("NOT_FOUND", ABSENT)}\n${formatFields(addressFields(request.address))}`;
   });
   return isWanted(response, options) ? EXIT_CODE.done : EXIT_CODE.no;
+}
+
+function lacksContent({ record }: Messages["GetResponse"]): boolean {
+  return (record?.result?.omitted.length ?? 0) > 0 || record?.checkpoint?.data === "";
+}
+
+/** The response does not say whether content is missing because of its size or the role. The record is shown anyway. */
+async function isObserver(call: CallSidecar): Promise<boolean> {
+  const info = await call("AdminService/GetServerInfo", {}).catch(() => undefined);
+  return info?.caller?.role === "observer";
 }
 
 function isWanted({ record }: Messages["GetResponse"], { wait }: GetOptions): boolean {

@@ -126,7 +126,8 @@ function cellsOf(record: Messages["Record"], now: number): string[] {
     String(attempts),
     when(updatedAt),
     when(leaseUntil),
-    fencingToken,
+    // Only an operator gets the token.
+    fencingToken === "0" ? "" : fencingToken,
     printable(cutToWidth(owner, CELL_MAX)),
     printable(cutToWidth(lastError, CELL_MAX)),
   ];

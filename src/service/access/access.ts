@@ -20,6 +20,8 @@ interface Deps {
   readonly clock: Clock;
 }
 
+const INVALID_ACCESS_FILE = "ONCEWARD_ACCESS is invalid: see the sidecar's log; the last valid version stays in use";
+
 /** Decides who may call what, for every protocol, and counts and logs the rejections. */
 export class Access {
   /** False if every caller has all rights. */
@@ -86,8 +88,13 @@ export class Access {
     return this.#rejections.get(reason) ?? 0;
   }
 
-  warnings(): readonly Warning[] {
-    const failures = [...(this.files?.failures.values() ?? [])].filter((warning) => warning !== undefined);
+  /** An error in the access file can name other callers and namespaces, so only an operator of all of them sees it. */
+  warnings(reader: Identity = ANYONE): readonly Warning[] {
+    const seesAll = hasRole(reader, "operator") && reader.namespaces === "*";
+    const failures = [...(this.files?.failures ?? [])].flatMap(([file, warning]) => {
+      if (warning === undefined) return [];
+      return file === "access" && !seesAll ? { ...warning, message: INVALID_ACCESS_FILE } : warning;
+    });
     const expired = [...(this.files?.expiries() ?? [])]
       .filter(([, at]) => at <= this.#clock.now())
       .map(([file, since]) => {

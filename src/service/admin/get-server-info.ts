@@ -28,7 +28,7 @@ export async function getServerInfo(
     limits: limitsMessage(deps),
     defaults: defaultsMessage(deps),
     durability: status.durability,
-    warnings: [...status.warnings, ...leases.warnings, ...deps.access.warnings()].map((warning) => ({
+    warnings: [...status.warnings, ...leases.warnings, ...deps.access.warnings(identity)].map((warning) => ({
       ...warning,
       since: timestamp(warning.since),
     })),
