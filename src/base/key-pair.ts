@@ -22,7 +22,9 @@ export function checkKeyPair({ certificate, key }: KeyPair, names: KeyPair): Che
   const own = readPem("key", names, () => createPrivateKey(key));
   if (!leaf.checkPrivateKey(own)) {
     const both = `${names.key} and ${names.certificate}`;
-    throw new Error(`the private key does not match the certificate: ${both} must point to a matching pair`);
+    const order =
+      leaf.ca && certificate.split("BEGIN CERTIFICATE").length > 2 ? ", with the CAs after the certificate" : "";
+    throw new Error(`the private key does not match the certificate: ${both} must point to a matching pair${order}`);
   }
   return { certificate, key, notAfter: epochMs(leaf.validToDate.getTime()) };
 }

@@ -109,11 +109,13 @@ const TLS_FAILURES: readonly (readonly [message: RegExp, text: string])[] = [
   [/certificate has expired/, "its certificate has expired: renew ONCEWARD_TLS_CERTIFICATE on the sidecar"],
   [/certificate is not yet valid/, "its certificate is not valid yet: check the clocks"],
   [/does not match certificate's altnames/, "its certificate is for another host name: use a name that it lists"],
+  [/unable to get issuer certificate/, "ONCEWARD_CALLER_CA has only an intermediate CA: append its root CA"],
   [
-    /self.signed certificate|unable to (verify the first|get (local )?issuer) certificate|certificate signature/,
+    /self.signed certificate|unable to (verify the first|get local issuer) certificate|certificate signature/,
     "its certificate is not signed by a trusted CA: set ONCEWARD_CALLER_CA to the CA's PEM file",
   ],
   [/wrong version number|packet length too long/, "it does not use TLS: remove https:// from the address"],
+  [/no application protocol/, "it does not serve gRPC: use the port of ONCEWARD_LISTEN"],
 ];
 
 /** Explains a failed TLS handshake; undefined for any other error. */

@@ -103,9 +103,10 @@ describe("with TLS", () => {
 
 describe("a failure names its cause, and no command runs", () => {
   it.each<[string, () => Record<string, string>, number]>([
-    ["the call has no token", () => ({}), 2],
+    ['or send the header "authorization: Bearer TOKEN"', () => ({}), 2],
     ["observer has the role observer", () => ({ ONCEWARD_TOKEN: TOKENS.observer }), 2],
     ["not signed by a trusted CA: set ONCEWARD_CALLER_CA", () => ({ ONCEWARD_CALLER_CA: sidecar.files.foreignCa }), 69],
+    ["use the port of ONCEWARD_LISTEN", () => ({ ONCEWARD_ADDRESS: `https://${sidecar.ready.web}` }), 69],
     ["accepts only TLS", () => ({ ONCEWARD_ADDRESS: sidecar.ready.listen, ONCEWARD_CALLER_CA: "" }), 2],
     ["ONCEWARD_TOKEN_FILE names a file that does not exist", () => ({ ONCEWARD_TOKEN_FILE: scratch("absent") }), 78],
   ])("%s", async (cause, env, code) => {

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { alternativeNames } from "../../src/server/tls/peer-certificate.ts";
+import { authority } from "../support/certificates.ts";
 import { openClient, refusalOf } from "../support/grpc.ts";
 import { GRANTED, type SecuredSidecar, startSecured, TOKENS, WORKLOAD } from "../support/secured.ts";
 import { freshFolder } from "../support/sidecar.ts";
@@ -129,6 +130,15 @@ describe("a client certificate", () => {
     });
     expect(await clientWith(sidecar, pair).getServerInfo({})).toMatchObject({ caller: { name: "workload" } });
     expect(await postJson(sidecar, INFO, {}, { pair })).toMatchObject({ body: { caller: { name: "workload" } } });
+  });
+
+  it("is rejected with the fix if the sidecar has its intermediate CA without the root", async () => {
+    const own = await startSecured();
+    onTestFinished(() => own.stop());
+    const intermediate = authority("Other root").intermediate("Intermediate");
+    await own.reloadAfter(() => own.files.write("ca.crt", own.files.issuer.certificate + intermediate.certificate));
+    const { body } = await postJson(own, INFO, {}, { pair: own.files.writePair("leaf", intermediate.issue(WORKLOAD)) });
+    expect(body.message).toContain("append its root CA");
   });
 
   it.each([`${WORKLOAD}/more`, `spiffe://evil/a, URI:${WORKLOAD}`])("is matched whole, unlike %s", async (name) => {

@@ -22,6 +22,7 @@ const FILE = `callers:
     namespaces: "*"
     role: operator
 `;
+const APPENDED = `  - name: "new"\n    token_sha256: "${"1".repeat(64)}"\n    namespaces: "*"\n    role: "caller"\n`;
 const CALLERS = {
   byDigest: new Map([[DIGEST, { name: "payments-api", role: "caller", namespaces: new Set(["payments", "refunds"]) }]]),
   byCertificate: new Map([["DNS:console.example", { name: "on-call", role: "operator", namespaces: "*" }]]),
@@ -35,6 +36,8 @@ const TLS = {
   ONCEWARD_TLS_PRIVATE_KEY: files.server.good.privateKey,
   ONCEWARD_TLS_CLIENT_CA: files.ca,
 };
+const intermediate = files.write("intermediate.crt", files.issuer.intermediate("Intermediate").certificate);
+const reversed = files.write("reversed.crt", files.issuer.certificate + readFileSync(TLS.ONCEWARD_TLS_CERTIFICATE));
 
 async function open(environment: Environment): Promise<Access> {
   const deps = { settings: loadSettings(environment).settings, logger: silentLogger, clock: systemClock };
@@ -99,6 +102,9 @@ describe("an access file", () => {
     [FILE.replace("Console.Example", "CN=console"), "callers[1].certificate: must be a URI or DNS"],
     [FILE.replace("certificate: Console.Example", `token_sha256: ${DIGEST}`), "is already used by payments-api"],
     [FILE.replace(`token_sha256: ${DIGEST}`, "certificate: console.example"), "is already used by payments-api"],
+    [FILE.trimEnd() + APPENDED, 'line 9 needs a line break before "- name:"'],
+    [FILE.replace(/^ {2}/gm, "") + APPENDED, "line 10 starts an entry: indent it like the entry on line 2"],
+    [`callers: []\n${APPENDED}`, "line 1 has an empty list, but entries follow: remove the []"],
   ])("is rejected with the cause, and without quoting a token (%#)", (text, problem) => {
     expect(() => parse(text)).toThrow(problem);
     expect(() => parse(text)).toThrow(expect.objectContaining({ message: expect.not.stringContaining(TOKENS.caller) }));
@@ -112,6 +118,8 @@ describe("the settings", () => {
     [{ ONCEWARD_TLS_PRIVATE_KEY: files.server.foreign.privateKey }, "the private key does not match the certificate"],
     [{ ONCEWARD_TLS_CERTIFICATE: files.access }, "ONCEWARD_TLS_CERTIFICATE must point to a PEM file"],
     [{ ONCEWARD_TLS_CLIENT_CA: files.access }, "ONCEWARD_TLS_CLIENT_CA must point to a PEM file"],
+    [{ ONCEWARD_TLS_CLIENT_CA: intermediate }, "ONCEWARD_TLS_CLIENT_CA has no root certificate"],
+    [{ ONCEWARD_TLS_CERTIFICATE: reversed }, "with the CAs after the certificate"],
     [{ ONCEWARD_ACCESS: `${files.access}.missing` }, "there is no such file"],
     [{ ONCEWARD_ACCESS: files.access, ONCEWARD_TLS_CLIENT_CA: "" }, "certificate: needs ONCEWARD_TLS_CLIENT_CA"],
     [{ ONCEWARD_LISTEN: "unix:/run/onceward.sock" }, "a Unix socket has no TLS"],

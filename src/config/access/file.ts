@@ -49,7 +49,7 @@ function entriesOf(text: string, problems: string[]): readonly unknown[] {
   try {
     content = parseYaml(text);
   } catch (error) {
-    problems.push(error instanceof Error ? error.message : "is not valid YAML");
+    problems.push(appendMistake(text) ?? (error instanceof Error ? error.message : "is not valid YAML"));
     return [];
   }
   // The output of `onceward token` can start a file as well as extend one.
@@ -59,6 +59,23 @@ function entriesOf(text: string, problems: string[]): readonly unknown[] {
     problems.push('must contain only the list "callers:", with entries as `onceward token NAME` prints them');
   }
   return readList(file.callers, "callers", problems);
+}
+
+/** Explains why an entry appended with `>>` made the file invalid. YAML's own error points at a correct line. */
+function appendMistake(text: string): string | undefined {
+  const lines = text.split("\n");
+  const entries = lines.flatMap((line, index) => {
+    const before = /^([^#]*?)- name:/.exec(line)?.[1];
+    return before === undefined ? [] : [{ before, number: index + 1 }];
+  });
+  const joined = entries.find(({ before }) => before.trim() !== "");
+  if (joined !== undefined) return `line ${joined.number} needs a line break before "- name:"`;
+  const [first] = entries;
+  if (first === undefined) return undefined;
+  const empty = lines.findIndex((line) => /^callers: *\[ *\]/.test(line));
+  if (empty !== -1) return `line ${empty + 1} has an empty list, but entries follow: remove the []`;
+  const shifted = entries.find(({ before }) => before.length !== first.before.length);
+  return shifted && `line ${shifted.number} starts an entry: indent it like the entry on line ${first.number}`;
 }
 
 function parseName(text: string): string {

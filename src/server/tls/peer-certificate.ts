@@ -14,6 +14,7 @@ const PROBLEMS: Readonly<Record<string, string>> = {
   INVALID_PURPOSE: "is not for clients: issue it with the extended key usage clientAuth",
   DEPTH_ZERO_SELF_SIGNED_CERT: FOREIGN,
   SELF_SIGNED_CERT_IN_CHAIN: FOREIGN,
+  UNABLE_TO_GET_ISSUER_CERT: "has an intermediate CA in the sidecar's ONCEWARD_TLS_CLIENT_CA: append its root CA there",
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: FOREIGN,
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: FOREIGN,
   CERT_SIGNATURE_FAILURE: FOREIGN,

@@ -13,15 +13,19 @@ export interface Credential {
 
 const BEARER = /^Bearer +(\S+)$/i;
 
-const NO_TOKEN = unauthenticated("no_credential", "the call has no token: set ONCEWARD_TOKEN or ONCEWARD_TOKEN_FILE");
+const SEND_TOKEN = 'set ONCEWARD_TOKEN or ONCEWARD_TOKEN_FILE, or send the header "authorization: Bearer TOKEN"';
+/** Go's TLS, and so grpcurl, sends no certificate unless its issuer is among the CAs named in the handshake. */
+const WITHHELD = "Some clients do not send a certificate that is from another CA or lacks its intermediates";
+
+const NO_TOKEN = unauthenticated("no_credential", `the call has no token: ${SEND_TOKEN}`);
 const NO_CERTIFICATE = unauthenticated(
   "no_credential",
-  "the connection has no client certificate: set ONCEWARD_CALLER_CERTIFICATE and ONCEWARD_CALLER_PRIVATE_KEY",
+  "the connection has no client certificate: set ONCEWARD_CALLER_CERTIFICATE and ONCEWARD_CALLER_PRIVATE_KEY. " +
+    WITHHELD,
 );
 const NO_CREDENTIAL = unauthenticated(
   "no_credential",
-  "the call has no token and no client certificate: set ONCEWARD_TOKEN, ONCEWARD_TOKEN_FILE or " +
-    "ONCEWARD_CALLER_CERTIFICATE",
+  `the call has no token and no client certificate: ${SEND_TOKEN}, or set ONCEWARD_CALLER_CERTIFICATE. ${WITHHELD}`,
 );
 const NOT_BEARER = unauthenticated("unknown_token", 'the authorization header must be "Bearer" followed by a token');
 const UNKNOWN_TOKEN = unauthenticated(

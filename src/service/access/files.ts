@@ -125,6 +125,13 @@ function parseKeyPair([certificate = "", key = ""]: readonly string[]): CheckedK
 }
 
 function parseCas(text: string): readonly X509Certificate[] {
+  const cas = readCertificates(text);
+  if (cas.some(({ subject, issuer }) => subject === issuer)) return cas;
+  // TLS accepts only a chain that ends at a root, so this file would reject every certificate.
+  throw new Error(`${variableName("tls_client_ca")} has no root certificate: append the root CA that signed it`);
+}
+
+function readCertificates(text: string): readonly X509Certificate[] {
   try {
     // Without a block the whole text is parsed, which fails. TLS itself would silently trust nobody.
     return (text.match(PEM_CERTIFICATE) ?? [text]).map((pem) => new X509Certificate(pem));
