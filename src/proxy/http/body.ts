@@ -44,7 +44,7 @@ interface BodyLimits {
   /** Longest body, bytes. */
   readonly max: number;
   readonly memory: BodyMemory;
-  /** Called with each piece as it comes. */
+  /** Called with each piece as it comes. It must not keep the piece. */
   readonly onPiece: (piece: Buffer) => void;
 }
 
@@ -82,6 +82,7 @@ export async function readGuardedBody(
       if (whole === undefined) pieces.push(piece);
       else piece.copy(whole, length - piece.length);
       onPiece(piece);
+      if (whole !== undefined) freeIfUnshared(piece);
     });
     request.once("end", () => resolve(undefined));
     request.once("close", () => resolve("gone"));
@@ -103,8 +104,12 @@ export async function readGuardedBody(
  * Frees a large body at once, which makes it empty. Otherwise it survives until a full garbage collection, and several
  * such bodies add up.
  */
-export function releaseBody({ buffer, length }: Buffer): void {
-  if (length > JOINED_BYTES_MAX && buffer instanceof ArrayBuffer && buffer.byteLength === length) buffer.transfer(0);
+export function releaseBody(body: Buffer): void {
+  if (body.length > JOINED_BYTES_MAX) freeIfUnshared(body);
+}
+
+function freeIfUnshared({ buffer, length }: Buffer): void {
+  if (buffer instanceof ArrayBuffer && buffer.byteLength === length) buffer.transfer(0);
 }
 
 function tooLong(max: number, setting: string): Problem {

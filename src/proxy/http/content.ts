@@ -48,6 +48,31 @@ export function formValues(text: string, name: string): readonly string[] {
   return new URLSearchParams(text).getAll(name);
 }
 
+/** The bytes of a form's only field, decoded without making a string. Undefined if the form has any other field. */
+export function onlyFormValue(form: Buffer, name: string): Buffer | undefined {
+  const start = name.length + 1;
+  if (form.toString("latin1", 0, start) !== `${name}=` || form.includes("&")) return undefined;
+  const escapeAt = (at: number) => (form[at] === PERCENT ? 16 * hexDigit(form[at + 1]) + hexDigit(form[at + 2]) : -1);
+  // A buffer of the exact size can be freed with `releaseBody`.
+  let length = 0;
+  for (let at = start; at < form.length; at += escapeAt(at) >= 0 ? 3 : 1) length++;
+  const value = Buffer.allocUnsafe(length);
+  for (let [at, n] = [start, 0]; n < length; n++) {
+    const escaped = escapeAt(at);
+    value[n] = escaped >= 0 ? escaped : form[at] === PLUS ? SPACE : (form[at] ?? 0);
+    at += escaped >= 0 ? 3 : 1;
+  }
+  return value;
+}
+
+const [SPACE, PERCENT, PLUS] = [0x20, 0x25, 0x2b];
+const HEX_DIGITS = Array.from({ length: 256 }, (_, byte) => Number.parseInt(String.fromCharCode(byte), 16));
+
+/** NaN if the byte is no hexadecimal digit. */
+function hexDigit(byte = 0): number {
+  return HEX_DIGITS[byte] ?? Number.NaN;
+}
+
 /** Parses JSON of any depth. Returns undefined if the text is not JSON. */
 export function parseJsonBody(text: string): unknown {
   try {

@@ -23,7 +23,7 @@ type ReadEvent =
   | { readonly kind: "id_missing"; readonly header: string }
   | { readonly kind: "unordered" };
 
-/** Whether {@link readEvent} needs the parsed body, which takes several times the body's memory. */
+/** Whether {@link readEvent} needs the parsed body, which can take several times the body's memory. */
 export function needsPayload(webhook: WebhookSettings, delivery: Delivery, httpBodyMax: number): boolean {
   if (idSourceOf(webhook).kind === "json") return true;
   if (webhook.stream === undefined) return false;

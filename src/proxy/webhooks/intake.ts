@@ -99,6 +99,7 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   }
   const id = source !== undefined && webhook.hmac?.id.kind === "none" ? uniqueId() : verified.id;
   const event = readEvent(webhook, delivery, parsed, id);
+  if (parsed.decoded !== undefined) releaseBody(parsed.decoded);
   if (event.kind === "no_event") {
     const { status } = await forward(request, response, upstream, {
       path: servicePath(webhook, request.url ?? ""),

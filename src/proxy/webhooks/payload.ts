@@ -2,11 +2,12 @@
 import { type JsonPointer, valueAtPointer } from "../../base/json-pointer.ts";
 import type { WebhookScheme } from "../../config/webhook-secret.ts";
 import { UINT64_MAX } from "../../domain/stream.ts";
-import { bodyText, formValues, isUrlencoded, parseJsonKeepingDigits } from "../http/content.ts";
+import { bodyText, formValues, isUrlencoded, onlyFormValue, parseJsonKeepingDigits } from "../http/content.ts";
 import type { Problem } from "../http/problem.ts";
+import { RawJsonObject } from "./raw-json.ts";
 import type { Delivery } from "./schemes.ts";
 
-/** A payload in JSON. Its numbers are texts with all their digits. */
+/** A JSON payload, to be read with {@link textAt}. Its numbers are strings with all their digits. */
 export type Payload = object;
 
 export interface ParsedBody {
@@ -14,6 +15,8 @@ export interface ParsedBody {
   readonly payload: Payload | undefined;
   /** Whether {@link readPayload} could parse it. */
   readonly isPlain: boolean;
+  /** A decoded copy of the body that `payload` reads from. It can be freed once the event is read. */
+  readonly decoded?: Buffer | undefined;
 }
 
 const NANOS = 1_000_000_000n;
@@ -22,8 +25,17 @@ const INSTANT = /^(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d:\d\d)(?:\.(\d{1,9})\d*)?([Zz]
 /** Seconds since 1970 with a fraction, as Slack writes instants. */
 const FRACTION = /^(\d{1,10})\.(\d{1,9})$/;
 
+/** A larger body is searched in place, because parsing takes many times its size in memory. */
+const PARSED_BYTES_MAX = 1024 * 1024;
+
 /** Parses a body of any depth, also if it is compressed, has a byte order mark, or is GitHub's `payload=` form. */
 export function parseBody(scheme: WebhookScheme, { headers, body }: Delivery, maxBytes: number): ParsedBody | Problem {
+  if (body.length > PARSED_BYTES_MAX) {
+    const isForm = scheme === "github" && isUrlencoded(headers);
+    const field = isForm ? onlyFormValue(body, "payload") : undefined;
+    const large = RawJsonObject.of(field ?? body);
+    if (large !== undefined) return { payload: large, isPlain: field === undefined, decoded: field };
+  }
   const plain = readPayload(body);
   if (plain !== undefined) return { payload: plain, isPlain: true };
   const text = bodyText(headers, body, maxBytes);
@@ -55,7 +67,7 @@ function keepDigits(_name: string, value: unknown, { source }: { readonly source
  * The text or number that a JSON pointer (RFC 6901) leads to; undefined = there is none, or it is neither, or empty.
  */
 export function textAt(payload: Payload | undefined, pointer: JsonPointer): string | undefined {
-  const found = valueAtPointer(payload, pointer);
+  const found = payload instanceof RawJsonObject ? payload.textAt(pointer) : valueAtPointer(payload, pointer);
   return typeof found === "string" && found !== "" ? found : undefined;
 }
 
