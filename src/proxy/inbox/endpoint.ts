@@ -64,6 +64,9 @@ export class Endpoint {
       let isConnected = false;
       let result: TargetResponse | undefined;
       const end = (reason: string, kind: "aborted" | "no_response" = "no_response") => {
+        // An early 2xx does not count if the sidecar then withholds the rest of the body.
+        const isCutShort = kind === "aborted" && !outgoing.writableFinished;
+        if (isCutShort && result?.kind === "status" && wasTaken(result)) result = undefined;
         result ??= { kind: isConnected ? kind : "unreachable", reason };
         outgoing.destroy();
       };

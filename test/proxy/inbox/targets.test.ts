@@ -4,7 +4,9 @@ import { Webhook } from "standardwebhooks";
 import Stripe from "stripe";
 import { expect, it } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
+import { OncewardError } from "../../../src/base/errors.ts";
 import { epochMs } from "../../../src/base/units.ts";
+import { sleep } from "../../../src/base/wait.ts";
 import { verifyDelivery } from "../../../src/proxy/webhooks/verify.ts";
 import { authority } from "../../support/certificates.ts";
 import { sendNow } from "../../support/webhook-lab.ts";
@@ -182,6 +184,31 @@ onBothStores("a url target", (store) => {
     await lab.accept(sendNow("github", "x".repeat(8_000_000), "a"));
     await eventually(() => expect(lengths).toEqual([8_000_000]));
     await lab.settled();
+  });
+
+  it("gets the event again if it acknowledged early and the store then failed", async (context) => {
+    const lab = await openLab(context, store(), { isPaused: true, targets: { upstream: QUICK } });
+    const whole: unknown[] = [];
+    let requests = 0;
+    lab.upstream.server.removeAllListeners("request").on("request", (request, response) => {
+      requests++;
+      request.resume().on("end", () => whole.push(request.headers["onceward-attempt"]));
+      response.end();
+    });
+    await lab.accept(sendNow("github", LARGE, "a"));
+    const inbox = await lab.inbox();
+    const read = inbox.chunk.bind(inbox);
+    let reads = 0;
+    inbox.chunk = async (source, head, index) => {
+      // The first read of the last chunk verifies the payload, and the second sends it.
+      if (index !== 2 || ++reads !== 2) return read(source, head, index);
+      await eventually(() => expect(requests).toBe(1));
+      await sleep(50); // lets the response arrive first
+      throw new OncewardError("STORE_UNAVAILABLE", "the store is down");
+    };
+    await lab.dispatch();
+    await lab.settled();
+    await eventually(() => expect(whole).toEqual(["2"]));
   });
 });
 
