@@ -184,6 +184,14 @@ export class GuardedAttempt {
     return this.#complete({ kind: "RETRYABLE", error: why, retryAfterMs: String(afterMs) });
   }
 
+  /** Saves a checkpoint without data, which later attempts receive. Resolves with false if it was not saved. */
+  async checkpoint(name: string): Promise<boolean> {
+    const { token = "", address, leaseMs, caller } = this.#started;
+    const request = { address, fencingToken: token, name, data: NOTHING, leaseMs: String(leaseMs), step: "0" };
+    const result = await call(this.#deps, ["Checkpoint", RPC.Checkpoint], { request, caller });
+    return "response" in result && result.response.outcome === "SAVED";
+  }
+
   /** Nobody knows what has happened: the lease lapses, and `why` is what an operator finds. */
   async hold(why: string): Promise<void> {
     this.#end();

@@ -1,9 +1,11 @@
 /** One delivery of one claimed entry: Begin, the HTTP request, Complete. The record decides what happens. */
+import type { BeginResponse } from "../../api/gen/onceward/v1/BeginResponse.ts";
 import { OncewardError } from "../../base/errors.ts";
 import { type Entry, runOf } from "../../domain/inbox/entry.ts";
 import type { EventHead } from "../../domain/inbox/event.ts";
 import { recordPlaces } from "../../domain/inbox/records.ts";
 import { isHealthyStatus, retryDelay } from "../../domain/inbox/retry.ts";
+import { UINT64_MAX } from "../../domain/stream.ts";
 import { INTERNAL } from "../../service/access/identity.ts";
 import type { BeginResult, GuardedAttempt } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
@@ -19,6 +21,8 @@ import { buildRequest, type DispatchContext, type Route } from "./request.ts";
 
 /** The delay of an entry whose Begin names none, ms. */
 const RETRY_MS = 1000;
+/** Checkpoint names. They are stored in records, so they must never change. */
+const [SENDING, NOT_SENT] = ["sending", "not sent"];
 
 export interface DeliveryOutcome {
   /** What becomes of the entry. A number is the delay until it is due again, ms. */
@@ -39,6 +43,7 @@ export class Delivery {
   #span: Span | undefined;
   #abortRequest: ((reason: string) => void) | undefined;
   #isAborted = false;
+  #undoesCheckpoint = false;
 
   constructor(context: DispatchContext, route: Route, entry: Entry, head: EventHead) {
     this.#context = context;
@@ -84,10 +89,36 @@ export class Delivery {
       const { retryAfterMs = 0, message } = begun.error;
       return { next: Math.max(RETRY_MS, retryAfterMs), reason: `Begin failed: ${message}` };
     }
-    if (begun.attempt === undefined) return this.#withoutAttempt(begun, isTie({ order }, event, begun));
-    // Redrive resets the count, but the target must still be told that it may have seen the event.
-    const number = Math.max(begun.attempt.number, begun.response.record?.lastError ? 2 : 1);
-    return this.#attempt(begun.attempt, number);
+    if (begun.attempt === undefined) {
+      // `sequence reset` sets a position that no tie can pass, so waiting would block the stream forever.
+      const isTied = isTie({ order }, event, begun);
+      const mayPass = isTied && (await deps.store.sequences.read(places.address))?.tiebreak !== UINT64_MAX;
+      return this.#withoutAttempt(begun, mayPass);
+    }
+    return this.#numberedAttempt(begun.attempt, begun.response);
+  }
+
+  /**
+   * Redrive resets the attempt count, but the target must still be told that it may have seen the event. A failed
+   * attempt leaves its error as evidence. A crash leaves nothing, so an attempt whose crash could make a dead letter
+   * without an error first saves a checkpoint.
+   */
+  async #numberedAttempt(attempt: GuardedAttempt, begun: BeginResponse): Promise<DeliveryOutcome> {
+    const hasEvidence = Boolean(begun.record?.lastError) || begun.attempt?.checkpoint?.name === SENDING;
+    if (hasEvidence) return this.#attempt(attempt, Math.max(attempt.number, 2));
+    const needsCheckpoint = attempt.number > 1 || this.#route.target.max_attempts === 1;
+    if (needsCheckpoint && !(await attempt.checkpoint(SENDING))) {
+      await attempt.release();
+      return { next: RETRY_MS };
+    }
+    this.#undoesCheckpoint = needsCheckpoint && attempt.number === 1;
+    return this.#attempt(attempt, attempt.number);
+  }
+
+  /** Ends an attempt that sent nothing. */
+  async #release(attempt: GuardedAttempt): Promise<void> {
+    if (this.#undoesCheckpoint) await attempt.checkpoint(NOT_SENT);
+    await attempt.release();
   }
 
   #withoutAttempt({ response }: Extract<BeginResult, { response: unknown }>, tied: boolean): DeliveryOutcome {
@@ -121,12 +152,12 @@ export class Delivery {
         this.#context.deps.logger.error({ ...this.#logFields(), err: error }, "did not send a corrupt payload");
         return { ...(await this.#fail(attempt, error.message)), result: "corrupt" };
       }
-      await attempt.release();
+      await this.#release(attempt);
       if (error instanceof OncewardError) return { next: RETRY_MS };
       throw error;
     }
     if (this.#isAborted) {
-      await attempt.release();
+      await this.#release(attempt);
       return { next: 0 };
     }
     const response = await this.#route.endpoint.send(request, (abort) => {
@@ -142,7 +173,7 @@ export class Delivery {
       if (response.kind !== "unreachable") {
         return { ...(await this.#fail(attempt, `no response from the target: ${response.reason}`)), isHealthy };
       }
-      await attempt.release();
+      await this.#release(attempt);
       const next = Math.ceil(this.#context.deps.random() * target.backoff_base);
       return { next, result: "unreachable", isHealthy, reason: `cannot connect to the target: ${response.reason}` };
     }

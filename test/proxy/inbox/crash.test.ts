@@ -4,7 +4,7 @@ import { OncewardError } from "../../../src/base/errors.ts";
 import { durationMs } from "../../../src/base/units.ts";
 import { sleep } from "../../../src/base/wait.ts";
 import { beginCommand, completeCommand, HOUR } from "../../support/commands.ts";
-import { callsOf, event, eventually, onBothStores, openLab } from "./lab.ts";
+import { callsOf, event, eventually, onBothStores, openLab, QUICK, resolve } from "./lab.ts";
 
 onBothStores("a delivery", (store) => {
   async function claimed(context: TestContext) {
@@ -44,6 +44,37 @@ onBothStores("a delivery", (store) => {
     await lab.dispatch();
     await lab.settled();
     expect(lab.upstream.attempts()).toEqual(["a@2"]);
+  });
+
+  it.for([1, 2])("is marked as a repeat when redriven after %i attempts that crashed", async (max, context) => {
+    const lab = await openLab(context, store(), { isPaused: true, targets: { upstream: { max_attempts: max } } });
+    const complete = lab.deps.store.complete.bind(lab.deps.store);
+    // As after a crash, the response is never recorded and the lease ends.
+    lab.deps.store.complete = async (at, { token, retention }) => {
+      const lease = { leaseMs: durationMs(0), leaseTotalMs: durationMs(HOUR), endLease: true };
+      await lab.deps.store.renew(at, { token, retention, ...lease });
+      return { kind: "not_found" };
+    };
+    await lab.accept(event("a"));
+    await lab.dispatch();
+    await lab.settled({ dead: 1 });
+    expect(await lab.deps.store.get(lab.address("a"))).toMatchObject({ record: { attempts: max, lastError: "" } });
+    lab.deps.store.complete = complete;
+    lab.upstream.received.length = 0;
+    await resolve(lab, lab.address("a"), "retry");
+    await lab.settled();
+    expect(lab.upstream.attempts()).toEqual(["a@2"]);
+  });
+
+  it("is not marked as a repeat after failed connections, even with one attempt", async (context) => {
+    const lab = await openLab(context, store(), { targets: { upstream: { ...QUICK, max_attempts: 1 } } });
+    const { server, address } = lab.upstream;
+    server.close();
+    await lab.accept(event("a"));
+    await eventually(() => expect(lab.metrics().deliveries.unreachable).toBeGreaterThan(1));
+    server.listen(Number(address.split(":")[1]), "127.0.0.1");
+    await lab.settled();
+    expect(lab.upstream.attempts()).toEqual(["a@1"]);
   });
 
   it("is not repeated after a crash that follows Complete", async (context) => {

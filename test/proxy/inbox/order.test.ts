@@ -103,6 +103,23 @@ onBothStores("ordered delivery", (store) => {
     expect(lab.logged.filter(({ id, msg }) => id === "old" && /stale/.test(String(msg)))).toHaveLength(2);
   });
 
+  it("drops an event at the position that sequence reset has set, and continues the stream", async (context) => {
+    const lab = await openLab(context, store(), { webhook: ORDERED });
+    const reset = { expectedLast: undefined, to: 5n, epoch: 0n, onlyKnown: false };
+    await lab.deps.store.sequences.reset(lab.address("", "a"), reset);
+    await lab.accept(at("a", 5), at("a", 6));
+    await lab.settled();
+    expect(lab.upstream.ids()).toEqual(["a6"]);
+    expect(lab.metrics().deliveries).toMatchObject({ stale: 1 });
+  });
+
+  it("orders large payloads", async (context) => {
+    const lab = await openLab(context, store(), { webhook: { ...ORDERED, order: "next" } });
+    await lab.accept(...[2, 1].map((n) => event(`a${n}`, { text: "x".repeat(1_100_000), s: "a", n })));
+    await lab.settled();
+    expect(lab.upstream.ids()).toEqual(["a1", "a2"]);
+  });
+
   it("orders a stream whose value is too long for an address", async (context) => {
     const { lab, receivers } = await openFanOut(context, { ...ORDERED, order: "next" });
     const sent = (id: string, n: number) => event(id, { s: `${"é".repeat(5000)}${id[0]}`, n });
