@@ -1,5 +1,10 @@
 import { randomBytes } from "node:crypto";
-import { expect, it } from "vitest";
+import { expect, it, type TestContext } from "vitest";
+import { systemClock as clock } from "../../../src/base/clock.ts";
+import { RESERVED_BYTES } from "../../../src/store/embedded/inbox/free-space.ts";
+import type { InboxTestOptions } from "../../../src/store/embedded/inbox/open.ts";
+import { openDatabase } from "../../../src/store/embedded/leveldb/database.ts";
+import { openEmbeddedStore } from "../../../src/store/embedded/open.ts";
 import { beginCommand } from "../../support/commands.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { sendNow } from "../../support/webhook-lab.ts";
@@ -156,4 +161,61 @@ it("stops accepting before Redis is full, so that Begin and deliveries keep work
   await lab.settled();
   expect(new Set(lab.upstream.ids()).size).toBe(accepted);
   await eventually(() => lab.accept(event("later")));
+});
+
+/** A paused sidecar with an embedded inbox on a disk that the test controls. */
+async function openOnDisk(context: TestContext) {
+  const disk = { freeBytes: Number.POSITIVE_INFINITY, failsWrites: false };
+  const inbox: InboxTestOptions = {
+    readFreeBytes: () => disk.freeBytes,
+    async openDatabase(path, options) {
+      const opened = await openDatabase(path, options);
+      const fail = () => Promise.reject(new Error("IO error: No space left on device"));
+      return { ...opened, write: (writes) => (disk.failsWrites ? fail() : opened.write(writes)) };
+    },
+  };
+  const lab = await openLab(context, undefined, {
+    isPaused: true,
+    openStore: ({ store }, logger) => {
+      if (store.kind !== "embedded") throw new Error(store.kind);
+      return openEmbeddedStore({ directory: store.directory, clock, logger, inbox });
+    },
+  });
+  return { lab, disk };
+}
+
+it("stops accepting before the disk is full, so that Begin and deliveries keep working", async (context) => {
+  const { lab, disk } = await openOnDisk(context);
+  await lab.accept(event("before"));
+  disk.freeBytes = RESERVED_BYTES - 1;
+  await eventually(async () => expect(await lab.status()).toMatchObject({ shortage: "disk" }));
+  const full = await lab.post(event("during"));
+  expect([full.status, full.headers.get("retry-after")]).toEqual([503, "30"]);
+  expect(JSON.parse(full.text)).toMatchObject({
+    type: expect.stringMatching(/webhooks\.md#webhook-inbox-full$/),
+    detail: "The store has less than 256MiB of free disk space. Free space or enlarge the volume.",
+  });
+  expect(lab.messages()).toContain("rejected a webhook because the inbox is full");
+  expect(await lab.deps.store.begin(lab.address("other"), beginCommand())).toMatchObject({ kind: "started" });
+  await lab.dispatch();
+  await lab.settled();
+  expect(lab.upstream.attempts()).toEqual(["before@1"]);
+  disk.freeBytes = Number.POSITIVE_INFINITY;
+  await eventually(() => lab.accept(event("during")));
+  await lab.settled();
+  expect(lab.upstream.attempts()).toEqual(["before@1", "during@1"]);
+});
+
+it("returns 503 and logs the cause if the disk fills up suddenly, and resumes afterwards", async (context) => {
+  const { lab, disk } = await openOnDisk(context);
+  await lab.accept(event("before"));
+  disk.failsWrites = true;
+  const response = await lab.post(event("during"));
+  expect([response.status, JSON.parse(response.text).type]).toEqual([503, expect.stringMatching(/store-unavailable$/)]);
+  expect(JSON.stringify(lab.logged)).toContain("No space left on device");
+  disk.failsWrites = false;
+  await eventually(() => lab.accept(event("during")));
+  await lab.dispatch();
+  await lab.settled();
+  expect(lab.upstream.attempts().sort()).toEqual(["before@1", "during@1"]);
 });

@@ -97,6 +97,7 @@ export interface LabOptions extends LabSettings {
   readonly isPaused?: boolean;
   /** Replaces parts of the sidecar, such as its clock. */
   readonly override?: (deps: ServiceDeps) => Partial<ServiceDeps>;
+  readonly openStore?: typeof openStore;
 }
 
 /** The settings file and environment of a sidecar with a namespace of its own. */
@@ -128,7 +129,7 @@ export async function post(address: string, { headers, body }: Sent, path = PATH
 async function startInProcess(environment: Readonly<Record<string, string>>, logged: Section[], options: LabOptions) {
   const { settings } = loadSettings(environment, parseYaml);
   const logger = openLogger({ level: "info", out: { write: (line) => void logged.push(JSON.parse(line)) } });
-  const [store, stopping] = [await openStore(settings, logger), new AbortController()];
+  const [store, stopping] = [await (options.openStore ?? openStore)(settings, logger), new AbortController()];
   const leases = await openLeases(settings, { store, logger });
   const composed = compose(settings, { store, leases, logger, stopping: stopping.signal });
   const deps = { ...composed, ...options.override?.(composed) };
