@@ -20,10 +20,10 @@ it("enqueues an event and shows its gap with the page's settings", async () => {
   writeFileSync(`${folder.path}/inbox.yaml`, settings.replace("audit.example", unused));
   const sidecar = await startProcess({
     ...{ ONCEWARD_CONFIG: `${folder.path}/inbox.yaml`, ONCEWARD_STORE: `embedded:${folder.path}/store` },
-    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: unused },
+    ...{ ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: unused, ONCEWARD_WEB_LISTEN: "127.0.0.1:0" },
     ...{ STRIPE_SECRET: SENDER_SECRETS.stripe, AUDIT_SECRET: SENDER_SECRETS.standard },
   });
   const steps = stepsOf(PAGE);
-  expect(steps).toHaveLength(2);
+  expect(steps).toHaveLength(3);
   for await (const { asked, printed, prints } of follow(steps, sidecar.ready)) expect(printed, asked).toContain(prints);
 });
