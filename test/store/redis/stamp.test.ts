@@ -125,9 +125,10 @@ describe("a shard that carries another table's stamp", () => {
     const store = await lab.open(shardsOn(three));
     const client = lab.client(three[1] as RedisServer);
     await client.set(HEADER_KEY, Buffer.concat([shardTable(["other"]).stamp, Buffer.alloc(8)]));
-    await expect(start(store, addressOn(["a", "b", "c"], "b"))).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
-    await expect.poll(() => store.status().serving, SOON).toBe(false);
-    expect(store.status().shards.map(({ state }) => state)).toEqual(["refused", "refused", "refused"]);
+    await expect(start(store, addressOn(["a", "b", "c"], "b"))).rejects.toMatchObject({ code: "SHARD_TABLE_CHANGED" });
+    expect(store.status().serving).toBe(false);
+    const states = () => store.status().shards.map(({ state }) => state);
+    await expect.poll(states, SOON).toEqual(["refused", "refused", "refused"]);
     expect(store.status().reason).toMatch(/different shard table|is stamped for/);
     const refused = start(store, addressOn(["a", "b", "c"], "a"));
     await expect(refused).rejects.toMatchObject({ code: "SHARD_TABLE_CHANGED", shard: "b" });

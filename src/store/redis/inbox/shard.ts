@@ -8,6 +8,7 @@ import type { Argument } from "../../redis-client/encoded.ts";
 import { checkPermissions, type Permission } from "../../redis-client/permissions.ts";
 import type { Script } from "../../redis-client/script.ts";
 import { HEADER_KEY, TOKEN_BYTES, TOKENS_KEY } from "../scripts/keys.ts";
+import { isWrongStamp } from "../scripts/reply-values.ts";
 import type { Shard } from "../shards/shard.ts";
 import { TurnBatches } from "./batches.ts";
 import type { SourceKeys } from "./keys.ts";
@@ -58,7 +59,7 @@ export class InboxShard {
     const allArgs = [state, monitor.sidecarIndex * TOKEN_BYTES, ...args];
     try {
       const result = await connection.run(this.#scripts[name], [HEADER_KEY, TOKENS_KEY, ...keys], allArgs);
-      if (result === null) throw monitor.noteWrongStamp();
+      if (isWrongStamp(result)) throw monitor.noteWrongStamp(result);
       const [writeNumber, reply] = result as [number, unknown]; // as `finish` returns it
       monitor.lastServed.noteWrite(writeNumber);
       return reply;

@@ -10,6 +10,15 @@ import { damagedRecord, type LazyText, unpackRecord } from "../../format/unpack-
 export type StoreReply = TaggedReply | Buffer;
 export type TaggedReply = readonly [tag: Buffer, ...(number | Buffer | null)[]];
 
+/** What a script returns instead of running if the shard has a different stamp than the caller's. */
+export const OTHER_STAMP = 0;
+/** A script's reply if the shard has a different stamp, or none (null). */
+export type WrongStamp = typeof OTHER_STAMP | null;
+
+export function isWrongStamp(reply: unknown): reply is WrongStamp {
+  return reply === null || reply === OTHER_STAMP;
+}
+
 export interface ReplySource {
   /** Names shard and slot, for faults. */
   readonly source: LazyText;

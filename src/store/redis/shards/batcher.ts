@@ -6,7 +6,7 @@ import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import type { Script } from "../../redis-client/script.ts";
 import { TOKEN_BYTES } from "../scripts/keys.ts";
 import { allowedWhenFull, type StoreScripts, type TransitionName } from "../scripts/load.ts";
-import { type StoreReply, storeReplyTag } from "../scripts/reply-values.ts";
+import { isWrongStamp, type StoreReply, storeReplyTag } from "../scripts/reply-values.ts";
 import { Batch, type BatchedCall } from "./batch.ts";
 import type { ShardMonitor } from "./monitor.ts";
 
@@ -70,8 +70,8 @@ export class Batcher {
   }
 
   /**
-   * Sends a call with the next batch of its script. It fails with STORE_UNAVAILABLE, and nothing is done, while the
-   * shard is not served or if it turns out to have another stamp.
+   * Sends a call with the next batch of its script. It fails, and nothing is done, while the shard is not served
+   * (STORE_UNAVAILABLE) or if it turns out to have another stamp (SHARD_TABLE_CHANGED).
    * @throws what the call throws while it is written; then it is not sent.
    */
   add(call: BatchedCall): void {
@@ -126,7 +126,7 @@ export class Batcher {
       (replies) => {
         this.#tookMs = connection.ranMs - sentAt;
         this.#answered();
-        if (replies === null) this.#failAll(calls, monitor.noteWrongStamp());
+        if (isWrongStamp(replies)) this.#failAll(calls, monitor.noteWrongStamp(replies));
         else if (Buffer.isBuffer(replies)) this.#settleJoined(calls, replies);
         else this.#settleEach(calls, replies as readonly StoreReply[], script); // what batch.lua says under Returns
       },

@@ -6,6 +6,7 @@ import type { GapWindow, Warning } from "../../port.ts";
 import { Connection, type ConnectionDeps } from "../../redis-client/connection.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
 import type { StoreScripts } from "../scripts/load.ts";
+import { OTHER_STAMP, type WrongStamp } from "../scripts/reply-values.ts";
 import { decideShardState, type ShardDecision, type ShardEvidence } from "./decide-state.ts";
 import { LastServed } from "./last-served.ts";
 import { changeMarker, newShardMarker } from "./marker.ts";
@@ -14,7 +15,7 @@ import { PROBE_AGAIN_MS, PROBE_SOON_MS, ProbeTimer } from "./probe-timer.ts";
 import { evicts, type ServerFacts } from "./server-info.ts";
 import type { ShardTable } from "./shard-table.ts";
 import { BEGINNING, Stamper, type StampOptions } from "./stamper.ts";
-import { PROBING, type ShardState, StateTracker, type StateTrackerDeps } from "./state.ts";
+import { PROBING, type ShardState, StateTracker, type StateTrackerDeps, tableChanged } from "./state.ts";
 import { ShardWarnings, type ShardWarningsDeps } from "./warnings.ts";
 
 /** How often the server's settings and the marker are read again while the shard is served, ms. */
@@ -128,12 +129,13 @@ export class ShardMonitor {
   }
 
   /** Stops serving a shard that has another stamp, or none. Returns the fault of the calls that met it. */
-  noteWrongStamp(): OncewardError {
-    if (this.isServed) {
-      this.#setState(PROBING);
-      this.probe();
-    }
-    return this.#tracker.unavailable("does not carry this sidecar's stamp");
+  noteWrongStamp(reply: WrongStamp): OncewardError {
+    const [wasServed, isNew] = [this.isServed, reply === OTHER_STAMP && this.#identity.kind !== "foreign"];
+    // Do not wait for the probe: calls would get STORE_UNAVAILABLE meanwhile, which may fail open.
+    if (isNew) this.#setIdentity({ kind: "foreign", what: "it is stamped for a different shard table" });
+    if (wasServed) this.#setState(PROBING);
+    if (wasServed || isNew) this.probe();
+    return reply === OTHER_STAMP ? tableChanged(this.#deps.name) : this.#tracker.unavailable("has no stamp");
   }
 
   close(): void {

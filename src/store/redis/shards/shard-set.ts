@@ -1,11 +1,9 @@
 import type { Clock } from "../../../base/clock.ts";
-import { OncewardError } from "../../../base/errors.ts";
 import type { Random } from "../../../base/random.ts";
 import type { DurationMs, Slot } from "../../../base/units.ts";
 import { sleep } from "../../../base/wait.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
 import type { ShardStatus } from "../../port.ts";
-import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import type { DriverDeps } from "../../redis-client/driver.ts";
 import { parseRedisUrl } from "../../redis-client/url.ts";
 import type { StoreScripts } from "../scripts/load.ts";
@@ -13,6 +11,7 @@ import type { ShardPeers } from "./monitor.ts";
 import { isTableComplete } from "./probe.ts";
 import { Shard } from "./shard.ts";
 import { type ShardTable, shardTable } from "./shard-table.ts";
+import { tableChanged } from "./state.ts";
 
 interface ShardAddress {
   readonly name: string;
@@ -58,10 +57,7 @@ export class ShardSet implements ShardPeers {
   /** `index` is a position in the table. @throws SHARD_TABLE_CHANGED while any shard carries another table's stamp. */
   shardAt(index: number): Shard {
     const conflict = this.conflict;
-    if (conflict !== undefined) {
-      const message = `shard ${conflict.name} is stamped for a different shard table than this sidecar's`;
-      throw new OncewardError("SHARD_TABLE_CHANGED", message, { shard: conflict.name, retryAfterMs: RETRY_AFTER_MS });
-    }
+    if (conflict !== undefined) throw tableChanged(conflict.name);
     const shard = this.all[index];
     if (shard === undefined) throw new Error("broken invariant: no shard has that place");
     return shard;

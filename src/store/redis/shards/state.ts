@@ -18,6 +18,12 @@ export interface ShardState {
 
 export const PROBING: ShardState = { kind: "probing", reason: "it is being checked" };
 
+/** The error of every call while a shard has another stamp. Unlike STORE_UNAVAILABLE, it never fails open. */
+export function tableChanged(shard: string): OncewardError {
+  const message = `shard ${shard} is stamped for a different shard table than this sidecar's`;
+  return new OncewardError("SHARD_TABLE_CHANGED", message, { shard, retryAfterMs: RETRY_AFTER_MS });
+}
+
 export interface StateTrackerDeps {
   /** Name of the shard. */
   readonly name: string;

@@ -10,10 +10,10 @@ ARGV     the state of the shard as the sidecar knows it: the stamp of the shard 
 Returns  a list: the transition's reply to each call, or {"fault", message} if that one failed, which stops no other
          call. If all replies are byte strings of one length, they are joined into one: a hundred started attempts cost
          Redis and us a single reply. Last, as 8 bytes, the number of this write: the time in µs, and higher than any
-         that the sidecar had; 0 = nothing was written. Nothing at all if the header is missing or carries another
-         stamp: then the shard does not belong to the caller's table
+         that the sidecar had; 0 = nothing was written. Instead of all this, nil if the header is missing, and 0 if it
+         carries another stamp: then the shard does not belong to the caller's table
 Writes   what the transition writes, and for it the last token, the indexes, and the number of this write; nothing if it
-         returns nothing
+         returns nil or 0
 ]]
 -- Functions that transitions call most, looked up once. Numbers in commands go through format: Redis would write them
 -- as doubles, which takes several times as long.
@@ -24,7 +24,8 @@ local shard_state, call_bytes = ARGV[1], ARGV[3]
 local calls = #call_bytes / 3
 local found = call('MGET', spread(KEYS, 1, calls + 1))
 local header = found[1]
-if not header or #header ~= 24 or sub(header, 1, 16) ~= sub(shard_state, 1, 16) then return false end
+if not header then return false end
+if #header ~= 24 or sub(header, 1, 16) ~= sub(shard_state, 1, 16) then return 0 end
 -- @include lib/clock.lua
 -- last_token: the shard's; a transition that gives out a higher one sets it, after writing the record that has it.
 -- entries_by_index, removals_by_index: what each index gets (score, then key) and loses. Written at the end, together.

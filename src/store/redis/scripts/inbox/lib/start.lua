@@ -1,4 +1,4 @@
--- Starts an inbox script. Like lib/batch.lua, it returns nil unless the shard has the caller's stamp.
+-- Starts an inbox script. Like lib/batch.lua, it returns nil if the shard has no stamp, and 0 if it has another one.
 -- Needs KEYS[1]  the shard's header
 --       KEYS[2]  the last writes of all sidecars
 --       ARGV[1]  the stamp, then the lowest number for this sidecar's next write
@@ -9,7 +9,8 @@ local KEYS, ARGV, spread = KEYS, ARGV, unpack
 local call, sub, byte, format = redis.call, string.sub, string.byte, string.format
 local pack, unpack = struct.pack, struct.unpack
 local header = call('GET', KEYS[1])
-if not header or #header ~= 24 or sub(header, 1, 16) ~= sub(ARGV[1], 1, 16) then return false end
+if not header then return false end
+if #header ~= 24 or sub(header, 1, 16) ~= sub(ARGV[1], 1, 16) then return 0 end
 -- @include lib/clock.lua
 local now_ms = (now_us - now_us % 1000) / 1000
 local function finish(reply, wrote)
