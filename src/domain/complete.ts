@@ -14,7 +14,7 @@ import {
   type StoredRecord,
   type UnfinishedRecord,
 } from "./record.ts";
-import { type StoredResult, sameResult } from "./result.ts";
+import { type StoredResult, sameResult, withSmallBodyInline } from "./result.ts";
 import { type Ordering, releaseReservation } from "./stream.ts";
 import { recordNow, requireStream, type TransitionContext } from "./transition-context.ts";
 
@@ -167,7 +167,7 @@ export function finishedFields(
   const bodyRetention = durationMs(retentionMs);
   return {
     state,
-    result,
+    result: result !== undefined && bodyRetention >= retention.tombstone ? withSmallBodyInline(result) : result,
     updatedAt: now,
     finishedAt: now,
     resultUntil: addDuration(now, bodyRetention),

@@ -17,16 +17,13 @@ export interface StoredResult {
   readonly reference: string;
   /** Size of the body in bytes, whether it is stored or not. */
   readonly bodySize: number;
-  /** SHA-256 of the body; undefined if the body is stored inline and short, because it can then be computed. */
+  /** SHA-256 of the body; undefined if the body is stored inside its record, because it can then be computed. */
   readonly bodySha256: Uint8Array | undefined;
   /** Fields that were too long and are therefore empty, in the order of {@link OMITTABLE}. */
   readonly omitted: readonly Omittable[];
 }
 
-/**
- * Longest body whose digest is not stored beside it, in bytes. A longer body may be deleted before the record, and then
- * only the digest can tell whether a repeated completion has the same result.
- */
+/** Longest body that may be stored inside its record, in bytes. `store-finished.lua` has the same limit. */
 export const SMALL_BODY_BYTES_MAX = 1024;
 
 export interface ResultInput {
@@ -57,12 +54,12 @@ export function unsentBody(size: number, digest: Uint8Array): UnsentBody {
 /**
  * Prepares a result for storing. The effect has run, so nothing is rejected: a field that is too long is left out and
  * listed in `omitted`. If the body was not sent, or has more than `inlineMax` bytes, only its size and digest are
- * stored.
+ * stored. The digest outlives the body, and then tells whether a repeated completion has the same result.
  */
 export function toStoredResult(input: ResultInput, inlineMax: number): StoredResult {
   const { body, unsent } = input;
   const kept = unsent === undefined && body.length <= inlineMax;
-  const digested = !kept || body.length > SMALL_BODY_BYTES_MAX;
+  const digested = !kept || body.length > 0;
   const omitted = overBounds(input);
   return {
     body: kept ? body : undefined,
@@ -73,6 +70,15 @@ export function toStoredResult(input: ResultInput, inlineMax: number): StoredRes
     bodySha256: digested ? (unsent?.sha256 ?? sha256(body)) : undefined,
     omitted,
   };
+}
+
+/**
+ * The result as it is stored in a record that expires together with it. A small body then needs neither a key of its
+ * own nor a digest.
+ */
+export function withSmallBodyInline(result: StoredResult): StoredResult {
+  const isSmall = result.body !== undefined && result.bodySize <= SMALL_BODY_BYTES_MAX;
+  return isSmall ? { ...result, bodySha256: undefined } : result;
 }
 
 function byName(metadata: ResultInput["metadata"]): StoredResult["metadata"] {

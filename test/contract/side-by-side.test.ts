@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { SECOND } from "../support/commands.ts";
+import { DAY, SECOND } from "../support/commands.ts";
 import { ADDRESS, acquired, leaseLab, leaseOf } from "../support/lease-lab.ts";
 import { SOON } from "../support/redis-lab.ts";
 import { AOF_ALWAYS, RedisServer } from "../support/redis-server.ts";
@@ -59,10 +59,29 @@ for (const release of RELEASES) {
         const { attempt } = await own.begin({ address, leaseMs: 60 * SECOND });
         expect(await other.begin({ address })).toMatchObject({ outcome: "IN_PROGRESS" });
         const waiting = other.begin({ address, waitMs: 20 * SECOND });
-        const result = { reference: "receipt-1" };
+        const result = { body: Buffer.from("paid"), reference: "receipt-1" };
         const done = { address, fencingToken: attempt?.fencingToken ?? 0, result };
         expect(await own.complete({ ...done, kind: "SUCCEEDED" })).toMatchObject({ outcome: "STORED" });
         expect(await waiting).toMatchObject({ outcome: "REPLAY", record: { result } });
+      },
+    );
+
+    it.each([
+      ["separately", {}],
+      ["inside its record", { retentionMs: 30 * DAY }],
+    ])(
+      "a small body that today's code stores %s is replayed, compared and forgotten by the release",
+      async (key, asked) => {
+        const [address, result] = [{ key }, { body: Buffer.from("paid"), contentType: "text/plain" }];
+        const { attempt } = await newer.client.begin({ address, ...asked });
+        const done = { address, fencingToken: attempt?.fencingToken ?? 0, kind: "SUCCEEDED", result } as const;
+        await newer.client.complete(done);
+        expect(await older.client.begin({ address })).toMatchObject({ outcome: "REPLAY", record: { result } });
+        expect(await older.client.complete(done)).toMatchObject({ outcome: "ALREADY_STORED", resultDiffers: false });
+        const other = { ...result, body: Buffer.from("owed") };
+        expect(await older.client.complete({ ...done, result: other })).toMatchObject({ resultDiffers: true });
+        await older.client.forget({ address, reason: "a test" });
+        expect(await newer.client.begin({ address })).toMatchObject({ outcome: "STARTED" });
       },
     );
 

@@ -8,6 +8,7 @@ import {
   sameResult,
   toStoredResult,
   withoutBody,
+  withSmallBodyInline,
 } from "../../src/domain/result.ts";
 
 const LIMIT = 4096;
@@ -27,8 +28,8 @@ function digestOf(body: Uint8Array): string {
 }
 
 describe("a result made ready for storing", () => {
-  it("keeps a small body and computes its digest only when it is asked for", () => {
-    const result = stored();
+  it("needs no digest for a small body inside its record, and computes it on request", () => {
+    const result = withSmallBodyInline(stored());
     expect(result).toMatchObject({ contentType: "text/plain", reference: "r", bodySize: 4, bodySha256: undefined });
     expect(Buffer.from(resultDigest(result)).toString("hex")).toBe(digestOf(INPUT.body));
   });
@@ -40,7 +41,8 @@ describe("a result made ready for storing", () => {
     [LIMIT + 1, { kept: false, digested: true }],
   ])("of %i bytes is %o", (size, { kept, digested }) => {
     const body = Buffer.alloc(size, 1);
-    const result = stored({ body });
+    expect(stored({ body }).bodySha256).toBeDefined();
+    const result = withSmallBodyInline(stored({ body }));
     expect(result.body !== undefined).toBe(kept);
     expect(result.bodySha256 !== undefined).toBe(digested);
     expect(result.bodySize).toBe(size);

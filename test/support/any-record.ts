@@ -9,6 +9,7 @@ import {
   type StoredResult,
   toStoredResult,
   withoutBody,
+  withSmallBodyInline,
 } from "../../src/domain/result.ts";
 import type { Ordering } from "../../src/domain/stream.ts";
 
@@ -49,14 +50,13 @@ const result: fc.Arbitrary<StoredResult | undefined> = fc.option(
         metadata: fc.dictionary(text(64), text(64), { maxKeys: 4 }),
         reference: text(256),
       }),
-      kept: fc.boolean(),
+      form: fc.constantFrom((stored: StoredResult) => stored, withSmallBodyInline, withoutBody),
       omitted: fc.subarray([...OMITTABLE]),
     })
-    .map(({ input, kept, omitted }) => {
+    .map(({ input, form, omitted }) => {
       const lacking = { metadata: { metadata: {} }, reference: { reference: "" }, content_type: { contentType: "" } };
       const left = Object.assign({ ...input }, ...omitted.map((field) => lacking[field]));
-      const stored = { ...toStoredResult(left, INLINE_BYTES_MAX), omitted };
-      return kept ? stored : withoutBody(stored);
+      return form({ ...toStoredResult(left, INLINE_BYTES_MAX), omitted });
     }),
   { nil: undefined },
 );

@@ -19,11 +19,14 @@ export const CLOCK_KEY = "test:clock";
 /** Where the body of a record lies that is kept apart. */
 export const bodyKey = (place: Location) => recordKey(place).replace("}r", "}b");
 
+/** How much later than the test's clock says Redis expires a key: a century. */
+export const SWEEP_AFTER_MS = 3_153_600_000_000;
+
 /**
  * Stands in for `scripts/lib/clock.lua`: the time is what a key says, and Redis sweeps by its own clock a century late,
  * so that the test's clock alone decides what is there.
  */
-export const CLOCK_SNIPPET = `local now_us, sweep_after = tonumber(call('GET', '${CLOCK_KEY}')), 3153600000000\n`;
+export const CLOCK_SNIPPET = `local now_us, sweep_after = tonumber(call('GET', '${CLOCK_KEY}')), ${SWEEP_AFTER_MS}\n`;
 
 /** Options for a store in a test: on a busy machine an answer may take long, and says so by its content alone. */
 export function storeOptions(

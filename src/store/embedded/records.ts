@@ -2,7 +2,7 @@ import { OncewardError } from "../../base/errors.ts";
 import type { Slot } from "../../base/units.ts";
 import type { RecordAddress, RecordLocation } from "../../domain/address.ts";
 import { type FinishedRecord, isFinished, type RecordAsOf } from "../../domain/record.ts";
-import { matchesBody } from "../../domain/result.ts";
+import { matchesBody, SMALL_BODY_BYTES_MAX } from "../../domain/result.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { damagedRecord } from "../format/unpack-record.ts";
 import { describeSlot } from "../port.ts";
@@ -84,7 +84,7 @@ export class RecordReader {
     const { record } = outcome as unknown as RecordAsOf<FinishedRecord>; // `needsBody` has checked that
     const { result } = record;
     if (result === undefined) return outcome;
-    const body = await this.#readBody(bodyKey(...bodyLocationOf(record, id)));
+    const body = await this.#readBody(bodyKey(...bodyLocationOf(record, id)), result.bodySize);
     if (body !== undefined && !matchesBody(result, body)) {
       throw this.#logDamage(
         damagedRecord(describeSlot(SHARD, slot), new Error("the body does not match the record")),
@@ -94,9 +94,11 @@ export class RecordReader {
     return { ...outcome, record: { ...record, result: { ...result, body } } };
   }
 
-  async #readBody(key: Buffer): Promise<Buffer | undefined> {
+  /** Reads a small body on the event loop, like its record, because a trip to the thread pool would cost more. */
+  async #readBody(key: Buffer, size: number): Promise<Buffer | undefined> {
     try {
-      const [body] = await this.#deps.disk.database().readMany([key]);
+      const database = this.#deps.disk.database();
+      const [body] = size <= SMALL_BODY_BYTES_MAX ? [database.read(key)] : await database.readMany([key]);
       return body;
     } catch (cause) {
       throw this.#deps.disk.toError(cause);

@@ -22,7 +22,7 @@
 import { crc32 } from "node:zlib";
 import { checksumSeedOf } from "../../domain/address.ts";
 import { type FinishedRecord, isFinished, type StoredRecord } from "../../domain/record.ts";
-import { SMALL_BODY_BYTES_MAX, type StoredResult } from "../../domain/result.ts";
+import type { StoredResult } from "../../domain/result.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { omittedFlags } from "./omitted-fields.ts";
 import * as section from "./sections.ts";
@@ -58,9 +58,9 @@ export interface PackedRecord {
   readonly body: Uint8Array | undefined;
 }
 
-/** True if a body is long enough to be stored separately, so that it can be deleted before its record. */
+/** True if a body is stored separately, so that it can be deleted before its record. */
 export function hasSeparateBody(result: StoredResult | undefined): boolean {
-  return result?.body !== undefined && result.bodySize > SMALL_BODY_BYTES_MAX;
+  return result?.body !== undefined && result.bodySha256 !== undefined;
 }
 
 /**

@@ -73,7 +73,7 @@ describe("the sweep, of what was damaged", () => {
 
   it("leaves a record that is not where it is said to be, which is refused until it is forgotten", async () => {
     const [subject, sound] = [subjectOf(harness), subjectOf(harness)];
-    await subject.finish((await subject.start()).record.token);
+    await subject.finish((await subject.start()).record.token, { result: resultOf(0) });
     await harness.tamper([{ key: sweepSecondKey(locationOf(subject.at).id), value: encodeSecond(7) }]);
     const before = await harness.keys();
     await harness.advance(MINUTE);

@@ -27,7 +27,7 @@ describe("the sweep", () => {
     await harness.advance(LEASE + RETENTION.tombstone + MINUTE);
     await keysBecome(harness, (keys) => keys.some((key) => key.startsWith("e")) && !keys.includes(entry ?? ""));
     await subject.finish(record.token);
-    expect(await beginningWith(harness, "e")).toHaveLength(1);
+    expect(await beginningWith(harness, "e")).toHaveLength(2); // the record's and its body's
     await harness.advance(LONG);
     await nothingIsLeft(harness);
   });
@@ -175,7 +175,8 @@ describe("the sweep", () => {
 
   it("does not wait for the disk between its steps, and takes more at a time where it falls behind", async () => {
     const subjects = Array.from({ length: 5000 }, () => subjectOf(harness));
-    await Promise.all(subjects.map(async (subject) => subject.finish((await subject.start()).record.token)));
+    const withoutBody = { result: resultOf(0) }; // one entry to sweep for each record
+    await Promise.all(subjects.map(async (one) => one.finish((await one.start()).record.token, withoutBody)));
     const writes: PromiseWithResolvers<void>[] = [];
     harness.beforeWrite = () => {
       const write = Promise.withResolvers<void>();

@@ -7,7 +7,7 @@ import { lookUp } from "../../../src/store/embedded/lookup.ts";
 import { DUPLICATES_OFFSET, STATES } from "../../../src/store/format/record.ts";
 import { recordKey } from "../../../src/store/redis/scripts/keys.ts";
 import type { Harness } from "../../conformance/harness.ts";
-import { HOUR, LEASE, resultOf } from "../../support/commands.ts";
+import { HOUR, LEASE, RETENTION, resultOf } from "../../support/commands.ts";
 import { openEmbedded } from "../../support/embedded-harness.ts";
 import { bodyKey, openRedis } from "../../support/redis-harness.ts";
 import { type Subject, subjectOf } from "../../support/subject.ts";
@@ -96,12 +96,15 @@ describe.each(Object.entries(STORES))("a record that is not what was stored: %s"
     return { ...damaged, one, expectRefused };
   }
 
-  it("is replayed by nobody when a byte of its result has changed, and can be forgotten", async () => {
+  it.each([
+    ["its digest", 0],
+    ["its inline body", RETENTION.tombstone],
+  ])("is replayed by nobody when a byte of %s has changed, and can be forgotten", async (_what, retentionMs) => {
     const { one, read, write, expectRefused } = await opened();
     const { token } = (await one.start()).record;
-    await one.finish(token, { result: resultOf(100) });
+    await one.finish(token, { result: resultOf(100), retentionMs });
     const record = await read(one.at);
-    const changed = flipped(record, record.length - 50);
+    const changed = flipped(record, record.length - 20);
     await write(one.at, changed);
     await expectRefused(token, changed);
     await expect(one.forget({ token: 17n })).rejects.toMatchObject({ code: "STORE_DAMAGED" });
@@ -120,10 +123,10 @@ describe.each(Object.entries(STORES))("a record that is not what was stored: %s"
     await expectRefused(token, record);
   });
 
-  it("is replayed by nobody when its body is another", async () => {
+  it.each([100, 5000])("is replayed by nobody when its body of %i bytes is another", async (size) => {
     const { one, read, changeBody, expectRefused } = await opened();
     const { token } = (await one.start()).record;
-    await one.finish(token, { result: resultOf(5000) });
+    await one.finish(token, { result: resultOf(size) });
     await changeBody(one.at);
     await expectRefused(token, await read(one.at));
   });

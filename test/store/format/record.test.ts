@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { OncewardError } from "../../../src/base/errors.ts";
 import { locationOf } from "../../../src/domain/address.ts";
 import { isFinished, type StoredRecord } from "../../../src/domain/record.ts";
-import { SMALL_BODY_BYTES_MAX, toStoredResult, withoutBody } from "../../../src/domain/result.ts";
+import { toStoredResult, withoutBody } from "../../../src/domain/result.ts";
 import {
   DUPLICATES_OFFSET,
   HEADER_BYTES,
@@ -58,12 +58,12 @@ describe("a packed record", () => {
     );
   });
 
-  it("keeps a body apart once it is longer than its digest is worth, and reads without it as omitted", () => {
+  it("stores a body separately if it has a digest, and is read without it as omitted", () => {
     fc.assert(
       fc.property(anyRecord.filter(isFinished), (one) => {
         const kept = one.result?.body;
         const { record: packed, body: apart } = pack(one);
-        if (kept === undefined || kept.length <= SMALL_BODY_BYTES_MAX) expect(apart).toBeUndefined();
+        if (kept === undefined || one.result?.bodySha256 === undefined) expect(apart).toBeUndefined();
         else expect(apart).toBe(kept);
         const { record: back } = unpackRecord(packed, { address: one.address, id: idOf(one), name: NAME });
         const without = apart === undefined || one.result === undefined ? one.result : withoutBody(one.result);

@@ -97,15 +97,14 @@ describe("what a record leaves in Redis", () => {
     const keys = keysOf(one);
     expect(await redis.pexpiretime(keys.record)).toBe(done.record.expiresAt);
     expect(await redis.zscore(keys.index, keys.record)).toBeNull();
-    expect(await redis.exists(keys.body)).toBe(0);
   });
 
-  it("with a large result: its body by itself until the result's retention ends, and gone with it", async () => {
+  it.each([1, 5000])("with a result of %i bytes: its body, until the retention ends or Forget", async (size) => {
     const one = subject();
-    const done = await one.finish((await one.start()).record.token, { result: resultOf(5000) });
+    const done = await one.finish((await one.start()).record.token, { result: resultOf(size) });
     const keys = keysOf(one);
     if (done.record.state !== "succeeded") throw new Error(done.record.state);
-    expect(await redis.strlen(keys.body)).toBe(5000);
+    expect(await redis.strlen(keys.body)).toBe(size);
     expect(await redis.strlen(keys.record)).toBeLessThan(400);
     expect(await redis.pexpiretime(keys.body)).toBe(done.record.resultUntil);
     await one.forget();

@@ -1,6 +1,7 @@
 import { globSync, readFileSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { result } from "../../support/commands.ts";
 import { streamOf } from "../../support/ordered.ts";
 import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
@@ -8,12 +9,13 @@ import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
 
-/** Leaves of the last transaction what a kill may: its first write, and a part of the second. */
-function cutLog(server: RedisServer): void {
+/** Leaves of the last transaction what a kill may: its first `writes`, and a part of the next. */
+function cutLog(server: RedisServer, writes: number): void {
   const [log = ""] = globSync(join(server.directory, "appendonlydir", "*.incr.aof"));
   const text = readFileSync(log, "latin1");
-  const first = text.indexOf("\r\nSET\r\n", text.lastIndexOf("MULTI"));
-  truncateSync(log, text.indexOf("\r\nSET\r\n", first + 1) + "\r\nSET\r\n$1".length);
+  let cutAt = text.lastIndexOf("MULTI");
+  for (let n = 0; n <= writes; n++) cutAt = text.indexOf("\r\nSET\r\n", cutAt + 1);
+  truncateSync(log, cutAt + "\r\nSET\r\n$1".length);
 }
 
 /** A store, and how its Redis comes to take half of the last transaction: at the start after next. */
@@ -24,9 +26,9 @@ async function setting() {
     await server.restart();
     await expect.poll(() => store.status().serving, SOON).toBe(true);
   };
-  const tear = async () => {
+  const tear = async (writes = 1) => {
     await server.kill();
-    cutLog(server);
+    cutLog(server, writes);
     await again();
     await subjectOf(live(store)).start(); // written behind the half
     await server.kill();
@@ -41,9 +43,20 @@ describe("a Redis that takes half a transaction out of a torn log", () => {
     await stream.commit(1n);
     const second = stream.effect(2n);
     await second.finish((await second.start()).record.token);
-    await tear();
-    expect(await second.begin()).toMatchObject({ kind: "replay" });
+    await tear(2); // the body and the record
+    expect(await second.begin()).toMatchObject({ kind: "replay", record: { result: { body: result().body } } });
     expect(await stream.effect(3n).begin()).toMatchObject({ kind: "started" });
+  });
+
+  it("never has a finished record without its body", async () => {
+    const { stream, tear } = await setting();
+    const first = stream.effect(1n);
+    const { token } = (await first.start()).record;
+    await first.finish(token);
+    await tear();
+    expect(await first.read()).toMatchObject({ state: "in_progress" });
+    await first.finish(token);
+    expect(await first.begin()).toMatchObject({ kind: "replay", record: { result: { body: result().body } } });
   });
 
   it("lets the event of half a Begin begin again", async () => {

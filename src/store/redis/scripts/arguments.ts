@@ -4,11 +4,11 @@ import type { BeginCommand } from "../../../domain/begin.ts";
 import type { CheckpointCommand } from "../../../domain/checkpoint.ts";
 import type { CompleteCommand } from "../../../domain/complete.ts";
 import type { ForgetCommand } from "../../../domain/forget.ts";
-import type { RunningRecord } from "../../../domain/record.ts";
+import type { FinishedRecord, RunningRecord } from "../../../domain/record.ts";
 import type { ReleaseCommand } from "../../../domain/release.ts";
 import type { RenewCommand } from "../../../domain/renew.ts";
 import type { ResolveCommand } from "../../../domain/resolve.ts";
-import type { StoredResult } from "../../../domain/result.ts";
+import { type StoredResult, withSmallBodyInline } from "../../../domain/result.ts";
 import { omittedFlags } from "../../format/omitted-fields.ts";
 import { checksumOf, hasSeparateBody, packInPlace, STATES } from "../../format/record.ts";
 import { EMPTY_SECTION, packCheckpoint, packFingerprint, packResult } from "../../format/sections.ts";
@@ -47,8 +47,8 @@ export function writeBegin(
   return Math.max(1, fingerprints.length);
 }
 
-/** Length of what every Complete begins with: its numbers, the length of its error, and the checksum. */
-const COMPLETE_BYTES = 34;
+/** Length of what every Complete begins with: its numbers, the length of its error, and the two checksums. */
+const COMPLETE_BYTES = 38;
 const CHECKSUM_OFFSET = 30;
 
 export function completeArguments(command: CompleteCommand, id: string): Argument[] {
@@ -61,11 +61,11 @@ export function completeArguments(command: CompleteCommand, id: string): Argumen
   const error = command.error === "" ? EMPTY_SECTION : Buffer.from(command.error);
   numbers.writeUInt16BE(error.length, 28);
   if (kind === "retryable") {
-    numbers.writeUInt32BE(0, CHECKSUM_OFFSET);
+    numbers.fill(0, CHECKSUM_OFFSET);
     return [Buffer.concat([numbers, error, packRetry(command)])];
   }
-  const [section, body] = resultArguments(command.result);
-  numbers.writeUInt32BE(checksumOf(id, kind, body.length > 0, section), CHECKSUM_OFFSET);
+  const { section, body, checksum, inlineChecksum } = resultArguments(id, kind, command.result);
+  numbers.writeUInt32BE(inlineChecksum, numbers.writeUInt32BE(checksum, CHECKSUM_OFFSET));
   const all = Buffer.concat([numbers, error, section]);
   return body.length === 0 ? [all] : [all, body];
 }
@@ -100,7 +100,8 @@ export function releaseArguments(command: ReleaseCommand): Argument[] {
 
 export function resolveArguments(command: ResolveCommand, id: string): Argument[] {
   const { resolution, retention } = command;
-  const [section, body] = resultArguments(resolution === "retry" ? undefined : command.result);
+  const { section, body, checksum, inlineChecksum } =
+    resolution === "retry" ? NO_RESULT : resultArguments(id, resolution, command.result);
   return [
     token(command.token),
     STATES.indexOf(resolution === "retry" ? "retryable" : resolution) + 1,
@@ -109,7 +110,8 @@ export function resolveArguments(command: ResolveCommand, id: string): Argument[
     retention.result,
     retention.tombstone,
     retention.unfinished,
-    resolution === "retry" ? 0 : checksumOf(id, resolution, body.length > 0, section),
+    checksum,
+    inlineChecksum,
   ];
 }
 
@@ -125,13 +127,34 @@ export function getArguments(options: StoreCallOptions): Argument[] {
   return [flag(options.notifyWhenEnded)];
 }
 
-/** Returns the section that is stored in the record, and the body if it is stored under a key of its own. */
-function resultArguments(result: StoredResult | undefined): [section: Buffer, body: Buffer] {
+interface ResultArguments {
+  /** The section that is stored in the record. */
+  readonly section: Buffer;
+  /** The body that is stored under a key of its own; empty if there is none. */
+  readonly body: Buffer;
+  readonly checksum: number;
+  /**
+   * The checksum if the script moves a small body into the record. Only the script can decide that, because the
+   * retention may be the one that Begin stored.
+   */
+  readonly inlineChecksum: number;
+}
+
+const NO_RESULT: ResultArguments = { section: EMPTY_SECTION, body: EMPTY_SECTION, checksum: 0, inlineChecksum: 0 };
+
+function resultArguments(
+  id: string,
+  state: FinishedRecord["state"],
+  result: StoredResult | undefined,
+): ResultArguments {
+  const section = packResult(result);
   const separate = hasSeparateBody(result) ? result?.body : undefined;
-  return [
-    packResult(result),
-    separate === undefined ? EMPTY_SECTION : Buffer.from(separate.buffer, separate.byteOffset, separate.length),
-  ];
+  const checksum = checksumOf(id, state, separate !== undefined, section);
+  if (result === undefined || separate === undefined) return { ...NO_RESULT, section, checksum };
+  const body = Buffer.from(separate.buffer, separate.byteOffset, separate.length);
+  const inline = withSmallBodyInline(result);
+  const inlineChecksum = hasSeparateBody(inline) ? 0 : checksumOf(id, state, false, packResult(inline));
+  return { section, body, checksum, inlineChecksum };
 }
 
 function token(value: bigint): string {

@@ -1,11 +1,12 @@
 --[[
 complete: ends an attempt with a result, or with a failure that may be tried again. The first final one wins.
-ARGV[1]  packed as >I8BBI6I6I6I2I4: fencing token held by the caller; state that the record takes, as the layout
+ARGV[1]  packed as >I8BBI6I6I6I2I4I4: fencing token held by the caller; state that the record takes, as the layout
          numbers it: succeeded, failed or retryable; the layout's flags of what the result lacks; in ms, the retention
          asked for (0 = Begin's, else the namespace's), the namespace's of a result, and that of a tombstone; the length
-         of the error; the checksum of a finished record. Then the error, then the result section, or nothing; for
-         retryable, instead, packed as >I6I6I6I6d: in ms, the wait before the next attempt (0 = by the back-off), the
-         base and the cap of the back-off, the retention of an unfinished record; the jitter, in [0, 1)
+         of the error; the checksum of a finished record, and its checksum with a small body inline. Then the error,
+         then the result section, or nothing; for retryable, instead, packed as >I6I6I6I6d: in ms, the wait before the
+         next attempt (0 = by the back-off), the base and the cap of the back-off, the retention of an unfinished
+         record; the jitter, in [0, 1)
 ARGV[2]  separate body; left out if there is none
 Returns  for a final completion that is stored in time, the parts of the record that the caller does not know, packed as
          >I6I6I6I6I6I4I4BBBI2: the instant, the ends of the body's retention and of the record's, when it was created
@@ -18,8 +19,8 @@ Writes   record, body, index and stream on "stored", and the shard's last token 
 ]]
 -- @include lib/record.lua
 if damaged then return { 'damaged' } end
-local caller_token, final, omitted, asked, retention, tombstone, new_error, checksum, at_new_error =
-  unpack('>I8BBI6I6I6I2I4', ARGV[1])
+local caller_token, final, omitted, asked, retention, tombstone, new_error, checksum, inline_checksum, at_new_error =
+  unpack('>I8BBI6I6I6I2I4I4', ARGV[1])
 local error = new_error > 0 and sub(ARGV[1], at_new_error, at_new_error + new_error - 1) or ''
 local at_new_result = at_new_error + new_error
 local finished_before = state == SUCCEEDED or state == FAILED

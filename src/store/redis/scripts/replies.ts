@@ -17,7 +17,7 @@ import {
 import type { ReleaseOutcome } from "../../../domain/release.ts";
 import type { RenewOutcome } from "../../../domain/renew.ts";
 import type { ResolveCommand, ResolveOutcome } from "../../../domain/resolve.ts";
-import { sameResult } from "../../../domain/result.ts";
+import { sameResult, withSmallBodyInline } from "../../../domain/result.ts";
 import type { OutOfTurn } from "../../../domain/stream.ts";
 import { dataViewOf } from "../../format/byte-writer.ts";
 import { ByteReader, unpackFingerprint, unpackTrace } from "../../format/sections.ts";
@@ -200,7 +200,7 @@ function readFinishedRecord(
       lastError,
       finishedAt: now,
       resultUntil,
-      result,
+      result: result !== undefined && resultUntil === expiresAt ? withSmallBodyInline(result) : result,
     };
   } catch (cause) {
     throw damagedRecord(source, cause);

@@ -8,6 +8,7 @@ ARGV[5]  retention of a result, ms, used if Begin asked for none
 ARGV[6]  retention of a tombstone, ms
 ARGV[7]  retention of an unfinished record, ms
 ARGV[8]  checksum of a finished record, decimal string
+ARGV[9]  its checksum with a small body inline, decimal string
 Returns  {"resolved", now_ms, record} | {"in_progress" | "finished" | "fenced", now_ms, record, body or nil}
          | {"not_found"}
 Writes   record, body, index and stream on "resolved"; nothing otherwise
@@ -46,7 +47,7 @@ if final == RETRYABLE then
 end
 local maybe, error, result, body = band(flags, MAYBE_EXECUTED), '', ARGV[3], ARGV[4]
 local keep_for, tombstone = retention_for > 0 and retention_for or tonumber(ARGV[5]), tonumber(ARGV[6])
-local checksum = tonumber(ARGV[8])
+local checksum, inline_checksum = tonumber(ARGV[8]), tonumber(ARGV[9])
 -- @include lib/store-finished.lua
 -- @include lib/wake.lua
 return { 'resolved', now, record }

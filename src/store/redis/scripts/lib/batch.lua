@@ -35,12 +35,16 @@ local last_token, entries_by_index, removals_by_index, wrote = token_before, {},
 local stream_at = #KEYS
 for i = 1, calls do stream_at = stream_at - byte(call_bytes, 3 * i - 1) end
 for index = 1, stream_at - 2 - calls do entries_by_index[index], removals_by_index[index] = {}, {} end
--- Now, also as text; and the number formatted last, since most calls of a batch use the same one.
+-- Now, also as text; and the two numbers formatted last, since most calls of a batch use the same ones: the expiry of
+-- a record and that of a body.
 local now_ms = (now_us - now_us % 1000) / 1000
 local instant = format('%d', now_ms)
-local formatted, text
+local formatted, text, formatted_before, text_before
 local function text_of(number)
-  if number ~= formatted then formatted, text = number, format('%d', number) end
+  if number == formatted_before then return text_before end
+  if number ~= formatted then
+    formatted_before, text_before, formatted, text = formatted, text, number, format('%d', number)
+  end
   return text
 end
 local function body_key_of(record_key) return sub(record_key, 1, 8) .. 'b' .. sub(record_key, 10) end

@@ -7,22 +7,29 @@
 --       keep_for     retention of the body, ms
 --       tombstone    retention of the record, ms; never shorter than the body's
 --       checksum     of the result, as store/format/record.ts computes it
+--       inline_checksum  the same with the body inside the result section; only for a small body
 -- Sets  record, and the parts of it that only Redis knows, in one string each:
 --       of_first     fingerprint and trace sections
 --       owner        section
 --       kept_until, record_until  the ends of the body's retention and of the record's, ms
 if error == '' and n_error > 0 then error = sub(bytes, at_error, at_checkpoint - 1) end
 local kept_until, record_until = now + keep_for, now + (tombstone > keep_for and tombstone or keep_for)
+-- A small body that expires with its record needs no key and no digest: withSmallBodyInline in domain/result.ts. The
+-- section begins with the body's size (4 bytes), whether a digest follows (1), and the digest (32).
+if keep_for >= tombstone and body ~= '' and #body <= 1024 then
+  result, body, checksum = sub(result, 1, 4) .. '\0' .. sub(result, 38) .. body, '', inline_checksum
+end
 local marks = maybe + (body == '' and 0 or BODY_APART) + (result == '' and 0 or RESULT)
 local of_first = sub(bytes, at_fingerprint, at_address - 1)
 local owner = n_owner > 0 and sub(bytes, at_owner, at_attempt - 1) or ''
 local record = pack(HEADER, LAYOUT_VERSION, final, marks, 0, attempts, token, kept_until, now, record_until,
   created_at, now, checksum, retention_for, duplicates, n_fingerprint, n_trace, 0, 0, n_owner, 0, #error, 0)
   .. of_first .. owner .. error .. result
-call('SET', record_key, record, 'PXAT', text_of(record_until + sweep_after))
+-- The body is written first, so that half a transaction from a torn log is never a finished record without its body.
 if body ~= '' then
   call('SET', body_key_of(record_key), body, 'PXAT', text_of(kept_until + sweep_after))
 elseif flags and band(flags, BODY_APART) ~= 0 then
   call('DEL', body_key_of(record_key))
 end
+call('SET', record_key, record, 'PXAT', text_of(record_until + sweep_after))
 index_removals[#index_removals + 1] = record_key
