@@ -26,7 +26,7 @@ const BUDGETS = {
   "P9-idle": less("resident memory when idle, MB", 90, 75),
   "P9-load": less("resident memory under load, MB", 150, 120),
   P10: less("start to ready, ms", 300, 200),
-  P11: less("memory of a finished record in Redis, bytes", 400, 300),
+  P11: less("Redis memory per effect over a week, 900-byte results, bytes", 580, 580),
   "P13-off": more("calls per core: tracing off / telemetry disabled", 0.97, 0.99),
   "P13-metrics": more("calls per core: metrics on / telemetry disabled", 0.95, 0.98),
   "P13-traces": more("calls per core: 1% traced / telemetry disabled", 0.9, 0.95),

@@ -44,7 +44,8 @@ export const USAGE = `npm run bench -- [${SUITES.join(" | ")}] [options]
 
   side-by-side    compare all variants within one run (the default, 15 minutes)
   embedded        durable throughput of the embedded store in process, with ${FULL.records} existing records
-  scale           latency and record size with ${FULL.scaleRecords.join(", ")} records; expiry; one to three shards
+  scale           latency and record size with ${FULL.scaleRecords.join(", ")} records; expiry; one to three shards;
+                  bytes per effect over a week, beside Powertools
   process         the sidecar's memory, idle and under load, and its startup time
   latency         latency and throughput of the client, gRPC and the guard
   inbox           the inbox's CPU per event compared with BullMQ, and its CPU and memory with a large backlog;

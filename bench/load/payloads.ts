@@ -22,14 +22,14 @@ export function randomFingerprint(): Buffer {
   return noise(FINGERPRINT_BYTES);
 }
 
-export function randomResult(): Buffer {
-  return noise(RESULT_BYTES);
+export function randomResult(bytes = RESULT_BYTES): Buffer {
+  return noise(bytes);
 }
 
 /** A result as long as {@link randomResult}, for what stores JSON. */
-export function randomTextResult(): string {
-  const from = randomInt(NOISE_TEXT.length - RESULT_BYTES);
-  return NOISE_TEXT.slice(from, from + RESULT_BYTES);
+export function randomTextResult(bytes = RESULT_BYTES): string {
+  const from = randomInt(NOISE_TEXT.length - bytes);
+  return NOISE_TEXT.slice(from, from + bytes);
 }
 
 function noise(length: number): Buffer {

@@ -12,25 +12,33 @@ interface EffectRequest {
 }
 
 /** What it takes for the time that a Lambda function has left: its lease. */
-const CONTEXT = { getRemainingTimeInMillis: () => LEASE_MS };
+export const CONTEXT = { getRemainingTimeInMillis: () => LEASE_MS };
 
 /**
  * AWS Powertools as its manual shows it, with the client its manual names. The key is the whole argument, so that it
  * need not be searched for; payloads are not compared, since version 2.35.0 then refuses every duplicate.
  */
-export async function powertoolsWork(socket: string, calls: GuardCalls): Promise<Work> {
+export function withPowertools<Rest extends unknown[]>(
+  client: object,
+  retentionMs: number,
+  effect: (key: string, context: typeof CONTEXT, ...rest: Rest) => Promise<string>,
+): typeof effect {
   const { IdempotencyConfig, makeIdempotent } = loadPowertools();
   const { CachePersistenceLayer } = loadPowertoolsCache();
+  return makeIdempotent<Rest, string>(effect, {
+    persistenceStore: new CachePersistenceLayer({ client }),
+    config: new IdempotencyConfig({ expiresAfterSeconds: retentionMs / 1000 }),
+    keyPrefix: "charge",
+  });
+}
+
+export async function powertoolsWork(socket: string, calls: GuardCalls): Promise<Work> {
   const client = await createClient({ socket: { path: socket, tls: false } }).connect();
   const effect = async (_key: string, _context: typeof CONTEXT, request: EffectRequest) => {
     request.runs++;
     return randomTextResult();
   };
-  const once = makeIdempotent(effect, {
-    persistenceStore: new CachePersistenceLayer({ client }),
-    config: new IdempotencyConfig({ expiresAfterSeconds: RETENTION_MS / 1000 }),
-    keyPrefix: "charge",
-  });
+  const once = withPowertools(client, RETENTION_MS, effect);
   const guard: Guard<EffectRequest> = {
     newRequest: () => ({ key: randomKey(), runs: 0 }),
     async firstCall(request, stopwatch) {

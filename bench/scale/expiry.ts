@@ -48,7 +48,10 @@ export async function embeddedExpiry(
   };
   const store = await openEmbeddedStore({ directory, clock, logger: silentLogger, sweepEveryMs: SWEEP_EVERY_MS });
   const show = () => progress.show("embedded: records that will expire");
-  await new FilledStore(store).fillTo(records, { signal, show }).catch(async (error: unknown) => {
+  // Equal retentions keep the bodies inside their records. Separate ones would all be swept before the first record.
+  const long = durationMs(AHEAD_MS / 2);
+  const retention = { result: long, tombstone: long, unfinished: long };
+  await new FilledStore(store).fillTo(records, { retention, signal, show }).catch(async (error: unknown) => {
     await store.close();
     throw error;
   });

@@ -42,6 +42,18 @@ export class RedisInfo {
     await this.#redis.call("DEBUG", "SET-ACTIVE-EXPIRE", on ? "1" : "0");
   }
 
+  /** Deletes all expired keys now. Redis does so when SCAN visits them. */
+  async deleteExpired(): Promise<void> {
+    await this.#redis.scanStream({ count: 1000 }).toArray();
+  }
+
+  /** Deletes all keys and returns the bytes that this frees. In one transaction, no client buffer changes meanwhile. */
+  async flush(): Promise<number> {
+    const replies = await this.#redis.multi().info("memory").flushall("SYNC").info("memory").exec();
+    const usedAt = (index: number) => numberIn(String(replies?.[index]?.[1]), "used_memory");
+    return usedAt(0) - usedAt(2);
+  }
+
   /** Has everything written to an append-only file, anew and whole, and waits until it is. */
   async persist(signal: AbortSignal): Promise<void> {
     await this.#redis.config("SET", "appendonly", "yes");
@@ -62,7 +74,10 @@ export class RedisInfo {
   }
 
   async #number(section: string, name: string): Promise<number> {
-    const line = new RegExp(`^${name}:(\\d+)`, "m").exec(await this.#redis.info(section));
-    return Number(line?.[1] ?? Number.NaN);
+    return numberIn(await this.#redis.info(section), name);
   }
+}
+
+function numberIn(info: string, name: string): number {
+  return Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)?.[1] ?? Number.NaN);
 }

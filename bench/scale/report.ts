@@ -2,24 +2,32 @@ import { decimals, ratio, table, whole } from "../table.ts";
 import type { ExpiryResult } from "./expiry.ts";
 import type { ShardsResult } from "./shards.ts";
 import type { StoreSizeResult } from "./sizes.ts";
+import type { WeekResult } from "./week.ts";
 
-/** Effects per second in the sizing table of docs/performance.md, and the default tombstone retention it assumes. */
-const RATES = [10, 100, 1000];
-const WEEK_SECONDS = 7 * 86_400;
+/** Effects in the sizing table of docs/performance.md: 100 per second for the default tombstone retention. */
+const EFFECTS_PER_WEEK = 100 * 7 * 86_400;
+const LAYOUTS = ["redis", "embedded", "powertools"] as const;
 
-/** Bytes per record and GB per week for each store. Sizes are in ascending order, so the largest one counts. */
-export function sizeFigures(
-  sizes: readonly Pick<StoreSizeResult, "store" | "bytesPerRecord">[],
-): Record<string, string> {
+/** Bytes per effect and GB per week, for each store and result size. */
+export function weekFigures(week: readonly WeekResult[]): Record<string, string> {
   const figures: Record<string, string> = {};
-  for (const { store, bytesPerRecord } of sizes) {
-    figures[`${store}-bytes`] = whole(bytesPerRecord);
-    for (const rate of RATES) {
-      const gigabytes = (bytesPerRecord * rate * WEEK_SECONDS) / 1e9;
-      figures[`${store}-gb-${rate}`] = String(Number(gigabytes.toPrecision(2)));
+  for (const row of week) {
+    for (const layout of LAYOUTS) {
+      const gigabytes = (row[layout] * EFFECTS_PER_WEEK) / 1e9;
+      figures[`${layout}-bytes-${row.resultBytes}`] = whole(row[layout]);
+      figures[`${layout}-gb-${row.resultBytes}`] = String(Number(gigabytes.toPrecision(2)));
     }
   }
   return figures;
+}
+
+export function weekTable(week: readonly WeekResult[]): string {
+  const rows = week.map((row) => [row.resultBytes, ...LAYOUTS.map((layout) => row[layout])].map(whole));
+  const title = [
+    "Bytes per effect over the default week, with a fingerprint, an owner and a content type: one result in seven is",
+    "within its retention. The embedded store is compacted. Powertools keeps every result for the week.",
+  ].join("\n");
+  return `${title}\n\n${table(["result, bytes", ...LAYOUTS], rows)}`;
 }
 
 export function sizesTable(sizes: readonly StoreSizeResult[]): string {
@@ -56,7 +64,7 @@ export function sizesTable(sizes: readonly StoreSizeResult[]): string {
   ]);
   const title = [
     "Four callers, in process unless a column names a sidecar. Bytes are Redis memory or the embedded store's files,",
-    "with 100-byte results. Ratios compare with a store of the smallest size, measured in the same round.",
+    "with unexpired 100-byte results. Ratios compare with a store of the smallest size, measured in the same round.",
     "Reopen is the time from opening the store to the first replay. Redis restarts from a rewritten append-only file.",
   ].join("\n");
   return `${title}\n\n${table(header, rows)}`;
@@ -69,7 +77,7 @@ export function expiryTable(expiry: readonly ExpiryResult[]): string {
     decimals(usPerRecord, 1),
   ]);
   const header = ["store", "records deleted per second", "CPU per record, µs"];
-  return `Deletion of expired records on an idle store.\n\n${table(header, rows)}`;
+  return `Deletion of expired records, without separate bodies, on an idle store.\n\n${table(header, rows)}`;
 }
 
 export function shardsTable(shards: readonly ShardsResult[]): string {

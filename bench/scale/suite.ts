@@ -6,10 +6,11 @@ import { type Spread, spread } from "../statistics.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { ensureRedis } from "../support/servers.ts";
 import { embeddedExpiry, redisExpiry } from "./expiry.ts";
-import { expiryTable, shardsTable, sizeFigures, sizesTable } from "./report.ts";
+import { expiryTable, shardsTable, sizesTable, weekFigures, weekTable } from "./report.ts";
 import { measureShards } from "./shards.ts";
 import { measureSizes, type StoreSizeResult } from "./sizes.ts";
 import { embeddedStores, redisStores } from "./store-factory.ts";
+import { measureWeek, type WeekResult } from "./week.ts";
 
 /** What a record costs among many, in process and through a sidecar, and a pair on several Redis processes. */
 export async function scale(options: Options, deps: SuiteDeps): Promise<SuiteResult> {
@@ -17,6 +18,7 @@ export async function scale(options: Options, deps: SuiteDeps): Promise<SuiteRes
   const { size, seed } = options;
   const machine = describeMachine(workspace.directory);
   ensureRedis();
+  const week = await measureWeek(deps);
   const many = { sizes: size.scaleRecords, rounds: size.scaleRounds, seed };
   const sizes = [
     ...(await measureSizes(embeddedStores(workspace), many, deps)),
@@ -24,37 +26,37 @@ export async function scale(options: Options, deps: SuiteDeps): Promise<SuiteRes
   ];
   const expiry = [await embeddedExpiry(size.expiring, deps), await redisExpiry(size.expiring, deps)];
   const shards = await measureShards({ rounds: size.scaleRounds, burstMs: size.burstMs, seed }, deps);
-  const budgets = checksOf(sizes);
+  const budgets = checksOf(sizes, week);
   return {
     heading: [...machineLines(machine), `run       ${size.scaleRounds} rounds, seed ${seed}`],
-    tables: [sizesTable(sizes), expiryTable(expiry), shardsTable(shards), budgetTable(budgets)],
-    figures: sizeFigures(sizes),
+    tables: [weekTable(week), sizesTable(sizes), expiryTable(expiry), shardsTable(shards), budgetTable(budgets)],
+    figures: weekFigures(week),
     results: resultsOf({
       suite: options.suite,
       machine,
       budgets,
-      variants: [...sizes, ...expiry, ...shards].map((one) => ({ name: nameOf(one), ...one })),
+      variants: [...week, ...sizes, ...expiry, ...shards].map((one) => ({ name: nameOf(one), ...one })),
       run: { records: size.scaleRecords, rounds: size.scaleRounds, seed },
     }),
   };
 }
 
 function nameOf(one: object): string {
+  if ("resultBytes" in one) return `week-${one.resultBytes}`;
   if ("shards" in one) return `shards-${one.shards}`;
   const store = "store" in one ? one.store : "";
   return "records" in one ? `${store}-${one.records}` : `${store}-expiry`;
 }
 
 /** The budgets of the largest size; the worse of the two stores counts. Nothing is compared with a single size. */
-export function checksOf(sizes: readonly StoreSizeResult[]): Checked[] {
+export function checksOf(sizes: readonly StoreSizeResult[], week: readonly WeekResult[]): Checked[] {
   const most = Math.max(...sizes.map(({ records }) => records));
   const largest = sizes.filter(({ records }) => records === most);
   const several = new Set(sizes.map(({ records }) => records)).size > 1;
   const worst = (ratios: readonly Spread[]) =>
     (several ? ratios.toSorted((a, b) => b.median - a.median)[0] : undefined) ?? spread([]);
-  const redis = largest.find(({ store }) => store === "redis");
   return [
-    { id: "P11", measured: spread([redis?.bytesPerRecord ?? Number.NaN].filter(Number.isFinite)) },
+    { id: "P11", measured: spread(week.filter(({ resultBytes }) => resultBytes === 900).map(({ redis }) => redis)) },
     { id: "P12", measured: worst(largest.map(({ replayRatio }) => replayRatio)) },
     { id: "P12-served", measured: worst(largest.map(({ served }) => served.ratio)) },
   ];

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { latencyFigures, summarizePaths } from "../../bench/latency/report.ts";
 import { WHOLE_STEP } from "../../bench/load/protocol.ts";
 import { replaceFigures } from "../../bench/saved-runs.ts";
-import { sizeFigures } from "../../bench/scale/report.ts";
+import { weekFigures } from "../../bench/scale/report.ts";
 import type { Measurement } from "../../bench/side-by-side/run.ts";
 import { chooseVariants } from "../../bench/side-by-side/variants.ts";
 
@@ -37,12 +37,9 @@ describe("the figures that the docs quote", () => {
     });
   });
 
-  it("size a week of records from the largest store", () => {
-    const figures = sizeFigures([
-      { store: "redis", bytesPerRecord: 900 },
-      { store: "redis", bytesPerRecord: 380 },
-    ]);
-    expect(figures).toMatchObject({ "redis-bytes": "380", "redis-gb-10": "2.3", "redis-gb-1000": "230" });
+  it("size a week of 100 effects per second", () => {
+    const figures = weekFigures([{ resultBytes: 900, redis: 540, embedded: 380, powertools: 900 }]);
+    expect(figures).toMatchObject({ "redis-bytes-900": "540", "redis-gb-900": "33", "embedded-gb-900": "23" });
   });
 
   it("replace every quote of a measured figure and no other", () => {

@@ -60,7 +60,7 @@ describe("the results as JSON", () => {
   it("name the mark that a budget reaches", () => {
     const table = budgetTable([
       { id: "P4", measured: spread([1.3]) },
-      { id: "P11", measured: spread([350]) },
+      { id: "P10", measured: spread([250]) },
       { id: "P12", measured: spread([9]) },
     ]);
     expect(table.split("\n").map((line) => line.split("|").at(-2)?.trim())).toEqual([
