@@ -3,9 +3,18 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { LANGUAGES } from "./clients/languages.ts";
 import { BUILD_VARIANT_NAMES, buildVariants, QUICK_NAMES, VARIANT_NAMES } from "./side-by-side/variants.ts";
-import { AGAINST, AGAINST_QUICK, CLIENTS, FULL, LATENCY, QUICK, type RunSize } from "./size.ts";
+import { ACCESS, AGAINST, AGAINST_QUICK, CLIENTS, FULL, LATENCY, QUICK, type RunSize } from "./size.ts";
 
-export const SUITES = ["side-by-side", "embedded", "scale", "process", "latency", "inbox", "clients"] as const;
+export const SUITES = [
+  "side-by-side",
+  "embedded",
+  "scale",
+  "process",
+  "latency",
+  "access",
+  "inbox",
+  "clients",
+] as const;
 export type SuiteName = (typeof SUITES)[number];
 
 /** The comparison, and the backlog on each store. */
@@ -48,6 +57,7 @@ export const USAGE = `npm run bench -- [${SUITES.join(" | ")}] [options]
                   bytes per effect over a week, beside Powertools
   process         the sidecar's memory, idle and under load, and its startup time
   latency         latency and throughput of the client, gRPC and the guard
+  access          the sidecar's CPU per call with a token and with TLS
   inbox           the inbox's CPU per event compared with BullMQ, and its CPU and memory with a large backlog;
                   --only accepts parts: ${INBOX_PARTS.join(", ")}
   clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
@@ -144,6 +154,7 @@ function sizeOf(suite: SuiteName, builds: boolean, quick = false): RunSize {
   if (builds) return quick ? AGAINST_QUICK : AGAINST;
   if (quick) return QUICK;
   if (suite === "latency") return LATENCY;
+  if (suite === "access") return ACCESS;
   return suite === "clients" ? CLIENTS : FULL;
 }
 

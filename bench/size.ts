@@ -92,6 +92,9 @@ export const CLIENTS: RunSize = { ...FULL, rounds: 30, sets: 3, burstMs: 300 };
 /** For latency and throughput, which run every round twice: with one caller and with many. */
 export const LATENCY: RunSize = { ...FULL, rounds: 7, burstMs: 500, redisRoom: 1 / 4 };
 
+/** For sidecars with and without access control, which differ by little more than two copies do. */
+export const ACCESS: RunSize = { ...FULL, rounds: 45, sets: 3, burstMs: 300, redisRoom: 1 / 4 };
+
 /** For two builds beside each other: sets of processes count for more than rounds. */
 export const AGAINST: RunSize = {
   ...FULL,

@@ -1,6 +1,7 @@
 import { join } from "node:path";
-import type { Workload } from "../load/protocol.ts";
+import type { CallerCredentials, Workload } from "../load/protocol.ts";
 import type { Options } from "../options.ts";
+import { secure } from "../support/credentials.ts";
 import { Loader } from "../support/loader.ts";
 import {
   ensureRedis,
@@ -149,8 +150,10 @@ async function startServer(workspace: Workspace, variant: Variant, { redis, prof
       return sidecar(`embedded:${join(workspace.directory, name)}`);
     case "redis":
     case "session":
-    case "library":
-      return sidecar(urlOf(redis[0]));
+    case "library": {
+      const secured = variant.secured && secure(workspace.directory, name, variant.secured);
+      return { ...(await sidecar(urlOf(redis[0]), secured?.env)), credentials: secured?.credentials };
+    }
     case "upstream":
       return startCollector(workspace);
     case "guard": {
@@ -174,9 +177,12 @@ function urlOf(redis: Server | undefined): string {
   return `redis+unix://${redis?.address}`;
 }
 
-function workloadOf(variant: Variant, server: Server | undefined): Workload {
+function workloadOf(
+  variant: Variant,
+  server: (Server & { credentials?: CallerCredentials | undefined }) | undefined,
+): Workload {
   if (server === undefined) throw new Error(`${variant.name} has no server`);
-  const { address } = server;
+  const { address, credentials } = server;
   switch (variant.serves) {
     case "store":
       return { client: "store", store: urlOf(server), calls: variant.calls };
@@ -188,11 +194,11 @@ function workloadOf(variant: Variant, server: Server | undefined): Workload {
       return { client: variant.serves, socket: address, calls: variant.calls };
     case "session":
     case "library":
-      return { client: variant.serves, address, calls: variant.calls };
+      return { client: variant.serves, address, calls: variant.calls, ...credentials };
     case "guard":
     case "upstream":
       return { client: "http", address, calls: variant.calls };
     default:
-      return { client: "grpc", address, calls: variant.calls };
+      return { client: "grpc", address, calls: variant.calls, ...credentials };
   }
 }

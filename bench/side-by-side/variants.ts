@@ -13,6 +13,8 @@ export type Variant = {
   readonly telemetry?: Level;
   /** A packaged sidecar that answers, instead of the sources. */
   readonly program?: string;
+  /** The sidecar requires a token, or a token and TLS. */
+  readonly secured?: "token" | "tls" | undefined;
 } & Served;
 
 type Served =
