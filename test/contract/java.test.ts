@@ -28,11 +28,12 @@ for (const release of RELEASES) {
     tree?.remove();
     folder.remove();
   });
-  const skip = !HAS_JAVA || tree === undefined || !existsSync(join(sources, "clients/java"));
+  if (tree !== undefined && !existsSync(join(sources, "clients/java"))) continue; // released without a Java client
+  const skip = !HAS_JAVA || tree === undefined;
   const java = (env: Record<string, string>, ...args: string[]) =>
     execute(folder.path, env, "java", ...QUICK_JVM, ...args);
 
-  describe(`the Java client of ${release.version}, if it has one`, { skip, timeout: JAVA_MS_MAX }, () => {
+  describe(`the Java client of ${release.version}`, { skip, timeout: JAVA_MS_MAX }, () => {
     beforeAll(async () => {
       await build();
       const files = globSync(join(sources, MODULES, "src/**/*.java"));
