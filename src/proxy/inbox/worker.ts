@@ -1,5 +1,6 @@
 /** Claims the due entries of one target's queues and delivers them, within its concurrency and circuit breaker. */
 import { monotonicMs } from "../../base/clock.ts";
+import { HighChurnMap } from "../../base/high-churn-map.ts";
 import { runAfter } from "../../base/wait.ts";
 import { Breaker } from "../../domain/inbox/breaker.ts";
 import { type Entry, eventIdIn, runOf } from "../../domain/inbox/entry.ts";
@@ -30,7 +31,7 @@ interface QueueState {
   claims: number;
   results: EntryResult[];
   /** `claim` is the latest claim of an entry whose delivery is running. */
-  readonly running: Map<Entry, { readonly delivery: Delivery; claim: number }>;
+  readonly running: HighChurnMap<Entry, { readonly delivery: Delivery; claim: number }>;
 }
 
 const IDLE = { pausedUntil: 0, isStepping: false, claims: 0 };
@@ -63,7 +64,7 @@ export class TargetWorker {
         ({ route: { queue } }) => queue.source === source && queue.namespace === namespace,
       );
       if (known !== undefined) Object.assign(known, current);
-      else this.#queues.push({ ...current, ...IDLE, results: [], running: new Map() });
+      else this.#queues.push({ ...current, ...IDLE, results: [], running: new HighChurnMap() });
     }
     this.#pumpSoon();
   }

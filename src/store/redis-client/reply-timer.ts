@@ -1,4 +1,5 @@
 import { monotonicMs } from "../../base/clock.ts";
+import { HighChurnMap } from "../../base/high-churn-map.ts";
 import type { DurationMs } from "../../base/units.ts";
 import { runEvery } from "../../base/wait.ts";
 
@@ -14,6 +15,7 @@ const CHECKS = 8;
 const SILENT_TIMEOUTS_MAX = 4;
 
 interface Waiter {
+  readonly id: number;
   /** When the call began to wait, by {@link ReplyTimer.ranMs}. */
   readonly since: number;
   readonly giveUp: () => void;
@@ -33,8 +35,9 @@ export interface ReplyTimerDeps {
 export class ReplyTimer {
   readonly #deps: ReplyTimerDeps;
   readonly #checkMs: number;
-  /** In the order in which they began to wait. */
-  readonly #waiting = new Set<Waiter>();
+  /** By id. A `Set` would keep finished waiters, and so their replies, until the next full garbage collection. */
+  readonly #waiting = new HighChurnMap<number, Waiter>();
+  #nextId = 0;
   /** Number of replies that may still come, waited for or not. */
   #outstanding = 0;
   /** Time that had counted at the last check, ms; and when that was, by {@link monotonicMs}. */
@@ -54,11 +57,11 @@ export class ReplyTimer {
     return new Promise((resolve, reject) => {
       this.#startChecking();
       const giveUp = () => reject(new ReplyTimeout("the command timed out"));
-      const waiter: Waiter = { since: this.ranMs(), giveUp };
-      this.#waiting.add(waiter);
+      const id = this.#nextId++;
+      this.#waiting.set(id, { id, since: this.ranMs(), giveUp });
       this.#outstanding += 1;
       const replied = () => {
-        this.#waiting.delete(waiter);
+        this.#waiting.delete(id);
         this.#outstanding -= 1;
         this.#repliedAtMs = this.ranMs();
       };
@@ -93,9 +96,9 @@ export class ReplyTimer {
 
   #check(): void {
     const { timeout, onSilent } = this.#deps;
-    for (const waiter of this.#waiting) {
-      if (this.#countedMs - waiter.since < timeout) break;
-      this.#waiting.delete(waiter);
+    for (const waiter of this.#waiting.values()) {
+      if (this.#countedMs - waiter.since < timeout) continue;
+      this.#waiting.delete(waiter.id);
       waiter.giveUp();
     }
     if (this.#outstanding === 0) {
