@@ -61,7 +61,10 @@ export interface InboxStore {
   events(source: InboxSource, selection: Selection): Promise<Page<EventHead>>;
   /** Undefined if the event is not stored or its head is corrupt. */
   head(source: InboxSource, eventId: string): Promise<EventHead | undefined>;
-  /** A raw chunk, counted from 0; undefined if it is missing. Use `inbox-payload.ts` to decode and verify it. */
+  /**
+   * A raw chunk, counted from 0; undefined if it is missing. The caller owns it and may free it. Use `inbox-payload.ts`
+   * to decode and verify it.
+   */
   chunk(source: InboxSource, head: EventHead, index: number): Promise<Buffer | undefined>;
   /** Every source of the namespace that ever stored an event, sorted by name, whether it is configured or not. */
   sources(namespace: string): Promise<readonly SourceStatus[]>;

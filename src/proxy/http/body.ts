@@ -1,5 +1,6 @@
 /** Bodies of guarded requests, which are read before anything is asked of the store or the service. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { freeIfUnshared } from "../../base/free-buffer.ts";
 import { runEvery } from "../../base/wait.ts";
 import { showSize } from "../../config/values.ts";
 import type { Problem } from "./problem.ts";
@@ -106,10 +107,6 @@ export async function readGuardedBody(
  */
 export function releaseBody(body: Buffer): void {
   if (body.length > JOINED_BYTES_MAX) freeIfUnshared(body);
-}
-
-function freeIfUnshared({ buffer, length }: Buffer): void {
-  if (buffer instanceof ArrayBuffer && buffer.byteLength === length) buffer.transfer(0);
 }
 
 function tooLong(max: number, setting: string): Problem {

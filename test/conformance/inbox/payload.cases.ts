@@ -20,10 +20,18 @@ function intactCases(setUp: SetUp): void {
     await queue.add("a", { body });
     const observed: Buffer[] = [];
     const stored = { inbox, source: queue, head: await queue.head("a") };
-    const payload = await readPayload(stored, () => (part) => observed.push(part));
+    const payload = await readPayload(stored, () => (part) => observed.push(Buffer.from(part)));
     expect(payload.request).toEqual(REQUEST);
     expect(Buffer.isBuffer(payload.body)).toBe(length <= CHUNK_BYTES);
     expect([Buffer.concat(observed).equals(body), (await queue.body("a")).equals(body)]).toEqual([true, true]);
+  });
+
+  it("frees the further chunks of a large body while it verifies them", async () => {
+    const { queue, inbox } = setUp();
+    await queue.add("a", { body: randomBytes(3 * CHUNK_BYTES) });
+    const observed: Buffer[] = [];
+    await readPayload({ inbox, source: queue, head: await queue.head("a") }, () => (part) => observed.push(part));
+    expect(observed.map(({ length }) => length)).toEqual([CHUNK_BYTES, 0, 0]);
   });
 
   it("returns one chunk of a body", async () => {
