@@ -91,8 +91,8 @@ function readField(reader: ProtobufReader, field: Field, message: Message): void
   if (is === "map") reader.mapEntry(message[name] as Record<string, string>, snakeCase(name));
   else if (is === "repeated") {
     const list = message[name] as unknown[];
-    if (typeof type === "string") list.push(readValue(reader, field));
-    else reader.numbers(() => list.push(readValue(reader, field)));
+    if (mayBePacked(type)) reader.numbers(() => list.push(readValue(reader, field)));
+    else list.push(readValue(reader, field));
   } else {
     message[name] = readValue(reader, field, message[name] as Message | undefined);
     if (oneof === undefined || message[oneof] === name) return;
@@ -100,6 +100,11 @@ function readField(reader: ProtobufReader, field: Field, message: Message): void
     delete message[message[oneof] as string];
     message[oneof] = name;
   }
+}
+
+/** Repeated enums, booleans and integers may arrive packed into one field. */
+function mayBePacked(type: Field["type"]): boolean {
+  return typeof type !== "string" || SCALARS[type]?.write === writeInteger;
 }
 
 /** `before` is what an earlier piece of a message within held. */
