@@ -7,6 +7,7 @@ import { join } from "node:path";
 import manifest from "../package.json" with { type: "json" };
 import { oldestNodeFolder } from "../test/package/stranger.ts";
 import { hasTool } from "../test/support/tools.ts";
+import { CACHE } from "./support/cache.ts";
 import { run } from "./support/run.ts";
 
 interface Step {
@@ -143,6 +144,7 @@ function testsPass(parts: readonly PartName[]): boolean {
 
 /** `npm test` changes nothing outside the checkout and its cache, and leaves out what this machine cannot run. */
 function verifyUsual(): boolean {
+  process.env.XDG_DATA_HOME = join(CACHE, "data"); // where vitest stores a token
   const parts: readonly PartName[] = holds(REDIS) ? ["quick", "servers"] : ["quick"];
   const ok = allHold(STATIC) && testsPass(parts);
   const skipped = ALL.filter((name) => !parts.includes(name)).map((name) => `${name}: ${PARTS[name].covers}`);
