@@ -6,7 +6,7 @@ import { CountReporter } from "./test/support/count-reporter.ts";
 const QUICK = [
   "test/tidy.test.ts",
   "test/docs/{contributing,links}.test.ts",
-  "test/{base,config,domain,injector,scripts,telemetry}/**/*.test.ts",
+  "test/{base,config,csv,domain,injector,reconcile,scripts,telemetry}/**/*.test.ts",
   "test/{store,conformance}/embedded*{.test.ts,/**/*.test.ts}",
   "test/store/format/record.test.ts",
   "test/monitoring/{definitions,metric-names}.test.ts",

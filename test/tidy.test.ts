@@ -17,8 +17,10 @@ const COMMANDS = "src/cli/commands";
 const RANKS: Readonly<Record<string, number>> = {
   "src/base/": 0,
   "src/api/": 1,
+  "src/csv/": 1,
   "src/config/": 1,
   "src/domain/": 1,
+  "src/reconcile/": 2,
   "src/telemetry/": 2,
   "src/store/": 3,
   "src/store/embedded/": 4,
