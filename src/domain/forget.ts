@@ -23,6 +23,8 @@ export interface ForgetCommand {
   readonly token?: FencingToken;
   /** Refuses a finished record. It may have finished under the same token after the operator looked at it. */
   readonly onlyUnfinished?: boolean;
+  /** Rejects a record with a live lease. A lapsed attempt may have renewed it, which keeps the token. */
+  readonly unlessLive?: boolean;
   /** Adds `wasLive` to the outcome. */
   readonly reportWasLive?: boolean;
 }
@@ -43,7 +45,10 @@ export function decideForget(
   const now = recordNow(record, at);
   if (!isPresent(record, now)) return { outcome: { kind: "not_found" } };
   const another = Boolean(command.token) && command.token !== record.token;
-  if (another || (command.onlyUnfinished && isFinished(record))) return { outcome: { kind: "fenced", record, now } };
+  const wasLive = record.state === "in_progress" && isLive(record, now);
+  if (another || (command.onlyUnfinished && isFinished(record)) || (command.unlessLive && wasLive)) {
+    return { outcome: { kind: "fenced", record, now } };
+  }
   const token = mintToken(record, at);
   const write: ForgottenRecord = {
     state: "forgotten",
@@ -61,7 +66,7 @@ export function decideForget(
     retentionMs: record.retentionMs,
     lastError: "",
   };
-  const live = command.reportWasLive ? { wasLive: record.state === "in_progress" && isLive(record, now) } : {};
+  const live = command.reportWasLive ? { wasLive } : {};
   const ordering = "ordering" in record ? record.ordering : undefined;
   const released = ordering && releaseReservation(requireStream(at), { ordering, token: record.token }, false, now);
   return {

@@ -1,10 +1,15 @@
 /** Every RPC of `proto/`, by service and name: its priority under load, who may call it, and what it does. */
 import type { Role } from "../config/access/grant.ts";
 import { byAddress, byNamespace, inHandler } from "./access/scope.ts";
+import { findRecords } from "./admin/find-records.ts";
 import { forget } from "./admin/forget.ts";
 import { getServerInfo } from "./admin/get-server-info.ts";
 import { getStats } from "./admin/get-stats.ts";
+import { groupRecords } from "./admin/group-records.ts";
+import { listAudit } from "./admin/list-audit.ts";
+import { listNamespaces } from "./admin/list-namespaces.ts";
 import { listRecords } from "./admin/list-records.ts";
+import { readResult } from "./admin/read-result.ts";
 import { resolve } from "./admin/resolve.ts";
 import { begin } from "./idempotency/begin.ts";
 import { beginBatch } from "./idempotency/begin-batch.ts";
@@ -31,6 +36,7 @@ import { releaseLease } from "./lease/release.ts";
 import { renewLease } from "./lease/renew.ts";
 import { advanceSequence } from "./sequence/advance.ts";
 import { getSequence } from "./sequence/get.ts";
+import { listStreams } from "./sequence/list-streams.ts";
 import { resetSequence } from "./sequence/reset.ts";
 import { skipSequence } from "./sequence/skip.ts";
 
@@ -55,6 +61,7 @@ export const RPCS = {
   SequenceService: {
     Advance: { priority: "normal", role: "caller", scope: byNamespace, run: advanceSequence },
     Get: { priority: "normal", role: "observer", scope: byNamespace, run: getSequence },
+    ListStreams: { priority: "normal", role: "observer", scope: byNamespace, run: listStreams },
     Reset: { priority: "normal", role: "operator", scope: byNamespace, run: resetSequence },
     Skip: { priority: "normal", role: "operator", scope: byNamespace, run: skipSequence },
   },
@@ -80,6 +87,11 @@ export const RPCS = {
   },
   AdminService: {
     ListRecords: { priority: "normal", role: "observer", scope: byNamespace, run: listRecords },
+    GroupRecords: { priority: "normal", role: "observer", scope: byNamespace, run: groupRecords },
+    FindRecords: { priority: "normal", role: "observer", scope: byNamespace, run: findRecords },
+    ReadResult: { priority: "normal", role: "operator", scope: byAddress, run: readResult },
+    ListNamespaces: { priority: "normal", role: "observer", scope: inHandler, run: listNamespaces },
+    ListAudit: { priority: "normal", role: "operator", scope: byNamespace, run: listAudit },
     Resolve: { priority: "normal", role: "operator", scope: byAddress, run: resolve },
     Forget: { priority: "normal", role: "operator", scope: byAddress, run: forget },
     GetServerInfo: { priority: "normal", role: "observer", scope: inHandler, run: getServerInfo },

@@ -173,6 +173,8 @@ export interface ListQuery {
   readonly states: ReadonlySet<RecordState>;
   /** Minimum time since a record's last change, by the store's clock. */
   readonly olderThan: DurationMs;
+  /** A further filter; absent for all records. */
+  readonly accepts?: (record: UnfinishedRecord) => boolean;
   readonly limit: number;
   /** The `next` of the page before; empty for the first page. It is opaque to callers. */
   readonly cursor: string;

@@ -14,9 +14,9 @@ import { BOUND, bearer, postJson, tlsClient } from "./wire.ts";
 const SPECIFIED: Readonly<Record<Role, Readonly<Record<string, readonly string[]>>>> = {
   observer: {
     IdempotencyService: ["Get"],
-    SequenceService: ["Get"],
+    SequenceService: ["Get", "ListStreams"],
     LeaseService: ["Inspect", "List", "CheckFence"],
-    AdminService: ["ListRecords", "GetServerInfo", "GetStats"],
+    AdminService: ["ListRecords", "GroupRecords", "FindRecords", "ListNamespaces", "GetServerInfo", "GetStats"],
     InboxService: ["ListQueues", "ListDeliveries", "ListGaps"],
   },
   caller: {
@@ -37,12 +37,12 @@ const SPECIFIED: Readonly<Record<Role, Readonly<Record<string, readonly string[]
   operator: {
     SequenceService: ["Reset", "Skip"],
     LeaseService: ["ForceRelease"],
-    AdminService: ["Resolve", "Forget"],
+    AdminService: ["Resolve", "Forget", "ReadResult", "ListAudit"],
     InboxService: ["GetEvent", "Redrive", "Discard", "Replay"],
   },
 };
 /** RPCs whose requests name no namespace. */
-const WITHOUT_NAMESPACE = ["AdminService/GetServerInfo", "AdminService/GetStats"];
+const WITHOUT_NAMESPACE = ["AdminService/GetServerInfo", "AdminService/GetStats", "AdminService/ListNamespaces"];
 
 const ROWS = Object.entries(RPCS).flatMap(([service, rpcs]) =>
   Object.keys(rpcs).map((name) => {

@@ -4,9 +4,12 @@ import type { MessageTypeDefinition } from '@grpc/proto-loader';
 import type { Timestamp as _google_protobuf_Timestamp, Timestamp__Output as _google_protobuf_Timestamp__Output } from './google/protobuf/Timestamp.ts';
 import type { AdminServiceClient as _onceward_v1_AdminServiceClient, AdminServiceDefinition as _onceward_v1_AdminServiceDefinition } from './onceward/v1/AdminService.ts';
 import type { Attempt as _onceward_v1_Attempt, Attempt__Output as _onceward_v1_Attempt__Output } from './onceward/v1/Attempt.ts';
+import type { AuditEntry as _onceward_v1_AuditEntry, AuditEntry__Output as _onceward_v1_AuditEntry__Output } from './onceward/v1/AuditEntry.ts';
 import type { CallerInfo as _onceward_v1_CallerInfo, CallerInfo__Output as _onceward_v1_CallerInfo__Output } from './onceward/v1/CallerInfo.ts';
 import type { Checkpoint as _onceward_v1_Checkpoint, Checkpoint__Output as _onceward_v1_Checkpoint__Output } from './onceward/v1/Checkpoint.ts';
 import type { Defaults as _onceward_v1_Defaults, Defaults__Output as _onceward_v1_Defaults__Output } from './onceward/v1/Defaults.ts';
+import type { FindRecordsRequest as _onceward_v1_FindRecordsRequest, FindRecordsRequest__Output as _onceward_v1_FindRecordsRequest__Output } from './onceward/v1/FindRecordsRequest.ts';
+import type { FindRecordsResponse as _onceward_v1_FindRecordsResponse, FindRecordsResponse__Output as _onceward_v1_FindRecordsResponse__Output } from './onceward/v1/FindRecordsResponse.ts';
 import type { Fingerprint as _onceward_v1_Fingerprint, Fingerprint__Output as _onceward_v1_Fingerprint__Output } from './onceward/v1/Fingerprint.ts';
 import type { ForgetRequest as _onceward_v1_ForgetRequest, ForgetRequest__Output as _onceward_v1_ForgetRequest__Output } from './onceward/v1/ForgetRequest.ts';
 import type { ForgetResponse as _onceward_v1_ForgetResponse, ForgetResponse__Output as _onceward_v1_ForgetResponse__Output } from './onceward/v1/ForgetResponse.ts';
@@ -15,16 +18,26 @@ import type { GetServerInfoRequest as _onceward_v1_GetServerInfoRequest, GetServ
 import type { GetServerInfoResponse as _onceward_v1_GetServerInfoResponse, GetServerInfoResponse__Output as _onceward_v1_GetServerInfoResponse__Output } from './onceward/v1/GetServerInfoResponse.ts';
 import type { GetStatsRequest as _onceward_v1_GetStatsRequest, GetStatsRequest__Output as _onceward_v1_GetStatsRequest__Output } from './onceward/v1/GetStatsRequest.ts';
 import type { GetStatsResponse as _onceward_v1_GetStatsResponse, GetStatsResponse__Output as _onceward_v1_GetStatsResponse__Output } from './onceward/v1/GetStatsResponse.ts';
+import type { GroupRecordsRequest as _onceward_v1_GroupRecordsRequest, GroupRecordsRequest__Output as _onceward_v1_GroupRecordsRequest__Output } from './onceward/v1/GroupRecordsRequest.ts';
+import type { GroupRecordsResponse as _onceward_v1_GroupRecordsResponse, GroupRecordsResponse__Output as _onceward_v1_GroupRecordsResponse__Output } from './onceward/v1/GroupRecordsResponse.ts';
 import type { LeaseInfo as _onceward_v1_LeaseInfo, LeaseInfo__Output as _onceward_v1_LeaseInfo__Output } from './onceward/v1/LeaseInfo.ts';
 import type { LeaseNode as _onceward_v1_LeaseNode, LeaseNode__Output as _onceward_v1_LeaseNode__Output } from './onceward/v1/LeaseNode.ts';
 import type { Limits as _onceward_v1_Limits, Limits__Output as _onceward_v1_Limits__Output } from './onceward/v1/Limits.ts';
+import type { ListAuditRequest as _onceward_v1_ListAuditRequest, ListAuditRequest__Output as _onceward_v1_ListAuditRequest__Output } from './onceward/v1/ListAuditRequest.ts';
+import type { ListAuditResponse as _onceward_v1_ListAuditResponse, ListAuditResponse__Output as _onceward_v1_ListAuditResponse__Output } from './onceward/v1/ListAuditResponse.ts';
+import type { ListNamespacesRequest as _onceward_v1_ListNamespacesRequest, ListNamespacesRequest__Output as _onceward_v1_ListNamespacesRequest__Output } from './onceward/v1/ListNamespacesRequest.ts';
+import type { ListNamespacesResponse as _onceward_v1_ListNamespacesResponse, ListNamespacesResponse__Output as _onceward_v1_ListNamespacesResponse__Output } from './onceward/v1/ListNamespacesResponse.ts';
 import type { ListRecordsRequest as _onceward_v1_ListRecordsRequest, ListRecordsRequest__Output as _onceward_v1_ListRecordsRequest__Output } from './onceward/v1/ListRecordsRequest.ts';
 import type { ListRecordsResponse as _onceward_v1_ListRecordsResponse, ListRecordsResponse__Output as _onceward_v1_ListRecordsResponse__Output } from './onceward/v1/ListRecordsResponse.ts';
 import type { NamespaceStats as _onceward_v1_NamespaceStats, NamespaceStats__Output as _onceward_v1_NamespaceStats__Output } from './onceward/v1/NamespaceStats.ts';
+import type { NamespaceSummary as _onceward_v1_NamespaceSummary, NamespaceSummary__Output as _onceward_v1_NamespaceSummary__Output } from './onceward/v1/NamespaceSummary.ts';
 import type { Ordering as _onceward_v1_Ordering, Ordering__Output as _onceward_v1_Ordering__Output } from './onceward/v1/Ordering.ts';
 import type { OutcomeCount as _onceward_v1_OutcomeCount, OutcomeCount__Output as _onceward_v1_OutcomeCount__Output } from './onceward/v1/OutcomeCount.ts';
+import type { ReadResultRequest as _onceward_v1_ReadResultRequest, ReadResultRequest__Output as _onceward_v1_ReadResultRequest__Output } from './onceward/v1/ReadResultRequest.ts';
+import type { ReadResultResponse as _onceward_v1_ReadResultResponse, ReadResultResponse__Output as _onceward_v1_ReadResultResponse__Output } from './onceward/v1/ReadResultResponse.ts';
 import type { Record as _onceward_v1_Record, Record__Output as _onceward_v1_Record__Output } from './onceward/v1/Record.ts';
 import type { RecordAddress as _onceward_v1_RecordAddress, RecordAddress__Output as _onceward_v1_RecordAddress__Output } from './onceward/v1/RecordAddress.ts';
+import type { RecordGroup as _onceward_v1_RecordGroup, RecordGroup__Output as _onceward_v1_RecordGroup__Output } from './onceward/v1/RecordGroup.ts';
 import type { ResolveRequest as _onceward_v1_ResolveRequest, ResolveRequest__Output as _onceward_v1_ResolveRequest__Output } from './onceward/v1/ResolveRequest.ts';
 import type { ResolveResponse as _onceward_v1_ResolveResponse, ResolveResponse__Output as _onceward_v1_ResolveResponse__Output } from './onceward/v1/ResolveResponse.ts';
 import type { Result as _onceward_v1_Result, Result__Output as _onceward_v1_Result__Output } from './onceward/v1/Result.ts';
@@ -49,9 +62,12 @@ export interface ProtoGrpcType {
     v1: {
       AdminService: SubtypeConstructor<typeof grpc.Client, _onceward_v1_AdminServiceClient> & { service: _onceward_v1_AdminServiceDefinition }
       Attempt: MessageTypeDefinition<_onceward_v1_Attempt, _onceward_v1_Attempt__Output>
+      AuditEntry: MessageTypeDefinition<_onceward_v1_AuditEntry, _onceward_v1_AuditEntry__Output>
       CallerInfo: MessageTypeDefinition<_onceward_v1_CallerInfo, _onceward_v1_CallerInfo__Output>
       Checkpoint: MessageTypeDefinition<_onceward_v1_Checkpoint, _onceward_v1_Checkpoint__Output>
       Defaults: MessageTypeDefinition<_onceward_v1_Defaults, _onceward_v1_Defaults__Output>
+      FindRecordsRequest: MessageTypeDefinition<_onceward_v1_FindRecordsRequest, _onceward_v1_FindRecordsRequest__Output>
+      FindRecordsResponse: MessageTypeDefinition<_onceward_v1_FindRecordsResponse, _onceward_v1_FindRecordsResponse__Output>
       Fingerprint: MessageTypeDefinition<_onceward_v1_Fingerprint, _onceward_v1_Fingerprint__Output>
       ForgetRequest: MessageTypeDefinition<_onceward_v1_ForgetRequest, _onceward_v1_ForgetRequest__Output>
       ForgetResponse: MessageTypeDefinition<_onceward_v1_ForgetResponse, _onceward_v1_ForgetResponse__Output>
@@ -60,16 +76,26 @@ export interface ProtoGrpcType {
       GetServerInfoResponse: MessageTypeDefinition<_onceward_v1_GetServerInfoResponse, _onceward_v1_GetServerInfoResponse__Output>
       GetStatsRequest: MessageTypeDefinition<_onceward_v1_GetStatsRequest, _onceward_v1_GetStatsRequest__Output>
       GetStatsResponse: MessageTypeDefinition<_onceward_v1_GetStatsResponse, _onceward_v1_GetStatsResponse__Output>
+      GroupRecordsRequest: MessageTypeDefinition<_onceward_v1_GroupRecordsRequest, _onceward_v1_GroupRecordsRequest__Output>
+      GroupRecordsResponse: MessageTypeDefinition<_onceward_v1_GroupRecordsResponse, _onceward_v1_GroupRecordsResponse__Output>
       LeaseInfo: MessageTypeDefinition<_onceward_v1_LeaseInfo, _onceward_v1_LeaseInfo__Output>
       LeaseNode: MessageTypeDefinition<_onceward_v1_LeaseNode, _onceward_v1_LeaseNode__Output>
       Limits: MessageTypeDefinition<_onceward_v1_Limits, _onceward_v1_Limits__Output>
+      ListAuditRequest: MessageTypeDefinition<_onceward_v1_ListAuditRequest, _onceward_v1_ListAuditRequest__Output>
+      ListAuditResponse: MessageTypeDefinition<_onceward_v1_ListAuditResponse, _onceward_v1_ListAuditResponse__Output>
+      ListNamespacesRequest: MessageTypeDefinition<_onceward_v1_ListNamespacesRequest, _onceward_v1_ListNamespacesRequest__Output>
+      ListNamespacesResponse: MessageTypeDefinition<_onceward_v1_ListNamespacesResponse, _onceward_v1_ListNamespacesResponse__Output>
       ListRecordsRequest: MessageTypeDefinition<_onceward_v1_ListRecordsRequest, _onceward_v1_ListRecordsRequest__Output>
       ListRecordsResponse: MessageTypeDefinition<_onceward_v1_ListRecordsResponse, _onceward_v1_ListRecordsResponse__Output>
       NamespaceStats: MessageTypeDefinition<_onceward_v1_NamespaceStats, _onceward_v1_NamespaceStats__Output>
+      NamespaceSummary: MessageTypeDefinition<_onceward_v1_NamespaceSummary, _onceward_v1_NamespaceSummary__Output>
       Ordering: MessageTypeDefinition<_onceward_v1_Ordering, _onceward_v1_Ordering__Output>
       OutcomeCount: MessageTypeDefinition<_onceward_v1_OutcomeCount, _onceward_v1_OutcomeCount__Output>
+      ReadResultRequest: MessageTypeDefinition<_onceward_v1_ReadResultRequest, _onceward_v1_ReadResultRequest__Output>
+      ReadResultResponse: MessageTypeDefinition<_onceward_v1_ReadResultResponse, _onceward_v1_ReadResultResponse__Output>
       Record: MessageTypeDefinition<_onceward_v1_Record, _onceward_v1_Record__Output>
       RecordAddress: MessageTypeDefinition<_onceward_v1_RecordAddress, _onceward_v1_RecordAddress__Output>
+      RecordGroup: MessageTypeDefinition<_onceward_v1_RecordGroup, _onceward_v1_RecordGroup__Output>
       ResolveRequest: MessageTypeDefinition<_onceward_v1_ResolveRequest, _onceward_v1_ResolveRequest__Output>
       ResolveResponse: MessageTypeDefinition<_onceward_v1_ResolveResponse, _onceward_v1_ResolveResponse__Output>
       Result: MessageTypeDefinition<_onceward_v1_Result, _onceward_v1_Result__Output>

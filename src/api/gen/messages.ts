@@ -5,6 +5,11 @@ export const METHODS: Readonly<Record<string, Method>> = {
   "grpc.health.v1.Health/Watch": {"request":"grpc.health.v1.HealthCheckRequest","response":"grpc.health.v1.HealthCheckResponse","requestStream":false,"responseStream":true},
   "grpc.health.v1.Health/List": {"request":"grpc.health.v1.HealthListRequest","response":"grpc.health.v1.HealthListResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/ListRecords": {"request":"onceward.v1.ListRecordsRequest","response":"onceward.v1.ListRecordsResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/GroupRecords": {"request":"onceward.v1.GroupRecordsRequest","response":"onceward.v1.GroupRecordsResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/FindRecords": {"request":"onceward.v1.FindRecordsRequest","response":"onceward.v1.FindRecordsResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/ReadResult": {"request":"onceward.v1.ReadResultRequest","response":"onceward.v1.ReadResultResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/ListNamespaces": {"request":"onceward.v1.ListNamespacesRequest","response":"onceward.v1.ListNamespacesResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/ListAudit": {"request":"onceward.v1.ListAuditRequest","response":"onceward.v1.ListAuditResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/Resolve": {"request":"onceward.v1.ResolveRequest","response":"onceward.v1.ResolveResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/Forget": {"request":"onceward.v1.ForgetRequest","response":"onceward.v1.ForgetResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetServerInfo": {"request":"onceward.v1.GetServerInfoRequest","response":"onceward.v1.GetServerInfoResponse","requestStream":false,"responseStream":false},
@@ -38,6 +43,7 @@ export const METHODS: Readonly<Record<string, Method>> = {
   "onceward.v1.SequenceService/Get": {"request":"onceward.v1.SequenceServiceGetRequest","response":"onceward.v1.SequenceServiceGetResponse","requestStream":false,"responseStream":false},
   "onceward.v1.SequenceService/Reset": {"request":"onceward.v1.ResetRequest","response":"onceward.v1.ResetResponse","requestStream":false,"responseStream":false},
   "onceward.v1.SequenceService/Skip": {"request":"onceward.v1.SkipRequest","response":"onceward.v1.SkipResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.SequenceService/ListStreams": {"request":"onceward.v1.ListStreamsRequest","response":"onceward.v1.ListStreamsResponse","requestStream":false,"responseStream":false},
 };
 
 export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
@@ -137,6 +143,21 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":8,"name":"unguarded","type":"bool"},
     {"number":9,"name":"checkpoint","type":"onceward.v1.Checkpoint"},
   ],
+  "onceward.v1.AuditEntry": [
+    {"number":1,"name":"id","type":"string"},
+    {"number":2,"name":"at","type":"google.protobuf.Timestamp"},
+    {"number":3,"name":"namespace","type":"string"},
+    {"number":4,"name":"action","type":"string"},
+    {"number":5,"name":"outcome","type":"string"},
+    {"number":6,"name":"actor","type":"string"},
+    {"number":7,"name":"credential","type":"string"},
+    {"number":8,"name":"reason","type":"string"},
+    {"number":9,"name":"operation","type":"string"},
+    {"number":10,"name":"stream","type":"string"},
+    {"number":11,"name":"key","type":"string"},
+    {"number":12,"name":"resource","type":"string"},
+    {"number":13,"name":"details","type":"string","is":"map"},
+  ],
   "onceward.v1.BeginBatchItem": [
     {"number":1,"name":"response","type":"onceward.v1.BeginResponse","oneof":"answer"},
     {"number":2,"name":"error","type":"google.rpc.Status","oneof":"answer"},
@@ -166,6 +187,16 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":4,"name":"retryAfterMs","type":"uint64"},
     {"number":5,"name":"expectedSequence","type":"uint64"},
     {"number":6,"name":"streamEpoch","type":"uint64"},
+  ],
+  "onceward.v1.BlockedStream": [
+    {"number":1,"name":"stream","type":"string"},
+    {"number":2,"name":"cause","type":["CAUSE_UNSPECIFIED","GAP","FAILED"]},
+    {"number":3,"name":"blockedAt","type":"google.protobuf.Timestamp"},
+    {"number":4,"name":"position","type":"onceward.v1.SequenceServiceGetResponse"},
+    {"number":5,"name":"nextSequence","type":"uint64"},
+    {"number":6,"name":"sequence","type":"uint64"},
+    {"number":7,"name":"operation","type":"string"},
+    {"number":8,"name":"key","type":"string"},
   ],
   "onceward.v1.CallerInfo": [
     {"number":1,"name":"name","type":"string"},
@@ -288,6 +319,21 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":1,"name":"name","type":"string"},
     {"number":2,"name":"value","type":"string"},
   ],
+  "onceward.v1.FindRecordsRequest": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"key","type":"string"},
+    {"number":3,"name":"operation","type":"string","oneof":"_operation"},
+    {"number":4,"name":"stream","type":"string"},
+    {"number":5,"name":"scope","type":"string"},
+    {"number":6,"name":"scopeParts","type":"string","is":"map"},
+    {"number":7,"name":"path","type":"string"},
+  ],
+  "onceward.v1.FindRecordsResponse": [
+    {"number":1,"name":"records","type":"onceward.v1.Record","is":"repeated"},
+    {"number":2,"name":"operationsTried","type":"string","is":"repeated"},
+    {"number":3,"name":"streamsTried","type":"string","is":"repeated"},
+    {"number":4,"name":"operationsIncomplete","type":"bool"},
+  ],
   "onceward.v1.Fingerprint": [
     {"number":1,"name":"digest","type":"bytes","oneof":"source"},
     {"number":2,"name":"payload","type":"bytes","oneof":"source"},
@@ -310,6 +356,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":3,"name":"actor","type":"string"},
     {"number":4,"name":"fencingToken","type":"uint64"},
     {"number":5,"name":"onlyUnfinished","type":"bool"},
+    {"number":6,"name":"unlessInProgress","type":"bool"},
   ],
   "onceward.v1.ForgetResponse": [
     {"number":1,"name":"outcome","type":["OUTCOME_UNSPECIFIED","FORGOTTEN","NOT_FOUND","FENCED"]},
@@ -366,6 +413,18 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":4,"name":"waiters","type":"uint32"},
     {"number":5,"name":"retriedOperations","type":"onceward.v1.RetriedOperation","is":"repeated"},
     {"number":6,"name":"retriedRecords","type":"onceward.v1.RetriedRecord","is":"repeated"},
+  ],
+  "onceward.v1.GroupRecordsRequest": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"states","type":["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"is":"repeated"},
+    {"number":3,"name":"olderThanMs","type":"uint64"},
+    {"number":4,"name":"operation","type":"string","oneof":"_operation"},
+    {"number":5,"name":"errorContains","type":"string"},
+    {"number":6,"name":"pageToken","type":"string"},
+  ],
+  "onceward.v1.GroupRecordsResponse": [
+    {"number":1,"name":"groups","type":"onceward.v1.RecordGroup","is":"repeated"},
+    {"number":2,"name":"nextPageToken","type":"string"},
   ],
   "onceward.v1.InboxQueue": [
     {"number":1,"name":"source","type":"string"},
@@ -483,6 +542,19 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":32,"name":"leaseTtlMaxMs","type":"uint64"},
     {"number":33,"name":"resourceMaxBytes","type":"uint32"},
   ],
+  "onceward.v1.ListAuditRequest": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"action","type":"string"},
+    {"number":3,"name":"actor","type":"string"},
+    {"number":4,"name":"subject","type":"string"},
+    {"number":5,"name":"newerThanMs","type":"uint64"},
+    {"number":6,"name":"pageSize","type":"uint32"},
+    {"number":7,"name":"pageToken","type":"string"},
+  ],
+  "onceward.v1.ListAuditResponse": [
+    {"number":1,"name":"entries","type":"onceward.v1.AuditEntry","is":"repeated"},
+    {"number":2,"name":"nextPageToken","type":"string"},
+  ],
   "onceward.v1.ListDeliveriesRequest": [
     {"number":1,"name":"namespace","type":"string"},
     {"number":2,"name":"source","type":"string"},
@@ -514,6 +586,12 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":1,"name":"gaps","type":"onceward.v1.StreamGap","is":"repeated"},
     {"number":2,"name":"nextPageToken","type":"string"},
   ],
+  "onceward.v1.ListNamespacesRequest": [
+    {"number":1,"name":"recount","type":"bool"},
+  ],
+  "onceward.v1.ListNamespacesResponse": [
+    {"number":1,"name":"namespaces","type":"onceward.v1.NamespaceSummary","is":"repeated"},
+  ],
   "onceward.v1.ListQueuesRequest": [
     {"number":1,"name":"namespace","type":"string"},
   ],
@@ -527,10 +605,14 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":3,"name":"olderThanMs","type":"uint64"},
     {"number":4,"name":"pageSize","type":"uint32"},
     {"number":5,"name":"pageToken","type":"string"},
+    {"number":6,"name":"operation","type":"string","oneof":"_operation"},
+    {"number":7,"name":"errorContains","type":"string"},
+    {"number":8,"name":"group","type":"string"},
   ],
   "onceward.v1.ListRecordsResponse": [
     {"number":1,"name":"records","type":"onceward.v1.Record","is":"repeated"},
     {"number":2,"name":"nextPageToken","type":"string"},
+    {"number":3,"name":"supportsFilters","type":"bool"},
   ],
   "onceward.v1.ListRequest": [
     {"number":1,"name":"namespace","type":"string"},
@@ -541,11 +623,27 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":1,"name":"leases","type":"onceward.v1.Lease","is":"repeated"},
     {"number":2,"name":"nextPageToken","type":"string"},
   ],
+  "onceward.v1.ListStreamsRequest": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"pageSize","type":"uint32"},
+    {"number":3,"name":"pageToken","type":"string"},
+  ],
+  "onceward.v1.ListStreamsResponse": [
+    {"number":1,"name":"streams","type":"onceward.v1.BlockedStream","is":"repeated"},
+    {"number":2,"name":"nextPageToken","type":"string"},
+  ],
   "onceward.v1.NamespaceStats": [
     {"number":1,"name":"namespace","type":"string"},
     {"number":2,"name":"outcomes","type":"onceward.v1.OutcomeCount","is":"repeated"},
     {"number":3,"name":"unfinished","type":"onceward.v1.UnfinishedCount","is":"repeated"},
     {"number":4,"name":"censusAt","type":"google.protobuf.Timestamp"},
+  ],
+  "onceward.v1.NamespaceSummary": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"unfinished","type":"onceward.v1.UnfinishedCount","is":"repeated"},
+    {"number":3,"name":"countedAt","type":"google.protobuf.Timestamp"},
+    {"number":4,"name":"operations","type":"string","is":"repeated"},
+    {"number":5,"name":"blockedStreams","type":"uint32"},
   ],
   "onceward.v1.Ordering": [
     {"number":1,"name":"sequence","type":"uint64"},
@@ -560,6 +658,14 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":1,"name":"rpc","type":"string"},
     {"number":2,"name":"outcome","type":"string"},
     {"number":3,"name":"count","type":"uint64"},
+  ],
+  "onceward.v1.ReadResultRequest": [
+    {"number":1,"name":"address","type":"onceward.v1.RecordAddress"},
+    {"number":2,"name":"reason","type":"string"},
+    {"number":3,"name":"actor","type":"string"},
+  ],
+  "onceward.v1.ReadResultResponse": [
+    {"number":1,"name":"record","type":"onceward.v1.Record"},
   ],
   "onceward.v1.Record": [
     {"number":1,"name":"address","type":"onceward.v1.RecordAddress"},
@@ -584,6 +690,16 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":2,"name":"operation","type":"string"},
     {"number":3,"name":"stream","type":"string"},
     {"number":4,"name":"key","type":"string"},
+  ],
+  "onceward.v1.RecordGroup": [
+    {"number":1,"name":"id","type":"string"},
+    {"number":2,"name":"operation","type":"string"},
+    {"number":3,"name":"errorPattern","type":"string"},
+    {"number":4,"name":"count","type":"uint64"},
+    {"number":5,"name":"states","type":"onceward.v1.UnfinishedCount","is":"repeated"},
+    {"number":6,"name":"firstAt","type":"google.protobuf.Timestamp"},
+    {"number":7,"name":"lastAt","type":"google.protobuf.Timestamp"},
+    {"number":8,"name":"examples","type":"onceward.v1.RecordAddress","is":"repeated"},
   ],
   "onceward.v1.RedriveRequest": [
     {"number":1,"name":"namespace","type":"string"},
@@ -779,6 +895,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
   "onceward.v1.UnfinishedCount": [
     {"number":1,"name":"state","type":["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]},
     {"number":2,"name":"count","type":"uint64"},
+    {"number":3,"name":"oldestAgeMs","type":"uint64"},
   ],
   "onceward.v1.Warning": [
     {"number":1,"name":"code","type":"string"},

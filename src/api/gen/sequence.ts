@@ -5,8 +5,11 @@ import type { Timestamp as _google_protobuf_Timestamp, Timestamp__Output as _goo
 import type { AdvanceRequest as _onceward_v1_AdvanceRequest, AdvanceRequest__Output as _onceward_v1_AdvanceRequest__Output } from './onceward/v1/AdvanceRequest.ts';
 import type { AdvanceResponse as _onceward_v1_AdvanceResponse, AdvanceResponse__Output as _onceward_v1_AdvanceResponse__Output } from './onceward/v1/AdvanceResponse.ts';
 import type { Attempt as _onceward_v1_Attempt, Attempt__Output as _onceward_v1_Attempt__Output } from './onceward/v1/Attempt.ts';
+import type { BlockedStream as _onceward_v1_BlockedStream, BlockedStream__Output as _onceward_v1_BlockedStream__Output } from './onceward/v1/BlockedStream.ts';
 import type { Checkpoint as _onceward_v1_Checkpoint, Checkpoint__Output as _onceward_v1_Checkpoint__Output } from './onceward/v1/Checkpoint.ts';
 import type { Fingerprint as _onceward_v1_Fingerprint, Fingerprint__Output as _onceward_v1_Fingerprint__Output } from './onceward/v1/Fingerprint.ts';
+import type { ListStreamsRequest as _onceward_v1_ListStreamsRequest, ListStreamsRequest__Output as _onceward_v1_ListStreamsRequest__Output } from './onceward/v1/ListStreamsRequest.ts';
+import type { ListStreamsResponse as _onceward_v1_ListStreamsResponse, ListStreamsResponse__Output as _onceward_v1_ListStreamsResponse__Output } from './onceward/v1/ListStreamsResponse.ts';
 import type { Ordering as _onceward_v1_Ordering, Ordering__Output as _onceward_v1_Ordering__Output } from './onceward/v1/Ordering.ts';
 import type { Record as _onceward_v1_Record, Record__Output as _onceward_v1_Record__Output } from './onceward/v1/Record.ts';
 import type { RecordAddress as _onceward_v1_RecordAddress, RecordAddress__Output as _onceward_v1_RecordAddress__Output } from './onceward/v1/RecordAddress.ts';
@@ -35,8 +38,11 @@ export interface ProtoGrpcType {
       AdvanceRequest: MessageTypeDefinition<_onceward_v1_AdvanceRequest, _onceward_v1_AdvanceRequest__Output>
       AdvanceResponse: MessageTypeDefinition<_onceward_v1_AdvanceResponse, _onceward_v1_AdvanceResponse__Output>
       Attempt: MessageTypeDefinition<_onceward_v1_Attempt, _onceward_v1_Attempt__Output>
+      BlockedStream: MessageTypeDefinition<_onceward_v1_BlockedStream, _onceward_v1_BlockedStream__Output>
       Checkpoint: MessageTypeDefinition<_onceward_v1_Checkpoint, _onceward_v1_Checkpoint__Output>
       Fingerprint: MessageTypeDefinition<_onceward_v1_Fingerprint, _onceward_v1_Fingerprint__Output>
+      ListStreamsRequest: MessageTypeDefinition<_onceward_v1_ListStreamsRequest, _onceward_v1_ListStreamsRequest__Output>
+      ListStreamsResponse: MessageTypeDefinition<_onceward_v1_ListStreamsResponse, _onceward_v1_ListStreamsResponse__Output>
       Ordering: MessageTypeDefinition<_onceward_v1_Ordering, _onceward_v1_Ordering__Output>
       Record: MessageTypeDefinition<_onceward_v1_Record, _onceward_v1_Record__Output>
       RecordAddress: MessageTypeDefinition<_onceward_v1_RecordAddress, _onceward_v1_RecordAddress__Output>

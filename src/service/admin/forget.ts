@@ -30,7 +30,8 @@ export async function forget(
   fields.check();
   const policy = policies(deps, address);
   const fenceMs = longestOf(policy.lease_total, policy.retention);
-  const outcome = await deps.store.forget(address, { fenceMs, token, onlyUnfinished: request.onlyUnfinished });
+  const { onlyUnfinished, unlessInProgress: unlessLive } = request;
+  const outcome = await deps.store.forget(address, { fenceMs, token, onlyUnfinished, unlessLive });
   observe(deps, address, "Forget", outcome.kind);
   deps.logger.info(
     {

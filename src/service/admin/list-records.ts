@@ -1,6 +1,6 @@
 import type { ListRecordsRequest__Output } from "../../api/gen/onceward/v1/ListRecordsRequest.ts";
 import type { ListRecordsResponse } from "../../api/gen/onceward/v1/ListRecordsResponse.ts";
-import { MESSAGE_BYTES_MAX, TOMBSTONE_MS_MAX } from "../../base/limits.ts";
+import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import type { RecordAsOf, UnfinishedRecord } from "../../domain/record.ts";
 import type { ListPage, ListQuery } from "../../store/port.ts";
 import { hasRole } from "../access/identity.ts";
@@ -8,15 +8,8 @@ import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { recordMessage } from "../record-message.ts";
+import { readRecordFilter } from "./record-filter.ts";
 
-/** Most states that a request may name, repeats included. There are four. */
-const STATES_MAX = 16;
-const STATE = {
-  IN_PROGRESS: "in_progress",
-  UNKNOWN: "unknown",
-  RETRYABLE: "retryable",
-  DEAD_LETTERED: "dead_lettered",
-} as const;
 /** Records that the store is asked for at a time: of these, with the longest checkpoints, a few MB are in memory. */
 const STEP_RECORDS = 100;
 /** Most that a record takes of an answer beside its texts and the data of its checkpoint, bytes. */
@@ -29,22 +22,13 @@ export async function listRecords(
   { identity }: Caller,
 ): Promise<ListRecordsResponse> {
   const fields = new FieldChecks();
-  const limit = fields.pageSize(request.pageSize);
-  const states = request.states.slice(0, STATES_MAX);
-  if (states.length < request.states.length) fields.reject("states", `must be at most ${STATES_MAX}`);
-  const query = {
-    namespace: fields.namespace("namespace", request.namespace),
-    states: new Set(states.map((state, i) => fields.choice(`states[${i}]`, state, STATE))),
-    olderThan: fields.duration("older_than_ms", request.olderThanMs, { min: 0, max: TOMBSTONE_MS_MAX }),
-    limit,
-    cursor: request.pageToken,
-  };
+  const query = { limit: fields.pageSize(request.pageSize), ...readRecordFilter(fields, request) };
   fields.check();
   const page = await readPage(deps, query);
   // A fencing token is all that Complete needs, so only an operator sees it.
   const view = { checkpoint: true, token: hasRole(identity, "operator"), redacted: !hasRole(identity, "caller") };
   const records = page.records.map(({ record, now }) => recordMessage(record, now, view));
-  return { records: records.filter((record) => record !== null), nextPageToken: page.next };
+  return { records: records.filter((record) => record !== null), nextPageToken: page.next, supportsFilters: true };
 }
 
 /** Reads one page: as many records as are asked for, or as fit into one message. */

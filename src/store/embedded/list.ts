@@ -59,7 +59,9 @@ async function readRecords(entries: readonly Buffer[], now: EpochMs, { disk, cou
   });
 }
 
-function matchesQuery({ record, now }: RecordAsOf<UnfinishedRecord>, { states, olderThan }: ListQuery): boolean {
+function matchesQuery({ record, now }: RecordAsOf<UnfinishedRecord>, query: ListQuery): boolean {
+  const { states, olderThan, accepts } = query;
+  if (accepts?.(record) === false) return false;
   const state = recordState(record, now);
   return now - record.updatedAt >= olderThan && (states.size === 0 || (state !== undefined && states.has(state)));
 }

@@ -154,7 +154,7 @@ export class EmbeddedStore implements IdempotencyStore {
   }
 
   forget(at: RecordAddress, command: ForgetCommand) {
-    const forgets = command.token || command.onlyUnfinished ? "readable" : "anything";
+    const forgets = command.token || command.onlyUnfinished || command.unlessLive ? "readable" : "anything";
     return this.#apply(at, { decide: (record, context) => decideForget(record, command, context), forgets });
   }
 

@@ -74,7 +74,7 @@ const UNKNOWN_ADDRESS = { namespace: "", operation: "", stream: "", key: "" };
 function matches({ record, now }: RecordAsOf<UnfinishedRecord>, query: ListQuery): boolean {
   const state = recordState(record, now);
   const hasState = query.states.size === 0 || (state !== undefined && query.states.has(state));
-  return hasState && now - record.updatedAt >= query.olderThan;
+  return hasState && now - record.updatedAt >= query.olderThan && query.accepts?.(record) !== false;
 }
 
 function instantIn(reply: unknown): EpochMs {

@@ -21,6 +21,11 @@ export type Field = readonly [
 export const RPCS = {
   "Health/Check": ["/grpc.health.v1.Health/Check", "HealthCheckRequest", "HealthCheckResponse"],
   "AdminService/ListRecords": ["/onceward.v1.AdminService/ListRecords", "ListRecordsRequest", "ListRecordsResponse"],
+  "AdminService/GroupRecords": ["/onceward.v1.AdminService/GroupRecords", "GroupRecordsRequest", "GroupRecordsResponse"],
+  "AdminService/FindRecords": ["/onceward.v1.AdminService/FindRecords", "FindRecordsRequest", "FindRecordsResponse"],
+  "AdminService/ReadResult": ["/onceward.v1.AdminService/ReadResult", "ReadResultRequest", "ReadResultResponse"],
+  "AdminService/ListNamespaces": ["/onceward.v1.AdminService/ListNamespaces", "ListNamespacesRequest", "ListNamespacesResponse"],
+  "AdminService/ListAudit": ["/onceward.v1.AdminService/ListAudit", "ListAuditRequest", "ListAuditResponse"],
   "AdminService/Resolve": ["/onceward.v1.AdminService/Resolve", "ResolveRequest", "ResolveResponse"],
   "AdminService/Forget": ["/onceward.v1.AdminService/Forget", "ForgetRequest", "ForgetResponse"],
   "AdminService/GetServerInfo": ["/onceward.v1.AdminService/GetServerInfo", "GetServerInfoRequest", "GetServerInfoResponse"],
@@ -52,6 +57,7 @@ export const RPCS = {
   "SequenceService/Get": ["/onceward.v1.SequenceService/Get", "SequenceServiceGetRequest", "SequenceServiceGetResponse"],
   "SequenceService/Reset": ["/onceward.v1.SequenceService/Reset", "ResetRequest", "ResetResponse"],
   "SequenceService/Skip": ["/onceward.v1.SequenceService/Skip", "SkipRequest", "SkipResponse"],
+  "SequenceService/ListStreams": ["/onceward.v1.SequenceService/ListStreams", "ListStreamsRequest", "ListStreamsResponse"],
 } as const;
 
 /** Every message as JSON: what a call answers has all members that are not marked as optional. */
@@ -116,6 +122,21 @@ export interface Messages {
     readonly unguarded: boolean;
     readonly checkpoint: Messages["Checkpoint"] | undefined;
   };
+  AuditEntry: {
+    readonly details: Record<string, string>;
+    readonly id: string;
+    readonly at: Instant | undefined;
+    readonly namespace: string;
+    readonly action: string;
+    readonly outcome: string;
+    readonly actor: string;
+    readonly credential: string;
+    readonly reason: string;
+    readonly operation: string;
+    readonly stream: string;
+    readonly key: string;
+    readonly resource: string;
+  };
   BeginBatchItem: {
     readonly response?: Messages["BeginResponse"];
     readonly error?: Messages["Status"];
@@ -146,6 +167,16 @@ export interface Messages {
     readonly retryAfterMs: Uint64;
     readonly expectedSequence: Uint64;
     readonly streamEpoch: Uint64;
+  };
+  BlockedStream: {
+    readonly stream: string;
+    readonly cause: "CAUSE_UNSPECIFIED" | "GAP" | "FAILED";
+    readonly blockedAt: Instant | undefined;
+    readonly position: Messages["SequenceServiceGetResponse"] | undefined;
+    readonly nextSequence: Uint64;
+    readonly sequence: Uint64;
+    readonly operation: string;
+    readonly key: string;
   };
   CallerInfo: {
     readonly namespaces: readonly string[];
@@ -274,6 +305,22 @@ export interface Messages {
     readonly name: string;
     readonly value: string;
   };
+  FindRecordsRequest: {
+    readonly scopeParts: Record<string, string>;
+    readonly namespace: string;
+    readonly key: string;
+    readonly stream: string;
+    readonly scope: string;
+    readonly path: string;
+    readonly operation?: string;
+    readonly _operation?: "operation";
+  };
+  FindRecordsResponse: {
+    readonly records: readonly Messages["Record"][];
+    readonly operationsTried: readonly string[];
+    readonly streamsTried: readonly string[];
+    readonly operationsIncomplete: boolean;
+  };
   Fingerprint: {
     readonly algorithm: string;
     readonly digest?: string;
@@ -299,6 +346,7 @@ export interface Messages {
     readonly actor: string;
     readonly fencingToken: Uint64;
     readonly onlyUnfinished: boolean;
+    readonly unlessInProgress: boolean;
   };
   ForgetResponse: {
     readonly outcome: "OUTCOME_UNSPECIFIED" | "FORGOTTEN" | "NOT_FOUND" | "FENCED";
@@ -356,6 +404,19 @@ export interface Messages {
     readonly uptimeMs: Uint64;
     readonly inFlight: number;
     readonly waiters: number;
+  };
+  GroupRecordsRequest: {
+    readonly states: readonly ("STATE_UNSPECIFIED" | "IN_PROGRESS" | "UNKNOWN" | "SUCCEEDED" | "FAILED" | "RETRYABLE" | "DEAD_LETTERED")[];
+    readonly namespace: string;
+    readonly olderThanMs: Uint64;
+    readonly errorContains: string;
+    readonly pageToken: string;
+    readonly operation?: string;
+    readonly _operation?: "operation";
+  };
+  GroupRecordsResponse: {
+    readonly groups: readonly Messages["RecordGroup"][];
+    readonly nextPageToken: string;
   };
   InboxQueue: {
     readonly source: string;
@@ -459,6 +520,19 @@ export interface Messages {
     readonly leaseTtlMaxMs: Uint64;
     readonly resourceMaxBytes: number;
   };
+  ListAuditRequest: {
+    readonly namespace: string;
+    readonly action: string;
+    readonly actor: string;
+    readonly subject: string;
+    readonly newerThanMs: Uint64;
+    readonly pageSize: number;
+    readonly pageToken: string;
+  };
+  ListAuditResponse: {
+    readonly entries: readonly Messages["AuditEntry"][];
+    readonly nextPageToken: string;
+  };
   ListDeliveriesRequest: {
     readonly namespace: string;
     readonly source: string;
@@ -490,6 +564,12 @@ export interface Messages {
     readonly gaps: readonly Messages["StreamGap"][];
     readonly nextPageToken: string;
   };
+  ListNamespacesRequest: {
+    readonly recount: boolean;
+  };
+  ListNamespacesResponse: {
+    readonly namespaces: readonly Messages["NamespaceSummary"][];
+  };
   ListQueuesRequest: {
     readonly namespace: string;
   };
@@ -503,10 +583,15 @@ export interface Messages {
     readonly olderThanMs: Uint64;
     readonly pageSize: number;
     readonly pageToken: string;
+    readonly errorContains: string;
+    readonly group: string;
+    readonly operation?: string;
+    readonly _operation?: "operation";
   };
   ListRecordsResponse: {
     readonly records: readonly Messages["Record"][];
     readonly nextPageToken: string;
+    readonly supportsFilters: boolean;
   };
   ListRequest: {
     readonly namespace: string;
@@ -517,11 +602,27 @@ export interface Messages {
     readonly leases: readonly Messages["Lease"][];
     readonly nextPageToken: string;
   };
+  ListStreamsRequest: {
+    readonly namespace: string;
+    readonly pageSize: number;
+    readonly pageToken: string;
+  };
+  ListStreamsResponse: {
+    readonly streams: readonly Messages["BlockedStream"][];
+    readonly nextPageToken: string;
+  };
   NamespaceStats: {
     readonly outcomes: readonly Messages["OutcomeCount"][];
     readonly unfinished: readonly Messages["UnfinishedCount"][];
     readonly namespace: string;
     readonly censusAt: Instant | undefined;
+  };
+  NamespaceSummary: {
+    readonly unfinished: readonly Messages["UnfinishedCount"][];
+    readonly operations: readonly string[];
+    readonly namespace: string;
+    readonly countedAt: Instant | undefined;
+    readonly blockedStreams: number;
   };
   Ordering: {
     readonly sequence: Uint64;
@@ -537,6 +638,14 @@ export interface Messages {
     readonly rpc: string;
     readonly outcome: string;
     readonly count: Uint64;
+  };
+  ReadResultRequest: {
+    readonly address: Messages["RecordAddress"] | undefined;
+    readonly reason: string;
+    readonly actor: string;
+  };
+  ReadResultResponse: {
+    readonly record: Messages["Record"] | undefined;
   };
   Record: {
     readonly address: Messages["RecordAddress"] | undefined;
@@ -561,6 +670,16 @@ export interface Messages {
     readonly operation: string;
     readonly stream: string;
     readonly key: string;
+  };
+  RecordGroup: {
+    readonly states: readonly Messages["UnfinishedCount"][];
+    readonly examples: readonly Messages["RecordAddress"][];
+    readonly id: string;
+    readonly operation: string;
+    readonly errorPattern: string;
+    readonly count: Uint64;
+    readonly firstAt: Instant | undefined;
+    readonly lastAt: Instant | undefined;
   };
   RedriveRequest: {
     readonly namespace: string;
@@ -742,6 +861,7 @@ export interface Messages {
   UnfinishedCount: {
     readonly state: "STATE_UNSPECIFIED" | "IN_PROGRESS" | "UNKNOWN" | "SUCCEEDED" | "FAILED" | "RETRYABLE" | "DEAD_LETTERED";
     readonly count: Uint64;
+    readonly oldestAgeMs: Uint64;
   };
   Warning: {
     readonly code: string;
@@ -761,11 +881,13 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   AdvanceRequest: [[1,"namespace","string"], [2,"stream","string"], [3,"mode",["MODE_UNSPECIFIED","STRICT_NEXT","MONOTONIC","LAST_WRITE_WINS","EXACT"]], [4,"sequence","uint64"], [5,"expected","uint64"], [6,"epoch","uint64"], [7,"tiebreak","uint64"], [8,"attemptId","string"]],
   AdvanceResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","ADVANCED","DUPLICATE","STALE","GAP","CONFLICT","FENCED"]], [3,"streamEpoch","uint64"], [4,"retryAfterMs","uint64"], [2,"last","uint64","optional","_last"]],
   Attempt: [[1,"number","uint32"], [2,"attemptId","string"], [3,"fencingToken","uint64"], [4,"leaseMs","uint64"], [5,"takeover","bool"], [6,"resumed","bool"], [7,"maybeExecuted","bool"], [8,"unguarded","bool"], [9,"checkpoint","Checkpoint"]],
+  AuditEntry: [[13,"details","string","map"], [1,"id","string"], [2,"at","instant"], [3,"namespace","string"], [4,"action","string"], [5,"outcome","string"], [6,"actor","string"], [7,"credential","string"], [8,"reason","string"], [9,"operation","string"], [10,"stream","string"], [11,"key","string"], [12,"resource","string"]],
   BeginBatchItem: [[1,"response","BeginResponse","optional","answer"], [2,"error","Status","optional","answer"]],
   BeginBatchRequest: [[1,"items","BeginRequest","repeated"]],
   BeginBatchResponse: [[1,"items","BeginBatchItem","repeated"]],
   BeginRequest: [[1,"address","RecordAddress"], [2,"fingerprint","Fingerprint"], [3,"attemptId","string"], [4,"owner","string"], [5,"leaseMs","uint64"], [6,"waitMs","uint64"], [7,"retentionMs","uint64"], [8,"lapsePolicy",["LAPSE_POLICY_UNSPECIFIED","TAKE_OVER","HOLD"]], [9,"maxAttempts","uint32"], [10,"ordering","Ordering"]],
   BeginResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","STARTED","REPLAY","IN_PROGRESS","MISMATCH","UNRESOLVED","BACKING_OFF","STALE","GAP","CONFLICT"]], [2,"attempt","Attempt"], [3,"record","Record"], [4,"retryAfterMs","uint64"], [5,"expectedSequence","uint64"], [6,"streamEpoch","uint64"]],
+  BlockedStream: [[1,"stream","string"], [2,"cause",["CAUSE_UNSPECIFIED","GAP","FAILED"]], [3,"blockedAt","instant"], [4,"position","SequenceServiceGetResponse"], [5,"nextSequence","uint64"], [6,"sequence","uint64"], [7,"operation","string"], [8,"key","string"]],
   CallerInfo: [[3,"namespaces","string","repeated"], [1,"name","string"], [2,"role","string"]],
   CheckFenceRequest: [[1,"namespace","string"], [2,"resource","string"], [3,"fencingToken","uint64"]],
   CheckFenceResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","CURRENT","STALE"]]],
@@ -784,10 +906,12 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   EnqueueRequest: [[1,"namespace","string"], [2,"topic","string"], [3,"key","string"], [4,"body","bytes"], [5,"contentType","string"], [6,"stream","string"], [7,"sequence","uint64","optional","_sequence"]],
   EnqueueResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","ACCEPTED","DUPLICATE","MISMATCH"]], [2,"eventId","string"]],
   EventHeader: [[1,"name","string"], [2,"value","string"]],
+  FindRecordsRequest: [[6,"scopeParts","string","map"], [1,"namespace","string"], [2,"key","string"], [4,"stream","string"], [5,"scope","string"], [7,"path","string"], [3,"operation","string","optional","_operation"]],
+  FindRecordsResponse: [[1,"records","Record","repeated"], [2,"operationsTried","string","repeated"], [3,"streamsTried","string","repeated"], [4,"operationsIncomplete","bool"]],
   Fingerprint: [[4,"algorithm","string"], [1,"digest","bytes","optional","source"], [2,"payload","bytes","optional","source"], [3,"json","string","optional","source"]],
   ForceReleaseRequest: [[1,"namespace","string"], [2,"resource","string"], [3,"reason","string"], [4,"actor","string"], [5,"fencingToken","uint64"]],
   ForceReleaseResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RELEASED","NOT_HELD","FENCED"]]],
-  ForgetRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"], [4,"fencingToken","uint64"], [5,"onlyUnfinished","bool"]],
+  ForgetRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"], [4,"fencingToken","uint64"], [5,"onlyUnfinished","bool"], [6,"unlessInProgress","bool"]],
   ForgetResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","FORGOTTEN","NOT_FOUND","FENCED"]], [2,"record","Record"]],
   GapWindow: [[1,"shard","string"], [2,"beganAt","instant"], [3,"noticedAt","instant"]],
   GetEventRequest: [[1,"namespace","string"], [2,"source","string"], [3,"eventId","string"], [4,"key","string"], [5,"stream","string"], [6,"chunk","uint32"], [7,"pageToken","string"]],
@@ -798,6 +922,8 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   GetServerInfoResponse: [[7,"warnings","Warning","repeated"], [8,"gapWindows","GapWindow","repeated"], [1,"version","string"], [2,"storeKind","string"], [3,"topology","Topology"], [4,"limits","Limits"], [5,"defaults","Defaults"], [6,"durability","string"], [9,"leases","LeaseInfo"], [10,"caller","CallerInfo"]],
   GetStatsRequest: [],
   GetStatsResponse: [[1,"namespaces","NamespaceStats","repeated"], [5,"retriedOperations","RetriedOperation","repeated"], [6,"retriedRecords","RetriedRecord","repeated"], [2,"uptimeMs","uint64"], [3,"inFlight","uint32"], [4,"waiters","uint32"]],
+  GroupRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [5,"errorContains","string"], [6,"pageToken","string"], [4,"operation","string","optional","_operation"]],
+  GroupRecordsResponse: [[1,"groups","RecordGroup","repeated"], [2,"nextPageToken","string"]],
   InboxQueue: [[1,"source","string"], [2,"target","string"], [3,"waiting","uint64"], [4,"parked","uint64"], [5,"dead","uint64"], [6,"configured","bool"], [7,"breakerOpen","bool"]],
   InboxSource: [[1,"source","string"], [2,"backlogBytes","uint64"], [3,"backlogBytesMax","uint64"], [4,"backlogEntries","uint64"], [5,"backlogEntriesMax","uint64"], [6,"keptBytes","uint64"], [7,"oldestKeptAt","instant"], [8,"shortage","string"]],
   InspectRequest: [[1,"namespace","string"], [2,"resource","string"]],
@@ -810,21 +936,31 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   LeaseServiceRenewRequest: [[1,"namespace","string"], [2,"resource","string"], [3,"leaseId","string"], [4,"fencingToken","uint64"], [5,"ttlMs","uint64"]],
   LeaseServiceRenewResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RENEWED","LOST"]], [2,"validityMs","uint64"]],
   Limits: [[1,"leaseMinMs","uint64"], [2,"leaseMaxMs","uint64"], [3,"leaseTotalMaxMs","uint64"], [4,"waitMaxMs","uint64"], [5,"retentionMinMs","uint64"], [6,"retentionMaxMs","uint64"], [7,"tombstoneRetentionMaxMs","uint64"], [8,"namespaceMaxBytes","uint32"], [9,"operationMaxBytes","uint32"], [10,"streamMaxBytes","uint32"], [11,"keyMaxBytes","uint32"], [12,"attemptIdMaxBytes","uint32"], [13,"fingerprintMaxBytes","uint32"], [14,"ownerMaxBytes","uint32"], [15,"resultInlineMaxBytes","uint32"], [16,"contentTypeMaxBytes","uint32"], [17,"referenceMaxBytes","uint32"], [18,"metadataMaxBytes","uint32"], [19,"errorMaxBytes","uint32"], [20,"reasonMaxBytes","uint32"], [21,"checkpointNameMaxBytes","uint32"], [22,"checkpointMaxBytes","uint32"], [23,"batchItemsMax","uint32"], [24,"pageRecordsMax","uint32"], [25,"messageMaxBytes","uint32"], [26,"inFlightMax","uint32"], [27,"inFlightReserved","uint32"], [28,"waitersMax","uint32"], [29,"waitersPerRecordMax","uint32"], [30,"fingerprintJsonMaxBytes","uint32"], [31,"leaseTtlMinMs","uint64"], [32,"leaseTtlMaxMs","uint64"], [33,"resourceMaxBytes","uint32"]],
+  ListAuditRequest: [[1,"namespace","string"], [2,"action","string"], [3,"actor","string"], [4,"subject","string"], [5,"newerThanMs","uint64"], [6,"pageSize","uint32"], [7,"pageToken","string"]],
+  ListAuditResponse: [[1,"entries","AuditEntry","repeated"], [2,"nextPageToken","string"]],
   ListDeliveriesRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]]],
   ListDeliveriesResponse: [[1,"deliveries","Delivery","repeated"], [2,"nextPageToken","string"]],
   ListGapsRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"]],
   ListGapsResponse: [[1,"gaps","StreamGap","repeated"], [2,"nextPageToken","string"]],
+  ListNamespacesRequest: [[1,"recount","bool"]],
+  ListNamespacesResponse: [[1,"namespaces","NamespaceSummary","repeated"]],
   ListQueuesRequest: [[1,"namespace","string"]],
   ListQueuesResponse: [[1,"queues","InboxQueue","repeated"], [2,"sources","InboxSource","repeated"]],
-  ListRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [4,"pageSize","uint32"], [5,"pageToken","string"]],
-  ListRecordsResponse: [[1,"records","Record","repeated"], [2,"nextPageToken","string"]],
+  ListRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [4,"pageSize","uint32"], [5,"pageToken","string"], [7,"errorContains","string"], [8,"group","string"], [6,"operation","string","optional","_operation"]],
+  ListRecordsResponse: [[1,"records","Record","repeated"], [2,"nextPageToken","string"], [3,"supportsFilters","bool"]],
   ListRequest: [[1,"namespace","string"], [2,"pageSize","uint32"], [3,"pageToken","string"]],
   ListResponse: [[1,"leases","Lease","repeated"], [2,"nextPageToken","string"]],
+  ListStreamsRequest: [[1,"namespace","string"], [2,"pageSize","uint32"], [3,"pageToken","string"]],
+  ListStreamsResponse: [[1,"streams","BlockedStream","repeated"], [2,"nextPageToken","string"]],
   NamespaceStats: [[2,"outcomes","OutcomeCount","repeated"], [3,"unfinished","UnfinishedCount","repeated"], [1,"namespace","string"], [4,"censusAt","instant"]],
+  NamespaceSummary: [[2,"unfinished","UnfinishedCount","repeated"], [4,"operations","string","repeated"], [1,"namespace","string"], [3,"countedAt","instant"], [5,"blockedStreams","uint32"]],
   Ordering: [[1,"sequence","uint64"], [2,"mode",["MODE_UNSPECIFIED","STRICT_NEXT","MONOTONIC","LAST_WRITE_WINS","EXACT"]], [3,"epoch","uint64"], [4,"tiebreak","uint64"], [6,"onUnknownStream",["UNKNOWN_STREAM_UNSPECIFIED","REQUIRE_INITIAL","ADOPT"]], [7,"onTerminalFailure",["TERMINAL_FAILURE_UNSPECIFIED","BLOCK","SKIP"]], [5,"initial","uint64","optional","_initial"]],
   OutcomeCount: [[1,"rpc","string"], [2,"outcome","string"], [3,"count","uint64"]],
+  ReadResultRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"]],
+  ReadResultResponse: [[1,"record","Record"]],
   Record: [[1,"address","RecordAddress"], [2,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [3,"attempts","uint32"], [4,"result","Result"], [5,"createdAt","instant"], [6,"updatedAt","instant"], [7,"finishedAt","instant"], [8,"expiresAt","instant"], [9,"owner","string"], [10,"checkpoint","Checkpoint"], [11,"lastError","string"], [12,"duplicates","uint64"], [13,"traceparent","string"], [14,"resultOmitted","bool"], [15,"leaseUntil","instant"], [16,"fencingToken","uint64"]],
   RecordAddress: [[1,"namespace","string"], [2,"operation","string"], [3,"stream","string"], [4,"key","string"]],
+  RecordGroup: [[5,"states","UnfinishedCount","repeated"], [8,"examples","RecordAddress","repeated"], [1,"id","string"], [2,"operation","string"], [3,"errorPattern","string"], [4,"count","uint64"], [6,"firstAt","instant"], [7,"lastAt","instant"]],
   RedriveRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"]],
   RedriveResponse: [[1,"count","uint32"], [2,"nextPageToken","string"]],
   ReleaseRequest: [[1,"address","RecordAddress"], [2,"fencingToken","uint64"]],
@@ -851,6 +987,6 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   StreamGap: [[2,"missing","SequenceRange","repeated"], [3,"dead","uint64","repeated"], [1,"stream","string"], [4,"recordStream","string"], [5,"last","uint64","optional","_last"]],
   TargetRecord: [[1,"target","string"], [2,"record","Record"]],
   Topology: [[1,"shards","Shard","repeated"], [2,"slots","uint32"]],
-  UnfinishedCount: [[1,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [2,"count","uint64"]],
+  UnfinishedCount: [[1,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [2,"count","uint64"], [3,"oldestAgeMs","uint64"]],
   Warning: [[1,"code","string"], [2,"message","string"], [3,"since","instant"]],
 };

@@ -77,7 +77,7 @@ func (x ResolveRequest_Resolution) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ResolveRequest_Resolution.Descriptor instead.
 func (ResolveRequest_Resolution) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{2, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{15, 0}
 }
 
 // Whether the record was settled.
@@ -142,7 +142,7 @@ func (x ResolveResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ResolveResponse_Outcome.Descriptor instead.
 func (ResolveResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{3, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{16, 0}
 }
 
 // Whether there was a record to forget.
@@ -200,7 +200,7 @@ func (x ForgetResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ForgetResponse_Outcome.Descriptor instead.
 func (ForgetResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{5, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{18, 0}
 }
 
 // Whether the node votes.
@@ -257,7 +257,7 @@ func (x LeaseNode_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LeaseNode_State.Descriptor instead.
 func (LeaseNode_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{10, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{23, 0}
 }
 
 // Whether the shard is used.
@@ -317,7 +317,7 @@ func (x Shard_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Shard_State.Descriptor instead.
 func (Shard_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{12, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{25, 0}
 }
 
 // Which unfinished records to list.
@@ -335,7 +335,13 @@ type ListRecordsRequest struct {
 	PageSize uint32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// `next_page_token` of the page before; every other field as in that request but `page_size`. Empty = the
 	// first page. A token that this server did not make is INVALID_ARGUMENT.
-	PageToken     string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Only records of exactly this operation, which may be empty. Not set = all operations.
+	Operation *string `protobuf:"bytes,6,opt,name=operation,proto3,oneof" json:"operation,omitempty"`
+	// Only records whose `last_error` contains this text, ignoring case. 0..4096 bytes. Empty = all.
+	ErrorContains string `protobuf:"bytes,7,opt,name=error_contains,json=errorContains,proto3" json:"error_contains,omitempty"`
+	// Only records of this group: a `RecordGroup.id`. Empty = all.
+	Group         string `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -405,6 +411,27 @@ func (x *ListRecordsRequest) GetPageToken() string {
 	return ""
 }
 
+func (x *ListRecordsRequest) GetOperation() string {
+	if x != nil && x.Operation != nil {
+		return *x.Operation
+	}
+	return ""
+}
+
+func (x *ListRecordsRequest) GetErrorContains() string {
+	if x != nil {
+		return x.ErrorContains
+	}
+	return ""
+}
+
+func (x *ListRecordsRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
 // One page of unfinished records.
 type ListRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -412,8 +439,11 @@ type ListRecordsResponse struct {
 	Records []*Record `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	// Asks for the next page. Opaque. Empty = this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// True if the server supports `operation`, `error_contains`, `group` and `ForgetRequest.unless_in_progress`. Older
+	// servers ignore those fields, so check this before acting on a filtered list.
+	SupportsFilters bool `protobuf:"varint,3,opt,name=supports_filters,json=supportsFilters,proto3" json:"supports_filters,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ListRecordsResponse) Reset() {
@@ -460,6 +490,1042 @@ func (x *ListRecordsResponse) GetNextPageToken() string {
 	return ""
 }
 
+func (x *ListRecordsResponse) GetSupportsFilters() bool {
+	if x != nil {
+		return x.SupportsFilters
+	}
+	return false
+}
+
+// Which unfinished records to group.
+type GroupRecordsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespace, as in `RecordAddress.namespace`. Empty = `default`.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// As in `ListRecordsRequest`.
+	States []Record_State `protobuf:"varint,2,rep,packed,name=states,proto3,enum=onceward.v1.Record_State" json:"states,omitempty"`
+	// As in `ListRecordsRequest`.
+	OlderThanMs uint64 `protobuf:"varint,3,opt,name=older_than_ms,json=olderThanMs,proto3" json:"older_than_ms,omitempty"`
+	// As in `ListRecordsRequest`.
+	Operation *string `protobuf:"bytes,4,opt,name=operation,proto3,oneof" json:"operation,omitempty"`
+	// As in `ListRecordsRequest`.
+	ErrorContains string `protobuf:"bytes,5,opt,name=error_contains,json=errorContains,proto3" json:"error_contains,omitempty"`
+	// `next_page_token` of the previous response. Empty = start at the beginning.
+	PageToken     string `protobuf:"bytes,6,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupRecordsRequest) Reset() {
+	*x = GroupRecordsRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupRecordsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupRecordsRequest) ProtoMessage() {}
+
+func (x *GroupRecordsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupRecordsRequest.ProtoReflect.Descriptor instead.
+func (*GroupRecordsRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *GroupRecordsRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *GroupRecordsRequest) GetStates() []Record_State {
+	if x != nil {
+		return x.States
+	}
+	return nil
+}
+
+func (x *GroupRecordsRequest) GetOlderThanMs() uint64 {
+	if x != nil {
+		return x.OlderThanMs
+	}
+	return 0
+}
+
+func (x *GroupRecordsRequest) GetOperation() string {
+	if x != nil && x.Operation != nil {
+		return *x.Operation
+	}
+	return ""
+}
+
+func (x *GroupRecordsRequest) GetErrorContains() string {
+	if x != nil {
+		return x.ErrorContains
+	}
+	return ""
+}
+
+func (x *GroupRecordsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// The groups in one part of the index.
+type GroupRecordsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The groups, the largest first. Counts cover this part only.
+	Groups []*RecordGroup `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
+	// Continues with the next part. Opaque. Empty = this is the last part.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupRecordsResponse) Reset() {
+	*x = GroupRecordsResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupRecordsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupRecordsResponse) ProtoMessage() {}
+
+func (x *GroupRecordsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupRecordsResponse.ProtoReflect.Descriptor instead.
+func (*GroupRecordsResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *GroupRecordsResponse) GetGroups() []*RecordGroup {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *GroupRecordsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// Unfinished records with the same operation and a similar last error.
+type RecordGroup struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Identifies the operation and the error pattern; the same on every sidecar. Pass it as `ListRecordsRequest.group`.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The operation.
+	Operation string `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
+	// The first line of the last error, with `*` in place of each number and id. Empty = no error was reported, as
+	// after a crash.
+	ErrorPattern string `protobuf:"bytes,3,opt,name=error_pattern,json=errorPattern,proto3" json:"error_pattern,omitempty"`
+	// Number of records.
+	Count uint64 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
+	// The same by state. States without a record are left out.
+	States []*UnfinishedCount `protobuf:"bytes,5,rep,name=states,proto3" json:"states,omitempty"`
+	// The earliest `Record.created_at`.
+	FirstAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=first_at,json=firstAt,proto3" json:"first_at,omitempty"`
+	// The latest `Record.updated_at`.
+	LastAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=last_at,json=lastAt,proto3" json:"last_at,omitempty"`
+	// Up to three of the records.
+	Examples      []*RecordAddress `protobuf:"bytes,8,rep,name=examples,proto3" json:"examples,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordGroup) Reset() {
+	*x = RecordGroup{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordGroup) ProtoMessage() {}
+
+func (x *RecordGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordGroup.ProtoReflect.Descriptor instead.
+func (*RecordGroup) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *RecordGroup) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *RecordGroup) GetOperation() string {
+	if x != nil {
+		return x.Operation
+	}
+	return ""
+}
+
+func (x *RecordGroup) GetErrorPattern() string {
+	if x != nil {
+		return x.ErrorPattern
+	}
+	return ""
+}
+
+func (x *RecordGroup) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *RecordGroup) GetStates() []*UnfinishedCount {
+	if x != nil {
+		return x.States
+	}
+	return nil
+}
+
+func (x *RecordGroup) GetFirstAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.FirstAt
+	}
+	return nil
+}
+
+func (x *RecordGroup) GetLastAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastAt
+	}
+	return nil
+}
+
+func (x *RecordGroup) GetExamples() []*RecordAddress {
+	if x != nil {
+		return x.Examples
+	}
+	return nil
+}
+
+// The key to look for.
+type FindRecordsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespace, as in `RecordAddress.namespace`. Empty = `default`.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// A record's key, a webhook's event id, or with `scope` an HTTP request's `Idempotency-Key`. 1..4096 bytes.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// Try only this operation, which may be empty. Not set = all known operations.
+	Operation *string `protobuf:"bytes,3,opt,name=operation,proto3,oneof" json:"operation,omitempty"`
+	// The stream of the record, or the stream value of a webhook event. A record in a stream is found only with it.
+	// 0..4096 bytes.
+	Stream string `protobuf:"bytes,4,opt,name=stream,proto3" json:"stream,omitempty"`
+	// For a request that passed the HTTP guard or a client's middleware: the value that identified its client, such as
+	// the user id or the whole `Authorization` header. It is hashed, and never stored or logged. 0..16384 bytes.
+	Scope string `protobuf:"bytes,5,opt,name=scope,proto3" json:"scope,omitempty"`
+	// The values of further parts of that scope, by their name in `ONCEWARD_HTTP_SCOPE`, such as `header:x-tenant`.
+	ScopeParts map[string]string `protobuf:"bytes,6,rep,name=scope_parts,json=scopeParts,proto3" json:"scope_parts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The request's path. Needed only for a route with the preset `acp`, which scopes keys by path. 0..4096 bytes.
+	Path          string `protobuf:"bytes,7,opt,name=path,proto3" json:"path,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindRecordsRequest) Reset() {
+	*x = FindRecordsRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindRecordsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindRecordsRequest) ProtoMessage() {}
+
+func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindRecordsRequest.ProtoReflect.Descriptor instead.
+func (*FindRecordsRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *FindRecordsRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *FindRecordsRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *FindRecordsRequest) GetOperation() string {
+	if x != nil && x.Operation != nil {
+		return *x.Operation
+	}
+	return ""
+}
+
+func (x *FindRecordsRequest) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+func (x *FindRecordsRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *FindRecordsRequest) GetScopeParts() map[string]string {
+	if x != nil {
+		return x.ScopeParts
+	}
+	return nil
+}
+
+func (x *FindRecordsRequest) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+// What was found, and where the server looked.
+type FindRecordsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The records, without the bodies of results (see ReadResult) and without checkpoint data. `fencing_token` is 0 for
+	// a role below `operator`.
+	Records []*Record `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
+	// The operations that were tried.
+	OperationsTried []string `protobuf:"bytes,2,rep,name=operations_tried,json=operationsTried,proto3" json:"operations_tried,omitempty"`
+	// The streams that were tried. The empty string stands for records without a stream.
+	StreamsTried []string `protobuf:"bytes,3,rep,name=streams_tried,json=streamsTried,proto3" json:"streams_tried,omitempty"`
+	// The namespace has more operations than the store remembers. Set `operation` to try another one.
+	OperationsIncomplete bool `protobuf:"varint,4,opt,name=operations_incomplete,json=operationsIncomplete,proto3" json:"operations_incomplete,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
+}
+
+func (x *FindRecordsResponse) Reset() {
+	*x = FindRecordsResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindRecordsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindRecordsResponse) ProtoMessage() {}
+
+func (x *FindRecordsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindRecordsResponse.ProtoReflect.Descriptor instead.
+func (*FindRecordsResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *FindRecordsResponse) GetRecords() []*Record {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *FindRecordsResponse) GetOperationsTried() []string {
+	if x != nil {
+		return x.OperationsTried
+	}
+	return nil
+}
+
+func (x *FindRecordsResponse) GetStreamsTried() []string {
+	if x != nil {
+		return x.StreamsTried
+	}
+	return nil
+}
+
+func (x *FindRecordsResponse) GetOperationsIncomplete() bool {
+	if x != nil {
+		return x.OperationsIncomplete
+	}
+	return false
+}
+
+// Which result to read.
+type ReadResultRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Which record. Required.
+	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	// Why, for the audit log. 1..4096 bytes. Required.
+	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Who reads it, for the audit log. 0..256 bytes.
+	Actor         string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadResultRequest) Reset() {
+	*x = ReadResultRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadResultRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadResultRequest) ProtoMessage() {}
+
+func (x *ReadResultRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadResultRequest.ProtoReflect.Descriptor instead.
+func (*ReadResultRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ReadResultRequest) GetAddress() *RecordAddress {
+	if x != nil {
+		return x.Address
+	}
+	return nil
+}
+
+func (x *ReadResultRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ReadResultRequest) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+// A record with its result.
+type ReadResultResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The record. Not set = there is none. `result` is not set while it is unfinished, and has no body if
+	// `result_omitted` is true.
+	Record        *Record `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadResultResponse) Reset() {
+	*x = ReadResultResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadResultResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadResultResponse) ProtoMessage() {}
+
+func (x *ReadResultResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadResultResponse.ProtoReflect.Descriptor instead.
+func (*ReadResultResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ReadResultResponse) GetRecord() *Record {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
+// Asks for the namespaces.
+type ListNamespacesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Recounts large namespaces at full speed in the background, as is useful after a bulk action. The response does
+	// not wait for that.
+	Recount       bool `protobuf:"varint,1,opt,name=recount,proto3" json:"recount,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListNamespacesRequest) Reset() {
+	*x = ListNamespacesRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListNamespacesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListNamespacesRequest) ProtoMessage() {}
+
+func (x *ListNamespacesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListNamespacesRequest.ProtoReflect.Descriptor instead.
+func (*ListNamespacesRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ListNamespacesRequest) GetRecount() bool {
+	if x != nil {
+		return x.Recount
+	}
+	return false
+}
+
+// The namespaces that are granted to the caller's credential.
+type ListNamespacesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespaces, by name: those that a sidecar has used in this store, and those in this sidecar's settings.
+	Namespaces    []*NamespaceSummary `protobuf:"bytes,1,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListNamespacesResponse) Reset() {
+	*x = ListNamespacesResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListNamespacesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListNamespacesResponse) ProtoMessage() {}
+
+func (x *ListNamespacesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListNamespacesResponse.ProtoReflect.Descriptor instead.
+func (*ListNamespacesResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ListNamespacesResponse) GetNamespaces() []*NamespaceSummary {
+	if x != nil {
+		return x.Namespaces
+	}
+	return nil
+}
+
+// The unfinished records of one namespace. A small namespace is counted for the call, a large one in the background.
+type NamespaceSummary struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespace.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// Unfinished records at `counted_at`, by state. States without a record are left out.
+	Unfinished []*UnfinishedCount `protobuf:"bytes,2,rep,name=unfinished,proto3" json:"unfinished,omitempty"`
+	// When the count began. Not set = the first count is still running.
+	CountedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=counted_at,json=countedAt,proto3" json:"counted_at,omitempty"`
+	// The known operations, sorted. At most 256.
+	Operations []string `protobuf:"bytes,4,rep,name=operations,proto3" json:"operations,omitempty"`
+	// Number of blocked streams, as SequenceService.ListStreams lists them. Counting stops at 1000.
+	BlockedStreams uint32 `protobuf:"varint,5,opt,name=blocked_streams,json=blockedStreams,proto3" json:"blocked_streams,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *NamespaceSummary) Reset() {
+	*x = NamespaceSummary{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamespaceSummary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamespaceSummary) ProtoMessage() {}
+
+func (x *NamespaceSummary) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamespaceSummary.ProtoReflect.Descriptor instead.
+func (*NamespaceSummary) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *NamespaceSummary) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *NamespaceSummary) GetUnfinished() []*UnfinishedCount {
+	if x != nil {
+		return x.Unfinished
+	}
+	return nil
+}
+
+func (x *NamespaceSummary) GetCountedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CountedAt
+	}
+	return nil
+}
+
+func (x *NamespaceSummary) GetOperations() []string {
+	if x != nil {
+		return x.Operations
+	}
+	return nil
+}
+
+func (x *NamespaceSummary) GetBlockedStreams() uint32 {
+	if x != nil {
+		return x.BlockedStreams
+	}
+	return 0
+}
+
+// Which audit entries to list.
+type ListAuditRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespace, as in `RecordAddress.namespace`. Empty = `default`.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// Only this `AuditEntry.action`. Empty = all.
+	Action string `protobuf:"bytes,2,opt,name=action,proto3" json:"action,omitempty"`
+	// Only entries whose `actor` or `credential` is exactly this. Empty = all.
+	Actor string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
+	// Only entries whose `key`, `stream` or `resource` is exactly this. Empty = all.
+	Subject string `protobuf:"bytes,4,opt,name=subject,proto3" json:"subject,omitempty"`
+	// Only entries that are at most this old, milliseconds. 0 = all.
+	NewerThanMs uint64 `protobuf:"varint,5,opt,name=newer_than_ms,json=newerThanMs,proto3" json:"newer_than_ms,omitempty"`
+	// Most entries in a page. 0..1000; 0 = 100. A page may hold fewer, even none, and be followed by others.
+	PageSize uint32 `protobuf:"varint,6,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// `next_page_token` of the previous page. Empty = the first page.
+	PageToken     string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListAuditRequest) Reset() {
+	*x = ListAuditRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListAuditRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListAuditRequest) ProtoMessage() {}
+
+func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
+func (*ListAuditRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ListAuditRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *ListAuditRequest) GetAction() string {
+	if x != nil {
+		return x.Action
+	}
+	return ""
+}
+
+func (x *ListAuditRequest) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+func (x *ListAuditRequest) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *ListAuditRequest) GetNewerThanMs() uint64 {
+	if x != nil {
+		return x.NewerThanMs
+	}
+	return 0
+}
+
+func (x *ListAuditRequest) GetPageSize() uint32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListAuditRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// One page of the audit log.
+type ListAuditResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The entries, the newest first.
+	Entries []*AuditEntry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
+	// Asks for the next page. Opaque. Empty = this is the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListAuditResponse) Reset() {
+	*x = ListAuditResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListAuditResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListAuditResponse) ProtoMessage() {}
+
+func (x *ListAuditResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListAuditResponse.ProtoReflect.Descriptor instead.
+func (*ListAuditResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ListAuditResponse) GetEntries() []*AuditEntry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *ListAuditResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// One action of an operator. A request that was rejected and changed nothing has no entry.
+type AuditEntry struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Identifies the entry.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// When it happened.
+	At *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
+	// The namespace, or `*` for an action that affects the whole store.
+	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// `resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay` or `upgrade`.
+	// Later versions may add others.
+	Action string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
+	// `done` if the entry was written together with the action. An action that takes several steps has two entries:
+	// `requested` before it starts, then its outcome, such as `done` or `not_held`.
+	Outcome string `protobuf:"bytes,5,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	// Who acted, as the request claimed.
+	Actor string `protobuf:"bytes,6,opt,name=actor,proto3" json:"actor,omitempty"`
+	// The name of the credential that authenticated the request. Empty without access control.
+	Credential string `protobuf:"bytes,7,opt,name=credential,proto3" json:"credential,omitempty"`
+	// Why, as the request said.
+	Reason string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The operation of the record, or the source of an inbox queue.
+	Operation string `protobuf:"bytes,9,opt,name=operation,proto3" json:"operation,omitempty"`
+	// The stream that was moved, or that of the record.
+	Stream string `protobuf:"bytes,10,opt,name=stream,proto3" json:"stream,omitempty"`
+	// The key of the record.
+	Key string `protobuf:"bytes,11,opt,name=key,proto3" json:"key,omitempty"`
+	// The resource of the lease.
+	Resource string `protobuf:"bytes,12,opt,name=resource,proto3" json:"resource,omitempty"`
+	// Parameters and results that depend on the action, such as `resolution`, `from` and `to`, `target` and `count`.
+	Details       map[string]string `protobuf:"bytes,13,rep,name=details,proto3" json:"details,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditEntry) Reset() {
+	*x = AuditEntry{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditEntry) ProtoMessage() {}
+
+func (x *AuditEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditEntry.ProtoReflect.Descriptor instead.
+func (*AuditEntry) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *AuditEntry) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *AuditEntry) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetAction() string {
+	if x != nil {
+		return x.Action
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetCredential() string {
+	if x != nil {
+		return x.Credential
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetOperation() string {
+	if x != nil {
+		return x.Operation
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetDetails() map[string]string {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
 // What an operator found out about an effect.
 type ResolveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -487,7 +1553,7 @@ type ResolveRequest struct {
 
 func (x *ResolveRequest) Reset() {
 	*x = ResolveRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[2]
+	mi := &file_onceward_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -499,7 +1565,7 @@ func (x *ResolveRequest) String() string {
 func (*ResolveRequest) ProtoMessage() {}
 
 func (x *ResolveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[2]
+	mi := &file_onceward_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -512,7 +1578,7 @@ func (x *ResolveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveRequest.ProtoReflect.Descriptor instead.
 func (*ResolveRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{2}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ResolveRequest) GetAddress() *RecordAddress {
@@ -575,7 +1641,7 @@ type ResolveResponse struct {
 
 func (x *ResolveResponse) Reset() {
 	*x = ResolveResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[3]
+	mi := &file_onceward_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -587,7 +1653,7 @@ func (x *ResolveResponse) String() string {
 func (*ResolveResponse) ProtoMessage() {}
 
 func (x *ResolveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[3]
+	mi := &file_onceward_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -600,7 +1666,7 @@ func (x *ResolveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveResponse.ProtoReflect.Descriptor instead.
 func (*ResolveResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{3}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ResolveResponse) GetOutcome() ResolveResponse_Outcome {
@@ -625,13 +1691,16 @@ type ForgetRequest struct {
 	// The record was seen unfinished, as all that ListRecords tells: if it has finished since, which leaves the
 	// token as it was, the answer is `FENCED`.
 	OnlyUnfinished bool `protobuf:"varint,5,opt,name=only_unfinished,json=onlyUnfinished,proto3" json:"only_unfinished,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Leaves a record alone whose attempt holds a live lease, and returns `FENCED`. An attempt that was seen as `UNKNOWN`
+	// can renew its lease afterwards, which keeps its token.
+	UnlessInProgress bool `protobuf:"varint,6,opt,name=unless_in_progress,json=unlessInProgress,proto3" json:"unless_in_progress,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ForgetRequest) Reset() {
 	*x = ForgetRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[4]
+	mi := &file_onceward_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -643,7 +1712,7 @@ func (x *ForgetRequest) String() string {
 func (*ForgetRequest) ProtoMessage() {}
 
 func (x *ForgetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[4]
+	mi := &file_onceward_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -656,7 +1725,7 @@ func (x *ForgetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetRequest.ProtoReflect.Descriptor instead.
 func (*ForgetRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{4}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ForgetRequest) GetAddress() *RecordAddress {
@@ -694,6 +1763,13 @@ func (x *ForgetRequest) GetOnlyUnfinished() bool {
 	return false
 }
 
+func (x *ForgetRequest) GetUnlessInProgress() bool {
+	if x != nil {
+		return x.UnlessInProgress
+	}
+	return false
+}
+
 // Whether there was a record to forget.
 type ForgetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -707,7 +1783,7 @@ type ForgetResponse struct {
 
 func (x *ForgetResponse) Reset() {
 	*x = ForgetResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[5]
+	mi := &file_onceward_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -719,7 +1795,7 @@ func (x *ForgetResponse) String() string {
 func (*ForgetResponse) ProtoMessage() {}
 
 func (x *ForgetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[5]
+	mi := &file_onceward_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -732,7 +1808,7 @@ func (x *ForgetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetResponse.ProtoReflect.Descriptor instead.
 func (*ForgetResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{5}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ForgetResponse) GetOutcome() ForgetResponse_Outcome {
@@ -758,7 +1834,7 @@ type GetServerInfoRequest struct {
 
 func (x *GetServerInfoRequest) Reset() {
 	*x = GetServerInfoRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[6]
+	mi := &file_onceward_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -770,7 +1846,7 @@ func (x *GetServerInfoRequest) String() string {
 func (*GetServerInfoRequest) ProtoMessage() {}
 
 func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[6]
+	mi := &file_onceward_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -783,7 +1859,7 @@ func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{6}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 // Configuration and condition of the process that answers.
@@ -817,7 +1893,7 @@ type GetServerInfoResponse struct {
 
 func (x *GetServerInfoResponse) Reset() {
 	*x = GetServerInfoResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[7]
+	mi := &file_onceward_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -829,7 +1905,7 @@ func (x *GetServerInfoResponse) String() string {
 func (*GetServerInfoResponse) ProtoMessage() {}
 
 func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[7]
+	mi := &file_onceward_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -842,7 +1918,7 @@ func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoResponse.ProtoReflect.Descriptor instead.
 func (*GetServerInfoResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{7}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GetServerInfoResponse) GetVersion() string {
@@ -930,7 +2006,7 @@ type CallerInfo struct {
 
 func (x *CallerInfo) Reset() {
 	*x = CallerInfo{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	mi := &file_onceward_v1_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -942,7 +2018,7 @@ func (x *CallerInfo) String() string {
 func (*CallerInfo) ProtoMessage() {}
 
 func (x *CallerInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	mi := &file_onceward_v1_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -955,7 +2031,7 @@ func (x *CallerInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerInfo.ProtoReflect.Descriptor instead.
 func (*CallerInfo) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{8}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CallerInfo) GetName() string {
@@ -999,7 +2075,7 @@ type LeaseInfo struct {
 
 func (x *LeaseInfo) Reset() {
 	*x = LeaseInfo{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[9]
+	mi := &file_onceward_v1_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1011,7 +2087,7 @@ func (x *LeaseInfo) String() string {
 func (*LeaseInfo) ProtoMessage() {}
 
 func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[9]
+	mi := &file_onceward_v1_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1024,7 +2100,7 @@ func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseInfo.ProtoReflect.Descriptor instead.
 func (*LeaseInfo) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{9}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *LeaseInfo) GetKind() string {
@@ -1077,7 +2153,7 @@ type LeaseNode struct {
 
 func (x *LeaseNode) Reset() {
 	*x = LeaseNode{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[10]
+	mi := &file_onceward_v1_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1089,7 +2165,7 @@ func (x *LeaseNode) String() string {
 func (*LeaseNode) ProtoMessage() {}
 
 func (x *LeaseNode) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[10]
+	mi := &file_onceward_v1_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1102,7 +2178,7 @@ func (x *LeaseNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseNode.ProtoReflect.Descriptor instead.
 func (*LeaseNode) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{10}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LeaseNode) GetAddress() string {
@@ -1139,7 +2215,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[11]
+	mi := &file_onceward_v1_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1151,7 +2227,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[11]
+	mi := &file_onceward_v1_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1164,7 +2240,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Topology) GetShards() []*Shard {
@@ -1199,7 +2275,7 @@ type Shard struct {
 
 func (x *Shard) Reset() {
 	*x = Shard{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[12]
+	mi := &file_onceward_v1_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +2287,7 @@ func (x *Shard) String() string {
 func (*Shard) ProtoMessage() {}
 
 func (x *Shard) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[12]
+	mi := &file_onceward_v1_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +2300,7 @@ func (x *Shard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shard.ProtoReflect.Descriptor instead.
 func (*Shard) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{12}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Shard) GetName() string {
@@ -1337,7 +2413,7 @@ type Limits struct {
 
 func (x *Limits) Reset() {
 	*x = Limits{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[13]
+	mi := &file_onceward_v1_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1349,7 +2425,7 @@ func (x *Limits) String() string {
 func (*Limits) ProtoMessage() {}
 
 func (x *Limits) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[13]
+	mi := &file_onceward_v1_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1362,7 +2438,7 @@ func (x *Limits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limits.ProtoReflect.Descriptor instead.
 func (*Limits) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Limits) GetLeaseMinMs() uint64 {
@@ -1625,7 +2701,7 @@ type Defaults struct {
 
 func (x *Defaults) Reset() {
 	*x = Defaults{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[14]
+	mi := &file_onceward_v1_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1637,7 +2713,7 @@ func (x *Defaults) String() string {
 func (*Defaults) ProtoMessage() {}
 
 func (x *Defaults) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[14]
+	mi := &file_onceward_v1_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1650,7 +2726,7 @@ func (x *Defaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Defaults.ProtoReflect.Descriptor instead.
 func (*Defaults) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Defaults) GetLeaseMs() uint64 {
@@ -1731,7 +2807,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[15]
+	mi := &file_onceward_v1_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1743,7 +2819,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[15]
+	mi := &file_onceward_v1_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1756,7 +2832,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Warning) GetCode() string {
@@ -1796,7 +2872,7 @@ type GapWindow struct {
 
 func (x *GapWindow) Reset() {
 	*x = GapWindow{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[16]
+	mi := &file_onceward_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1808,7 +2884,7 @@ func (x *GapWindow) String() string {
 func (*GapWindow) ProtoMessage() {}
 
 func (x *GapWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[16]
+	mi := &file_onceward_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1821,7 +2897,7 @@ func (x *GapWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GapWindow.ProtoReflect.Descriptor instead.
 func (*GapWindow) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GapWindow) GetShard() string {
@@ -1854,7 +2930,7 @@ type GetStatsRequest struct {
 
 func (x *GetStatsRequest) Reset() {
 	*x = GetStatsRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[17]
+	mi := &file_onceward_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1866,7 +2942,7 @@ func (x *GetStatsRequest) String() string {
 func (*GetStatsRequest) ProtoMessage() {}
 
 func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[17]
+	mi := &file_onceward_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1879,7 +2955,7 @@ func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsRequest.ProtoReflect.Descriptor instead.
 func (*GetStatsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{30}
 }
 
 // Counts of the process that answers, and of the store.
@@ -1905,7 +2981,7 @@ type GetStatsResponse struct {
 
 func (x *GetStatsResponse) Reset() {
 	*x = GetStatsResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[18]
+	mi := &file_onceward_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1917,7 +2993,7 @@ func (x *GetStatsResponse) String() string {
 func (*GetStatsResponse) ProtoMessage() {}
 
 func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[18]
+	mi := &file_onceward_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1930,7 +3006,7 @@ func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsResponse.ProtoReflect.Descriptor instead.
 func (*GetStatsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GetStatsResponse) GetNamespaces() []*NamespaceStats {
@@ -1992,7 +3068,7 @@ type RetriedOperation struct {
 
 func (x *RetriedOperation) Reset() {
 	*x = RetriedOperation{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[19]
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2004,7 +3080,7 @@ func (x *RetriedOperation) String() string {
 func (*RetriedOperation) ProtoMessage() {}
 
 func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[19]
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2017,7 +3093,7 @@ func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedOperation.ProtoReflect.Descriptor instead.
 func (*RetriedOperation) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RetriedOperation) GetNamespace() string {
@@ -2063,7 +3139,7 @@ type RetriedRecord struct {
 
 func (x *RetriedRecord) Reset() {
 	*x = RetriedRecord{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[20]
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2075,7 +3151,7 @@ func (x *RetriedRecord) String() string {
 func (*RetriedRecord) ProtoMessage() {}
 
 func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[20]
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2088,7 +3164,7 @@ func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedRecord.ProtoReflect.Descriptor instead.
 func (*RetriedRecord) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{20}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RetriedRecord) GetAddress() *RecordAddress {
@@ -2131,7 +3207,7 @@ type NamespaceStats struct {
 
 func (x *NamespaceStats) Reset() {
 	*x = NamespaceStats{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[21]
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2143,7 +3219,7 @@ func (x *NamespaceStats) String() string {
 func (*NamespaceStats) ProtoMessage() {}
 
 func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[21]
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2156,7 +3232,7 @@ func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceStats.ProtoReflect.Descriptor instead.
 func (*NamespaceStats) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{21}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *NamespaceStats) GetNamespace() string {
@@ -2202,7 +3278,7 @@ type OutcomeCount struct {
 
 func (x *OutcomeCount) Reset() {
 	*x = OutcomeCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[22]
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2214,7 +3290,7 @@ func (x *OutcomeCount) String() string {
 func (*OutcomeCount) ProtoMessage() {}
 
 func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[22]
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2227,7 +3303,7 @@ func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutcomeCount.ProtoReflect.Descriptor instead.
 func (*OutcomeCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *OutcomeCount) GetRpc() string {
@@ -2257,14 +3333,16 @@ type UnfinishedCount struct {
 	// The state.
 	State Record_State `protobuf:"varint,1,opt,name=state,proto3,enum=onceward.v1.Record_State" json:"state,omitempty"`
 	// How many.
-	Count         uint64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	Count uint64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	// Age of the oldest of them since its first Begin, milliseconds. Set by ListNamespaces only.
+	OldestAgeMs   uint64 `protobuf:"varint,3,opt,name=oldest_age_ms,json=oldestAgeMs,proto3" json:"oldest_age_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UnfinishedCount) Reset() {
 	*x = UnfinishedCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[23]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2276,7 +3354,7 @@ func (x *UnfinishedCount) String() string {
 func (*UnfinishedCount) ProtoMessage() {}
 
 func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[23]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2289,7 +3367,7 @@ func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfinishedCount.ProtoReflect.Descriptor instead.
 func (*UnfinishedCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{23}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *UnfinishedCount) GetState() Record_State {
@@ -2306,21 +3384,131 @@ func (x *UnfinishedCount) GetCount() uint64 {
 	return 0
 }
 
+func (x *UnfinishedCount) GetOldestAgeMs() uint64 {
+	if x != nil {
+		return x.OldestAgeMs
+	}
+	return 0
+}
+
 var File_onceward_v1_admin_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17onceward/v1/types.proto\"\xc5\x01\n" +
+	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17onceward/v1/types.proto\"\xb3\x02\n" +
 	"\x12ListRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +
 	"\rolder_than_ms\x18\x03 \x01(\x04R\volderThanMs\x12\x1b\n" +
 	"\tpage_size\x18\x04 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x05 \x01(\tR\tpageToken\"l\n" +
+	"page_token\x18\x05 \x01(\tR\tpageToken\x12!\n" +
+	"\toperation\x18\x06 \x01(\tH\x00R\toperation\x88\x01\x01\x12%\n" +
+	"\x0eerror_contains\x18\a \x01(\tR\rerrorContains\x12\x14\n" +
+	"\x05group\x18\b \x01(\tR\x05groupB\f\n" +
+	"\n" +
+	"_operation\"\x97\x01\n" +
 	"\x13ListRecordsResponse\x12-\n" +
 	"\arecords\x18\x01 \x03(\v2\x13.onceward.v1.RecordR\arecords\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x94\x03\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12)\n" +
+	"\x10supports_filters\x18\x03 \x01(\bR\x0fsupportsFilters\"\x81\x02\n" +
+	"\x13GroupRecordsRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
+	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +
+	"\rolder_than_ms\x18\x03 \x01(\x04R\volderThanMs\x12!\n" +
+	"\toperation\x18\x04 \x01(\tH\x00R\toperation\x88\x01\x01\x12%\n" +
+	"\x0eerror_contains\x18\x05 \x01(\tR\rerrorContains\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x06 \x01(\tR\tpageTokenB\f\n" +
+	"\n" +
+	"_operation\"p\n" +
+	"\x14GroupRecordsResponse\x120\n" +
+	"\x06groups\x18\x01 \x03(\v2\x18.onceward.v1.RecordGroupR\x06groups\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xd0\x02\n" +
+	"\vRecordGroup\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
+	"\toperation\x18\x02 \x01(\tR\toperation\x12#\n" +
+	"\rerror_pattern\x18\x03 \x01(\tR\ferrorPattern\x12\x14\n" +
+	"\x05count\x18\x04 \x01(\x04R\x05count\x124\n" +
+	"\x06states\x18\x05 \x03(\v2\x1c.onceward.v1.UnfinishedCountR\x06states\x125\n" +
+	"\bfirst_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\afirstAt\x123\n" +
+	"\alast_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x06lastAt\x126\n" +
+	"\bexamples\x18\b \x03(\v2\x1a.onceward.v1.RecordAddressR\bexamples\"\xc8\x02\n" +
+	"\x12FindRecordsRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12!\n" +
+	"\toperation\x18\x03 \x01(\tH\x00R\toperation\x88\x01\x01\x12\x16\n" +
+	"\x06stream\x18\x04 \x01(\tR\x06stream\x12\x14\n" +
+	"\x05scope\x18\x05 \x01(\tR\x05scope\x12P\n" +
+	"\vscope_parts\x18\x06 \x03(\v2/.onceward.v1.FindRecordsRequest.ScopePartsEntryR\n" +
+	"scopeParts\x12\x12\n" +
+	"\x04path\x18\a \x01(\tR\x04path\x1a=\n" +
+	"\x0fScopePartsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\f\n" +
+	"\n" +
+	"_operation\"\xc9\x01\n" +
+	"\x13FindRecordsResponse\x12-\n" +
+	"\arecords\x18\x01 \x03(\v2\x13.onceward.v1.RecordR\arecords\x12)\n" +
+	"\x10operations_tried\x18\x02 \x03(\tR\x0foperationsTried\x12#\n" +
+	"\rstreams_tried\x18\x03 \x03(\tR\fstreamsTried\x123\n" +
+	"\x15operations_incomplete\x18\x04 \x01(\bR\x14operationsIncomplete\"w\n" +
+	"\x11ReadResultRequest\x124\n" +
+	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05actor\x18\x03 \x01(\tR\x05actor\"A\n" +
+	"\x12ReadResultResponse\x12+\n" +
+	"\x06record\x18\x01 \x01(\v2\x13.onceward.v1.RecordR\x06record\"1\n" +
+	"\x15ListNamespacesRequest\x12\x18\n" +
+	"\arecount\x18\x01 \x01(\bR\arecount\"W\n" +
+	"\x16ListNamespacesResponse\x12=\n" +
+	"\n" +
+	"namespaces\x18\x01 \x03(\v2\x1d.onceward.v1.NamespaceSummaryR\n" +
+	"namespaces\"\xf2\x01\n" +
+	"\x10NamespaceSummary\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12<\n" +
+	"\n" +
+	"unfinished\x18\x02 \x03(\v2\x1c.onceward.v1.UnfinishedCountR\n" +
+	"unfinished\x129\n" +
+	"\n" +
+	"counted_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tcountedAt\x12\x1e\n" +
+	"\n" +
+	"operations\x18\x04 \x03(\tR\n" +
+	"operations\x12'\n" +
+	"\x0fblocked_streams\x18\x05 \x01(\rR\x0eblockedStreams\"\xd8\x01\n" +
+	"\x10ListAuditRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
+	"\x06action\x18\x02 \x01(\tR\x06action\x12\x14\n" +
+	"\x05actor\x18\x03 \x01(\tR\x05actor\x12\x18\n" +
+	"\asubject\x18\x04 \x01(\tR\asubject\x12\"\n" +
+	"\rnewer_than_ms\x18\x05 \x01(\x04R\vnewerThanMs\x12\x1b\n" +
+	"\tpage_size\x18\x06 \x01(\rR\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\a \x01(\tR\tpageToken\"n\n" +
+	"\x11ListAuditResponse\x121\n" +
+	"\aentries\x18\x01 \x03(\v2\x17.onceward.v1.AuditEntryR\aentries\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xc6\x03\n" +
+	"\n" +
+	"AuditEntry\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12*\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1c\n" +
+	"\tnamespace\x18\x03 \x01(\tR\tnamespace\x12\x16\n" +
+	"\x06action\x18\x04 \x01(\tR\x06action\x12\x18\n" +
+	"\aoutcome\x18\x05 \x01(\tR\aoutcome\x12\x14\n" +
+	"\x05actor\x18\x06 \x01(\tR\x05actor\x12\x1e\n" +
+	"\n" +
+	"credential\x18\a \x01(\tR\n" +
+	"credential\x12\x16\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\x12\x1c\n" +
+	"\toperation\x18\t \x01(\tR\toperation\x12\x16\n" +
+	"\x06stream\x18\n" +
+	" \x01(\tR\x06stream\x12\x10\n" +
+	"\x03key\x18\v \x01(\tR\x03key\x12\x1a\n" +
+	"\bresource\x18\f \x01(\tR\bresource\x12>\n" +
+	"\adetails\x18\r \x03(\v2$.onceward.v1.AuditEntry.DetailsEntryR\adetails\x1a:\n" +
+	"\fDetailsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x94\x03\n" +
 	"\x0eResolveRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12F\n" +
 	"\n" +
@@ -2347,13 +3535,14 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\bFINISHED\x10\x03\x12\n" +
 	"\n" +
 	"\x06FENCED\x10\x04\x12\r\n" +
-	"\tNOT_FOUND\x10\x05\"\xc1\x01\n" +
+	"\tNOT_FOUND\x10\x05\"\xef\x01\n" +
 	"\rForgetRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05actor\x18\x03 \x01(\tR\x05actor\x12#\n" +
 	"\rfencing_token\x18\x04 \x01(\x04R\ffencingToken\x12'\n" +
-	"\x0fonly_unfinished\x18\x05 \x01(\bR\x0eonlyUnfinished\"\xca\x01\n" +
+	"\x0fonly_unfinished\x18\x05 \x01(\bR\x0eonlyUnfinished\x12,\n" +
+	"\x12unless_in_progress\x18\x06 \x01(\bR\x10unlessInProgress\"\xca\x01\n" +
 	"\x0eForgetResponse\x12=\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2#.onceward.v1.ForgetResponse.OutcomeR\aoutcome\x12+\n" +
 	"\x06record\x18\x02 \x01(\v2\x13.onceward.v1.RecordR\x06record\"L\n" +
@@ -2507,12 +3696,19 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\fOutcomeCount\x12\x10\n" +
 	"\x03rpc\x18\x01 \x01(\tR\x03rpc\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\tR\aoutcome\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x04R\x05count\"X\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"|\n" +
 	"\x0fUnfinishedCount\x12/\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x19.onceward.v1.Record.StateR\x05state\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count2\x8a\x03\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\x12\"\n" +
+	"\roldest_age_ms\x18\x03 \x01(\x04R\voldestAgeMs2\xa7\x06\n" +
 	"\fAdminService\x12P\n" +
-	"\vListRecords\x12\x1f.onceward.v1.ListRecordsRequest\x1a .onceward.v1.ListRecordsResponse\x12D\n" +
+	"\vListRecords\x12\x1f.onceward.v1.ListRecordsRequest\x1a .onceward.v1.ListRecordsResponse\x12S\n" +
+	"\fGroupRecords\x12 .onceward.v1.GroupRecordsRequest\x1a!.onceward.v1.GroupRecordsResponse\x12P\n" +
+	"\vFindRecords\x12\x1f.onceward.v1.FindRecordsRequest\x1a .onceward.v1.FindRecordsResponse\x12M\n" +
+	"\n" +
+	"ReadResult\x12\x1e.onceward.v1.ReadResultRequest\x1a\x1f.onceward.v1.ReadResultResponse\x12Y\n" +
+	"\x0eListNamespaces\x12\".onceward.v1.ListNamespacesRequest\x1a#.onceward.v1.ListNamespacesResponse\x12J\n" +
+	"\tListAudit\x12\x1d.onceward.v1.ListAuditRequest\x1a\x1e.onceward.v1.ListAuditResponse\x12D\n" +
 	"\aResolve\x12\x1b.onceward.v1.ResolveRequest\x1a\x1c.onceward.v1.ResolveResponse\x12A\n" +
 	"\x06Forget\x12\x1a.onceward.v1.ForgetRequest\x1a\x1b.onceward.v1.ForgetResponse\x12V\n" +
 	"\rGetServerInfo\x12!.onceward.v1.GetServerInfoRequest\x1a\".onceward.v1.GetServerInfoResponse\x12G\n" +
@@ -2532,7 +3728,7 @@ func file_onceward_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_onceward_v1_admin_proto_goTypes = []any{
 	(ResolveRequest_Resolution)(0), // 0: onceward.v1.ResolveRequest.Resolution
 	(ResolveResponse_Outcome)(0),   // 1: onceward.v1.ResolveResponse.Outcome
@@ -2541,81 +3737,122 @@ var file_onceward_v1_admin_proto_goTypes = []any{
 	(Shard_State)(0),               // 4: onceward.v1.Shard.State
 	(*ListRecordsRequest)(nil),     // 5: onceward.v1.ListRecordsRequest
 	(*ListRecordsResponse)(nil),    // 6: onceward.v1.ListRecordsResponse
-	(*ResolveRequest)(nil),         // 7: onceward.v1.ResolveRequest
-	(*ResolveResponse)(nil),        // 8: onceward.v1.ResolveResponse
-	(*ForgetRequest)(nil),          // 9: onceward.v1.ForgetRequest
-	(*ForgetResponse)(nil),         // 10: onceward.v1.ForgetResponse
-	(*GetServerInfoRequest)(nil),   // 11: onceward.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),  // 12: onceward.v1.GetServerInfoResponse
-	(*CallerInfo)(nil),             // 13: onceward.v1.CallerInfo
-	(*LeaseInfo)(nil),              // 14: onceward.v1.LeaseInfo
-	(*LeaseNode)(nil),              // 15: onceward.v1.LeaseNode
-	(*Topology)(nil),               // 16: onceward.v1.Topology
-	(*Shard)(nil),                  // 17: onceward.v1.Shard
-	(*Limits)(nil),                 // 18: onceward.v1.Limits
-	(*Defaults)(nil),               // 19: onceward.v1.Defaults
-	(*Warning)(nil),                // 20: onceward.v1.Warning
-	(*GapWindow)(nil),              // 21: onceward.v1.GapWindow
-	(*GetStatsRequest)(nil),        // 22: onceward.v1.GetStatsRequest
-	(*GetStatsResponse)(nil),       // 23: onceward.v1.GetStatsResponse
-	(*RetriedOperation)(nil),       // 24: onceward.v1.RetriedOperation
-	(*RetriedRecord)(nil),          // 25: onceward.v1.RetriedRecord
-	(*NamespaceStats)(nil),         // 26: onceward.v1.NamespaceStats
-	(*OutcomeCount)(nil),           // 27: onceward.v1.OutcomeCount
-	(*UnfinishedCount)(nil),        // 28: onceward.v1.UnfinishedCount
-	(Record_State)(0),              // 29: onceward.v1.Record.State
-	(*Record)(nil),                 // 30: onceward.v1.Record
-	(*RecordAddress)(nil),          // 31: onceward.v1.RecordAddress
-	(*Result)(nil),                 // 32: onceward.v1.Result
-	(*timestamppb.Timestamp)(nil),  // 33: google.protobuf.Timestamp
+	(*GroupRecordsRequest)(nil),    // 7: onceward.v1.GroupRecordsRequest
+	(*GroupRecordsResponse)(nil),   // 8: onceward.v1.GroupRecordsResponse
+	(*RecordGroup)(nil),            // 9: onceward.v1.RecordGroup
+	(*FindRecordsRequest)(nil),     // 10: onceward.v1.FindRecordsRequest
+	(*FindRecordsResponse)(nil),    // 11: onceward.v1.FindRecordsResponse
+	(*ReadResultRequest)(nil),      // 12: onceward.v1.ReadResultRequest
+	(*ReadResultResponse)(nil),     // 13: onceward.v1.ReadResultResponse
+	(*ListNamespacesRequest)(nil),  // 14: onceward.v1.ListNamespacesRequest
+	(*ListNamespacesResponse)(nil), // 15: onceward.v1.ListNamespacesResponse
+	(*NamespaceSummary)(nil),       // 16: onceward.v1.NamespaceSummary
+	(*ListAuditRequest)(nil),       // 17: onceward.v1.ListAuditRequest
+	(*ListAuditResponse)(nil),      // 18: onceward.v1.ListAuditResponse
+	(*AuditEntry)(nil),             // 19: onceward.v1.AuditEntry
+	(*ResolveRequest)(nil),         // 20: onceward.v1.ResolveRequest
+	(*ResolveResponse)(nil),        // 21: onceward.v1.ResolveResponse
+	(*ForgetRequest)(nil),          // 22: onceward.v1.ForgetRequest
+	(*ForgetResponse)(nil),         // 23: onceward.v1.ForgetResponse
+	(*GetServerInfoRequest)(nil),   // 24: onceward.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),  // 25: onceward.v1.GetServerInfoResponse
+	(*CallerInfo)(nil),             // 26: onceward.v1.CallerInfo
+	(*LeaseInfo)(nil),              // 27: onceward.v1.LeaseInfo
+	(*LeaseNode)(nil),              // 28: onceward.v1.LeaseNode
+	(*Topology)(nil),               // 29: onceward.v1.Topology
+	(*Shard)(nil),                  // 30: onceward.v1.Shard
+	(*Limits)(nil),                 // 31: onceward.v1.Limits
+	(*Defaults)(nil),               // 32: onceward.v1.Defaults
+	(*Warning)(nil),                // 33: onceward.v1.Warning
+	(*GapWindow)(nil),              // 34: onceward.v1.GapWindow
+	(*GetStatsRequest)(nil),        // 35: onceward.v1.GetStatsRequest
+	(*GetStatsResponse)(nil),       // 36: onceward.v1.GetStatsResponse
+	(*RetriedOperation)(nil),       // 37: onceward.v1.RetriedOperation
+	(*RetriedRecord)(nil),          // 38: onceward.v1.RetriedRecord
+	(*NamespaceStats)(nil),         // 39: onceward.v1.NamespaceStats
+	(*OutcomeCount)(nil),           // 40: onceward.v1.OutcomeCount
+	(*UnfinishedCount)(nil),        // 41: onceward.v1.UnfinishedCount
+	nil,                            // 42: onceward.v1.FindRecordsRequest.ScopePartsEntry
+	nil,                            // 43: onceward.v1.AuditEntry.DetailsEntry
+	(Record_State)(0),              // 44: onceward.v1.Record.State
+	(*Record)(nil),                 // 45: onceward.v1.Record
+	(*timestamppb.Timestamp)(nil),  // 46: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 47: onceward.v1.RecordAddress
+	(*Result)(nil),                 // 48: onceward.v1.Result
 }
 var file_onceward_v1_admin_proto_depIdxs = []int32{
-	29, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
-	30, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
-	31, // 2: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
-	0,  // 3: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
-	32, // 4: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
-	1,  // 5: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
-	31, // 6: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
-	2,  // 7: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
-	30, // 8: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
-	16, // 9: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
-	18, // 10: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
-	19, // 11: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
-	20, // 12: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
-	21, // 13: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
-	14, // 14: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
-	13, // 15: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
-	15, // 16: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
-	3,  // 17: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
-	17, // 18: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
-	4,  // 19: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
-	33, // 20: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
-	33, // 21: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
-	33, // 22: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
-	26, // 23: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
-	24, // 24: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
-	25, // 25: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
-	31, // 26: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
-	27, // 27: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
-	28, // 28: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
-	33, // 29: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
-	29, // 30: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
-	5,  // 31: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
-	7,  // 32: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
-	9,  // 33: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
-	11, // 34: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
-	22, // 35: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
-	6,  // 36: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
-	8,  // 37: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
-	10, // 38: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
-	12, // 39: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
-	23, // 40: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
-	36, // [36:41] is the sub-list for method output_type
-	31, // [31:36] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	44, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
+	45, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
+	44, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
+	9,  // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
+	41, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
+	46, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
+	46, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
+	47, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
+	42, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
+	45, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
+	47, // 10: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
+	45, // 11: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
+	16, // 12: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
+	41, // 13: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
+	46, // 14: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
+	19, // 15: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
+	46, // 16: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	43, // 17: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
+	47, // 18: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
+	0,  // 19: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
+	48, // 20: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
+	1,  // 21: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
+	47, // 22: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
+	2,  // 23: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
+	45, // 24: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
+	29, // 25: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
+	31, // 26: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
+	32, // 27: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
+	33, // 28: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
+	34, // 29: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
+	27, // 30: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
+	26, // 31: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
+	28, // 32: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
+	3,  // 33: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
+	30, // 34: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
+	4,  // 35: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
+	46, // 36: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
+	46, // 37: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
+	46, // 38: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
+	39, // 39: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
+	37, // 40: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
+	38, // 41: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
+	47, // 42: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
+	40, // 43: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
+	41, // 44: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
+	46, // 45: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
+	44, // 46: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
+	5,  // 47: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
+	7,  // 48: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
+	10, // 49: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
+	12, // 50: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
+	14, // 51: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
+	17, // 52: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
+	20, // 53: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
+	22, // 54: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
+	24, // 55: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
+	35, // 56: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
+	6,  // 57: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
+	8,  // 58: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
+	11, // 59: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
+	13, // 60: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
+	15, // 61: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
+	18, // 62: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
+	21, // 63: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
+	23, // 64: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
+	25, // 65: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
+	36, // 66: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
+	57, // [57:67] is the sub-list for method output_type
+	47, // [47:57] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_admin_proto_init() }
@@ -2624,13 +3861,16 @@ func file_onceward_v1_admin_proto_init() {
 		return
 	}
 	file_onceward_v1_types_proto_init()
+	file_onceward_v1_admin_proto_msgTypes[0].OneofWrappers = []any{}
+	file_onceward_v1_admin_proto_msgTypes[2].OneofWrappers = []any{}
+	file_onceward_v1_admin_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_admin_proto_rawDesc), len(file_onceward_v1_admin_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   24,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,11 +19,16 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	AdminService_ListRecords_FullMethodName   = "/onceward.v1.AdminService/ListRecords"
-	AdminService_Resolve_FullMethodName       = "/onceward.v1.AdminService/Resolve"
-	AdminService_Forget_FullMethodName        = "/onceward.v1.AdminService/Forget"
-	AdminService_GetServerInfo_FullMethodName = "/onceward.v1.AdminService/GetServerInfo"
-	AdminService_GetStats_FullMethodName      = "/onceward.v1.AdminService/GetStats"
+	AdminService_ListRecords_FullMethodName    = "/onceward.v1.AdminService/ListRecords"
+	AdminService_GroupRecords_FullMethodName   = "/onceward.v1.AdminService/GroupRecords"
+	AdminService_FindRecords_FullMethodName    = "/onceward.v1.AdminService/FindRecords"
+	AdminService_ReadResult_FullMethodName     = "/onceward.v1.AdminService/ReadResult"
+	AdminService_ListNamespaces_FullMethodName = "/onceward.v1.AdminService/ListNamespaces"
+	AdminService_ListAudit_FullMethodName      = "/onceward.v1.AdminService/ListAudit"
+	AdminService_Resolve_FullMethodName        = "/onceward.v1.AdminService/Resolve"
+	AdminService_Forget_FullMethodName         = "/onceward.v1.AdminService/Forget"
+	AdminService_GetServerInfo_FullMethodName  = "/onceward.v1.AdminService/GetServerInfo"
+	AdminService_GetStats_FullMethodName       = "/onceward.v1.AdminService/GetStats"
 )
 
 // AdminServiceClient is the client API for AdminService service.
@@ -39,6 +44,19 @@ type AdminServiceClient interface {
 	// The pages are no snapshot, and in no promised order. A record that stays unfinished from the first page
 	// to the last, and matches, is listed; one that changes meanwhile may be missing, or be listed twice.
 	ListRecords(ctx context.Context, in *ListRecordsRequest, opts ...grpc.CallOption) (*ListRecordsResponse, error)
+	// Groups the unfinished records of a namespace by operation and last error. One call reads a limited part of the
+	// index: repeat it until `next_page_token` is empty, and add up the groups that have the same `id`.
+	GroupRecords(ctx context.Context, in *GroupRecordsRequest, opts ...grpc.CallOption) (*GroupRecordsResponse, error)
+	// Finds the records, finished or not, that have a key. It tries every known operation of the namespace. An empty
+	// response does not prove that the effect did not run: see what was tried.
+	FindRecords(ctx context.Context, in *FindRecordsRequest, opts ...grpc.CallOption) (*FindRecordsResponse, error)
+	// Returns a finished record with the body of its result. Audited.
+	ReadResult(ctx context.Context, in *ReadResultRequest, opts ...grpc.CallOption) (*ReadResultResponse, error)
+	// Lists the namespaces of the store, with counts of their unfinished records. Cheap enough to poll.
+	ListNamespaces(ctx context.Context, in *ListNamespacesRequest, opts ...grpc.CallOption) (*ListNamespacesResponse, error)
+	// Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
+	// every namespace.
+	ListAudit(ctx context.Context, in *ListAuditRequest, opts ...grpc.CallOption) (*ListAuditResponse, error)
 	// Settles a record that no attempt is going to settle, by what an operator found out about its effect.
 	// Never touches a live attempt, never changes a finished record. Audited.
 	Resolve(ctx context.Context, in *ResolveRequest, opts ...grpc.CallOption) (*ResolveResponse, error)
@@ -65,6 +83,56 @@ func (c *adminServiceClient) ListRecords(ctx context.Context, in *ListRecordsReq
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListRecordsResponse)
 	err := c.cc.Invoke(ctx, AdminService_ListRecords_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) GroupRecords(ctx context.Context, in *GroupRecordsRequest, opts ...grpc.CallOption) (*GroupRecordsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GroupRecordsResponse)
+	err := c.cc.Invoke(ctx, AdminService_GroupRecords_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) FindRecords(ctx context.Context, in *FindRecordsRequest, opts ...grpc.CallOption) (*FindRecordsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FindRecordsResponse)
+	err := c.cc.Invoke(ctx, AdminService_FindRecords_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) ReadResult(ctx context.Context, in *ReadResultRequest, opts ...grpc.CallOption) (*ReadResultResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadResultResponse)
+	err := c.cc.Invoke(ctx, AdminService_ReadResult_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) ListNamespaces(ctx context.Context, in *ListNamespacesRequest, opts ...grpc.CallOption) (*ListNamespacesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListNamespacesResponse)
+	err := c.cc.Invoke(ctx, AdminService_ListNamespaces_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) ListAudit(ctx context.Context, in *ListAuditRequest, opts ...grpc.CallOption) (*ListAuditResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListAuditResponse)
+	err := c.cc.Invoke(ctx, AdminService_ListAudit_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -124,6 +192,19 @@ type AdminServiceServer interface {
 	// The pages are no snapshot, and in no promised order. A record that stays unfinished from the first page
 	// to the last, and matches, is listed; one that changes meanwhile may be missing, or be listed twice.
 	ListRecords(context.Context, *ListRecordsRequest) (*ListRecordsResponse, error)
+	// Groups the unfinished records of a namespace by operation and last error. One call reads a limited part of the
+	// index: repeat it until `next_page_token` is empty, and add up the groups that have the same `id`.
+	GroupRecords(context.Context, *GroupRecordsRequest) (*GroupRecordsResponse, error)
+	// Finds the records, finished or not, that have a key. It tries every known operation of the namespace. An empty
+	// response does not prove that the effect did not run: see what was tried.
+	FindRecords(context.Context, *FindRecordsRequest) (*FindRecordsResponse, error)
+	// Returns a finished record with the body of its result. Audited.
+	ReadResult(context.Context, *ReadResultRequest) (*ReadResultResponse, error)
+	// Lists the namespaces of the store, with counts of their unfinished records. Cheap enough to poll.
+	ListNamespaces(context.Context, *ListNamespacesRequest) (*ListNamespacesResponse, error)
+	// Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
+	// every namespace.
+	ListAudit(context.Context, *ListAuditRequest) (*ListAuditResponse, error)
 	// Settles a record that no attempt is going to settle, by what an operator found out about its effect.
 	// Never touches a live attempt, never changes a finished record. Audited.
 	Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error)
@@ -148,6 +229,21 @@ type UnimplementedAdminServiceServer struct{}
 
 func (UnimplementedAdminServiceServer) ListRecords(context.Context, *ListRecordsRequest) (*ListRecordsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListRecords not implemented")
+}
+func (UnimplementedAdminServiceServer) GroupRecords(context.Context, *GroupRecordsRequest) (*GroupRecordsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GroupRecords not implemented")
+}
+func (UnimplementedAdminServiceServer) FindRecords(context.Context, *FindRecordsRequest) (*FindRecordsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method FindRecords not implemented")
+}
+func (UnimplementedAdminServiceServer) ReadResult(context.Context, *ReadResultRequest) (*ReadResultResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadResult not implemented")
+}
+func (UnimplementedAdminServiceServer) ListNamespaces(context.Context, *ListNamespacesRequest) (*ListNamespacesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListNamespaces not implemented")
+}
+func (UnimplementedAdminServiceServer) ListAudit(context.Context, *ListAuditRequest) (*ListAuditResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListAudit not implemented")
 }
 func (UnimplementedAdminServiceServer) Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Resolve not implemented")
@@ -196,6 +292,96 @@ func _AdminService_ListRecords_Handler(srv interface{}, ctx context.Context, dec
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AdminServiceServer).ListRecords(ctx, req.(*ListRecordsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_GroupRecords_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GroupRecordsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).GroupRecords(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_GroupRecords_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).GroupRecords(ctx, req.(*GroupRecordsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_FindRecords_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FindRecordsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).FindRecords(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_FindRecords_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).FindRecords(ctx, req.(*FindRecordsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_ReadResult_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadResultRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ReadResult(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ReadResult_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ReadResult(ctx, req.(*ReadResultRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_ListNamespaces_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListNamespacesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ListNamespaces(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ListNamespaces_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ListNamespaces(ctx, req.(*ListNamespacesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_ListAudit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListAuditRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ListAudit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ListAudit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ListAudit(ctx, req.(*ListAuditRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -282,6 +468,26 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListRecords",
 			Handler:    _AdminService_ListRecords_Handler,
+		},
+		{
+			MethodName: "GroupRecords",
+			Handler:    _AdminService_GroupRecords_Handler,
+		},
+		{
+			MethodName: "FindRecords",
+			Handler:    _AdminService_FindRecords_Handler,
+		},
+		{
+			MethodName: "ReadResult",
+			Handler:    _AdminService_ReadResult_Handler,
+		},
+		{
+			MethodName: "ListNamespaces",
+			Handler:    _AdminService_ListNamespaces_Handler,
+		},
+		{
+			MethodName: "ListAudit",
+			Handler:    _AdminService_ListAudit_Handler,
 		},
 		{
 			MethodName: "Resolve",

@@ -201,6 +201,59 @@ func (SkipResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_sequence_proto_rawDescGZIP(), []int{8, 0}
 }
 
+// Why a stream is blocked.
+type BlockedStream_Cause int32
+
+const (
+	// Never in a response.
+	BlockedStream_CAUSE_UNSPECIFIED BlockedStream_Cause = 0
+	// A later sequence arrived before the next one.
+	BlockedStream_GAP BlockedStream_Cause = 1
+	// The record of the next sequence failed or was dead-lettered.
+	BlockedStream_FAILED BlockedStream_Cause = 2
+)
+
+// Enum value maps for BlockedStream_Cause.
+var (
+	BlockedStream_Cause_name = map[int32]string{
+		0: "CAUSE_UNSPECIFIED",
+		1: "GAP",
+		2: "FAILED",
+	}
+	BlockedStream_Cause_value = map[string]int32{
+		"CAUSE_UNSPECIFIED": 0,
+		"GAP":               1,
+		"FAILED":            2,
+	}
+)
+
+func (x BlockedStream_Cause) Enum() *BlockedStream_Cause {
+	p := new(BlockedStream_Cause)
+	*p = x
+	return p
+}
+
+func (x BlockedStream_Cause) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (BlockedStream_Cause) Descriptor() protoreflect.EnumDescriptor {
+	return file_onceward_v1_sequence_proto_enumTypes[3].Descriptor()
+}
+
+func (BlockedStream_Cause) Type() protoreflect.EnumType {
+	return &file_onceward_v1_sequence_proto_enumTypes[3]
+}
+
+func (x BlockedStream_Cause) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use BlockedStream_Cause.Descriptor instead.
+func (BlockedStream_Cause) EnumDescriptor() ([]byte, []int) {
+	return file_onceward_v1_sequence_proto_rawDescGZIP(), []int{11, 0}
+}
+
 // Is it this place's turn?
 type AdvanceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -903,6 +956,234 @@ func (x *SkipResponse) GetLast() uint64 {
 	return 0
 }
 
+// Which blocked streams to list.
+type ListStreamsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in Advance.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// Most streams in a page. 0..1000; 0 = 100. A page may hold fewer, even none, and be followed by others.
+	PageSize uint32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// `next_page_token` of the previous page. Empty = the first page.
+	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListStreamsRequest) Reset() {
+	*x = ListStreamsRequest{}
+	mi := &file_onceward_v1_sequence_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListStreamsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListStreamsRequest) ProtoMessage() {}
+
+func (x *ListStreamsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_sequence_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListStreamsRequest.ProtoReflect.Descriptor instead.
+func (*ListStreamsRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_sequence_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ListStreamsRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *ListStreamsRequest) GetPageSize() uint32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListStreamsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// One page of blocked streams.
+type ListStreamsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The streams, the longest blocked first.
+	Streams []*BlockedStream `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
+	// Asks for the next page. Opaque. Empty = this is the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListStreamsResponse) Reset() {
+	*x = ListStreamsResponse{}
+	mi := &file_onceward_v1_sequence_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListStreamsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListStreamsResponse) ProtoMessage() {}
+
+func (x *ListStreamsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_sequence_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListStreamsResponse.ProtoReflect.Descriptor instead.
+func (*ListStreamsResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_sequence_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ListStreamsResponse) GetStreams() []*BlockedStream {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
+}
+
+func (x *ListStreamsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// A stream that cannot move until a missing event arrives or an operator acts.
+type BlockedStream struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The stream's name.
+	Stream string `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	// Why it is blocked.
+	Cause BlockedStream_Cause `protobuf:"varint,2,opt,name=cause,proto3,enum=onceward.v1.BlockedStream_Cause" json:"cause,omitempty"`
+	// When it was first seen blocked at this position.
+	BlockedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=blocked_at,json=blockedAt,proto3" json:"blocked_at,omitempty"`
+	// Its position, as Get returns it. Pass `last` as `expected_last` to Skip, or to Reset if `found` is false.
+	Position *SequenceServiceGetResponse `protobuf:"bytes,4,opt,name=position,proto3" json:"position,omitempty"`
+	// The sequence that the stream waits for.
+	NextSequence uint64 `protobuf:"varint,5,opt,name=next_sequence,json=nextSequence,proto3" json:"next_sequence,omitempty"`
+	// With `GAP`, the sequence that was rejected first. With `FAILED`, the one that failed.
+	Sequence uint64 `protobuf:"varint,6,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// The operation of the record with that sequence.
+	Operation string `protobuf:"bytes,7,opt,name=operation,proto3" json:"operation,omitempty"`
+	// The key of that record. Empty if the `GAP` was the response to an Advance.
+	Key           string `protobuf:"bytes,8,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BlockedStream) Reset() {
+	*x = BlockedStream{}
+	mi := &file_onceward_v1_sequence_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BlockedStream) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BlockedStream) ProtoMessage() {}
+
+func (x *BlockedStream) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_sequence_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BlockedStream.ProtoReflect.Descriptor instead.
+func (*BlockedStream) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_sequence_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *BlockedStream) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+func (x *BlockedStream) GetCause() BlockedStream_Cause {
+	if x != nil {
+		return x.Cause
+	}
+	return BlockedStream_CAUSE_UNSPECIFIED
+}
+
+func (x *BlockedStream) GetBlockedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.BlockedAt
+	}
+	return nil
+}
+
+func (x *BlockedStream) GetPosition() *SequenceServiceGetResponse {
+	if x != nil {
+		return x.Position
+	}
+	return nil
+}
+
+func (x *BlockedStream) GetNextSequence() uint64 {
+	if x != nil {
+		return x.NextSequence
+	}
+	return 0
+}
+
+func (x *BlockedStream) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *BlockedStream) GetOperation() string {
+	if x != nil {
+		return x.Operation
+	}
+	return ""
+}
+
+func (x *BlockedStream) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
 var File_onceward_v1_sequence_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_sequence_proto_rawDesc = "" +
@@ -983,12 +1264,36 @@ const file_onceward_v1_sequence_proto_rawDesc = "" +
 	"\aSKIPPED\x10\x01\x12\f\n" +
 	"\bCONFLICT\x10\x02\x12\r\n" +
 	"\tNOT_FOUND\x10\x03B\a\n" +
-	"\x05_last2\xac\x02\n" +
+	"\x05_last\"n\n" +
+	"\x12ListStreamsRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1b\n" +
+	"\tpage_size\x18\x02 \x01(\rR\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"s\n" +
+	"\x13ListStreamsResponse\x124\n" +
+	"\astreams\x18\x01 \x03(\v2\x1a.onceward.v1.BlockedStreamR\astreams\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x85\x03\n" +
+	"\rBlockedStream\x12\x16\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\x126\n" +
+	"\x05cause\x18\x02 \x01(\x0e2 .onceward.v1.BlockedStream.CauseR\x05cause\x129\n" +
+	"\n" +
+	"blocked_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tblockedAt\x12C\n" +
+	"\bposition\x18\x04 \x01(\v2'.onceward.v1.SequenceServiceGetResponseR\bposition\x12#\n" +
+	"\rnext_sequence\x18\x05 \x01(\x04R\fnextSequence\x12\x1a\n" +
+	"\bsequence\x18\x06 \x01(\x04R\bsequence\x12\x1c\n" +
+	"\toperation\x18\a \x01(\tR\toperation\x12\x10\n" +
+	"\x03key\x18\b \x01(\tR\x03key\"3\n" +
+	"\x05Cause\x12\x15\n" +
+	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\a\n" +
+	"\x03GAP\x10\x01\x12\n" +
+	"\n" +
+	"\x06FAILED\x10\x022\xfe\x02\n" +
 	"\x0fSequenceService\x12D\n" +
 	"\aAdvance\x12\x1b.onceward.v1.AdvanceRequest\x1a\x1c.onceward.v1.AdvanceResponse\x12V\n" +
 	"\x03Get\x12&.onceward.v1.SequenceServiceGetRequest\x1a'.onceward.v1.SequenceServiceGetResponse\x12>\n" +
 	"\x05Reset\x12\x19.onceward.v1.ResetRequest\x1a\x1a.onceward.v1.ResetResponse\x12;\n" +
-	"\x04Skip\x12\x18.onceward.v1.SkipRequest\x1a\x19.onceward.v1.SkipResponseBO\n" +
+	"\x04Skip\x12\x18.onceward.v1.SkipRequest\x1a\x19.onceward.v1.SkipResponse\x12P\n" +
+	"\vListStreams\x12\x1f.onceward.v1.ListStreamsRequest\x1a .onceward.v1.ListStreamsResponseBO\n" +
 	"\x0fcom.onceward.v1P\x01Z:github.com/onceward/onceward/gen/go/onceward/v1;oncewardv1b\x06proto3"
 
 var (
@@ -1003,44 +1308,54 @@ func file_onceward_v1_sequence_proto_rawDescGZIP() []byte {
 	return file_onceward_v1_sequence_proto_rawDescData
 }
 
-var file_onceward_v1_sequence_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_onceward_v1_sequence_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_onceward_v1_sequence_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_onceward_v1_sequence_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_onceward_v1_sequence_proto_goTypes = []any{
 	(AdvanceResponse_Outcome)(0),       // 0: onceward.v1.AdvanceResponse.Outcome
 	(ResetResponse_Outcome)(0),         // 1: onceward.v1.ResetResponse.Outcome
 	(SkipResponse_Outcome)(0),          // 2: onceward.v1.SkipResponse.Outcome
-	(*AdvanceRequest)(nil),             // 3: onceward.v1.AdvanceRequest
-	(*AdvanceResponse)(nil),            // 4: onceward.v1.AdvanceResponse
-	(*SequenceServiceGetRequest)(nil),  // 5: onceward.v1.SequenceServiceGetRequest
-	(*SequenceServiceGetResponse)(nil), // 6: onceward.v1.SequenceServiceGetResponse
-	(*Reservation)(nil),                // 7: onceward.v1.Reservation
-	(*ResetRequest)(nil),               // 8: onceward.v1.ResetRequest
-	(*ResetResponse)(nil),              // 9: onceward.v1.ResetResponse
-	(*SkipRequest)(nil),                // 10: onceward.v1.SkipRequest
-	(*SkipResponse)(nil),               // 11: onceward.v1.SkipResponse
-	(Ordering_Mode)(0),                 // 12: onceward.v1.Ordering.Mode
-	(*timestamppb.Timestamp)(nil),      // 13: google.protobuf.Timestamp
+	(BlockedStream_Cause)(0),           // 3: onceward.v1.BlockedStream.Cause
+	(*AdvanceRequest)(nil),             // 4: onceward.v1.AdvanceRequest
+	(*AdvanceResponse)(nil),            // 5: onceward.v1.AdvanceResponse
+	(*SequenceServiceGetRequest)(nil),  // 6: onceward.v1.SequenceServiceGetRequest
+	(*SequenceServiceGetResponse)(nil), // 7: onceward.v1.SequenceServiceGetResponse
+	(*Reservation)(nil),                // 8: onceward.v1.Reservation
+	(*ResetRequest)(nil),               // 9: onceward.v1.ResetRequest
+	(*ResetResponse)(nil),              // 10: onceward.v1.ResetResponse
+	(*SkipRequest)(nil),                // 11: onceward.v1.SkipRequest
+	(*SkipResponse)(nil),               // 12: onceward.v1.SkipResponse
+	(*ListStreamsRequest)(nil),         // 13: onceward.v1.ListStreamsRequest
+	(*ListStreamsResponse)(nil),        // 14: onceward.v1.ListStreamsResponse
+	(*BlockedStream)(nil),              // 15: onceward.v1.BlockedStream
+	(Ordering_Mode)(0),                 // 16: onceward.v1.Ordering.Mode
+	(*timestamppb.Timestamp)(nil),      // 17: google.protobuf.Timestamp
 }
 var file_onceward_v1_sequence_proto_depIdxs = []int32{
-	12, // 0: onceward.v1.AdvanceRequest.mode:type_name -> onceward.v1.Ordering.Mode
+	16, // 0: onceward.v1.AdvanceRequest.mode:type_name -> onceward.v1.Ordering.Mode
 	0,  // 1: onceward.v1.AdvanceResponse.outcome:type_name -> onceward.v1.AdvanceResponse.Outcome
-	7,  // 2: onceward.v1.SequenceServiceGetResponse.reservation:type_name -> onceward.v1.Reservation
-	13, // 3: onceward.v1.SequenceServiceGetResponse.updated_at:type_name -> google.protobuf.Timestamp
+	8,  // 2: onceward.v1.SequenceServiceGetResponse.reservation:type_name -> onceward.v1.Reservation
+	17, // 3: onceward.v1.SequenceServiceGetResponse.updated_at:type_name -> google.protobuf.Timestamp
 	1,  // 4: onceward.v1.ResetResponse.outcome:type_name -> onceward.v1.ResetResponse.Outcome
 	2,  // 5: onceward.v1.SkipResponse.outcome:type_name -> onceward.v1.SkipResponse.Outcome
-	3,  // 6: onceward.v1.SequenceService.Advance:input_type -> onceward.v1.AdvanceRequest
-	5,  // 7: onceward.v1.SequenceService.Get:input_type -> onceward.v1.SequenceServiceGetRequest
-	8,  // 8: onceward.v1.SequenceService.Reset:input_type -> onceward.v1.ResetRequest
-	10, // 9: onceward.v1.SequenceService.Skip:input_type -> onceward.v1.SkipRequest
-	4,  // 10: onceward.v1.SequenceService.Advance:output_type -> onceward.v1.AdvanceResponse
-	6,  // 11: onceward.v1.SequenceService.Get:output_type -> onceward.v1.SequenceServiceGetResponse
-	9,  // 12: onceward.v1.SequenceService.Reset:output_type -> onceward.v1.ResetResponse
-	11, // 13: onceward.v1.SequenceService.Skip:output_type -> onceward.v1.SkipResponse
-	10, // [10:14] is the sub-list for method output_type
-	6,  // [6:10] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	15, // 6: onceward.v1.ListStreamsResponse.streams:type_name -> onceward.v1.BlockedStream
+	3,  // 7: onceward.v1.BlockedStream.cause:type_name -> onceward.v1.BlockedStream.Cause
+	17, // 8: onceward.v1.BlockedStream.blocked_at:type_name -> google.protobuf.Timestamp
+	7,  // 9: onceward.v1.BlockedStream.position:type_name -> onceward.v1.SequenceServiceGetResponse
+	4,  // 10: onceward.v1.SequenceService.Advance:input_type -> onceward.v1.AdvanceRequest
+	6,  // 11: onceward.v1.SequenceService.Get:input_type -> onceward.v1.SequenceServiceGetRequest
+	9,  // 12: onceward.v1.SequenceService.Reset:input_type -> onceward.v1.ResetRequest
+	11, // 13: onceward.v1.SequenceService.Skip:input_type -> onceward.v1.SkipRequest
+	13, // 14: onceward.v1.SequenceService.ListStreams:input_type -> onceward.v1.ListStreamsRequest
+	5,  // 15: onceward.v1.SequenceService.Advance:output_type -> onceward.v1.AdvanceResponse
+	7,  // 16: onceward.v1.SequenceService.Get:output_type -> onceward.v1.SequenceServiceGetResponse
+	10, // 17: onceward.v1.SequenceService.Reset:output_type -> onceward.v1.ResetResponse
+	12, // 18: onceward.v1.SequenceService.Skip:output_type -> onceward.v1.SkipResponse
+	14, // 19: onceward.v1.SequenceService.ListStreams:output_type -> onceward.v1.ListStreamsResponse
+	15, // [15:20] is the sub-list for method output_type
+	10, // [10:15] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_sequence_proto_init() }
@@ -1060,8 +1375,8 @@ func file_onceward_v1_sequence_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_sequence_proto_rawDesc), len(file_onceward_v1_sequence_proto_rawDesc)),
-			NumEnums:      3,
-			NumMessages:   9,
+			NumEnums:      4,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

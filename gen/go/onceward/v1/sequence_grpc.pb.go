@@ -19,10 +19,11 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	SequenceService_Advance_FullMethodName = "/onceward.v1.SequenceService/Advance"
-	SequenceService_Get_FullMethodName     = "/onceward.v1.SequenceService/Get"
-	SequenceService_Reset_FullMethodName   = "/onceward.v1.SequenceService/Reset"
-	SequenceService_Skip_FullMethodName    = "/onceward.v1.SequenceService/Skip"
+	SequenceService_Advance_FullMethodName     = "/onceward.v1.SequenceService/Advance"
+	SequenceService_Get_FullMethodName         = "/onceward.v1.SequenceService/Get"
+	SequenceService_Reset_FullMethodName       = "/onceward.v1.SequenceService/Reset"
+	SequenceService_Skip_FullMethodName        = "/onceward.v1.SequenceService/Skip"
+	SequenceService_ListStreams_FullMethodName = "/onceward.v1.SequenceService/ListStreams"
 )
 
 // SequenceServiceClient is the client API for SequenceService service.
@@ -49,6 +50,9 @@ type SequenceServiceClient interface {
 	// Moves a stream forward over places that will never be committed: an event that was never sent, or one that
 	// failed for good. An attempt that runs is treated as by Reset. Audited.
 	Skip(ctx context.Context, in *SkipRequest, opts ...grpc.CallOption) (*SkipResponse, error)
+	// Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
+	// it, until it moves.
+	ListStreams(ctx context.Context, in *ListStreamsRequest, opts ...grpc.CallOption) (*ListStreamsResponse, error)
 }
 
 type sequenceServiceClient struct {
@@ -99,6 +103,16 @@ func (c *sequenceServiceClient) Skip(ctx context.Context, in *SkipRequest, opts 
 	return out, nil
 }
 
+func (c *sequenceServiceClient) ListStreams(ctx context.Context, in *ListStreamsRequest, opts ...grpc.CallOption) (*ListStreamsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListStreamsResponse)
+	err := c.cc.Invoke(ctx, SequenceService_ListStreams_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // SequenceServiceServer is the server API for SequenceService service.
 // All implementations must embed UnimplementedSequenceServiceServer
 // for forward compatibility.
@@ -123,6 +137,9 @@ type SequenceServiceServer interface {
 	// Moves a stream forward over places that will never be committed: an event that was never sent, or one that
 	// failed for good. An attempt that runs is treated as by Reset. Audited.
 	Skip(context.Context, *SkipRequest) (*SkipResponse, error)
+	// Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
+	// it, until it moves.
+	ListStreams(context.Context, *ListStreamsRequest) (*ListStreamsResponse, error)
 	mustEmbedUnimplementedSequenceServiceServer()
 }
 
@@ -144,6 +161,9 @@ func (UnimplementedSequenceServiceServer) Reset(context.Context, *ResetRequest) 
 }
 func (UnimplementedSequenceServiceServer) Skip(context.Context, *SkipRequest) (*SkipResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Skip not implemented")
+}
+func (UnimplementedSequenceServiceServer) ListStreams(context.Context, *ListStreamsRequest) (*ListStreamsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListStreams not implemented")
 }
 func (UnimplementedSequenceServiceServer) mustEmbedUnimplementedSequenceServiceServer() {}
 func (UnimplementedSequenceServiceServer) testEmbeddedByValue()                         {}
@@ -238,6 +258,24 @@ func _SequenceService_Skip_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _SequenceService_ListStreams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListStreamsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SequenceServiceServer).ListStreams(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SequenceService_ListStreams_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SequenceServiceServer).ListStreams(ctx, req.(*ListStreamsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // SequenceService_ServiceDesc is the grpc.ServiceDesc for SequenceService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -260,6 +298,10 @@ var SequenceService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Skip",
 			Handler:    _SequenceService_Skip_Handler,
+		},
+		{
+			MethodName: "ListStreams",
+			Handler:    _SequenceService_ListStreams_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

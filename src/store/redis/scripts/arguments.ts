@@ -117,10 +117,11 @@ export function resolveArguments(command: ResolveCommand, id: string): Argument[
 
 const ONLY_UNFINISHED = 1;
 const REPORT_LIVE = 2;
+const UNLESS_LIVE = 4;
 
 export function forgetArguments(command: ForgetCommand): Argument[] {
   const flags = (command.onlyUnfinished ? ONLY_UNFINISHED : 0) + (command.reportWasLive ? REPORT_LIVE : 0);
-  return [command.fenceMs, token(command.token ?? 0n), flags];
+  return [command.fenceMs, token(command.token ?? 0n), flags + (command.unlessLive ? UNLESS_LIVE : 0)];
 }
 
 export function getArguments(options: StoreCallOptions): Argument[] {

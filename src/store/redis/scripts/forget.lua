@@ -2,7 +2,7 @@
 forget: replaces a record by a tombstone. The next Begin starts anew, and an attempt that still runs is fenced.
 ARGV[1]  how long older attempts stay fenced, ms
 ARGV[2]  fencing token of the record that the operator saw, decimal string, at most 2^53; 0 = any
-ARGV[3]  the sum of 1 = only an unfinished record, 2 = return whether an attempt was live
+ARGV[3]  the sum of 1 = only an unfinished record, 2 = return whether an attempt was live, 4 = not a live attempt
 Returns  {"forgotten", if asked for: was_live} | {"fenced", now_ms, record, body or nil} | {"not_found"}
 Writes   the record's tombstone, the shard's last token, body, index and stream, on "forgotten"; nothing otherwise
 ]]
@@ -10,12 +10,14 @@ Writes   the record's tombstone, the shard's last token, body, index and stream,
 local expected_token, options = tonumber(ARGV[2]), tonumber(ARGV[3])
 -- A damaged record can still be forgotten, but only by a call that accepts any record.
 if damaged then
-  if expected_token ~= 0 or options % 2 == 1 then return { 'damaged' } end
+  if expected_token ~= 0 or band(options, 5) ~= 0 then return { 'damaged' } end
   present, token, state, flags, created_at, retention_for, n_ordering = true, nil, nil, 0, 0, 0, 0
 end
 if not present then return { 'not_found' } end
 local is_finished = state == SUCCEEDED or state == FAILED
-if (expected_token ~= 0 and expected_token ~= token) or (options % 2 == 1 and is_finished) then
+local was_live = state == RUNNING and now < deadline
+if (expected_token ~= 0 and expected_token ~= token) or (band(options, 1) ~= 0 and is_finished)
+  or (band(options, 4) ~= 0 and was_live) then
   -- @include lib/read-body.lua
   return { 'fenced', now, bytes, body }
 end
@@ -35,4 +37,4 @@ last_token = new_token
 call('DEL', body_key_of(record_key))
 index_removals[#index_removals + 1] = record_key
 -- @include lib/wake.lua
-return { 'forgotten', options >= 2 and (state == RUNNING and now < deadline and 1 or 0) or nil }
+return { 'forgotten', band(options, 2) ~= 0 and (was_live and 1 or 0) or nil }

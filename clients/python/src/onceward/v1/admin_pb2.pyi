@@ -31,6 +31,9 @@ class ListRecordsRequest(google.protobuf.message.Message):
     OLDER_THAN_MS_FIELD_NUMBER: builtins.int
     PAGE_SIZE_FIELD_NUMBER: builtins.int
     PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    OPERATION_FIELD_NUMBER: builtins.int
+    ERROR_CONTAINS_FIELD_NUMBER: builtins.int
+    GROUP_FIELD_NUMBER: builtins.int
     namespace: builtins.str
     """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
     @property
@@ -48,6 +51,12 @@ class ListRecordsRequest(google.protobuf.message.Message):
     """`next_page_token` of the page before; every other field as in that request but `page_size`. Empty = the
     first page. A token that this server did not make is INVALID_ARGUMENT.
     """
+    operation: builtins.str
+    """Only records of exactly this operation, which may be empty. Not set = all operations."""
+    error_contains: builtins.str
+    """Only records whose `last_error` contains this text, ignoring case. 0..4096 bytes. Empty = all."""
+    group: builtins.str
+    """Only records of this group: a `RecordGroup.id`. Empty = all."""
     def __init__(
         self,
         *,
@@ -56,8 +65,13 @@ class ListRecordsRequest(google.protobuf.message.Message):
         older_than_ms: builtins.int = ...,
         page_size: builtins.int = ...,
         page_token: builtins.str = ...,
+        operation: builtins.str | None = ...,
+        error_contains: builtins.str = ...,
+        group: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["namespace", b"namespace", "older_than_ms", b"older_than_ms", "page_size", b"page_size", "page_token", b"page_token", "states", b"states"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "operation", b"operation"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "group", b"group", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_size", b"page_size", "page_token", b"page_token", "states", b"states"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing_extensions.Literal["_operation", b"_operation"]) -> typing_extensions.Literal["operation"] | None: ...
 
 global___ListRecordsRequest = ListRecordsRequest
 
@@ -69,20 +83,524 @@ class ListRecordsResponse(google.protobuf.message.Message):
 
     RECORDS_FIELD_NUMBER: builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    SUPPORTS_FILTERS_FIELD_NUMBER: builtins.int
     @property
     def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
         """The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`."""
     next_page_token: builtins.str
     """Asks for the next page. Opaque. Empty = this is the last page."""
+    supports_filters: builtins.bool
+    """True if the server supports `operation`, `error_contains`, `group` and `ForgetRequest.unless_in_progress`. Older
+    servers ignore those fields, so check this before acting on a filtered list.
+    """
     def __init__(
         self,
         *,
         records: collections.abc.Iterable[onceward.v1.types_pb2.Record] | None = ...,
         next_page_token: builtins.str = ...,
+        supports_filters: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["next_page_token", b"next_page_token", "records", b"records"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["next_page_token", b"next_page_token", "records", b"records", "supports_filters", b"supports_filters"]) -> None: ...
 
 global___ListRecordsResponse = ListRecordsResponse
+
+@typing_extensions.final
+class GroupRecordsRequest(google.protobuf.message.Message):
+    """Which unfinished records to group."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    STATES_FIELD_NUMBER: builtins.int
+    OLDER_THAN_MS_FIELD_NUMBER: builtins.int
+    OPERATION_FIELD_NUMBER: builtins.int
+    ERROR_CONTAINS_FIELD_NUMBER: builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
+    @property
+    def states(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[onceward.v1.types_pb2.Record.State.ValueType]:
+        """As in `ListRecordsRequest`."""
+    older_than_ms: builtins.int
+    """As in `ListRecordsRequest`."""
+    operation: builtins.str
+    """As in `ListRecordsRequest`."""
+    error_contains: builtins.str
+    """As in `ListRecordsRequest`."""
+    page_token: builtins.str
+    """`next_page_token` of the previous response. Empty = start at the beginning."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        states: collections.abc.Iterable[onceward.v1.types_pb2.Record.State.ValueType] | None = ...,
+        older_than_ms: builtins.int = ...,
+        operation: builtins.str | None = ...,
+        error_contains: builtins.str = ...,
+        page_token: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "operation", b"operation"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_token", b"page_token", "states", b"states"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing_extensions.Literal["_operation", b"_operation"]) -> typing_extensions.Literal["operation"] | None: ...
+
+global___GroupRecordsRequest = GroupRecordsRequest
+
+@typing_extensions.final
+class GroupRecordsResponse(google.protobuf.message.Message):
+    """The groups in one part of the index."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    GROUPS_FIELD_NUMBER: builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    @property
+    def groups(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___RecordGroup]:
+        """The groups, the largest first. Counts cover this part only."""
+    next_page_token: builtins.str
+    """Continues with the next part. Opaque. Empty = this is the last part."""
+    def __init__(
+        self,
+        *,
+        groups: collections.abc.Iterable[global___RecordGroup] | None = ...,
+        next_page_token: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["groups", b"groups", "next_page_token", b"next_page_token"]) -> None: ...
+
+global___GroupRecordsResponse = GroupRecordsResponse
+
+@typing_extensions.final
+class RecordGroup(google.protobuf.message.Message):
+    """Unfinished records with the same operation and a similar last error."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ID_FIELD_NUMBER: builtins.int
+    OPERATION_FIELD_NUMBER: builtins.int
+    ERROR_PATTERN_FIELD_NUMBER: builtins.int
+    COUNT_FIELD_NUMBER: builtins.int
+    STATES_FIELD_NUMBER: builtins.int
+    FIRST_AT_FIELD_NUMBER: builtins.int
+    LAST_AT_FIELD_NUMBER: builtins.int
+    EXAMPLES_FIELD_NUMBER: builtins.int
+    id: builtins.str
+    """Identifies the operation and the error pattern; the same on every sidecar. Pass it as `ListRecordsRequest.group`."""
+    operation: builtins.str
+    """The operation."""
+    error_pattern: builtins.str
+    """The first line of the last error, with `*` in place of each number and id. Empty = no error was reported, as
+    after a crash.
+    """
+    count: builtins.int
+    """Number of records."""
+    @property
+    def states(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___UnfinishedCount]:
+        """The same by state. States without a record are left out."""
+    @property
+    def first_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """The earliest `Record.created_at`."""
+    @property
+    def last_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """The latest `Record.updated_at`."""
+    @property
+    def examples(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.RecordAddress]:
+        """Up to three of the records."""
+    def __init__(
+        self,
+        *,
+        id: builtins.str = ...,
+        operation: builtins.str = ...,
+        error_pattern: builtins.str = ...,
+        count: builtins.int = ...,
+        states: collections.abc.Iterable[global___UnfinishedCount] | None = ...,
+        first_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        last_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        examples: collections.abc.Iterable[onceward.v1.types_pb2.RecordAddress] | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["first_at", b"first_at", "last_at", b"last_at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "error_pattern", b"error_pattern", "examples", b"examples", "first_at", b"first_at", "id", b"id", "last_at", b"last_at", "operation", b"operation", "states", b"states"]) -> None: ...
+
+global___RecordGroup = RecordGroup
+
+@typing_extensions.final
+class FindRecordsRequest(google.protobuf.message.Message):
+    """The key to look for."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    @typing_extensions.final
+    class ScopePartsEntry(google.protobuf.message.Message):
+        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: builtins.int
+        VALUE_FIELD_NUMBER: builtins.int
+        key: builtins.str
+        value: builtins.str
+        def __init__(
+            self,
+            *,
+            key: builtins.str = ...,
+            value: builtins.str = ...,
+        ) -> None: ...
+        def ClearField(self, field_name: typing_extensions.Literal["key", b"key", "value", b"value"]) -> None: ...
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    KEY_FIELD_NUMBER: builtins.int
+    OPERATION_FIELD_NUMBER: builtins.int
+    STREAM_FIELD_NUMBER: builtins.int
+    SCOPE_FIELD_NUMBER: builtins.int
+    SCOPE_PARTS_FIELD_NUMBER: builtins.int
+    PATH_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
+    key: builtins.str
+    """A record's key, a webhook's event id, or with `scope` an HTTP request's `Idempotency-Key`. 1..4096 bytes."""
+    operation: builtins.str
+    """Try only this operation, which may be empty. Not set = all known operations."""
+    stream: builtins.str
+    """The stream of the record, or the stream value of a webhook event. A record in a stream is found only with it.
+    0..4096 bytes.
+    """
+    scope: builtins.str
+    """For a request that passed the HTTP guard or a client's middleware: the value that identified its client, such as
+    the user id or the whole `Authorization` header. It is hashed, and never stored or logged. 0..16384 bytes.
+    """
+    @property
+    def scope_parts(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+        """The values of further parts of that scope, by their name in `ONCEWARD_HTTP_SCOPE`, such as `header:x-tenant`."""
+    path: builtins.str
+    """The request's path. Needed only for a route with the preset `acp`, which scopes keys by path. 0..4096 bytes."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        key: builtins.str = ...,
+        operation: builtins.str | None = ...,
+        stream: builtins.str = ...,
+        scope: builtins.str = ...,
+        scope_parts: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+        path: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "operation", b"operation"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "key", b"key", "namespace", b"namespace", "operation", b"operation", "path", b"path", "scope", b"scope", "scope_parts", b"scope_parts", "stream", b"stream"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing_extensions.Literal["_operation", b"_operation"]) -> typing_extensions.Literal["operation"] | None: ...
+
+global___FindRecordsRequest = FindRecordsRequest
+
+@typing_extensions.final
+class FindRecordsResponse(google.protobuf.message.Message):
+    """What was found, and where the server looked."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    RECORDS_FIELD_NUMBER: builtins.int
+    OPERATIONS_TRIED_FIELD_NUMBER: builtins.int
+    STREAMS_TRIED_FIELD_NUMBER: builtins.int
+    OPERATIONS_INCOMPLETE_FIELD_NUMBER: builtins.int
+    @property
+    def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
+        """The records, without the bodies of results (see ReadResult) and without checkpoint data. `fencing_token` is 0 for
+        a role below `operator`.
+        """
+    @property
+    def operations_tried(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The operations that were tried."""
+    @property
+    def streams_tried(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The streams that were tried. The empty string stands for records without a stream."""
+    operations_incomplete: builtins.bool
+    """The namespace has more operations than the store remembers. Set `operation` to try another one."""
+    def __init__(
+        self,
+        *,
+        records: collections.abc.Iterable[onceward.v1.types_pb2.Record] | None = ...,
+        operations_tried: collections.abc.Iterable[builtins.str] | None = ...,
+        streams_tried: collections.abc.Iterable[builtins.str] | None = ...,
+        operations_incomplete: builtins.bool = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["operations_incomplete", b"operations_incomplete", "operations_tried", b"operations_tried", "records", b"records", "streams_tried", b"streams_tried"]) -> None: ...
+
+global___FindRecordsResponse = FindRecordsResponse
+
+@typing_extensions.final
+class ReadResultRequest(google.protobuf.message.Message):
+    """Which result to read."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ADDRESS_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    ACTOR_FIELD_NUMBER: builtins.int
+    @property
+    def address(self) -> onceward.v1.types_pb2.RecordAddress:
+        """Which record. Required."""
+    reason: builtins.str
+    """Why, for the audit log. 1..4096 bytes. Required."""
+    actor: builtins.str
+    """Who reads it, for the audit log. 0..256 bytes."""
+    def __init__(
+        self,
+        *,
+        address: onceward.v1.types_pb2.RecordAddress | None = ...,
+        reason: builtins.str = ...,
+        actor: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["address", b"address"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "address", b"address", "reason", b"reason"]) -> None: ...
+
+global___ReadResultRequest = ReadResultRequest
+
+@typing_extensions.final
+class ReadResultResponse(google.protobuf.message.Message):
+    """A record with its result."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    RECORD_FIELD_NUMBER: builtins.int
+    @property
+    def record(self) -> onceward.v1.types_pb2.Record:
+        """The record. Not set = there is none. `result` is not set while it is unfinished, and has no body if
+        `result_omitted` is true.
+        """
+    def __init__(
+        self,
+        *,
+        record: onceward.v1.types_pb2.Record | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["record", b"record"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["record", b"record"]) -> None: ...
+
+global___ReadResultResponse = ReadResultResponse
+
+@typing_extensions.final
+class ListNamespacesRequest(google.protobuf.message.Message):
+    """Asks for the namespaces."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    RECOUNT_FIELD_NUMBER: builtins.int
+    recount: builtins.bool
+    """Recounts large namespaces at full speed in the background, as is useful after a bulk action. The response does
+    not wait for that.
+    """
+    def __init__(
+        self,
+        *,
+        recount: builtins.bool = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["recount", b"recount"]) -> None: ...
+
+global___ListNamespacesRequest = ListNamespacesRequest
+
+@typing_extensions.final
+class ListNamespacesResponse(google.protobuf.message.Message):
+    """The namespaces that are granted to the caller's credential."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACES_FIELD_NUMBER: builtins.int
+    @property
+    def namespaces(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NamespaceSummary]:
+        """The namespaces, by name: those that a sidecar has used in this store, and those in this sidecar's settings."""
+    def __init__(
+        self,
+        *,
+        namespaces: collections.abc.Iterable[global___NamespaceSummary] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["namespaces", b"namespaces"]) -> None: ...
+
+global___ListNamespacesResponse = ListNamespacesResponse
+
+@typing_extensions.final
+class NamespaceSummary(google.protobuf.message.Message):
+    """The unfinished records of one namespace. A small namespace is counted for the call, a large one in the background."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    UNFINISHED_FIELD_NUMBER: builtins.int
+    COUNTED_AT_FIELD_NUMBER: builtins.int
+    OPERATIONS_FIELD_NUMBER: builtins.int
+    BLOCKED_STREAMS_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """The namespace."""
+    @property
+    def unfinished(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___UnfinishedCount]:
+        """Unfinished records at `counted_at`, by state. States without a record are left out."""
+    @property
+    def counted_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When the count began. Not set = the first count is still running."""
+    @property
+    def operations(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The known operations, sorted. At most 256."""
+    blocked_streams: builtins.int
+    """Number of blocked streams, as SequenceService.ListStreams lists them. Counting stops at 1000."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        unfinished: collections.abc.Iterable[global___UnfinishedCount] | None = ...,
+        counted_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        operations: collections.abc.Iterable[builtins.str] | None = ...,
+        blocked_streams: builtins.int = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["counted_at", b"counted_at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["blocked_streams", b"blocked_streams", "counted_at", b"counted_at", "namespace", b"namespace", "operations", b"operations", "unfinished", b"unfinished"]) -> None: ...
+
+global___NamespaceSummary = NamespaceSummary
+
+@typing_extensions.final
+class ListAuditRequest(google.protobuf.message.Message):
+    """Which audit entries to list."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    ACTION_FIELD_NUMBER: builtins.int
+    ACTOR_FIELD_NUMBER: builtins.int
+    SUBJECT_FIELD_NUMBER: builtins.int
+    NEWER_THAN_MS_FIELD_NUMBER: builtins.int
+    PAGE_SIZE_FIELD_NUMBER: builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
+    action: builtins.str
+    """Only this `AuditEntry.action`. Empty = all."""
+    actor: builtins.str
+    """Only entries whose `actor` or `credential` is exactly this. Empty = all."""
+    subject: builtins.str
+    """Only entries whose `key`, `stream` or `resource` is exactly this. Empty = all."""
+    newer_than_ms: builtins.int
+    """Only entries that are at most this old, milliseconds. 0 = all."""
+    page_size: builtins.int
+    """Most entries in a page. 0..1000; 0 = 100. A page may hold fewer, even none, and be followed by others."""
+    page_token: builtins.str
+    """`next_page_token` of the previous page. Empty = the first page."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        action: builtins.str = ...,
+        actor: builtins.str = ...,
+        subject: builtins.str = ...,
+        newer_than_ms: builtins.int = ...,
+        page_size: builtins.int = ...,
+        page_token: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["action", b"action", "actor", b"actor", "namespace", b"namespace", "newer_than_ms", b"newer_than_ms", "page_size", b"page_size", "page_token", b"page_token", "subject", b"subject"]) -> None: ...
+
+global___ListAuditRequest = ListAuditRequest
+
+@typing_extensions.final
+class ListAuditResponse(google.protobuf.message.Message):
+    """One page of the audit log."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ENTRIES_FIELD_NUMBER: builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    @property
+    def entries(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___AuditEntry]:
+        """The entries, the newest first."""
+    next_page_token: builtins.str
+    """Asks for the next page. Opaque. Empty = this is the last page."""
+    def __init__(
+        self,
+        *,
+        entries: collections.abc.Iterable[global___AuditEntry] | None = ...,
+        next_page_token: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["entries", b"entries", "next_page_token", b"next_page_token"]) -> None: ...
+
+global___ListAuditResponse = ListAuditResponse
+
+@typing_extensions.final
+class AuditEntry(google.protobuf.message.Message):
+    """One action of an operator. A request that was rejected and changed nothing has no entry."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    @typing_extensions.final
+    class DetailsEntry(google.protobuf.message.Message):
+        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: builtins.int
+        VALUE_FIELD_NUMBER: builtins.int
+        key: builtins.str
+        value: builtins.str
+        def __init__(
+            self,
+            *,
+            key: builtins.str = ...,
+            value: builtins.str = ...,
+        ) -> None: ...
+        def ClearField(self, field_name: typing_extensions.Literal["key", b"key", "value", b"value"]) -> None: ...
+
+    ID_FIELD_NUMBER: builtins.int
+    AT_FIELD_NUMBER: builtins.int
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    ACTION_FIELD_NUMBER: builtins.int
+    OUTCOME_FIELD_NUMBER: builtins.int
+    ACTOR_FIELD_NUMBER: builtins.int
+    CREDENTIAL_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    OPERATION_FIELD_NUMBER: builtins.int
+    STREAM_FIELD_NUMBER: builtins.int
+    KEY_FIELD_NUMBER: builtins.int
+    RESOURCE_FIELD_NUMBER: builtins.int
+    DETAILS_FIELD_NUMBER: builtins.int
+    id: builtins.str
+    """Identifies the entry."""
+    @property
+    def at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When it happened."""
+    namespace: builtins.str
+    """The namespace, or `*` for an action that affects the whole store."""
+    action: builtins.str
+    """`resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay` or `upgrade`.
+    Later versions may add others.
+    """
+    outcome: builtins.str
+    """`done` if the entry was written together with the action. An action that takes several steps has two entries:
+    `requested` before it starts, then its outcome, such as `done` or `not_held`.
+    """
+    actor: builtins.str
+    """Who acted, as the request claimed."""
+    credential: builtins.str
+    """The name of the credential that authenticated the request. Empty without access control."""
+    reason: builtins.str
+    """Why, as the request said."""
+    operation: builtins.str
+    """The operation of the record, or the source of an inbox queue."""
+    stream: builtins.str
+    """The stream that was moved, or that of the record."""
+    key: builtins.str
+    """The key of the record."""
+    resource: builtins.str
+    """The resource of the lease."""
+    @property
+    def details(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+        """Parameters and results that depend on the action, such as `resolution`, `from` and `to`, `target` and `count`."""
+    def __init__(
+        self,
+        *,
+        id: builtins.str = ...,
+        at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        namespace: builtins.str = ...,
+        action: builtins.str = ...,
+        outcome: builtins.str = ...,
+        actor: builtins.str = ...,
+        credential: builtins.str = ...,
+        reason: builtins.str = ...,
+        operation: builtins.str = ...,
+        stream: builtins.str = ...,
+        key: builtins.str = ...,
+        resource: builtins.str = ...,
+        details: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["at", b"at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["action", b"action", "actor", b"actor", "at", b"at", "credential", b"credential", "details", b"details", "id", b"id", "key", b"key", "namespace", b"namespace", "operation", b"operation", "outcome", b"outcome", "reason", b"reason", "resource", b"resource", "stream", b"stream"]) -> None: ...
+
+global___AuditEntry = AuditEntry
 
 @typing_extensions.final
 class ResolveRequest(google.protobuf.message.Message):
@@ -231,6 +749,7 @@ class ForgetRequest(google.protobuf.message.Message):
     ACTOR_FIELD_NUMBER: builtins.int
     FENCING_TOKEN_FIELD_NUMBER: builtins.int
     ONLY_UNFINISHED_FIELD_NUMBER: builtins.int
+    UNLESS_IN_PROGRESS_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
         """Which record. Required."""
@@ -246,6 +765,10 @@ class ForgetRequest(google.protobuf.message.Message):
     """The record was seen unfinished, as all that ListRecords tells: if it has finished since, which leaves the
     token as it was, the answer is `FENCED`.
     """
+    unless_in_progress: builtins.bool
+    """Leaves a record alone whose attempt holds a live lease, and returns `FENCED`. An attempt that was seen as `UNKNOWN`
+    can renew its lease afterwards, which keeps its token.
+    """
     def __init__(
         self,
         *,
@@ -254,9 +777,10 @@ class ForgetRequest(google.protobuf.message.Message):
         actor: builtins.str = ...,
         fencing_token: builtins.int = ...,
         only_unfinished: builtins.bool = ...,
+        unless_in_progress: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["address", b"address"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "address", b"address", "fencing_token", b"fencing_token", "only_unfinished", b"only_unfinished", "reason", b"reason"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "address", b"address", "fencing_token", b"fencing_token", "only_unfinished", b"only_unfinished", "reason", b"reason", "unless_in_progress", b"unless_in_progress"]) -> None: ...
 
 global___ForgetRequest = ForgetRequest
 
@@ -1062,16 +1586,20 @@ class UnfinishedCount(google.protobuf.message.Message):
 
     STATE_FIELD_NUMBER: builtins.int
     COUNT_FIELD_NUMBER: builtins.int
+    OLDEST_AGE_MS_FIELD_NUMBER: builtins.int
     state: onceward.v1.types_pb2.Record.State.ValueType
     """The state."""
     count: builtins.int
     """How many."""
+    oldest_age_ms: builtins.int
+    """Age of the oldest of them since its first Begin, milliseconds. Set by ListNamespaces only."""
     def __init__(
         self,
         *,
         state: onceward.v1.types_pb2.Record.State.ValueType = ...,
         count: builtins.int = ...,
+        oldest_age_ms: builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "state", b"state"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "oldest_age_ms", b"oldest_age_ms", "state", b"state"]) -> None: ...
 
 global___UnfinishedCount = UnfinishedCount

@@ -21,6 +21,31 @@ class AdminServiceStub(object):
                 request_serializer=onceward_dot_v1_dot_admin__pb2.ListRecordsRequest.SerializeToString,
                 response_deserializer=onceward_dot_v1_dot_admin__pb2.ListRecordsResponse.FromString,
                 )
+        self.GroupRecords = channel.unary_unary(
+                '/onceward.v1.AdminService/GroupRecords',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.GroupRecordsRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.GroupRecordsResponse.FromString,
+                )
+        self.FindRecords = channel.unary_unary(
+                '/onceward.v1.AdminService/FindRecords',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.FindRecordsRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.FindRecordsResponse.FromString,
+                )
+        self.ReadResult = channel.unary_unary(
+                '/onceward.v1.AdminService/ReadResult',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.ReadResultRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.ReadResultResponse.FromString,
+                )
+        self.ListNamespaces = channel.unary_unary(
+                '/onceward.v1.AdminService/ListNamespaces',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.ListNamespacesRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.ListNamespacesResponse.FromString,
+                )
+        self.ListAudit = channel.unary_unary(
+                '/onceward.v1.AdminService/ListAudit',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.ListAuditRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.ListAuditResponse.FromString,
+                )
         self.Resolve = channel.unary_unary(
                 '/onceward.v1.AdminService/Resolve',
                 request_serializer=onceward_dot_v1_dot_admin__pb2.ResolveRequest.SerializeToString,
@@ -54,6 +79,44 @@ class AdminServiceServicer(object):
 
         The pages are no snapshot, and in no promised order. A record that stays unfinished from the first page
         to the last, and matches, is listed; one that changes meanwhile may be missing, or be listed twice.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GroupRecords(self, request, context):
+        """Groups the unfinished records of a namespace by operation and last error. One call reads a limited part of the
+        index: repeat it until `next_page_token` is empty, and add up the groups that have the same `id`.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def FindRecords(self, request, context):
+        """Finds the records, finished or not, that have a key. It tries every known operation of the namespace. An empty
+        response does not prove that the effect did not run: see what was tried.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ReadResult(self, request, context):
+        """Returns a finished record with the body of its result. Audited.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListNamespaces(self, request, context):
+        """Lists the namespaces of the store, with counts of their unfinished records. Cheap enough to poll.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListAudit(self, request, context):
+        """Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
+        every namespace.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -98,6 +161,31 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ListRecords,
                     request_deserializer=onceward_dot_v1_dot_admin__pb2.ListRecordsRequest.FromString,
                     response_serializer=onceward_dot_v1_dot_admin__pb2.ListRecordsResponse.SerializeToString,
+            ),
+            'GroupRecords': grpc.unary_unary_rpc_method_handler(
+                    servicer.GroupRecords,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.GroupRecordsRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.GroupRecordsResponse.SerializeToString,
+            ),
+            'FindRecords': grpc.unary_unary_rpc_method_handler(
+                    servicer.FindRecords,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.FindRecordsRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.FindRecordsResponse.SerializeToString,
+            ),
+            'ReadResult': grpc.unary_unary_rpc_method_handler(
+                    servicer.ReadResult,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.ReadResultRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.ReadResultResponse.SerializeToString,
+            ),
+            'ListNamespaces': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListNamespaces,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.ListNamespacesRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.ListNamespacesResponse.SerializeToString,
+            ),
+            'ListAudit': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListAudit,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.ListAuditRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.ListAuditResponse.SerializeToString,
             ),
             'Resolve': grpc.unary_unary_rpc_method_handler(
                     servicer.Resolve,
@@ -145,6 +233,91 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/ListRecords',
             onceward_dot_v1_dot_admin__pb2.ListRecordsRequest.SerializeToString,
             onceward_dot_v1_dot_admin__pb2.ListRecordsResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def GroupRecords(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/GroupRecords',
+            onceward_dot_v1_dot_admin__pb2.GroupRecordsRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.GroupRecordsResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def FindRecords(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/FindRecords',
+            onceward_dot_v1_dot_admin__pb2.FindRecordsRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.FindRecordsResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def ReadResult(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/ReadResult',
+            onceward_dot_v1_dot_admin__pb2.ReadResultRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.ReadResultResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def ListNamespaces(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/ListNamespaces',
+            onceward_dot_v1_dot_admin__pb2.ListNamespacesRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.ListNamespacesResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def ListAudit(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/ListAudit',
+            onceward_dot_v1_dot_admin__pb2.ListAuditRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.ListAuditResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 

@@ -22,6 +22,37 @@ class AdminServiceStub:
     The pages are no snapshot, and in no promised order. A record that stays unfinished from the first page
     to the last, and matches, is listed; one that changes meanwhile may be missing, or be listed twice.
     """
+    GroupRecords: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.GroupRecordsRequest,
+        onceward.v1.admin_pb2.GroupRecordsResponse,
+    ]
+    """Groups the unfinished records of a namespace by operation and last error. One call reads a limited part of the
+    index: repeat it until `next_page_token` is empty, and add up the groups that have the same `id`.
+    """
+    FindRecords: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.FindRecordsRequest,
+        onceward.v1.admin_pb2.FindRecordsResponse,
+    ]
+    """Finds the records, finished or not, that have a key. It tries every known operation of the namespace. An empty
+    response does not prove that the effect did not run: see what was tried.
+    """
+    ReadResult: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.ReadResultRequest,
+        onceward.v1.admin_pb2.ReadResultResponse,
+    ]
+    """Returns a finished record with the body of its result. Audited."""
+    ListNamespaces: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.ListNamespacesRequest,
+        onceward.v1.admin_pb2.ListNamespacesResponse,
+    ]
+    """Lists the namespaces of the store, with counts of their unfinished records. Cheap enough to poll."""
+    ListAudit: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.ListAuditRequest,
+        onceward.v1.admin_pb2.ListAuditResponse,
+    ]
+    """Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
+    every namespace.
+    """
     Resolve: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.ResolveRequest,
         onceward.v1.admin_pb2.ResolveResponse,
@@ -65,6 +96,47 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
 
         The pages are no snapshot, and in no promised order. A record that stays unfinished from the first page
         to the last, and matches, is listed; one that changes meanwhile may be missing, or be listed twice.
+        """
+    @abc.abstractmethod
+    def GroupRecords(
+        self,
+        request: onceward.v1.admin_pb2.GroupRecordsRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.GroupRecordsResponse:
+        """Groups the unfinished records of a namespace by operation and last error. One call reads a limited part of the
+        index: repeat it until `next_page_token` is empty, and add up the groups that have the same `id`.
+        """
+    @abc.abstractmethod
+    def FindRecords(
+        self,
+        request: onceward.v1.admin_pb2.FindRecordsRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.FindRecordsResponse:
+        """Finds the records, finished or not, that have a key. It tries every known operation of the namespace. An empty
+        response does not prove that the effect did not run: see what was tried.
+        """
+    @abc.abstractmethod
+    def ReadResult(
+        self,
+        request: onceward.v1.admin_pb2.ReadResultRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.ReadResultResponse:
+        """Returns a finished record with the body of its result. Audited."""
+    @abc.abstractmethod
+    def ListNamespaces(
+        self,
+        request: onceward.v1.admin_pb2.ListNamespacesRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.ListNamespacesResponse:
+        """Lists the namespaces of the store, with counts of their unfinished records. Cheap enough to poll."""
+    @abc.abstractmethod
+    def ListAudit(
+        self,
+        request: onceward.v1.admin_pb2.ListAuditRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.ListAuditResponse:
+        """Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
+        every namespace.
         """
     @abc.abstractmethod
     def Resolve(

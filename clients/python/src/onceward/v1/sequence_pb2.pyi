@@ -3,7 +3,9 @@
 isort:skip_file
 """
 import builtins
+import collections.abc
 import google.protobuf.descriptor
+import google.protobuf.internal.containers
 import google.protobuf.internal.enum_type_wrapper
 import google.protobuf.message
 import google.protobuf.timestamp_pb2
@@ -426,3 +428,124 @@ class SkipResponse(google.protobuf.message.Message):
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_last", b"_last"]) -> typing_extensions.Literal["last"] | None: ...
 
 global___SkipResponse = SkipResponse
+
+@typing_extensions.final
+class ListStreamsRequest(google.protobuf.message.Message):
+    """Which blocked streams to list."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    PAGE_SIZE_FIELD_NUMBER: builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """As in Advance."""
+    page_size: builtins.int
+    """Most streams in a page. 0..1000; 0 = 100. A page may hold fewer, even none, and be followed by others."""
+    page_token: builtins.str
+    """`next_page_token` of the previous page. Empty = the first page."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        page_size: builtins.int = ...,
+        page_token: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["namespace", b"namespace", "page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+
+global___ListStreamsRequest = ListStreamsRequest
+
+@typing_extensions.final
+class ListStreamsResponse(google.protobuf.message.Message):
+    """One page of blocked streams."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    STREAMS_FIELD_NUMBER: builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    @property
+    def streams(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___BlockedStream]:
+        """The streams, the longest blocked first."""
+    next_page_token: builtins.str
+    """Asks for the next page. Opaque. Empty = this is the last page."""
+    def __init__(
+        self,
+        *,
+        streams: collections.abc.Iterable[global___BlockedStream] | None = ...,
+        next_page_token: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["next_page_token", b"next_page_token", "streams", b"streams"]) -> None: ...
+
+global___ListStreamsResponse = ListStreamsResponse
+
+@typing_extensions.final
+class BlockedStream(google.protobuf.message.Message):
+    """A stream that cannot move until a missing event arrives or an operator acts."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    class _Cause:
+        ValueType = typing.NewType("ValueType", builtins.int)
+        V: typing_extensions.TypeAlias = ValueType
+
+    class _CauseEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[BlockedStream._Cause.ValueType], builtins.type):  # noqa: F821
+        DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+        CAUSE_UNSPECIFIED: BlockedStream._Cause.ValueType  # 0
+        """Never in a response."""
+        GAP: BlockedStream._Cause.ValueType  # 1
+        """A later sequence arrived before the next one."""
+        FAILED: BlockedStream._Cause.ValueType  # 2
+        """The record of the next sequence failed or was dead-lettered."""
+
+    class Cause(_Cause, metaclass=_CauseEnumTypeWrapper):
+        """Why a stream is blocked."""
+
+    CAUSE_UNSPECIFIED: BlockedStream.Cause.ValueType  # 0
+    """Never in a response."""
+    GAP: BlockedStream.Cause.ValueType  # 1
+    """A later sequence arrived before the next one."""
+    FAILED: BlockedStream.Cause.ValueType  # 2
+    """The record of the next sequence failed or was dead-lettered."""
+
+    STREAM_FIELD_NUMBER: builtins.int
+    CAUSE_FIELD_NUMBER: builtins.int
+    BLOCKED_AT_FIELD_NUMBER: builtins.int
+    POSITION_FIELD_NUMBER: builtins.int
+    NEXT_SEQUENCE_FIELD_NUMBER: builtins.int
+    SEQUENCE_FIELD_NUMBER: builtins.int
+    OPERATION_FIELD_NUMBER: builtins.int
+    KEY_FIELD_NUMBER: builtins.int
+    stream: builtins.str
+    """The stream's name."""
+    cause: global___BlockedStream.Cause.ValueType
+    """Why it is blocked."""
+    @property
+    def blocked_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When it was first seen blocked at this position."""
+    @property
+    def position(self) -> global___SequenceServiceGetResponse:
+        """Its position, as Get returns it. Pass `last` as `expected_last` to Skip, or to Reset if `found` is false."""
+    next_sequence: builtins.int
+    """The sequence that the stream waits for."""
+    sequence: builtins.int
+    """With `GAP`, the sequence that was rejected first. With `FAILED`, the one that failed."""
+    operation: builtins.str
+    """The operation of the record with that sequence."""
+    key: builtins.str
+    """The key of that record. Empty if the `GAP` was the response to an Advance."""
+    def __init__(
+        self,
+        *,
+        stream: builtins.str = ...,
+        cause: global___BlockedStream.Cause.ValueType = ...,
+        blocked_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        position: global___SequenceServiceGetResponse | None = ...,
+        next_sequence: builtins.int = ...,
+        sequence: builtins.int = ...,
+        operation: builtins.str = ...,
+        key: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["blocked_at", b"blocked_at", "position", b"position"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["blocked_at", b"blocked_at", "cause", b"cause", "key", b"key", "next_sequence", b"next_sequence", "operation", b"operation", "position", b"position", "sequence", b"sequence", "stream", b"stream"]) -> None: ...
+
+global___BlockedStream = BlockedStream

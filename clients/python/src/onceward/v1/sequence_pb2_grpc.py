@@ -42,6 +42,11 @@ class SequenceServiceStub(object):
                 request_serializer=onceward_dot_v1_dot_sequence__pb2.SkipRequest.SerializeToString,
                 response_deserializer=onceward_dot_v1_dot_sequence__pb2.SkipResponse.FromString,
                 )
+        self.ListStreams = channel.unary_unary(
+                '/onceward.v1.SequenceService/ListStreams',
+                request_serializer=onceward_dot_v1_dot_sequence__pb2.ListStreamsRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_sequence__pb2.ListStreamsResponse.FromString,
+                )
 
 
 class SequenceServiceServicer(object):
@@ -86,6 +91,14 @@ class SequenceServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ListStreams(self, request, context):
+        """Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
+        it, until it moves.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_SequenceServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -108,6 +121,11 @@ def add_SequenceServiceServicer_to_server(servicer, server):
                     servicer.Skip,
                     request_deserializer=onceward_dot_v1_dot_sequence__pb2.SkipRequest.FromString,
                     response_serializer=onceward_dot_v1_dot_sequence__pb2.SkipResponse.SerializeToString,
+            ),
+            'ListStreams': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListStreams,
+                    request_deserializer=onceward_dot_v1_dot_sequence__pb2.ListStreamsRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_sequence__pb2.ListStreamsResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -192,5 +210,22 @@ class SequenceService(object):
         return grpc.experimental.unary_unary(request, target, '/onceward.v1.SequenceService/Skip',
             onceward_dot_v1_dot_sequence__pb2.SkipRequest.SerializeToString,
             onceward_dot_v1_dot_sequence__pb2.SkipResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def ListStreams(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.SequenceService/ListStreams',
+            onceward_dot_v1_dot_sequence__pb2.ListStreamsRequest.SerializeToString,
+            onceward_dot_v1_dot_sequence__pb2.ListStreamsResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)

@@ -43,6 +43,13 @@ class SequenceServiceStub:
     """Moves a stream forward over places that will never be committed: an event that was never sent, or one that
     failed for good. An attempt that runs is treated as by Reset. Audited.
     """
+    ListStreams: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.sequence_pb2.ListStreamsRequest,
+        onceward.v1.sequence_pb2.ListStreamsResponse,
+    ]
+    """Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
+    it, until it moves.
+    """
 
 class SequenceServiceServicer(metaclass=abc.ABCMeta):
     """The sequence of a stream by itself: compare-and-set checks without a record, and what an operator needs to
@@ -87,6 +94,15 @@ class SequenceServiceServicer(metaclass=abc.ABCMeta):
     ) -> onceward.v1.sequence_pb2.SkipResponse:
         """Moves a stream forward over places that will never be committed: an event that was never sent, or one that
         failed for good. An attempt that runs is treated as by Reset. Audited.
+        """
+    @abc.abstractmethod
+    def ListStreams(
+        self,
+        request: onceward.v1.sequence_pb2.ListStreamsRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.sequence_pb2.ListStreamsResponse:
+        """Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
+        it, until it moves.
         """
 
 def add_SequenceServiceServicer_to_server(servicer: SequenceServiceServicer, server: grpc.Server) -> None: ...

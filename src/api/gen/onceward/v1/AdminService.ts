@@ -2,18 +2,37 @@
 
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
+import type { FindRecordsRequest as _onceward_v1_FindRecordsRequest, FindRecordsRequest__Output as _onceward_v1_FindRecordsRequest__Output } from '../../onceward/v1/FindRecordsRequest.ts';
+import type { FindRecordsResponse as _onceward_v1_FindRecordsResponse, FindRecordsResponse__Output as _onceward_v1_FindRecordsResponse__Output } from '../../onceward/v1/FindRecordsResponse.ts';
 import type { ForgetRequest as _onceward_v1_ForgetRequest, ForgetRequest__Output as _onceward_v1_ForgetRequest__Output } from '../../onceward/v1/ForgetRequest.ts';
 import type { ForgetResponse as _onceward_v1_ForgetResponse, ForgetResponse__Output as _onceward_v1_ForgetResponse__Output } from '../../onceward/v1/ForgetResponse.ts';
 import type { GetServerInfoRequest as _onceward_v1_GetServerInfoRequest, GetServerInfoRequest__Output as _onceward_v1_GetServerInfoRequest__Output } from '../../onceward/v1/GetServerInfoRequest.ts';
 import type { GetServerInfoResponse as _onceward_v1_GetServerInfoResponse, GetServerInfoResponse__Output as _onceward_v1_GetServerInfoResponse__Output } from '../../onceward/v1/GetServerInfoResponse.ts';
 import type { GetStatsRequest as _onceward_v1_GetStatsRequest, GetStatsRequest__Output as _onceward_v1_GetStatsRequest__Output } from '../../onceward/v1/GetStatsRequest.ts';
 import type { GetStatsResponse as _onceward_v1_GetStatsResponse, GetStatsResponse__Output as _onceward_v1_GetStatsResponse__Output } from '../../onceward/v1/GetStatsResponse.ts';
+import type { GroupRecordsRequest as _onceward_v1_GroupRecordsRequest, GroupRecordsRequest__Output as _onceward_v1_GroupRecordsRequest__Output } from '../../onceward/v1/GroupRecordsRequest.ts';
+import type { GroupRecordsResponse as _onceward_v1_GroupRecordsResponse, GroupRecordsResponse__Output as _onceward_v1_GroupRecordsResponse__Output } from '../../onceward/v1/GroupRecordsResponse.ts';
+import type { ListAuditRequest as _onceward_v1_ListAuditRequest, ListAuditRequest__Output as _onceward_v1_ListAuditRequest__Output } from '../../onceward/v1/ListAuditRequest.ts';
+import type { ListAuditResponse as _onceward_v1_ListAuditResponse, ListAuditResponse__Output as _onceward_v1_ListAuditResponse__Output } from '../../onceward/v1/ListAuditResponse.ts';
+import type { ListNamespacesRequest as _onceward_v1_ListNamespacesRequest, ListNamespacesRequest__Output as _onceward_v1_ListNamespacesRequest__Output } from '../../onceward/v1/ListNamespacesRequest.ts';
+import type { ListNamespacesResponse as _onceward_v1_ListNamespacesResponse, ListNamespacesResponse__Output as _onceward_v1_ListNamespacesResponse__Output } from '../../onceward/v1/ListNamespacesResponse.ts';
 import type { ListRecordsRequest as _onceward_v1_ListRecordsRequest, ListRecordsRequest__Output as _onceward_v1_ListRecordsRequest__Output } from '../../onceward/v1/ListRecordsRequest.ts';
 import type { ListRecordsResponse as _onceward_v1_ListRecordsResponse, ListRecordsResponse__Output as _onceward_v1_ListRecordsResponse__Output } from '../../onceward/v1/ListRecordsResponse.ts';
+import type { ReadResultRequest as _onceward_v1_ReadResultRequest, ReadResultRequest__Output as _onceward_v1_ReadResultRequest__Output } from '../../onceward/v1/ReadResultRequest.ts';
+import type { ReadResultResponse as _onceward_v1_ReadResultResponse, ReadResultResponse__Output as _onceward_v1_ReadResultResponse__Output } from '../../onceward/v1/ReadResultResponse.ts';
 import type { ResolveRequest as _onceward_v1_ResolveRequest, ResolveRequest__Output as _onceward_v1_ResolveRequest__Output } from '../../onceward/v1/ResolveRequest.ts';
 import type { ResolveResponse as _onceward_v1_ResolveResponse, ResolveResponse__Output as _onceward_v1_ResolveResponse__Output } from '../../onceward/v1/ResolveResponse.ts';
 
 export interface AdminServiceClient extends grpc.Client {
+  FindRecords(argument: _onceward_v1_FindRecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
+  FindRecords(argument: _onceward_v1_FindRecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
+  FindRecords(argument: _onceward_v1_FindRecordsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
+  FindRecords(argument: _onceward_v1_FindRecordsRequest, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
+  findRecords(argument: _onceward_v1_FindRecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
+  findRecords(argument: _onceward_v1_FindRecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
+  findRecords(argument: _onceward_v1_FindRecordsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
+  findRecords(argument: _onceward_v1_FindRecordsRequest, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
+  
   Forget(argument: _onceward_v1_ForgetRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ForgetResponse__Output>): grpc.ClientUnaryCall;
   Forget(argument: _onceward_v1_ForgetRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ForgetResponse__Output>): grpc.ClientUnaryCall;
   Forget(argument: _onceward_v1_ForgetRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ForgetResponse__Output>): grpc.ClientUnaryCall;
@@ -41,6 +60,33 @@ export interface AdminServiceClient extends grpc.Client {
   getStats(argument: _onceward_v1_GetStatsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GetStatsResponse__Output>): grpc.ClientUnaryCall;
   getStats(argument: _onceward_v1_GetStatsRequest, callback: grpc.requestCallback<_onceward_v1_GetStatsResponse__Output>): grpc.ClientUnaryCall;
   
+  GroupRecords(argument: _onceward_v1_GroupRecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GroupRecordsResponse__Output>): grpc.ClientUnaryCall;
+  GroupRecords(argument: _onceward_v1_GroupRecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_GroupRecordsResponse__Output>): grpc.ClientUnaryCall;
+  GroupRecords(argument: _onceward_v1_GroupRecordsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GroupRecordsResponse__Output>): grpc.ClientUnaryCall;
+  GroupRecords(argument: _onceward_v1_GroupRecordsRequest, callback: grpc.requestCallback<_onceward_v1_GroupRecordsResponse__Output>): grpc.ClientUnaryCall;
+  groupRecords(argument: _onceward_v1_GroupRecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GroupRecordsResponse__Output>): grpc.ClientUnaryCall;
+  groupRecords(argument: _onceward_v1_GroupRecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_GroupRecordsResponse__Output>): grpc.ClientUnaryCall;
+  groupRecords(argument: _onceward_v1_GroupRecordsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GroupRecordsResponse__Output>): grpc.ClientUnaryCall;
+  groupRecords(argument: _onceward_v1_GroupRecordsRequest, callback: grpc.requestCallback<_onceward_v1_GroupRecordsResponse__Output>): grpc.ClientUnaryCall;
+  
+  ListAudit(argument: _onceward_v1_ListAuditRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListAuditResponse__Output>): grpc.ClientUnaryCall;
+  ListAudit(argument: _onceward_v1_ListAuditRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ListAuditResponse__Output>): grpc.ClientUnaryCall;
+  ListAudit(argument: _onceward_v1_ListAuditRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListAuditResponse__Output>): grpc.ClientUnaryCall;
+  ListAudit(argument: _onceward_v1_ListAuditRequest, callback: grpc.requestCallback<_onceward_v1_ListAuditResponse__Output>): grpc.ClientUnaryCall;
+  listAudit(argument: _onceward_v1_ListAuditRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListAuditResponse__Output>): grpc.ClientUnaryCall;
+  listAudit(argument: _onceward_v1_ListAuditRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ListAuditResponse__Output>): grpc.ClientUnaryCall;
+  listAudit(argument: _onceward_v1_ListAuditRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListAuditResponse__Output>): grpc.ClientUnaryCall;
+  listAudit(argument: _onceward_v1_ListAuditRequest, callback: grpc.requestCallback<_onceward_v1_ListAuditResponse__Output>): grpc.ClientUnaryCall;
+  
+  ListNamespaces(argument: _onceward_v1_ListNamespacesRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListNamespacesResponse__Output>): grpc.ClientUnaryCall;
+  ListNamespaces(argument: _onceward_v1_ListNamespacesRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ListNamespacesResponse__Output>): grpc.ClientUnaryCall;
+  ListNamespaces(argument: _onceward_v1_ListNamespacesRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListNamespacesResponse__Output>): grpc.ClientUnaryCall;
+  ListNamespaces(argument: _onceward_v1_ListNamespacesRequest, callback: grpc.requestCallback<_onceward_v1_ListNamespacesResponse__Output>): grpc.ClientUnaryCall;
+  listNamespaces(argument: _onceward_v1_ListNamespacesRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListNamespacesResponse__Output>): grpc.ClientUnaryCall;
+  listNamespaces(argument: _onceward_v1_ListNamespacesRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ListNamespacesResponse__Output>): grpc.ClientUnaryCall;
+  listNamespaces(argument: _onceward_v1_ListNamespacesRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListNamespacesResponse__Output>): grpc.ClientUnaryCall;
+  listNamespaces(argument: _onceward_v1_ListNamespacesRequest, callback: grpc.requestCallback<_onceward_v1_ListNamespacesResponse__Output>): grpc.ClientUnaryCall;
+  
   ListRecords(argument: _onceward_v1_ListRecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListRecordsResponse__Output>): grpc.ClientUnaryCall;
   ListRecords(argument: _onceward_v1_ListRecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ListRecordsResponse__Output>): grpc.ClientUnaryCall;
   ListRecords(argument: _onceward_v1_ListRecordsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListRecordsResponse__Output>): grpc.ClientUnaryCall;
@@ -49,6 +95,15 @@ export interface AdminServiceClient extends grpc.Client {
   listRecords(argument: _onceward_v1_ListRecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ListRecordsResponse__Output>): grpc.ClientUnaryCall;
   listRecords(argument: _onceward_v1_ListRecordsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListRecordsResponse__Output>): grpc.ClientUnaryCall;
   listRecords(argument: _onceward_v1_ListRecordsRequest, callback: grpc.requestCallback<_onceward_v1_ListRecordsResponse__Output>): grpc.ClientUnaryCall;
+  
+  ReadResult(argument: _onceward_v1_ReadResultRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ReadResultResponse__Output>): grpc.ClientUnaryCall;
+  ReadResult(argument: _onceward_v1_ReadResultRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ReadResultResponse__Output>): grpc.ClientUnaryCall;
+  ReadResult(argument: _onceward_v1_ReadResultRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ReadResultResponse__Output>): grpc.ClientUnaryCall;
+  ReadResult(argument: _onceward_v1_ReadResultRequest, callback: grpc.requestCallback<_onceward_v1_ReadResultResponse__Output>): grpc.ClientUnaryCall;
+  readResult(argument: _onceward_v1_ReadResultRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ReadResultResponse__Output>): grpc.ClientUnaryCall;
+  readResult(argument: _onceward_v1_ReadResultRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ReadResultResponse__Output>): grpc.ClientUnaryCall;
+  readResult(argument: _onceward_v1_ReadResultRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ReadResultResponse__Output>): grpc.ClientUnaryCall;
+  readResult(argument: _onceward_v1_ReadResultRequest, callback: grpc.requestCallback<_onceward_v1_ReadResultResponse__Output>): grpc.ClientUnaryCall;
   
   Resolve(argument: _onceward_v1_ResolveRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ResolveResponse__Output>): grpc.ClientUnaryCall;
   Resolve(argument: _onceward_v1_ResolveRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ResolveResponse__Output>): grpc.ClientUnaryCall;
@@ -62,22 +117,37 @@ export interface AdminServiceClient extends grpc.Client {
 }
 
 export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation {
+  FindRecords: grpc.handleUnaryCall<_onceward_v1_FindRecordsRequest__Output, _onceward_v1_FindRecordsResponse>;
+  
   Forget: grpc.handleUnaryCall<_onceward_v1_ForgetRequest__Output, _onceward_v1_ForgetResponse>;
   
   GetServerInfo: grpc.handleUnaryCall<_onceward_v1_GetServerInfoRequest__Output, _onceward_v1_GetServerInfoResponse>;
   
   GetStats: grpc.handleUnaryCall<_onceward_v1_GetStatsRequest__Output, _onceward_v1_GetStatsResponse>;
   
+  GroupRecords: grpc.handleUnaryCall<_onceward_v1_GroupRecordsRequest__Output, _onceward_v1_GroupRecordsResponse>;
+  
+  ListAudit: grpc.handleUnaryCall<_onceward_v1_ListAuditRequest__Output, _onceward_v1_ListAuditResponse>;
+  
+  ListNamespaces: grpc.handleUnaryCall<_onceward_v1_ListNamespacesRequest__Output, _onceward_v1_ListNamespacesResponse>;
+  
   ListRecords: grpc.handleUnaryCall<_onceward_v1_ListRecordsRequest__Output, _onceward_v1_ListRecordsResponse>;
+  
+  ReadResult: grpc.handleUnaryCall<_onceward_v1_ReadResultRequest__Output, _onceward_v1_ReadResultResponse>;
   
   Resolve: grpc.handleUnaryCall<_onceward_v1_ResolveRequest__Output, _onceward_v1_ResolveResponse>;
   
 }
 
 export interface AdminServiceDefinition extends grpc.ServiceDefinition {
+  FindRecords: MethodDefinition<_onceward_v1_FindRecordsRequest, _onceward_v1_FindRecordsResponse, _onceward_v1_FindRecordsRequest__Output, _onceward_v1_FindRecordsResponse__Output>
   Forget: MethodDefinition<_onceward_v1_ForgetRequest, _onceward_v1_ForgetResponse, _onceward_v1_ForgetRequest__Output, _onceward_v1_ForgetResponse__Output>
   GetServerInfo: MethodDefinition<_onceward_v1_GetServerInfoRequest, _onceward_v1_GetServerInfoResponse, _onceward_v1_GetServerInfoRequest__Output, _onceward_v1_GetServerInfoResponse__Output>
   GetStats: MethodDefinition<_onceward_v1_GetStatsRequest, _onceward_v1_GetStatsResponse, _onceward_v1_GetStatsRequest__Output, _onceward_v1_GetStatsResponse__Output>
+  GroupRecords: MethodDefinition<_onceward_v1_GroupRecordsRequest, _onceward_v1_GroupRecordsResponse, _onceward_v1_GroupRecordsRequest__Output, _onceward_v1_GroupRecordsResponse__Output>
+  ListAudit: MethodDefinition<_onceward_v1_ListAuditRequest, _onceward_v1_ListAuditResponse, _onceward_v1_ListAuditRequest__Output, _onceward_v1_ListAuditResponse__Output>
+  ListNamespaces: MethodDefinition<_onceward_v1_ListNamespacesRequest, _onceward_v1_ListNamespacesResponse, _onceward_v1_ListNamespacesRequest__Output, _onceward_v1_ListNamespacesResponse__Output>
   ListRecords: MethodDefinition<_onceward_v1_ListRecordsRequest, _onceward_v1_ListRecordsResponse, _onceward_v1_ListRecordsRequest__Output, _onceward_v1_ListRecordsResponse__Output>
+  ReadResult: MethodDefinition<_onceward_v1_ReadResultRequest, _onceward_v1_ReadResultResponse, _onceward_v1_ReadResultRequest__Output, _onceward_v1_ReadResultResponse__Output>
   Resolve: MethodDefinition<_onceward_v1_ResolveRequest, _onceward_v1_ResolveResponse, _onceward_v1_ResolveRequest__Output, _onceward_v1_ResolveResponse__Output>
 }

@@ -9,6 +9,7 @@ export interface ForgetRequest {
   'actor'?: (string);
   'fencingToken'?: (number | string | Long);
   'onlyUnfinished'?: (boolean);
+  'unlessInProgress'?: (boolean);
 }
 
 export interface ForgetRequest__Output {
@@ -17,4 +18,5 @@ export interface ForgetRequest__Output {
   'actor': (string);
   'fencingToken': (string);
   'onlyUnfinished': (boolean);
+  'unlessInProgress': (boolean);
 }

@@ -9,6 +9,10 @@ export interface ListRecordsRequest {
   'olderThanMs'?: (number | string | Long);
   'pageSize'?: (number);
   'pageToken'?: (string);
+  'operation'?: (string);
+  'errorContains'?: (string);
+  'group'?: (string);
+  '_operation'?: "operation";
 }
 
 export interface ListRecordsRequest__Output {
@@ -17,4 +21,8 @@ export interface ListRecordsRequest__Output {
   'olderThanMs': (string);
   'pageSize': (number);
   'pageToken': (string);
+  'operation'?: (string);
+  'errorContains': (string);
+  'group': (string);
+  '_operation'?: "operation";
 }

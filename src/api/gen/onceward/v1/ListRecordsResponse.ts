@@ -5,9 +5,11 @@ import type { Record as _onceward_v1_Record, Record__Output as _onceward_v1_Reco
 export interface ListRecordsResponse {
   'records'?: (_onceward_v1_Record)[];
   'nextPageToken'?: (string);
+  'supportsFilters'?: (boolean);
 }
 
 export interface ListRecordsResponse__Output {
   'records': (_onceward_v1_Record__Output)[];
   'nextPageToken': (string);
+  'supportsFilters': (boolean);
 }

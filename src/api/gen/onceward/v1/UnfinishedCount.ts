@@ -6,9 +6,11 @@ import type { Long } from '@grpc/proto-loader';
 export interface UnfinishedCount {
   'state'?: (_onceward_v1_Record_State);
   'count'?: (number | string | Long);
+  'oldestAgeMs'?: (number | string | Long);
 }
 
 export interface UnfinishedCount__Output {
   'state': (_onceward_v1_Record_State__Output);
   'count': (string);
+  'oldestAgeMs': (string);
 }

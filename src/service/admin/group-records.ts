@@ -1,0 +1,78 @@
+import type { GroupRecordsRequest__Output } from "../../api/gen/onceward/v1/GroupRecordsRequest.ts";
+import type { GroupRecordsResponse } from "../../api/gen/onceward/v1/GroupRecordsResponse.ts";
+import type { RecordGroup } from "../../api/gen/onceward/v1/RecordGroup.ts";
+import { type EpochMs, latestOf } from "../../base/units.ts";
+import type { RecordAddress } from "../../domain/address.ts";
+import { errorPattern, groupId } from "../../domain/cause.ts";
+import { type RecordAsOf, type RecordState, recordState, type UnfinishedRecord } from "../../domain/record.ts";
+import type { ServiceDeps } from "../context.ts";
+import { FieldChecks } from "../field-checks.ts";
+import { stateName, timestamp } from "../record-message.ts";
+import { readRecordFilter } from "./record-filter.ts";
+
+/** Records read at a time, and such steps per call. A step examines at most 1000 index entries. */
+const STEP_RECORDS = 250;
+const STEPS_MAX = 20;
+/** A call ends early once it has this many groups, so that the response fits into one message. */
+const GROUPS_MAX = 500;
+const EXAMPLES_MAX = 3;
+
+interface Group {
+  readonly operation: string;
+  readonly pattern: string;
+  readonly states: Map<RecordState, number>;
+  readonly examples: RecordAddress[];
+  count: number;
+  firstAt: EpochMs;
+  lastAt: EpochMs;
+}
+
+/** Groups one part of a namespace's unfinished records by operation and error pattern. */
+export async function groupRecords(
+  { store }: ServiceDeps,
+  request: GroupRecordsRequest__Output,
+): Promise<GroupRecordsResponse> {
+  const fields = new FieldChecks();
+  const filter = readRecordFilter(fields, { ...request, group: "" });
+  fields.check();
+  const groups = new Map<string, Group>();
+  let { cursor } = filter;
+  for (let step = 0; step < STEPS_MAX && groups.size < GROUPS_MAX; step++) {
+    const page = await store.list({ ...filter, limit: STEP_RECORDS, cursor });
+    for (const record of page.records) addTo(groups, record);
+    cursor = page.next;
+    if (cursor === "") break;
+  }
+  return { groups: [...groups.values()].sort((a, b) => b.count - a.count).map(groupMessage), nextPageToken: cursor };
+}
+
+function addTo(groups: Map<string, Group>, { record, now }: RecordAsOf<UnfinishedRecord>): void {
+  const { address, createdAt: firstAt, updatedAt: lastAt } = record;
+  const { operation } = address;
+  const pattern = errorPattern(record.lastError);
+  const name = `${pattern}\n${operation}`; // a pattern has no line break
+  const group: Group = groups.get(name) ?? {
+    ...{ operation, pattern, firstAt, lastAt },
+    ...{ states: new Map(), examples: [], count: 0 },
+  };
+  groups.set(name, group);
+  const state = recordState(record, now) ?? record.state;
+  group.states.set(state, (group.states.get(state) ?? 0) + 1);
+  group.count++;
+  if (firstAt < group.firstAt) group.firstAt = firstAt;
+  group.lastAt = latestOf(group.lastAt, lastAt);
+  if (group.examples.length < EXAMPLES_MAX) group.examples.push(address);
+}
+
+function groupMessage({ operation, pattern, count, states, firstAt, lastAt, examples }: Group): RecordGroup {
+  return {
+    id: groupId(operation, pattern),
+    operation,
+    errorPattern: pattern,
+    count,
+    states: [...states].map(([state, count]) => ({ state: stateName(state), count })),
+    firstAt: timestamp(firstAt),
+    lastAt: timestamp(lastAt),
+    examples,
+  };
+}

@@ -1,0 +1,3 @@
+export async function listAudit(): Promise<never> {
+  throw new Error("ListAudit is not implemented yet");
+}

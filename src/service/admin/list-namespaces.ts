@@ -1,0 +1,3 @@
+export async function listNamespaces(): Promise<never> {
+  throw new Error("ListNamespaces is not implemented yet");
+}

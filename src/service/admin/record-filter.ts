@@ -1,0 +1,36 @@
+import type { ListRecordsRequest__Output } from "../../api/gen/onceward/v1/ListRecordsRequest.ts";
+import { ERROR_BYTES_MAX, OPERATION_BYTES_MAX, TOMBSTONE_MS_MAX } from "../../base/limits.ts";
+import { errorPattern, GROUP_ID, groupId } from "../../domain/cause.ts";
+import type { ListQuery } from "../../store/port.ts";
+import type { FieldChecks } from "../field-checks.ts";
+
+/** Most states that a request may name, repeats included. There are four. */
+const STATES_MAX = 16;
+const STATE = {
+  IN_PROGRESS: "in_progress",
+  UNKNOWN: "unknown",
+  RETRYABLE: "retryable",
+  DEAD_LETTERED: "dead_lettered",
+} as const;
+
+type FilterFields = Omit<ListRecordsRequest__Output, "pageSize">;
+
+/** Reads the filters that ListRecords and GroupRecords share. */
+export function readRecordFilter(fields: FieldChecks, request: FilterFields): Omit<ListQuery, "limit"> {
+  const { operation, group } = request;
+  const states = request.states.slice(0, STATES_MAX);
+  if (states.length < request.states.length) fields.reject("states", `must be at most ${STATES_MAX}`);
+  fields.text("operation", operation ?? "", { min: 0, max: OPERATION_BYTES_MAX });
+  const text = fields.text("error_contains", request.errorContains, { min: 0, max: ERROR_BYTES_MAX }).toLowerCase();
+  if (group !== "" && !GROUP_ID.test(group)) fields.reject("group", "must be the id of a group: 12 hex digits");
+  return {
+    namespace: fields.namespace("namespace", request.namespace),
+    states: new Set(states.map((state, i) => fields.choice(`states[${i}]`, state, STATE))),
+    olderThan: fields.duration("older_than_ms", request.olderThanMs, { min: 0, max: TOMBSTONE_MS_MAX }),
+    cursor: request.pageToken,
+    accepts: ({ address, lastError }) =>
+      (operation === undefined || address.operation === operation) &&
+      (text === "" || lastError.toLowerCase().includes(text)) &&
+      (group === "" || groupId(address.operation, errorPattern(lastError)) === group),
+  };
+}

@@ -1,0 +1,3 @@
+export async function listStreams(): Promise<never> {
+  throw new Error("ListStreams is not implemented yet");
+}
