@@ -9,6 +9,7 @@ import { type Database, openDatabase, type Write } from "../../src/store/embedde
 import type { InboxStore } from "../../src/store/inbox-port.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { SourceKeys } from "../../src/store/redis/inbox/keys.ts";
+import { ShardKeys } from "../../src/store/redis/scripts/keys.ts";
 import { type EmbeddedParts, openEmbedded } from "./embedded-harness.ts";
 import type { TestQueue } from "./inbox-queue.ts";
 import { openRedis } from "./redis-harness.ts";
@@ -89,7 +90,7 @@ export async function openRedisInbox(shards = 1): Promise<InboxHarness> {
     nowUs,
     advance,
     overwrite: async (at, { position, uploadId }, part, value) => {
-      const keys = new SourceKeys(at);
+      const keys = new SourceKeys(at, new ShardKeys());
       const key = part === "head" ? keys.head(position.eventId) : keys.chunk(uploadId, part);
       for (const client of clients) await (value === undefined ? client.del(key) : client.set(key, value, "XX"));
     },

@@ -5,7 +5,6 @@
  * all the time is met exactly once, whatever is added or removed meanwhile.
  */
 import { invalidArgument } from "../../base/errors.ts";
-import { unfinishedKey } from "./scripts/keys.ts";
 import type { Shard } from "./shards/shard.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 
@@ -37,7 +36,7 @@ export async function readIndexPage(
   limit: number,
 ): Promise<IndexPage> {
   const shard = shards.shardAt(from.shard);
-  const reply = await shard.run("page", [unfinishedKey(namespace)], [from.score, from.key, limit]);
+  const reply = await shard.run("page", [shard.keys.unfinished(namespace)], [from.score, from.key, limit]);
   const flat = (reply as readonly Buffer[]).map(String); // what page.lua says under Returns
   const keys = flat.filter((_, n) => n % 2 === 0);
   if (keys.length === limit) {
@@ -51,7 +50,7 @@ export async function readIndexPage(
  * the next page that meets the entry tries again.
  */
 export function dropFromIndex(shard: Shard, key: string, namespace: string): void {
-  shard.run("drop", [key, unfinishedKey(namespace)], []).catch(() => {});
+  shard.run("drop", [key, shard.keys.unfinished(namespace)], []).catch(() => {});
 }
 
 function startOf(shard: number): IndexPosition {

@@ -41,9 +41,9 @@ function lazyInbox(shards: ShardSet, options: RedisStoreOptions): LazyInbox {
       return new RedisInbox(shards, options);
     },
     hasSource: async (source) => {
-      const { SourceKeys } = await import("./inbox/keys.ts");
-      const { slot, counts } = new SourceKeys(source);
-      return (await shards.shardOf(slot).send("exists", counts)) === 1;
+      const { inboxSlot, SourceKeys } = await import("./inbox/keys.ts");
+      const shard = shards.shardOf(inboxSlot(source.namespace));
+      return (await shard.send("exists", new SourceKeys(source, shard.keys).counts)) === 1;
     },
   });
 }

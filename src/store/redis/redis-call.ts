@@ -9,7 +9,7 @@ import { describeSlot, type StoreCall, type StoreCallOptions } from "../port.ts"
 import type { Argument } from "../redis-client/encoded.ts";
 import type { RespWriter } from "../redis-client/resp-writer.ts";
 import { NO_INSTANT, NO_TOKEN, writeBegin } from "./scripts/arguments.ts";
-import { streamKey } from "./scripts/keys.ts";
+import type { ShardKeys } from "./scripts/keys.ts";
 import type { TransitionName } from "./scripts/load.ts";
 import { writeRecordKey } from "./scripts/record-key.ts";
 import { beginOutcome, FIRST_START_BYTES, readFirstStart } from "./scripts/replies.ts";
@@ -54,12 +54,17 @@ abstract class RedisCall<T> implements BatchedCall, ReplyContext {
   }
 
   writeKey(out: RespWriter): void {
-    writeRecordKey(out, this.location);
+    writeRecordKey(out, this.shard.keys.tagSlot(this.location.slot), this.location.digest);
+  }
+
+  extraKeys(keys: ShardKeys): readonly string[] {
+    const body = keys.body(this.location);
+    return this.script === "complete" ? [body, keys.losses] : [body];
   }
 
   get streamKey(): string | undefined {
     const { slot, streamId } = this.location;
-    return streamId === undefined ? undefined : streamKey({ slot, id: streamId });
+    return streamId === undefined ? undefined : this.shard.keys.stream({ slot, id: streamId });
   }
 
   get source(): this {

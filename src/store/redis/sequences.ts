@@ -7,7 +7,6 @@ import { packOrdering } from "../format/sections.ts";
 import { unpackStream } from "../format/stream.ts";
 import { describeSlot, type SequenceStore } from "../port.ts";
 import type { Argument } from "../redis-client/encoded.ts";
-import { streamKey } from "./scripts/keys.ts";
 import {
   outcomeIn,
   type ReplySource,
@@ -76,7 +75,7 @@ export class RedisSequences implements SequenceStore {
     shard.batcher.add({
       script,
       namespace: at.namespace,
-      writeKey: (out) => out.text(streamKey(location)),
+      writeKey: (out) => out.text(shard.keys.stream(location)),
       streamKey: undefined,
       writeArguments(out) {
         for (const arg of args) out.argument(arg);

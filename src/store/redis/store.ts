@@ -25,7 +25,6 @@ import { readCensus } from "./census.ts";
 import { listFromShards } from "./list.ts";
 import { BeginCall, ScriptCall, type ScriptRequest } from "./redis-call.ts";
 import * as args from "./scripts/arguments.ts";
-import { GENERATION_KEY, LEASES_KEY } from "./scripts/keys.ts";
 import * as replies from "./scripts/replies.ts";
 import { RedisSequences } from "./sequences.ts";
 import { type Callbacks, settleAll } from "./settle-all.ts";
@@ -103,7 +102,7 @@ export class RedisStore implements IdempotencyStore {
 
   watch(at: RecordAddress, wake: () => void): Watch {
     const { id, slot } = locationOf(at);
-    return this.#ownerOf(slot)?.subscriber.watch(id, wake) ?? { close: () => {} };
+    return this.#ownerOf(slot)?.monitor.node.subscriber.watch(id, wake) ?? { close: () => {} };
   }
 
   shardOf(at: RecordAddress): string {
@@ -111,7 +110,8 @@ export class RedisStore implements IdempotencyStore {
   }
 
   async firstLeases(nodes: string): Promise<boolean> {
-    const answer = await this.#shards.shardAt(0).run("record-lease-nodes", [GENERATION_KEY, LEASES_KEY], [nodes]);
+    const shard = this.#shards.shardAt(0);
+    const answer = await shard.run("record-lease-nodes", [shard.keys.generation, shard.keys.leases], [nodes]);
     return String(answer) === "first";
   }
 

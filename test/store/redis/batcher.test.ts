@@ -1,9 +1,11 @@
 import { describe, expect, it, vi } from "vitest";
 import { OncewardError } from "../../../src/base/errors.ts";
 import { durationMs } from "../../../src/base/units.ts";
+import { ShardKeys } from "../../../src/store/redis/scripts/keys.ts";
 import { readStoreScripts, type StoreScripts } from "../../../src/store/redis/scripts/load.ts";
 import type { BatchedCall } from "../../../src/store/redis/shards/batch.ts";
 import { Batcher } from "../../../src/store/redis/shards/batcher.ts";
+import { Flusher } from "../../../src/store/redis/shards/flusher.ts";
 import { LastServed } from "../../../src/store/redis/shards/last-served.ts";
 import type { Connection } from "../../../src/store/redis-client/connection.ts";
 
@@ -31,11 +33,12 @@ function batcherAnswering(answer: unknown, ran = { ms: 0 }) {
   };
   const noteRefusal = vi.fn();
   const monitor = {
+    node: { flusher: new Flusher(connection) },
     ...{ connection, lastServed, noteRefusal, noteWrongStamp: unexpected, notServed: unexpected },
     ...{ sidecarIndex: 7, isServed: true, isFull: false, mayHaveLostRecords: false },
   };
   const about = { name: "a", commandTimeout: durationMs(1000), stamp: Buffer.from("stamp") };
-  const batcher = new Batcher({ ...about, scripts: readStoreScripts(), monitor });
+  const batcher = new Batcher({ ...about, keys: new ShardKeys(), scripts: readStoreScripts(), monitor });
   return { batcher, sent, noteWrite, noteRefusal };
 }
 

@@ -11,7 +11,7 @@ it("the key of a record goes out as it is, whatever its slot", () => {
   fc.assert(
     fc.property(fc.nat(SLOT_COUNT - 1), fc.string(), (n, key) => {
       const place = { ...locationOf({ namespace: "default", operation: "", stream: "", key }), slot: slot(n) };
-      writeRecordKey(out, place);
+      writeRecordKey(out, place.slot, place.digest);
       expected.text(recordKey(place));
       expect(out.finish()).toEqual(expected.finish());
     }),
@@ -19,5 +19,5 @@ it("the key of a record goes out as it is, whatever its slot", () => {
 });
 
 it("a digest that is shorter than an id is refused rather than sent with what was there before", () => {
-  expect(() => writeRecordKey(new RespWriter(), { slot: slot(1), digest: "short" })).toThrow("a whole id");
+  expect(() => writeRecordKey(new RespWriter(), slot(1), "short")).toThrow("a whole id");
 });

@@ -18,29 +18,33 @@ import type { Slot } from "../../../base/units.ts";
 import { streamLocationOf } from "../../../domain/address.ts";
 import { type InboxSource, sourceIdOf } from "../../../domain/inbox/entry.ts";
 import { chunkCount, type EventHead } from "../../../domain/inbox/event.ts";
-import { slotTag } from "../scripts/keys.ts";
+import type { ShardKeys } from "../scripts/keys.ts";
 
-/** The slot of a namespace's inbox, and the key that lists its queues. */
-export function namespaceKeys(namespace: string): { readonly slot: Slot; readonly queues: string } {
-  const { slot } = streamLocationOf({ namespace, stream: "" });
-  return { slot, queues: `${slotTag(slot)}q${namespace}` };
+/** The slot of a namespace's inbox. */
+export function inboxSlot(namespace: string): Slot {
+  return streamLocationOf({ namespace, stream: "" }).slot;
+}
+
+/** The key that lists a namespace's queues. `keys` are those of the shard that holds its slot. */
+export function queuesKey(namespace: string, keys: ShardKeys): string {
+  return `${keys.tag(inboxSlot(namespace))}q${namespace}`;
 }
 
 export class SourceKeys {
   readonly at: InboxSource;
-  readonly slot: Slot;
   readonly queues: string;
   readonly counts: string;
   readonly events: string;
   readonly kept: string;
+  readonly #tag: string;
   readonly #prefix: string;
 
-  constructor(at: InboxSource) {
-    const { slot, queues } = namespaceKeys(at.namespace);
+  /** @param keys those of the shard that holds the namespace's slot */
+  constructor(at: InboxSource, keys: ShardKeys) {
     this.at = at;
-    this.slot = slot;
-    this.queues = queues;
-    this.#prefix = `${slotTag(slot)}i${sourceIdOf(at)}:`;
+    this.#tag = keys.tag(inboxSlot(at.namespace));
+    this.queues = `${this.#tag}q${at.namespace}`;
+    this.#prefix = `${this.#tag}i${sourceIdOf(at)}:`;
     this.counts = `${this.#prefix}n`;
     this.events = `${this.#prefix}events`;
     this.kept = `${this.#prefix}kept`;
@@ -65,6 +69,6 @@ export class SourceKeys {
   }
 
   rate(target: string): string {
-    return `${slotTag(this.slot)}t${this.at.namespace}:${target}`;
+    return `${this.#tag}t${this.at.namespace}:${target}`;
   }
 }

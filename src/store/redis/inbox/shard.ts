@@ -7,7 +7,7 @@ import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
 import { checkPermissions, type Permission } from "../../redis-client/permissions.ts";
 import type { Script } from "../../redis-client/script.ts";
-import { HEADER_KEY, TOKEN_BYTES, TOKENS_KEY } from "../scripts/keys.ts";
+import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
 import { isWrongStamp } from "../scripts/reply-values.ts";
 import type { Shard } from "../shards/shard.ts";
 import { TurnBatches } from "./batches.ts";
@@ -17,9 +17,9 @@ import type { SourceKeys } from "./keys.ts";
 const MEMORY_SHARE = 0.8;
 const MEMORY_READ_EVERY_MS = 1000;
 /** The commands that only the inbox uses. With GET among them, a user without any is not told to grant the pattern. */
-const PERMISSIONS: readonly Permission[] = [
-  { pattern: "~{ow*", key: "{ow0000}permissions", commands: ["get", "persist", "zcard", "zscore"] },
-];
+function permissions(keys: ShardKeys): readonly Permission[] {
+  return [{ pattern: "~{ow*", key: keys.unusedRecord, commands: ["get", "persist", "zcard", "zscore"] }];
+}
 
 export type InboxScripts = Readonly<Record<"add" | "step" | "status" | "trim", Script>>;
 
@@ -45,20 +45,20 @@ export class InboxShard {
   }
 
   async checkPermissions(): Promise<void> {
-    const { denied } = await checkPermissions(this.#connection(), PERMISSIONS, Promise.resolve());
+    const { denied } = await checkPermissions(this.#connection(), permissions(this.shard.keys), Promise.resolve());
     this.#permissionProblem = denied ? `shard ${this.shard.name}: the inbox cannot be used: ${denied.message}` : "";
   }
 
   /** Runs a script that begins with `start.lua`, and returns its reply. */
   async run(name: keyof InboxScripts, keys: readonly string[], args: readonly Argument[]) {
-    const { monitor } = this.shard;
+    const { monitor, keys: shardKeys } = this.shard;
     const connection = this.#connection();
     if (this.#permissionProblem !== "") throw this.unavailable(this.permissionProblem);
     const state = Buffer.concat([this.#stamp], this.#stamp.length + TOKEN_BYTES);
     state.writeBigUInt64BE(BigInt(monitor.lastServed.nextWrite()), this.#stamp.length);
     const allArgs = [state, monitor.sidecarIndex * TOKEN_BYTES, ...args];
     try {
-      const result = await connection.run(this.#scripts[name], [HEADER_KEY, TOKENS_KEY, ...keys], allArgs);
+      const result = await connection.run(this.#scripts[name], [shardKeys.header, shardKeys.tokens, ...keys], allArgs);
       if (isWrongStamp(result)) throw monitor.noteWrongStamp(result);
       const [writeNumber, reply] = result as [number, unknown]; // as `finish` returns it
       monitor.lastServed.noteWrite(writeNumber);

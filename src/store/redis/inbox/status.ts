@@ -6,7 +6,7 @@ import { type Retention, type SourceStatus, TRIM_EVENTS_MAX, type TrimOutcome } 
 import { isTrimmable, type TrimRule, trimRule } from "../../inbox-retention.ts";
 import { lagOf, queuesWithEntries } from "../../inbox-status.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
-import { namespaceKeys, SourceKeys } from "./keys.ts";
+import { queuesKey, SourceKeys } from "./keys.ts";
 import type { InboxShard } from "./shard.ts";
 
 /** One script deletes no more events once it has this many keys, because Redis frees large values slowly. */
@@ -83,12 +83,12 @@ async function trimSource(
 }
 
 async function readStatus(shard: InboxShard, namespace: string, { withQueues }: { readonly withQueues: boolean }) {
-  const names = await shard.range(namespaceKeys(namespace).queues, 0, -1);
+  const names = await shard.range(queuesKey(namespace, shard.shard.keys), 0, -1);
   if (names.length === 0) return { now: 0, sources: [], shortage: undefined };
   const bySource = Map.groupBy(names, (name) => name.slice(name.indexOf(" ") + 1));
   const sources = [...bySource.keys()].sort().map((source) => {
     const targets = (withQueues && bySource.get(source)?.map((name) => name.slice(0, name.indexOf(" ")))) || [];
-    return { keys: new SourceKeys({ namespace, source }), targets };
+    return { keys: new SourceKeys({ namespace, source }, shard.shard.keys), targets };
   });
   const scriptKeys = [
     ...sources.flatMap(({ keys }) => [keys.counts, keys.kept]),

@@ -13,7 +13,7 @@ import { ScriptLoader, scriptOf } from "../../redis-client/script.ts";
 import type { ShardSet } from "../shards/shard-set.ts";
 import { Adder, type Destination } from "./add.ts";
 import { InboxChecks } from "./checks.ts";
-import { namespaceKeys, SourceKeys } from "./keys.ts";
+import { inboxSlot, SourceKeys } from "./keys.ts";
 import { type InboxScripts, InboxShard } from "./shard.ts";
 import { readSources, trimNamespace } from "./status.ts";
 
@@ -103,11 +103,11 @@ export class RedisInbox implements LoadedInbox {
   }
 
   async sources(namespace: string) {
-    return readSources(this.#shardOf(namespaceKeys(namespace).slot), namespace);
+    return readSources(this.#shardOf(inboxSlot(namespace)), namespace);
   }
 
   async trim(namespace: string, retention: ReadonlyMap<string, Retention>) {
-    return trimNamespace(this.#shardOf(namespaceKeys(namespace).slot), namespace, retention);
+    return trimNamespace(this.#shardOf(inboxSlot(namespace)), namespace, retention);
   }
 
   monitor(): Promise<void> {
@@ -131,8 +131,8 @@ export class RedisInbox implements LoadedInbox {
   }
 
   #locate(at: InboxSource): Pick<Destination, "shard" | "keys"> {
-    const keys = new SourceKeys(at);
-    return { shard: this.#shardOf(keys.slot), keys };
+    const shard = this.#shardOf(inboxSlot(at.namespace));
+    return { shard, keys: new SourceKeys(at, shard.shard.keys) };
   }
 
   #destination(at: InboxSource, { targets, limits }: AddOptions, run: string): Destination {

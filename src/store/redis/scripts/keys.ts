@@ -1,6 +1,7 @@
 /**
  * All keys of the store, except those in `inbox/keys.ts`. Keys of one record or one stream have the hash tag of its
- * slot, `{ow0000}` to `{ow4095}`.
+ * slot, `{ow0000}` to `{ow4095}`. In a lane of a Redis Cluster, every key starts with the lane's one tag instead, so
+ * the store must take its keys from {@link ShardKeys}.
  *
  * | key | holds |
  * |---|---|
@@ -17,7 +18,7 @@
  * | `onceward:leases` | the lease nodes that sidecars of this store have used, if any |
  * | `onceward:accept-loss` | set by an operator: a strict sidecar may go on without what was lost |
  */
-import { SLOT_COUNT, type Slot } from "../../../base/units.ts";
+import { SLOT_COUNT, type Slot, slot } from "../../../base/units.ts";
 import { ID_LENGTH, type Location } from "../../../domain/address.ts";
 
 export const HEADER_KEY = "onceward:header";
@@ -25,12 +26,8 @@ export const TOKENS_KEY = "onceward:tokens";
 export const GENERATION_KEY = "onceward:generation";
 export const LOSSES_KEY = "onceward:losses";
 export const RUN_KEY = "onceward:run";
-export const HERE_KEY = "onceward:here";
-export const LEASES_KEY = "onceward:leases";
+const HERE_KEY = "onceward:here";
 export const ACCEPT_LOSS_KEY = "onceward:accept-loss";
-/** Keys that never exist, for checking the ACL. */
-export const UNUSED_KEY = "onceward:unused";
-export const UNUSED_RECORD_KEY = "{ow0000}r";
 
 /**
  * Number of places where sidecars store the number of their last write. Each sidecar picks one at random; two that
@@ -46,13 +43,13 @@ export const ENDED_CHANNEL = "onceward:ended";
 const TAGS = new Array<string | undefined>(SLOT_COUNT);
 
 /** Returns the first characters of all keys of a slot. */
-export function slotTag(slot: Slot): string {
+function slotTag(slot: Slot): string {
   TAGS[slot] ??= `{ow${String(slot).padStart(4, "0")}}`;
   return TAGS[slot];
 }
 
 /** The letter between tag and id. `lib/batch.lua` makes the key of a body from that of its record. */
-const MARK = { record: "r", stream: "s" } as const;
+const MARK = { record: "r", body: "b", stream: "s" } as const;
 
 export function recordKey(location: Location): string {
   return `${slotTag(location.slot)}${MARK.record}${location.id}`;
@@ -65,6 +62,72 @@ export function streamKey(location: Location): string {
 
 export function unfinishedKey(namespace: string): string {
   return `onceward:unfinished:${namespace}`;
+}
+
+/** The keys of one shard or lane. */
+export class ShardKeys {
+  readonly header: string;
+  readonly tokens: string;
+  readonly generation: string;
+  readonly losses: string;
+  readonly run: string;
+  readonly here: string;
+  readonly leases: string;
+  readonly acceptLoss: string;
+  /** Keys that never exist. */
+  readonly unused: string;
+  readonly unusedRecord: string;
+  readonly #lane: Slot | undefined;
+
+  /** @param lane the slot whose hash tag a lane uses; absent for a standalone Redis */
+  constructor(lane?: Slot) {
+    this.#lane = lane;
+    this.header = this.fixed(HEADER_KEY);
+    this.tokens = this.fixed(TOKENS_KEY);
+    this.generation = this.fixed(GENERATION_KEY);
+    this.losses = this.fixed(LOSSES_KEY);
+    this.run = this.fixed(RUN_KEY);
+    this.here = this.fixed(HERE_KEY);
+    this.leases = this.fixed("onceward:leases");
+    this.acceptLoss = this.fixed(ACCEPT_LOSS_KEY);
+    this.unused = this.fixed("onceward:unused");
+    this.unusedRecord = this.record({ slot: slot(0), id: "" });
+  }
+
+  get isLane(): boolean {
+    return this.#lane !== undefined;
+  }
+
+  /** Returns this shard's name for a key that starts with `onceward:`. */
+  fixed(key: string): string {
+    return this.#lane === undefined ? key : `${slotTag(this.#lane)}${key}`;
+  }
+
+  /** Returns the slot whose hash tag the keys of slot `at` have. */
+  tagSlot(at: Slot): Slot {
+    return this.#lane ?? at;
+  }
+
+  /** Returns the first characters of all keys of a slot. */
+  tag(at: Slot): string {
+    return slotTag(this.tagSlot(at));
+  }
+
+  record({ slot: at, id }: Location): string {
+    return recordKey({ slot: this.tagSlot(at), id });
+  }
+
+  body({ slot: at, id }: Location): string {
+    return `${this.tag(at)}${MARK.body}${id}`;
+  }
+
+  stream({ slot: at, id }: Location): string {
+    return streamKey({ slot: this.tagSlot(at), id });
+  }
+
+  unfinished(namespace: string): string {
+    return this.fixed(unfinishedKey(namespace));
+  }
 }
 
 /** Returns the id of a record, given its key. */

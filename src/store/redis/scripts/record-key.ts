@@ -1,6 +1,6 @@
 import { invariant } from "../../../base/assert.ts";
-import { slot } from "../../../base/units.ts";
-import { ID_LENGTH, type RecordLocation } from "../../../domain/address.ts";
+import { type Slot, slot } from "../../../base/units.ts";
+import { ID_LENGTH } from "../../../domain/address.ts";
 import { RespWriter } from "../../redis-client/resp-writer.ts";
 import { recordKey } from "./keys.ts";
 
@@ -14,7 +14,7 @@ const idAt = keyAt + recordKey({ slot: slot(0), id: "" }).length;
 const PATTERN = pattern.finish();
 
 /** Writes the key of a record: copies {@link PATTERN}, and fills in slot and id without making a string. */
-export function writeRecordKey(out: RespWriter, { slot: at, digest }: Pick<RecordLocation, "slot" | "digest">): void {
+export function writeRecordKey(out: RespWriter, at: Slot, digest: string): void {
   invariant(digest.length >= ID_LENGTH, "there is a whole id in a digest");
   const from = out.claim(PATTERN.length);
   const { room } = out;

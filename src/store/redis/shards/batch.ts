@@ -1,5 +1,5 @@
 import { RespWriter } from "../../redis-client/resp-writer.ts";
-import { HEADER_KEY, TOKEN_BYTES, TOKENS_KEY, unfinishedKey } from "../scripts/keys.ts";
+import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
 import type { TransitionName } from "../scripts/load.ts";
 import type { StoreReply } from "../scripts/reply-values.ts";
 
@@ -20,6 +20,11 @@ export interface BatchedCall {
   readonly streamKey: string | undefined;
   /** Writes the key of the record, or of the stream if the call is about that alone. */
   writeKey(out: RespWriter): void;
+  /**
+   * Returns the other keys that the script may use for this call, such as that of the body. Only a lane asks for them:
+   * a cluster needs every key in KEYS, and a standalone Redis is spared the cost.
+   */
+  extraKeys?(keys: ShardKeys): readonly string[];
   /** Returns how many arguments were written. */
   writeArguments(out: RespWriter): number;
   settle(reply: StoreReply): void;
@@ -38,13 +43,18 @@ const command = new RespWriter();
 /** Calls of one script that have not been sent yet. `scripts/lib/batch.lua` describes keys and arguments. */
 export class Batch {
   calls: BatchedCall[] = [];
+  readonly #shardKeys: ShardKeys;
   readonly #keys = new RespWriter();
   readonly #args = new RespWriter();
-  readonly #callBytes = new Uint8Array(BYTES_PER_CALL * CALLS_MAX);
+  readonly #callBytes = new Uint8Array(BYTES_PER_CALL * CALLS_MAX + 1);
   #argCount = 0;
   /** The calls' namespaces without repetition: nearly always there is one. */
   #namespaces: string[] = [];
   #streams: string[] = [];
+
+  constructor(shardKeys: ShardKeys) {
+    this.#shardKeys = shardKeys;
+  }
 
   get isFull(): boolean {
     return this.calls.length >= CALLS_MAX || this.#args.length > BYTES_MAX;
@@ -76,20 +86,24 @@ export class Batch {
   /** Empties the batch, and returns its calls with the EVALSHA that runs them. */
   take(sha: string, { shardState, sidecarIndex }: TakeOptions) {
     const { calls } = this;
-    const keyCount = 2 + calls.length + this.#namespaces.length + this.#streams.length;
+    const keys = this.#shardKeys;
+    const lastKeys = keys.isLane ? [...this.#streams, ...extraKeysOf(calls, keys)] : this.#streams;
+    const keyCount = 2 + calls.length + this.#namespaces.length + lastKeys.length;
+    const callBytesEnd = BYTES_PER_CALL * calls.length;
+    this.#callBytes[callBytesEnd] = this.#namespaces.length;
     command.restart();
     command.array(3 + keyCount + 3 + this.#argCount);
     command.text("EVALSHA");
     command.text(sha);
     command.argument(keyCount);
-    command.text(HEADER_KEY);
+    command.text(keys.header);
     command.append(this.#keys);
-    command.text(TOKENS_KEY);
-    for (const namespace of this.#namespaces) command.text(unfinishedKey(namespace));
-    for (const stream of this.#streams) command.text(stream);
+    command.text(keys.tokens);
+    for (const namespace of this.#namespaces) command.text(keys.unfinished(namespace));
+    for (const key of lastKeys) command.text(key);
     command.bytes(shardState);
     command.argument(sidecarIndex * TOKEN_BYTES);
-    command.bytes(this.#callBytes.subarray(0, BYTES_PER_CALL * calls.length));
+    command.bytes(this.#callBytes.subarray(0, callBytesEnd + 1));
     command.append(this.#args);
     this.calls = [];
     this.#argCount = 0;
@@ -105,4 +119,14 @@ export class Batch {
     const known = this.#namespaces.indexOf(namespace) + 1;
     return known > 0 ? known : this.#namespaces.push(namespace);
   }
+}
+
+/**
+ * Includes a key that never exists. While a slot is migrated, Redis then rejects the whole script before it starts,
+ * instead of failing in the middle of it at a key that the script has deleted.
+ */
+function extraKeysOf(calls: readonly BatchedCall[], keys: ShardKeys): ReadonlySet<string> {
+  const extra = new Set([keys.unused]);
+  for (const call of calls) for (const key of call.extraKeys?.(keys) ?? []) extra.add(key);
+  return extra;
 }

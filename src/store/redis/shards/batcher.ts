@@ -1,20 +1,15 @@
 import { OncewardError } from "../../../base/errors.ts";
 import type { DurationMs } from "../../../base/units.ts";
-import { runAfter } from "../../../base/wait.ts";
 import { dataViewOf } from "../../format/byte-writer.ts";
 import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import type { Script } from "../../redis-client/script.ts";
-import { TOKEN_BYTES } from "../scripts/keys.ts";
+import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
 import { allowedWhenFull, type StoreScripts, type TransitionName } from "../scripts/load.ts";
 import { isWrongStamp, type StoreReply, storeReplyTag } from "../scripts/reply-values.ts";
 import { Batch, type BatchedCall } from "./batch.ts";
+import type { Flushable } from "./flusher.ts";
 import type { ShardMonitor } from "./monitor.ts";
-
-/** Longest that a call is held back while Redis has others to answer, ms. Most answers come sooner. */
-const HOLD_MS = 1;
-
-/** Number of unanswered batches from which on calls are held back: one is being run, and one waits behind it. */
-const UNANSWERED_MAX = 2;
+import type { RedisNode } from "./node.ts";
 
 /**
  * Share of the time-out that an answer may take before new calls of `begin` are turned away. Later ones would be told
@@ -30,6 +25,7 @@ export interface BatcherDeps {
   readonly commandTimeout: DurationMs;
   /** Stamp of the shard table. */
   readonly stamp: Buffer;
+  readonly keys: ShardKeys;
   readonly monitor: Pick<
     ShardMonitor,
     | "connection"
@@ -41,28 +37,21 @@ export interface BatcherDeps {
     | "noteWrongStamp"
     | "notServed"
     | "sidecarIndex"
-  >;
+  > & { readonly node: Pick<RedisNode, "flusher"> };
 }
 
 /**
  * Sends the calls of one script that are made in one event-loop turn to Redis as one batch. Each is decided by itself,
- * in order, as if it had come alone. While Redis has other batches to answer, calls wait for those that come meanwhile,
- * as in Nagle's algorithm (RFC 896): a lone caller never waits, and many callers share what a message to Redis costs
- * both sides. Calls are written as they come and answered by callbacks: with a promise for each, a batch of a hundred
- * spent most of its time on promises.
+ * in order, as if it had come alone. Calls are written as they come and answered by callbacks: with a promise for each,
+ * a batch of a hundred spent most of its time on promises.
  */
-export class Batcher {
+export class Batcher implements Flushable {
   readonly #deps: BatcherDeps;
   readonly #open = new Map<TransitionName, Batch>();
   /**
    * First argument of `lib/batch.lua`: stamp, highest token, whether records may be lost, lowest number of the write.
    */
   readonly #shardState: Buffer;
-  #unanswered = 0;
-  /** How long the last answer took, ms. */
-  #tookMs = 0;
-  #flushDue = false;
-  #stopHolding: (() => void) | undefined;
 
   constructor(deps: BatcherDeps) {
     this.#deps = deps;
@@ -84,54 +73,41 @@ export class Batcher {
     const batch = this.#batchOf(call.script);
     batch.add(call);
     if (batch.isFull) this.#send(call.script, batch);
-    else if (this.#unanswered >= UNANSWERED_MAX) this.#stopHolding ??= runAfter(HOLD_MS, () => this.#flush());
-    else if (!this.#flushDue) {
-      this.#flushDue = true;
-      setImmediate(() => this.#flush());
-    }
+    else monitor.node.flusher.schedule(this);
+  }
+
+  flush(): void {
+    for (const [name, batch] of this.#open) if (batch.calls.length > 0) this.#send(name, batch);
   }
 
   /** The fault of a call that would start an attempt while answers take too long; undefined for all others. */
   #overloaded({ script }: BatchedCall): OncewardError | undefined {
-    const { name: shard, commandTimeout } = this.#deps;
-    const isBusy = this.#unanswered > 0 && this.#tookMs > commandTimeout * BUSY_SHARE;
-    if (script !== "begin" || !isBusy) return undefined;
+    const { name: shard, commandTimeout, monitor } = this.#deps;
+    if (script !== "begin" || !monitor.node.flusher.isSlowerThan(commandTimeout * BUSY_SHARE)) return undefined;
     const message = `more calls are queued for shard ${shard} than it can serve in time`;
     return new OncewardError("OVERLOADED", message, { shard, retryAfterMs: RETRY_AFTER_MS });
   }
 
   #batchOf(name: TransitionName): Batch {
-    const batch = this.#open.get(name) ?? new Batch();
+    const batch = this.#open.get(name) ?? new Batch(this.#deps.keys);
     this.#open.set(name, batch);
     return batch;
   }
 
-  #flush(): void {
-    this.#flushDue = false;
-    this.#stopHolding?.();
-    this.#stopHolding = undefined;
-    this.#deps.monitor.connection.corked(() => {
-      for (const [name, batch] of this.#open) if (batch.calls.length > 0) this.#send(name, batch);
-    });
-  }
-
   #send(name: TransitionName, batch: Batch): void {
     const { scripts, monitor } = this.#deps;
-    const { connection, sidecarIndex } = monitor;
+    const { node, sidecarIndex } = monitor;
     const script = (monitor.isFull && allowedWhenFull(name, scripts[name])) || scripts[name];
     const { calls, command } = batch.take(script.sha, { shardState: this.#writeShardState(), sidecarIndex });
-    this.#unanswered += 1;
-    const sentAt = connection.ranMs;
-    connection.runEncoded(script, command).then(
+    node.flusher.send(
+      script,
+      command,
       (replies) => {
-        this.#tookMs = connection.ranMs - sentAt;
-        this.#answered();
         if (isWrongStamp(replies)) this.#failAll(calls, monitor.noteWrongStamp(replies));
         else if (Buffer.isBuffer(replies)) this.#settleJoined(calls, replies);
         else this.#settleEach(calls, replies as readonly StoreReply[], script); // what batch.lua says under Returns
       },
       (fault) => {
-        this.#answered();
         this.#failAll(calls, fault);
         if (fault instanceof OncewardError && fault.refusal !== undefined) monitor.noteRefusal(fault);
       },
@@ -145,11 +121,6 @@ export class Batcher {
     const flagEnd = state.writeUInt8(monitor.mayHaveLostRecords ? 1 : 0, tokenEnd);
     state.writeBigUInt64BE(BigInt(monitor.lastServed.nextWrite()), flagEnd);
     return state;
-  }
-
-  #answered(): void {
-    this.#unanswered -= 1;
-    if (this.#unanswered < UNANSWERED_MAX && this.#stopHolding !== undefined) this.#flush();
   }
 
   #failAll(calls: readonly BatchedCall[], fault: unknown): void {

@@ -1,15 +1,17 @@
 import { assertNever } from "../../../base/assert.ts";
 import { monotonicMs } from "../../../base/clock.ts";
 import type { OncewardError } from "../../../base/errors.ts";
-import { runEvery } from "../../../base/wait.ts";
+import type { Random } from "../../../base/random.ts";
 import type { GapWindow, Warning } from "../../port.ts";
-import { Connection, type ConnectionDeps } from "../../redis-client/connection.ts";
+import type { Connection } from "../../redis-client/connection.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
+import type { ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
 import { OTHER_STAMP, type WrongStamp } from "../scripts/reply-values.ts";
 import { decideShardState, type ShardDecision, type ShardEvidence } from "./decide-state.ts";
 import { LastServed } from "./last-served.ts";
 import { changeMarker, newShardMarker } from "./marker.ts";
+import type { NodeListener, RedisNode } from "./node.ts";
 import { inspectServer, isReplica, probeFailure, probeShard, type ShardIdentity, type ShardProbe } from "./probe.ts";
 import { PROBE_AGAIN_MS, PROBE_SOON_MS, ProbeTimer } from "./probe-timer.ts";
 import { evicts, type ServerFacts } from "./server-info.ts";
@@ -18,9 +20,6 @@ import { BEGINNING, Stamper, type StampOptions } from "./stamper.ts";
 import { PROBING, type ShardState, StateTracker, type StateTrackerDeps, tableChanged } from "./state.ts";
 import { ShardWarnings, type ShardWarningsDeps } from "./warnings.ts";
 
-/** How often the server's settings and the marker are read again while the shard is served, ms. */
-const INSPECT_EVERY_MS = 60_000;
-
 /** The other shards of the table. */
 export interface ShardPeers {
   identitiesBeside(name: string): Pick<ShardEvidence, "others" | "before">;
@@ -28,10 +27,10 @@ export interface ShardPeers {
   shardChanged(): void;
 }
 
-export interface ShardMonitorDeps
-  extends StateTrackerDeps,
-    ShardWarningsDeps,
-    Omit<ConnectionDeps, "onReady" | "onDown"> {
+export interface ShardMonitorDeps extends Omit<StateTrackerDeps, "address">, ShardWarningsDeps {
+  readonly node: RedisNode;
+  readonly keys: ShardKeys;
+  readonly random: Random;
   readonly table: ShardTable;
   readonly scripts: StoreScripts;
   readonly strict: boolean;
@@ -39,11 +38,11 @@ export interface ShardMonitorDeps
 }
 
 /**
- * Owns the connection to a shard and all that is known of it, and decides whether it is served. It probes the shard at
- * every connection, stamps it, and remembers what it takes to notice a loss.
+ * Decides whether a shard or lane is served. It probes the shard at every connection of its server, stamps it, and
+ * remembers what it takes to notice a loss.
  */
-export class ShardMonitor {
-  readonly connection: Connection;
+export class ShardMonitor implements NodeListener {
+  readonly node: RedisNode;
   /** Index of this process's last write in `onceward:tokens`; -1 = before the first probe. */
   sidecarIndex = -1;
   readonly lastServed = new LastServed();
@@ -52,7 +51,6 @@ export class ShardMonitor {
   readonly #warnings: ShardWarnings;
   readonly #stamper: Stamper;
   readonly #timer: ProbeTimer;
-  readonly #stopInspecting: () => void;
   #identity: ShardIdentity = { kind: "unseen" };
   #facts: ServerFacts | undefined;
   /** Counts connections: what was learnt on an older one does not count. */
@@ -65,16 +63,16 @@ export class ShardMonitor {
 
   constructor(deps: ShardMonitorDeps) {
     this.#deps = deps;
-    this.#tracker = new StateTracker(deps);
+    this.node = deps.node;
+    this.#tracker = new StateTracker({ ...deps, address: () => this.node.address });
     this.#warnings = new ShardWarnings(deps);
-    this.connection = new Connection({
-      ...deps,
-      onReady: () => this.#connected(),
-      onDown: (why) => this.#disconnected(why),
-    });
-    this.#stamper = new Stamper({ ...deps, connection: this.connection, warnings: this.#warnings });
+    this.#stamper = new Stamper({ ...deps, connection: () => this.connection, warnings: this.#warnings });
     this.#timer = new ProbeTimer({ probe: () => this.probe(), reconnect: () => this.connection.reconnect() });
-    this.#stopInspecting = runEvery(INSPECT_EVERY_MS, () => void this.#inspect());
+    this.node.attach(this);
+  }
+
+  get connection(): Connection {
+    return this.node.connection;
   }
 
   get state(): ShardState {
@@ -141,8 +139,6 @@ export class ShardMonitor {
   close(): void {
     this.#tracker.close();
     this.#forgetConnection();
-    this.#stopInspecting();
-    this.connection.close();
   }
 
   /** Probes the shard now and decides anew, unless there is no connection. */
@@ -162,12 +158,12 @@ export class ShardMonitor {
     this.#deps.peers.shardChanged();
   }
 
-  #connected(): void {
+  connected(): void {
     this.#setState(PROBING);
     this.probe();
   }
 
-  #disconnected(why: Refusal): void {
+  disconnected(why: Refusal): void {
     if (this.#tracker.setDown(why)) this.#deps.peers.shardChanged();
     this.#forgetConnection();
     const identity = this.#identity;
@@ -188,7 +184,7 @@ export class ShardMonitor {
     // Read before the probe: writes that are acknowledged meanwhile may be missing in what it sees.
     const { lastWrite } = this.lastServed;
     try {
-      const probe = await probeShard({ ...this.#deps, connection: this.connection, sidecarIndex: this.sidecarIndex });
+      const probe = await probeShard({ ...this.#deps, node: this.node, sidecarIndex: this.sidecarIndex });
       if (epoch === this.#epoch) await this.#decide(probe, lastWrite, epoch);
     } catch (fault) {
       if (epoch === this.#epoch) this.#probeFailed(fault);
@@ -206,9 +202,8 @@ export class ShardMonitor {
   }
 
   async #decide(probe: ShardProbe, lastWrite: number, epoch: number): Promise<void> {
-    const { peers, name, strict, scripts } = this.#deps;
-    // Not before a probe has succeeded: Redis cuts off clients that send much before they are logged in.
-    this.connection.preload(Object.values(scripts));
+    const { peers, name, strict } = this.#deps;
+    this.node.loadScripts();
     this.sidecarIndex = probe.writes.sidecarIndex;
     this.#setIdentity(probe.identity); // before the decision, so that other shards decide with it too
     this.#warnings.update(probe);
@@ -279,11 +274,11 @@ export class ShardMonitor {
   }
 
   /** Between probes settings change, and another sidecar may notice a loss that this one did not. */
-  async #inspect(): Promise<void> {
+  async inspect(): Promise<void> {
     const isIdle = () => this.isServed && !this.#isProbing;
     if (!isIdle()) return;
     try {
-      const server = await inspectServer({ ...this.#deps, connection: this.connection });
+      const server = await inspectServer({ ...this.#deps, node: this.node });
       if (!isIdle()) return;
       this.#warnings.update(server);
       this.#facts = server.facts;

@@ -1,50 +1,36 @@
 /** Finds out whose data a shard holds, whether it is whole, and what the server says about itself. */
-import type { Clock } from "../../../base/clock.ts";
 import { OncewardError } from "../../../base/errors.ts";
 import type { Random } from "../../../base/random.ts";
-import { type EpochMs, epochMs } from "../../../base/units.ts";
-import { type Connection, isTimeout, refusalIn } from "../../redis-client/connection.ts";
+import { epochMs } from "../../../base/units.ts";
+import { isTimeout, refusalIn } from "../../redis-client/connection.ts";
 import { checkPermissions, type Permission } from "../../redis-client/permissions.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
-import {
-  ACCEPT_LOSS_KEY,
-  GENERATION_KEY,
-  HEADER_KEY,
-  HERE_KEY,
-  LOSSES_KEY,
-  RUN_KEY,
-  TOKENS_KEY,
-  UNUSED_KEY,
-  UNUSED_RECORD_KEY,
-  unfinishedKey,
-} from "../scripts/keys.ts";
+import type { ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
+import type { NodeReport } from "./inspect-node.ts";
 import { type LastWrites, readLastWrites } from "./last-writes.ts";
 import { type DataLoss, parseShardMarker, type ShardMarker } from "./marker.ts";
-import {
-  type Finding,
-  findingsOf,
-  parseServerRun,
-  type ServerFacts,
-  type ServerRun,
-  serverFacts,
-} from "./server-info.ts";
+import type { RedisNode } from "./node.ts";
+import { parseServerRun, type ServerRun } from "./server-info.ts";
 import type { ShardTable } from "./shard-table.ts";
 
 /** Length of a header: the stamp, then the last token. */
 const HEADER_BYTES = 24;
 
 /** What the scripts need. PUBLISH and SUBSCRIBE are optional: without them, waiting calls poll. */
-const STORE_PERMISSIONS: readonly Permission[] = [
-  { pattern: "~{ow*", key: UNUSED_RECORD_KEY, commands: ["get", "mget", "set", "setrange", "pexpireat", "del"] },
-  { pattern: "~onceward:*", key: UNUSED_KEY, commands: ["get", "getrange", "set", "setrange", "del"] },
-  { pattern: "~onceward:*", key: unfinishedKey("default"), commands: ["zadd", "zrem", "zrange"] },
-];
+function storePermissions(keys: ShardKeys): readonly Permission[] {
+  const pattern = keys.isLane ? "~{ow*" : "~onceward:*";
+  return [
+    { pattern: "~{ow*", key: keys.unusedRecord, commands: ["get", "mget", "set", "setrange", "pexpireat", "del"] },
+    { pattern, key: keys.unused, commands: ["get", "getrange", "set", "setrange", "del"] },
+    { pattern, key: keys.unfinished("default"), commands: ["zadd", "zrem", "zrange"] },
+  ];
+}
 
 interface InspectDeps {
-  readonly connection: Connection;
+  readonly node: RedisNode;
+  readonly keys: ShardKeys;
   readonly scripts: StoreScripts;
-  readonly clock: Clock;
 }
 
 interface ProbeDeps extends InspectDeps {
@@ -68,10 +54,7 @@ export type ShardIdentity =
   /** It belongs to another table, or is another shard of this one. `what` says whose it is. */
   | { readonly kind: "foreign"; readonly what: string };
 
-export interface ServerReport {
-  /** Undefined where INFO is forbidden. */
-  readonly facts: ServerFacts | undefined;
-  readonly findings: readonly Finding[];
+export interface ServerReport extends NodeReport {
   /** The marker's text as it is stored; empty = there is none. */
   readonly marker: string;
   /** An operator has accepted a loss. */
@@ -82,8 +65,6 @@ export interface ServerReport {
   readonly lastRun: ServerRun | undefined;
   /** Why the server takes no writes; undefined = it takes them. */
   readonly refusal: Refusal | undefined;
-  /** The server's clock. */
-  readonly now: EpochMs;
 }
 
 export interface ShardProbe extends ServerReport {
@@ -92,38 +73,24 @@ export interface ShardProbe extends ServerReport {
 }
 
 /** Asks a server for its settings and the shard's marker: ten small commands, cheap enough for every minute. */
-export async function inspectServer({ connection, scripts, clock }: InspectDeps): Promise<ServerReport> {
+export async function inspectServer({ node, keys, scripts }: InspectDeps): Promise<ServerReport> {
+  const { connection } = node;
   const text = (reply: unknown) => (Buffer.isBuffer(reply) ? reply.toString() : "");
-  const optional = (...command: [string, ...string[]]) => connection.send(...command).catch(() => undefined);
-  const asked = clock.now();
-  const clockRead = connection.send("time").then((time) => ({ time: time as [Buffer, Buffer], answered: clock.now() }));
-  const [{ time, answered }, refusal, marker, run, losses, acceptLoss, info, ...settings] = await Promise.all([
-    clockRead,
-    connection.run(scripts.writable, [HEADER_KEY], []).then(() => undefined, requireRefusal),
-    connection.send("get", GENERATION_KEY),
-    connection.send("get", RUN_KEY),
-    connection.send("get", LOSSES_KEY),
-    connection.send("exists", ACCEPT_LOSS_KEY),
-    optional("info"),
-    optional("config", "GET", "*appendfsync*"), // no-appendfsync-on-rewrite too
-    optional("config", "GET", "save"),
-    optional("config", "GET", "timeout"),
+  const [server, refusal, marker, run, losses, acceptLoss] = await Promise.all([
+    node.inspect(),
+    connection.run(scripts.writable, [keys.header], []).then(() => undefined, requireRefusal),
+    connection.send("get", keys.generation),
+    connection.send("get", keys.run),
+    connection.send("get", keys.losses),
+    connection.send("exists", keys.acceptLoss),
   ]);
-  const serverMs = Number(time[0]) * 1000 + Number(time[1]) / 1000;
-  const skewMs = (asked + answered) / 2 - serverMs;
-  const config = configOf(settings);
-  connection.keepAwake((Number(config?.get("timeout")) || 0) * (1000 / 2));
-  const facts = info === undefined ? undefined : serverFacts(text(info), config);
-  const findings = facts === undefined ? [NOT_INSPECTED] : findingsOf(facts, skewMs, answered - asked);
   return {
-    facts,
-    findings,
+    ...server,
     marker: text(marker),
     acceptLoss: acceptLoss === 1,
     losses: bytesOf(losses),
     lastRun: parseServerRun(text(run)),
     refusal,
-    now: epochMs(Math.floor(serverMs)),
   };
 }
 
@@ -140,36 +107,26 @@ function bytesOf(reply: unknown): Buffer {
   return Buffer.isBuffer(reply) ? reply : NOTHING;
 }
 
-const NOT_INSPECTED: Finding = {
-  code: "NOT_INSPECTED",
-  message: "the Redis user may not run INFO: cannot check eviction, persistence or the server's role",
-};
-
-function configOf(replies: readonly unknown[]): ReadonlyMap<string, string> | undefined {
-  if (replies.includes(undefined)) return undefined;
-  const flat = replies.flatMap((reply) => (reply as readonly Buffer[]).map(String)); // CONFIG GET answers name, value
-  return new Map(flat.flatMap((name, at) => (at % 2 === 0 ? [[name, flat[at + 1] ?? ""] as const] : [])));
-}
-
 /**
  * Probes a shard at every connection: what {@link inspectServer} reads, the header, and the last writes of all
  * sidecars. Header and marker are written in one step, and the marker is read first. So a header that is missing beside
  * a marker is truly gone; a marker that comes after it was read is noticed when the shard is stamped.
  */
 export async function probeShard(deps: ProbeDeps): Promise<ShardProbe> {
-  const { probe, denied } = await checkPermissions(deps.connection, STORE_PERMISSIONS, readShard(deps));
+  const { probe, denied } = await checkPermissions(deps.node.connection, storePermissions(deps.keys), readShard(deps));
   // A shard that is already in use keeps serving the calls that the ACL allows, but the sidecar is not ready.
   if (denied !== undefined && probe.identity.kind !== "ours") throw denied;
   return { ...probe, refusal: refusalIn(denied) ?? probe.refusal };
 }
 
 async function readShard(deps: ProbeDeps): Promise<ShardProbe> {
-  const { connection, table, name, sidecarIndex, random } = deps;
+  const { keys, table, name, sidecarIndex, random } = deps;
+  const { connection } = deps.node;
   const [server, header, numbers, present] = await Promise.all([
     inspectServer(deps),
-    connection.send("get", HEADER_KEY),
-    connection.send("getrange", TOKENS_KEY, 0, -1),
-    connection.send("get", HERE_KEY),
+    connection.send("get", keys.header),
+    connection.send("getrange", keys.tokens, 0, -1),
+    connection.send("get", keys.here),
   ]);
   const identity = identifyShard(Buffer.isBuffer(header) ? header : undefined, server.marker, table, name);
   const writes = readLastWrites(bytesOf(numbers), bytesOf(present), {

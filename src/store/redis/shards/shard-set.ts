@@ -6,8 +6,10 @@ import type { Logger } from "../../../telemetry/logger.ts";
 import type { ShardStatus } from "../../port.ts";
 import type { DriverDeps } from "../../redis-client/driver.ts";
 import { parseRedisUrl } from "../../redis-client/url.ts";
+import { ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
 import type { ShardPeers } from "./monitor.ts";
+import { RedisNode } from "./node.ts";
 import { isTableComplete } from "./probe.ts";
 import { Shard } from "./shard.ts";
 import { type ShardTable, shardTable } from "./shard-table.ts";
@@ -44,8 +46,8 @@ export class ShardSet implements ShardPeers {
     this.table = shardTable(deps.shards.map(({ name }) => name));
     const urls = new Map(deps.shards.map(({ name, url }) => [name, url]));
     this.all = this.table.names.map((name): Shard => {
-      const endpoint = parseRedisUrl(urls.get(name) ?? "");
-      return new Shard({ ...deps, name, endpoint, table: this.table, peers: this });
+      const node = new RedisNode({ ...deps, name, endpoint: parseRedisUrl(urls.get(name) ?? "") });
+      return new Shard({ ...deps, name, node, keys: new ShardKeys(), table: this.table, peers: this });
     });
   }
 
@@ -85,6 +87,7 @@ export class ShardSet implements ShardPeers {
 
   async close(): Promise<void> {
     await Promise.all(this.all.map((shard) => shard.close()));
+    for (const { monitor } of this.all) monitor.node.close();
   }
 
   identitiesBeside(name: string) {

@@ -1,14 +1,6 @@
 import { earliestOf, epochMs, epochUs } from "../../../base/units.ts";
 import type { Connection } from "../../redis-client/connection.ts";
-import {
-  ACCEPT_LOSS_KEY,
-  GENERATION_KEY,
-  HEADER_KEY,
-  HERE_KEY,
-  LOSSES_KEY,
-  RUN_KEY,
-  TOKEN_BYTES,
-} from "../scripts/keys.ts";
+import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
 import { changeMarker, type DataLoss } from "./marker.ts";
 import type { ServerReport, ShardProbe } from "./probe.ts";
@@ -17,7 +9,9 @@ import type { ShardTable } from "./shard-table.ts";
 import type { ShardWarnings } from "./warnings.ts";
 
 export interface StamperDeps {
-  readonly connection: Connection;
+  /** Returns the current connection: a lane can move to another server. */
+  readonly connection: () => Connection;
+  readonly keys: ShardKeys;
   readonly scripts: StoreScripts;
   readonly table: ShardTable;
   readonly warnings: ShardWarnings;
@@ -73,9 +67,9 @@ export class Stamper {
 
   /** Records in the shard what is missing, and removes its header, so that no sidecar serves it. */
   async block({ marker }: ShardProbe, { what, from }: DataLoss): Promise<void> {
-    const { connection, scripts } = this.#deps;
+    const { connection, keys, scripts } = this.#deps;
     const args = [marker, changeMarker(marker, { lacks: { what, from } })];
-    await connection.run(scripts.block, [GENERATION_KEY, HEADER_KEY], args);
+    await connection().run(scripts.block, [keys.generation, keys.header], args);
   }
 
   /**
@@ -85,31 +79,36 @@ export class Stamper {
   markPresent({ facts, writes }: ShardProbe, hasAllWrites: boolean): void {
     const runId = facts?.runId ?? "";
     if (runId === this.#presentIn) return;
-    const { connection, scripts } = this.#deps;
+    const { connection, keys, scripts } = this.#deps;
     const noted = () => {
       if (hasAllWrites) this.#presentIn = runId;
     };
     const args = [runId, uint64(writes.latest), hasAllWrites ? writes.sidecarIndex : ""];
-    connection.run(scripts["mark-present"], [HERE_KEY], args).then(noted, () => {});
+    connection()
+      .run(scripts["mark-present"], [keys.here], args)
+      .then(noted, () => {});
   }
 
   /** Records which run of the server keeps the data, for sidecars that start later. Best effort, too. */
   recordRun({ facts, lastRun }: ServerReport): void {
     const run = serverRunOf(facts);
     if (run === undefined || JSON.stringify(run) === JSON.stringify(lastRun)) return;
-    this.#deps.connection.send("set", RUN_KEY, JSON.stringify(run)).catch(() => {});
+    this.#deps
+      .connection()
+      .send("set", this.#deps.keys.run, JSON.stringify(run))
+      .catch(() => {});
   }
 
   /** Returns the shard's new list of losses; undefined if another sidecar was faster. */
   async #write(probe: ShardProbe, { marker, loss, highestToken }: StampOptions): Promise<Buffer | undefined> {
-    const { connection, scripts, table, warnings } = this.#deps;
+    const { connection, keys, scripts, table, warnings } = this.#deps;
     // Read after the probe: between a loss of the header and the next stamping no token is given out.
-    const now = Number(await connection.run(scripts.time, [], []));
+    const now = Number(await connection().run(scripts.time, [], []));
     const last = epochUs(Math.max(now, highestToken));
     const losses = loss === undefined || loss.known ? probe.losses : warnings.withLoss(probe.losses, loss, last);
-    const keys = [GENERATION_KEY, ACCEPT_LOSS_KEY, HEADER_KEY, LOSSES_KEY];
+    const scriptKeys = [keys.generation, keys.acceptLoss, keys.header, keys.losses];
     const args = [Buffer.concat([table.stamp, uint64(last)]), probe.marker, marker, probe.losses, losses];
-    return String(await connection.run(scripts.stamp, keys, args)) === "stamped" ? losses : undefined;
+    return String(await connection().run(scripts.stamp, scriptKeys, args)) === "stamped" ? losses : undefined;
   }
 }
 

@@ -5,7 +5,6 @@ import type { Logger } from "../../../telemetry/logger.ts";
 import type { Warning } from "../../port.ts";
 import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
-import type { RedisEndpoint } from "../../redis-client/url.ts";
 
 export interface ShardState {
   /** `serving`: calls go to it. `waiting`: it is connected, and probed again before long. */
@@ -27,7 +26,8 @@ export function tableChanged(shard: string): OncewardError {
 export interface StateTrackerDeps {
   /** Name of the shard. */
   readonly name: string;
-  readonly endpoint: RedisEndpoint;
+  /** Returns the address of its server. */
+  readonly address: () => string;
   readonly logger: Logger;
   readonly clock: Clock;
 }
@@ -97,9 +97,9 @@ export class StateTracker {
   }
 
   #log(state: ShardState): void {
-    const { logger, name, endpoint, clock } = this.#deps;
+    const { logger, name, address, clock } = this.#deps;
     this.#logged = { state, since: clock.now() };
-    const about = { shard: name, address: endpoint.address };
+    const about = { shard: name, address: address() };
     if (state.reason === "") logger.info(about, "the shard is served");
     else if (state.kind === "serving") logger.warn({ ...about, reason: state.reason }, "the shard rejects writes");
     else logger.warn({ ...about, reason: state.reason }, "the shard is not served");

@@ -2,11 +2,13 @@
 batch: runs a transition for as many calls as there are, at one instant. Starting a script, asking for the time, and
 reading the shard's header and the index of a namespace's unfinished records are paid for once.
 KEYS     the header; for each call the key of its record, or of the stream that it is about; the last writes of all
-         sidecars; the indexes; for each call whose record has a stream, that stream's key
+         sidecars; the indexes; for each call whose record has a stream, that stream's key; in a cluster,
+         every other key that the calls may use. A transition derives those, with body_key_of or shard_key
 ARGV     the state of the shard as the sidecar knows it: the stamp of the shard table; the highest token that it was
          given, which the shard may have lost; a byte, 1 = a record that is missing may have been lost; the lowest
          number for the sidecar's next write. Then the offset at which its last write is stored; for each call three
-         bytes: the number of its index, whether it has a stream, the number of its arguments; then the arguments
+         bytes: the number of its index, whether it has a stream, the number of its arguments; and a last byte,
+         the number of indexes. Then the arguments
 Returns  a list: the transition's reply to each call, or {"fault", message} if that one failed, which stops no other
          call. If all replies are byte strings of one length, they are joined into one: a hundred started attempts cost
          Redis and us a single reply. Last, as 8 bytes, the number of this write: the time in µs, and higher than any
@@ -21,7 +23,7 @@ local KEYS, ARGV, spread = KEYS, ARGV, unpack
 local call, sub, byte, format = redis.call, string.sub, string.byte, string.format
 local pack, unpack, band, bor = struct.pack, struct.unpack, bit.band, bit.bor
 local shard_state, call_bytes = ARGV[1], ARGV[3]
-local calls = #call_bytes / 3
+local calls, indexes = (#call_bytes - 1) / 3, byte(call_bytes, -1)
 local found = call('MGET', spread(KEYS, 1, calls + 1))
 local header = found[1]
 if not header then return false end
@@ -32,9 +34,8 @@ if #header ~= 24 or sub(header, 1, 16) ~= sub(shard_state, 1, 16) then return 0 
 -- wrote: true if a transition wrote something that shows in neither of these.
 local token_before = math.max(unpack('>I8', header, 17), (unpack('>I8', shard_state, 17)))
 local last_token, entries_by_index, removals_by_index, wrote = token_before, {}, {}, false
-local stream_at = #KEYS
-for i = 1, calls do stream_at = stream_at - byte(call_bytes, 3 * i - 1) end
-for index = 1, stream_at - 2 - calls do entries_by_index[index], removals_by_index[index] = {}, {} end
+local stream_at = 2 + calls + indexes
+for index = 1, indexes do entries_by_index[index], removals_by_index[index] = {}, {} end
 -- Now, also as text; and the two numbers formatted last, since most calls of a batch use the same ones: the expiry of
 -- a record and that of a body.
 local now_ms = (now_us - now_us % 1000) / 1000
@@ -48,6 +49,8 @@ local function text_of(number)
   return text
 end
 local function body_key_of(record_key) return sub(record_key, 1, 8) .. 'b' .. sub(record_key, 10) end
+-- The shard's key onceward:<name>, with the hash tag of its lane if it has one.
+local function shard_key(name) return sub(KEYS[1], 1, -7) .. name end
 -- record_key: of the record, or of the stream that the call is about. bytes: its value; false = none. stream_key: of
 -- the record's stream, or nil. index_entries, index_removals: the lists of its index.
 local function run_call(record_key, bytes, stream_key, index_entries, index_removals, arg_offset, arg_count)

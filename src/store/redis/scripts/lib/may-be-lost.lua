@@ -3,7 +3,7 @@
 -- Needs caller_token; bytes; shard_state: as in batch.lua
 -- Sets  lost
 local lost = not bytes and byte(shard_state, 25) == 1
-local losses = call('GET', (string.gsub(KEYS[1], 'header$', 'losses'))) or ''
+local losses = call('GET', shard_key('losses')) or ''
 for from, to in string.gmatch(losses, '"from":(%d+),"to":(%d+)') do
   lost = lost or (caller_token >= tonumber(from) and caller_token <= tonumber(to))
 end

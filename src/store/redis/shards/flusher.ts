@@ -1,0 +1,82 @@
+import { runAfter } from "../../../base/wait.ts";
+import type { Connection } from "../../redis-client/connection.ts";
+import type { Script } from "../../redis-client/script.ts";
+
+/** Longest that a call is held back while Redis has others to answer, ms. Most answers come sooner. */
+const HOLD_MS = 1;
+
+/** Number of unanswered batches from which on calls are held back: one is being run, and one waits behind it. */
+const UNANSWERED_MAX = 2;
+
+/** Has batches that are not sent yet. */
+export interface Flushable {
+  flush(): void;
+}
+
+/**
+ * Decides when the batches for one server are sent, and sends those of all its shards or lanes in one write. While
+ * Redis has other batches to answer, calls wait for those that come meanwhile, as in Nagle's algorithm (RFC 896): a
+ * lone caller never waits, and many callers share what a message to Redis costs both sides.
+ */
+export class Flusher {
+  readonly #connection: Connection;
+  #waiting: Flushable[] = [];
+  #unanswered = 0;
+  /** How long the last answer took, ms. */
+  #tookMs = 0;
+  #flushDue = false;
+  #stopHolding: (() => void) | undefined;
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+  }
+
+  /** True if a batch is unanswered, and the last answer took longer than `ms`. */
+  isSlowerThan(ms: number): boolean {
+    return this.#unanswered > 0 && this.#tookMs > ms;
+  }
+
+  /** Calls `batcher.flush` with the next flush. */
+  schedule(batcher: Flushable): void {
+    if (!this.#waiting.includes(batcher)) this.#waiting.push(batcher);
+    if (this.#unanswered >= UNANSWERED_MAX) this.#stopHolding ??= runAfter(HOLD_MS, () => this.#flush());
+    else if (!this.#flushDue) {
+      this.#flushDue = true;
+      setImmediate(() => this.#flush());
+    }
+  }
+
+  /** Sends one batch now. Exactly one of the two functions is called. */
+  send(script: Script, command: Buffer, onReply: (reply: unknown) => void, onError: (error: unknown) => void): void {
+    const connection = this.#connection;
+    this.#unanswered += 1;
+    const sentAt = connection.ranMs;
+    connection.runEncoded(script, command).then(
+      (reply) => {
+        this.#tookMs = connection.ranMs - sentAt;
+        this.#answered();
+        onReply(reply);
+      },
+      (error) => {
+        this.#answered();
+        onError(error);
+      },
+    );
+  }
+
+  #flush(): void {
+    this.#flushDue = false;
+    this.#stopHolding?.();
+    this.#stopHolding = undefined;
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    this.#connection.corked(() => {
+      for (const batcher of waiting) batcher.flush();
+    });
+  }
+
+  #answered(): void {
+    this.#unanswered -= 1;
+    if (this.#unanswered < UNANSWERED_MAX && this.#stopHolding !== undefined) this.#flush();
+  }
+}

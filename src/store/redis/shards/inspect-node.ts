@@ -1,0 +1,45 @@
+import type { Clock } from "../../../base/clock.ts";
+import { type EpochMs, epochMs } from "../../../base/units.ts";
+import type { Connection } from "../../redis-client/connection.ts";
+import { type Finding, findingsOf, type ServerFacts, serverFacts } from "./server-info.ts";
+
+/** What a server says about itself. */
+export interface NodeReport {
+  /** Undefined where INFO is forbidden. */
+  readonly facts: ServerFacts | undefined;
+  readonly findings: readonly Finding[];
+  /** The server's clock. */
+  readonly now: EpochMs;
+}
+
+const NOT_INSPECTED: Finding = {
+  code: "NOT_INSPECTED",
+  message: "the Redis user may not run INFO: cannot check eviction, persistence or the server's role",
+};
+
+/** Reads a server's clock, INFO and CONFIG. */
+export async function inspectNode(connection: Connection, clock: Clock): Promise<NodeReport> {
+  const optional = (...command: [string, ...string[]]) => connection.send(...command).catch(() => undefined);
+  const asked = clock.now();
+  const clockRead = connection.send("time").then((time) => ({ time: time as [Buffer, Buffer], answered: clock.now() }));
+  const [{ time, answered }, info, ...settings] = await Promise.all([
+    clockRead,
+    optional("info"),
+    optional("config", "GET", "*appendfsync*"), // no-appendfsync-on-rewrite too
+    optional("config", "GET", "save"),
+    optional("config", "GET", "timeout"),
+  ]);
+  const serverMs = Number(time[0]) * 1000 + Number(time[1]) / 1000;
+  const skewMs = (asked + answered) / 2 - serverMs;
+  const config = configOf(settings);
+  connection.keepAwake((Number(config?.get("timeout")) || 0) * (1000 / 2));
+  const facts = info === undefined ? undefined : serverFacts(Buffer.isBuffer(info) ? info.toString() : "", config);
+  const findings = facts === undefined ? [NOT_INSPECTED] : findingsOf(facts, skewMs, answered - asked);
+  return { facts, findings, now: epochMs(Math.floor(serverMs)) };
+}
+
+function configOf(replies: readonly unknown[]): ReadonlyMap<string, string> | undefined {
+  if (replies.includes(undefined)) return undefined;
+  const flat = replies.flatMap((reply) => (reply as readonly Buffer[]).map(String)); // CONFIG GET answers name, value
+  return new Map(flat.flatMap((name, at) => (at % 2 === 0 ? [[name, flat[at + 1] ?? ""] as const] : [])));
+}

@@ -1,0 +1,95 @@
+import type { Clock } from "../../../base/clock.ts";
+import { runEvery } from "../../../base/wait.ts";
+import type { Logger } from "../../../telemetry/logger.ts";
+import { Connection } from "../../redis-client/connection.ts";
+import type { DriverDeps } from "../../redis-client/driver.ts";
+import { needlessLogin } from "../../redis-client/login.ts";
+import type { Refusal } from "../../redis-client/refusal.ts";
+import type { StoreScripts } from "../scripts/load.ts";
+import { Flusher } from "./flusher.ts";
+import { inspectNode, type NodeReport } from "./inspect-node.ts";
+import { Subscriber } from "./subscriber.ts";
+
+/** The setting that has the URLs, named in errors and logs. */
+const SETTING = "ONCEWARD_STORE";
+
+/** How often the server's settings and the markers of its shards are read again, ms. */
+const INSPECT_EVERY_MS = 60_000;
+
+export interface NodeDeps extends Omit<DriverDeps, "onReady" | "onDown" | "onNeedlessLogin"> {
+  /** For errors and logs: the name of the server's only shard, or the address of a cluster node. */
+  readonly name: string;
+  readonly scripts: StoreScripts;
+  readonly logger: Logger;
+  readonly clock: Clock;
+}
+
+/** A shard or lane on the server. */
+export interface NodeListener {
+  connected(): void;
+  disconnected(why: Refusal): void;
+  /** Called every minute. */
+  inspect(): void;
+}
+
+/** One Redis server, and everything that its shards or lanes share: connections, scripts, flushes and settings. */
+export class RedisNode {
+  readonly connection: Connection;
+  readonly flusher: Flusher;
+  readonly subscriber: Subscriber;
+  readonly #deps: NodeDeps;
+  readonly #listeners = new Set<NodeListener>();
+  readonly #stopInspecting: () => void;
+  #inspection: Promise<NodeReport> | undefined;
+
+  constructor(deps: NodeDeps) {
+    this.#deps = deps;
+    this.connection = new Connection({
+      ...deps,
+      setting: SETTING,
+      onNeedlessLogin: needlessLogin(deps.logger, { shard: deps.name, setting: SETTING }),
+      onReady: () => {
+        this.#inspection = undefined;
+        for (const listener of this.#listeners) listener.connected();
+      },
+      onDown: (why) => {
+        for (const listener of this.#listeners) listener.disconnected(why);
+      },
+    });
+    this.flusher = new Flusher(this.connection);
+    this.subscriber = new Subscriber(deps);
+    this.#stopInspecting = runEvery(INSPECT_EVERY_MS, () => {
+      for (const listener of this.#listeners) listener.inspect();
+    });
+  }
+
+  /** Host and port, or the socket's path. */
+  get address(): string {
+    return this.#deps.endpoint.address;
+  }
+
+  attach(listener: NodeListener): void {
+    this.#listeners.add(listener);
+  }
+
+  /** Reads the server's clock and settings. Callers that ask while it is being read share the result. */
+  inspect(): Promise<NodeReport> {
+    if (this.#inspection !== undefined) return this.#inspection;
+    const inspection = inspectNode(this.connection, this.#deps.clock).finally(() => {
+      if (this.#inspection === inspection) this.#inspection = undefined;
+    });
+    this.#inspection = inspection;
+    return inspection;
+  }
+
+  /** Loads the scripts, once per connection. Call it after a probe: Redis drops clients that send much before login. */
+  loadScripts(): void {
+    this.connection.preload(Object.values(this.#deps.scripts));
+  }
+
+  close(): void {
+    this.#stopInspecting();
+    this.subscriber.close();
+    this.connection.close();
+  }
+}
