@@ -67,7 +67,8 @@ def told_of(error: Exception) -> Told:
 
 def verdict_of(verdict: onceward.Verdict, runs: list[bool]) -> Told:
     """What to do with a message, as the scenarios have it."""
-    return {"action": verdict.action, "delay_ms": round(verdict.delay * 1000), "effect_runs": len(runs)}
+    delay_ms = round(verdict.delay * 1000)
+    return {"action": verdict.action, "outcome": verdict.outcome, "delay_ms": delay_ms, "effect_runs": len(runs)}
 
 
 def effect_aio(effect: Told, runs: list[bool]) -> Callable[[], Awaitable[str]]:
@@ -113,7 +114,9 @@ async def handle_aio(client: onceward.AsyncClient, call: Told) -> Told:
     """Handles one message."""
     runs: list[bool] = []
     effect = effect_aio(call["effect"], runs)
-    return verdict_of(await client.handle(call.get("operation", ""), call["key"], effect, **options_of(call)), runs)
+    operation, retry_for = call.get("operation", ""), call.get("retry_for_ms", 0) / 1000
+    verdict = await client.handle(operation, call["key"], effect, retry_for=retry_for, **options_of(call))
+    return verdict_of(verdict, runs)
 
 
 async def workflow_aio(client: onceward.AsyncClient, call: Told) -> Told:
@@ -171,7 +174,9 @@ def handle_threads(client: onceward.Client, call: Told) -> Told:
     """Handles one message."""
     runs: list[bool] = []
     effect = effect_threads(call["effect"], runs)
-    return verdict_of(client.handle(call.get("operation", ""), call["key"], effect, **options_of(call)), runs)
+    operation, retry_for = call.get("operation", ""), call.get("retry_for_ms", 0) / 1000
+    verdict = client.handle(operation, call["key"], effect, retry_for=retry_for, **options_of(call))
+    return verdict_of(verdict, runs)
 
 
 def workflow_threads(client: onceward.Client, call: Told) -> Told:

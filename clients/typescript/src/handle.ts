@@ -1,26 +1,37 @@
-/** What becomes of a message of a queue once its effect was asked for. */
+/** Runs the effect of a queue message, and retries it in process on request. */
 
-import { Fatal, isRecorded, Retryable } from "./effect-errors.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { OncewardError } from "./errors.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { isOfInnerRun } from "./inner-runs.ts";
 import { force } from "./lazy.ts";
-import { type OnceCall, once } from "./once.ts";
+import { type OnceCall, type OnceOptions, once } from "./once.ts";
 import { NotRun, NotStored } from "./once-errors.ts";
+import { DELAY_MS_MIN, type Handled, handled, later, ofEffect, ofNotRun, ofStoring } from "./verdict.ts";
 
-/** What to do with a message. `error` says why. */
-export type Verdict =
-  /** It is done with: its effect has happened, now or before, has failed for good, or is stale. */
-  | { readonly action: "ack"; readonly error?: unknown }
-  /** It has to be delivered again, after the delay. */
-  | { readonly action: "later"; readonly delayMs: number; readonly error: unknown }
-  /** Delivering it again does not help: put it where somebody looks. */
-  | { readonly action: "dead"; readonly error: unknown };
+export interface HandleOptions extends OnceOptions {
+  /**
+   * Retries in process instead of returning `later`, for this long (`Infinity` is allowed) or until `signal` aborts.
+   * A `gap` is returned immediately. An effect that throws is retried with backoff if it is `repeatable` or has `ask`,
+   * and is `dead` otherwise. Default: no retries.
+   */
+  readonly retryForMs?: number | undefined;
+}
 
-/** The delay where nothing better is known, ms. The next delivery is told how long the attempt may take. */
-const DELAY_MS_MIN = 1000;
+/** The longest pause after an effect threw, ms. */
+const BACKOFF_MS_MAX = 60_000;
 
 /** `once` for a message. What the effect returns is not kept. */
-export async function handle(client: IdempotencyCalls, call: OnceCall<unknown>): Promise<Verdict> {
+export async function handle(client: IdempotencyCalls, call: OnceCall<unknown>): Promise<Handled> {
+  const { retryForMs = 0, ...options }: HandleOptions = call.options ?? {};
+  if (typeof retryForMs !== "number" || !(retryForMs >= 0)) {
+    return ofNotRun(new NotRun("refused", { cause: "retryForMs must be a number of milliseconds, 0 or more" }));
+  }
+  const tryOnce = () => handleOnce(client, { ...call, options });
+  return retryForMs === 0 ? tryOnce() : withRetries(tryOnce, { ...options, retryForMs });
+}
+
+async function handleOnce(client: IdempotencyCalls, call: OnceCall<unknown>): Promise<Handled> {
   /** The error of the effect, and whether that of a `once` within it. */
   let thrown: { readonly error: unknown; readonly isInner: boolean } | undefined;
   const effect: OnceCall<void>["effect"] = async (attempt) => {
@@ -33,41 +44,54 @@ export async function handle(client: IdempotencyCalls, call: OnceCall<unknown>):
   };
   try {
     await once(client, { ...call, effect, options: { waitMs: 0, ...call.options } });
-    return { action: "ack" };
+    return handled("done", { action: "ack" });
   } catch (error) {
-    if (thrown !== undefined) return thrown.isInner ? later(error) : ofEffect(error);
+    if (thrown !== undefined) return thrown.isInner ? later("unknown", error) : ofEffect(error);
     if (error instanceof NotStored) return ofStoring(error);
-    return error instanceof NotRun ? ofNotRun(error) : later(error);
+    return error instanceof NotRun ? ofNotRun(error) : later("unknown", error);
   }
 }
-function later(error: unknown, delayMs = 0): Verdict {
-  return { action: "later", delayMs: Math.max(delayMs, DELAY_MS_MIN), error };
+
+interface Retries extends Pick<OnceOptions, "repeatable" | "ask" | "signal"> {
+  readonly retryForMs: number;
+  /** Called before each pause. */
+  readonly onRetry?: (verdict: Handled) => void;
 }
 
-/** A failure that is not recorded would hold up those behind it in a stream. */
-function ofEffect(error: unknown): Verdict {
-  if (error instanceof Fatal && isRecorded(error)) return { action: "ack", error };
-  return later(error, error instanceof Retryable ? error.retryAfterMs : undefined);
-}
-
-/** Without an answer nobody else would end the attempt, and those behind it in a stream wait for that. */
-function ofStoring(error: NotStored): Verdict {
-  return error.outcome === "noAnswer" || error.outcome === "denied" ? later(error) : { action: "ack", error };
-}
-
-function ofNotRun(error: NotRun): Verdict {
-  switch (error.outcome) {
-    case "resultGone":
-      return { action: "ack" };
-    case "failed":
-    case "stale":
-      return { action: "ack", error };
-    case "mismatch":
-    case "unresolved":
-    case "conflict":
-    case "refused":
-      return { action: "dead", error };
-    default:
-      return later(error, error.retryAfterMs);
+/** Repeats `tryOnce` while its verdict is `later` and a retry can help. Resolves to the last verdict. */
+export async function withRetries(tryOnce: () => Promise<Handled>, retries: Retries): Promise<Handled> {
+  const { repeatable, ask, signal } = retries;
+  const deadline = performance.now() + retries.retryForMs;
+  let backoffMs = DELAY_MS_MIN;
+  for (;;) {
+    const verdict = await tryOnce();
+    if (verdict.action !== "later" || verdict.outcome === "gap" || signal?.aborted || isClosed(verdict)) return verdict;
+    let { delayMs, outcome, error } = verdict;
+    if (hasThrown(verdict)) {
+      if (!repeatable && ask === undefined) return handled(outcome, { action: "dead", error });
+      delayMs = backoffMs;
+      backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX);
+    }
+    const last = later(outcome, error, delayMs);
+    if (performance.now() + delayMs > deadline) return last;
+    retries.onRetry?.(last);
+    // A long delay is taken in steps: the sidecar reports what is left, and an operator may have ended it.
+    if (!(await pause(Math.min(delayMs, BACKOFF_MS_MAX), signal))) return last;
   }
+}
+
+/** Resolves to false as soon as the signal aborts. */
+export function pause(ms: number, signal: AbortSignal | undefined): Promise<boolean> {
+  return sleep(ms, true, { signal }).catch(() => false);
+}
+
+/** Whether the effect threw, as opposed to the sidecar returning an outcome that this client does not know. */
+function hasThrown({ outcome, error }: Handled): boolean {
+  return outcome === "unknown" && !(error instanceof NotRun && error.outcome === "unknown");
+}
+
+/** Whether the application has closed the client, after which no retry can succeed. */
+export function isClosed({ outcome, error }: Handled): boolean {
+  const { cause } = Object(error);
+  return outcome === "noAnswer" && cause instanceof OncewardError && cause.reason === "CLIENT_CLOSED";
 }

@@ -28,7 +28,7 @@ export { Fatal, Retryable } from "./effect-errors.ts";
 export type { Enqueued, EnqueueOptions } from "./enqueue.ts";
 export { type Code, OncewardError, type Violation } from "./errors.ts";
 export type { Messages } from "./gen/messages.ts";
-export type { Verdict } from "./handle.ts";
+export type { HandleOptions } from "./handle.ts";
 export { Heartbeat, type HeartbeatOptions, LeaseLost, type Renewal } from "./heartbeat.ts";
 export type { Lease, ReleaseLeaseOutcome, Resource } from "./lease.ts";
 export type { ForceReleaseOptions, LeaseInfo, Leases } from "./leases.ts";
@@ -70,4 +70,5 @@ export type {
 export type { Database, OrmTx, SyncTx, TransactionOf, Tx } from "./sql/databases.ts";
 export { SCHEMA } from "./sql/effect-row.ts";
 export type { Traceparent } from "./trace.ts";
+export type { Handled, Verdict, VerdictOutcome } from "./verdict.ts";
 export type { Workflow } from "./workflow.ts";

@@ -1,7 +1,7 @@
 import type { Admin } from "./admin.ts";
 import type { Address, CallOptions } from "./arguments.ts";
 import type { Enqueued, EnqueueOptions } from "./enqueue.ts";
-import type { Verdict } from "./handle.ts";
+import type { HandleOptions } from "./handle.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import type { Leases } from "./leases.ts";
 import type { OnceOptions } from "./once.ts";
@@ -9,6 +9,7 @@ import type { OnceAttempt } from "./once-attempt.ts";
 import type { CallRpc } from "./rpc.ts";
 import type { Effect, RunOptions, RunResult } from "./run.ts";
 import type { Sequences } from "./sequences.ts";
+import type { Handled } from "./verdict.ts";
 import type { Workflow } from "./workflow.ts";
 
 /** What a sidecar says of itself; `unknownService`: it has no service of that name. */
@@ -48,8 +49,8 @@ export interface Onceward extends IdempotencyCalls {
     operation: string,
     key: string,
     effect: (attempt: OnceAttempt) => unknown,
-    options?: OnceOptions,
-  ): Promise<Verdict>;
+    options?: HandleOptions,
+  ): Promise<Handled>;
   /** A run of several steps, such as the checkout of one order. The options hold for all of its steps. */
   workflow(name: string, instance: string, options?: OnceOptions): Workflow;
   /**

@@ -17,7 +17,8 @@ interface AskedOnce {
   readonly target?: { readonly happened?: boolean; readonly returns?: string; readonly fails?: string };
 }
 
-interface AskedMessage extends Pick<AskedOnce, "operation" | "key" | "effect"> {
+interface AskedMessage extends Pick<AskedOnce, "operation" | "key" | "effect" | "repeatable"> {
+  readonly retry_for_ms?: bigint;
   readonly stream?: string;
   readonly sequence?: bigint;
 }
@@ -45,11 +46,13 @@ async function callOnce(client: Onceward, asked: AskedOnce): Promise<object> {
 
 async function callHandle(client: Onceward, asked: AskedMessage): Promise<object> {
   const course = { runs: 0 };
-  const { operation = "", key, stream, sequence = 0n, effect } = asked;
-  const options = stream === undefined ? {} : { stream, ordering: { mode: "strictNext", sequence } as const };
+  const { operation = "", key, stream, sequence = 0n, effect, repeatable } = asked;
+  const order = stream === undefined ? {} : { stream, ordering: { mode: "strictNext", sequence } as const };
+  const options = { ...order, repeatable, retryForMs: Number(asked.retry_for_ms ?? 0) };
   const verdict = await client.handle(operation, key, (attempt) => perform(effect, attempt, course), options);
   const { action, delayMs } = { delayMs: 0, ...verdict };
-  return { action, delay_ms: delayMs, effect_runs: course.runs };
+  const outcome = verdict.outcome.replace(/[A-Z]/g, "_$&").toUpperCase();
+  return { action, outcome, delay_ms: delayMs, effect_runs: course.runs };
 }
 
 async function callWorkflow(client: Onceward, { name, key, steps }: AskedWorkflow): Promise<object> {

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from ._decorator import decorator
 from ._enqueue import Enqueued, EventOptions, enqueue
-from ._handle import Verdict, verdict_of
+from ._handle import Verdict, handle_message, pause_unless
 from ._lease import AsyncHolding, Holding, Lease
 from ._once import run_once
 from ._options import Duration, Key, Options, settings_of
@@ -116,19 +116,18 @@ class AsyncClient(_Configured):
         key: Key,
         effect: Callable[[Unpack[Ts]], Awaitable[object]],
         *args: Unpack[Ts],
+        retry_for: Duration = 0,
+        stop: asyncio.Event | None = None,
         **options: Unpack[Options],
     ) -> Verdict:
         """Runs the effect of a message once, whatever the queue delivers again, and says what to do with the message.
 
         The key is the message's id. Unless `wait` says otherwise it does not wait for another consumer of the message.
+        `retry_for` retries in process instead of returning `LATER`, for that long or until `stop` is set.
         """
-        try:
-            settings = settings_of(operation, key, self._defaults, {"wait": 0}, options)
-            settings.is_message = True
-            await run_once(self._sidecar(), settings, effect, args)
-        except Exception as error:
-            return verdict_of(error)
-        return verdict_of(None)
+        merged, pause = {**self._defaults, "wait": 0, **options}, pause_unless(stop, is_blocking=False)
+        work = handle_message(self._sidecar, (operation, key), effect, args, merged, retry_for=retry_for, pause=pause)
+        return await work
 
     def workflow(self, name: str, instance: Key, **options: Unpack[Options]) -> AsyncWorkflow:
         """Names a run of several steps, such as the checkout of one order. The options hold for all of its steps."""
@@ -228,20 +227,19 @@ class Client(_Configured):
         key: Key,
         effect: Callable[[Unpack[Ts]], object],
         *args: Unpack[Ts],
+        retry_for: Duration = 0,
+        stop: threading.Event | None = None,
         **options: Unpack[Options],
     ) -> Verdict:
         """Runs the effect of a message once, whatever the queue delivers again, and says what to do with the message.
 
         The key is the message's id. Unless `wait` says otherwise it does not wait for another consumer of the message.
+        `retry_for` retries in process instead of returning `LATER`, for that long or until `stop` is set.
         """
         _check_blocking(effect)
-        try:
-            settings = settings_of(operation, key, self._defaults, {"wait": 0}, options)
-            settings.is_message = True
-            run_blocking(run_once(self._sidecar(), settings, effect, args))
-        except Exception as error:
-            return verdict_of(error)
-        return verdict_of(None)
+        merged, pause = {**self._defaults, "wait": 0, **options}, pause_unless(stop, is_blocking=True)
+        work = handle_message(self._sidecar, (operation, key), effect, args, merged, retry_for=retry_for, pause=pause)
+        return run_blocking(work)
 
     def workflow(self, name: str, instance: Key, **options: Unpack[Options]) -> Workflow:
         """Names a run of several steps, such as the checkout of one order. The options hold for all of its steps."""

@@ -38,13 +38,17 @@ class Outcome(str, Enum):
     INBOX_FULL = "INBOX_FULL"
     """Only of `NotEnqueued`: nothing was stored, because the topic's backlog is at its limit."""
     UNKNOWN = "UNKNOWN"
-    """This version of the client does not know the outcome."""
+    """This version of the client does not know the outcome. In a `Verdict`, also: the effect may have happened."""
     FENCED = "FENCED"
     """Only of `NotStored`: another attempt took over, so that the effect may have happened twice."""
     NOT_FOUND = "NOT_FOUND"
     """Only of `NotStored`: the record is gone."""
     DIFFERS = "DIFFERS"
     """Only of `NotStored`: another result had been stored before."""
+    DONE = "DONE"
+    """Only of a `Verdict`: the effect succeeded, now or earlier."""
+    RETRYABLE = "RETRYABLE"
+    """Only of a `Verdict`: the effect raised `Retryable`."""
 
     __str__ = str.__str__
 
@@ -67,6 +71,8 @@ _EXPLANATIONS = {
     Outcome.FENCED: "another attempt took over, so the effect may have run twice",
     Outcome.NOT_FOUND: "the record no longer exists",
     Outcome.DIFFERS: "a different result was already stored",
+    Outcome.DONE: "it succeeded",
+    Outcome.RETRYABLE: "it failed, and can be retried",
 }
 _WARNED_MAX = 1024
 """Bounds the memory for applications that generate operation names."""

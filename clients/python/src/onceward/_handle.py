@@ -2,14 +2,24 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import asyncio
+import contextlib
+import threading
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass, replace
 from enum import Enum
+from time import monotonic
+from typing import Any
 
 from ._errors import Fatal, NotRun, NotStored, Outcome, Retryable
-from ._options import seconds_of
+from ._once import run_once
+from ._options import Duration, Key, seconds_of, settings_of
+from ._transport.sidecar import Sidecar
 
 _LATER_PAUSE = 1.0
 """The delay where nothing better is known, in seconds. The next delivery is told how long the attempt may take."""
+_PAUSE_MAX = 60.0
+"""The longest pause between retries, in seconds."""
 
 
 class Action(str, Enum):
@@ -35,6 +45,17 @@ class Verdict:
     error: Exception | None = None
     """Why. It may be there with `ACK`, too: the effect has failed for good, or its result was not stored."""
 
+    @property
+    def outcome(self) -> Outcome:
+        """The reason for the action, such as `DONE`, `FAILED` or `GAP`. `UNKNOWN` if the effect raised an error."""
+        if self.error is None:
+            return Outcome.DONE
+        if isinstance(self.error, (NotRun, NotStored)):
+            return self.error.outcome
+        if isinstance(self.error, Retryable):
+            return Outcome.RETRYABLE
+        return Outcome.FAILED if isinstance(self.error, Fatal) else Outcome.UNKNOWN
+
 
 def verdict_of(error: Exception | None) -> Verdict:
     """Judges the error of a run; None = the effect has happened."""
@@ -55,3 +76,60 @@ def verdict_of(error: Exception | None) -> Verdict:
         elif error.outcome in (Outcome.MISMATCH, Outcome.UNRESOLVED, Outcome.CONFLICT, Outcome.REFUSED):
             action = Action.DEAD
     return Verdict(action, delay if action is Action.LATER else 0.0, error)
+
+
+Pause = Callable[[Verdict], Awaitable[bool]]
+"""Waits before the retry of a `LATER`. Returns False if the caller wants to stop instead."""
+
+
+def pause_unless(stop: asyncio.Event | threading.Event | None, is_blocking: bool) -> Pause:
+    """A pause that the event cuts short."""
+    kind = threading.Event if is_blocking else asyncio.Event
+    if stop is not None and not isinstance(stop, kind):
+        raise TypeError(f"stop must be of type {'threading' if is_blocking else 'asyncio'}.Event for this client")
+
+    async def pause(verdict: Verdict) -> bool:
+        # A long delay is taken in steps: the sidecar reports what is left, and an operator may have ended it.
+        seconds, event = min(verdict.delay, _PAUSE_MAX), stop or kind()
+        if isinstance(event, threading.Event):
+            return not event.wait(seconds)
+        with contextlib.suppress(asyncio.TimeoutError):
+            await asyncio.wait_for(event.wait(), seconds)
+        return not event.is_set()
+
+    return pause
+
+
+async def handle_message(
+    sidecar: Callable[[], Sidecar],
+    address: tuple[str, Key],
+    effect: Callable[..., Any],
+    args: tuple[Any, ...],
+    options: Mapping[str, Any],
+    *,
+    retry_for: Duration,
+    pause: Pause,
+) -> Verdict:
+    """Runs the effect of the message with that operation and key, and retries a `LATER` for up to `retry_for`."""
+    seconds = seconds_of(retry_for)
+    deadline, backoff = monotonic() + seconds, _LATER_PAUSE
+    while True:
+        settings = None
+        try:
+            settings = settings_of(*address, options)
+            settings.is_message = True
+            await run_once(sidecar(), settings, effect, args)
+            return verdict_of(None)
+        except Exception as error:
+            verdict = verdict_of(error)
+        if not seconds or verdict.action is not Action.LATER or verdict.outcome is Outcome.GAP:
+            return verdict
+        if settings is None:
+            return verdict_of(NotRun(Outcome.REFUSED, reason=str(verdict.error)))
+        if verdict.outcome is Outcome.UNKNOWN and not isinstance(verdict.error, NotRun):
+            if not options.get("repeatable") and settings.ask is None:
+                return Verdict(Action.DEAD, error=verdict.error)
+            verdict = replace(verdict, delay=backoff)
+            backoff = min(2 * backoff, _PAUSE_MAX)
+        if not monotonic() + verdict.delay <= deadline or not await pause(verdict):
+            return verdict
