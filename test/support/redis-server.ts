@@ -1,11 +1,12 @@
 /** A private Redis: its own directory, its own Unix socket, stopped by its pid. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { type RedisVersion, redisProgram, toRedisVersion } from "../../scripts/support/redis-versions.ts";
 
 /** Where `npm test` puts a link to redis-server, where the machine has none of its own. */
 const TOOLS = fileURLToPath(new URL("../../node_modules/.bin", import.meta.url));
@@ -13,35 +14,61 @@ const TOOLS = fileURLToPath(new URL("../../node_modules/.bin", import.meta.url))
 const START_MS_MAX = 30_000;
 /** How much a Redis may say before it is ready. */
 const OUTPUT_LENGTH_MAX = 100_000;
+const CONFIG_FILE = "redis.conf";
+
+/** The server that tests start by default, as in `TEST_REDIS=redis-8.8`; undefined = `redis-server` on the PATH. */
+export const TESTED_VERSION = process.env.TEST_REDIS ? toRedisVersion(process.env.TEST_REDIS) : undefined;
 
 export interface RedisServerOptions {
   /** Further arguments, such as `--appendonly yes`. Without any, nothing is persisted. */
   readonly args?: readonly string[];
   /** Also listens on a free port of 127.0.0.1. */
   readonly tcp?: boolean;
+  /** Listens on this port of 127.0.0.1. */
+  readonly port?: number;
+  /** Lines of a configuration file, which the server may rewrite and reads again at a restart. */
+  readonly config?: readonly string[];
+  /** {@link port} speaks TLS only; `config` names the certificate. */
+  readonly tls?: boolean;
+  /** Overrides {@link TESTED_VERSION}. */
+  readonly version?: RedisVersion | undefined;
 }
 
 /** Everything a Redis needs to keep what it acknowledged over kill -9. */
 export const AOF_ALWAYS: readonly string[] = ["--appendonly", "yes", "--appendfsync", "always"];
+
+const running = new Set<ChildProcess>();
+process.once("exit", () => {
+  for (const child of running) child.kill("SIGKILL");
+});
 
 export class RedisServer {
   readonly directory: string;
   /** Undefined without `tcp`. */
   readonly port: number | undefined;
   readonly #args: readonly string[];
+  /** The program and its configuration file, if any. */
+  readonly #command: readonly [program: string, ...config: string[]];
+  readonly #isTls: boolean;
   #child: ChildProcess | undefined;
+  #held = false;
 
-  private constructor(directory: string, port: number | undefined, args: readonly string[]) {
+  private constructor(directory: string, port: number | undefined, options: RedisServerOptions) {
+    const { args = [], config, version = TESTED_VERSION } = options;
+    const program = version === undefined ? "redis-server" : redisProgram(version);
+    this.#command = config === undefined ? [program] : [program, join(directory, CONFIG_FILE)];
     this.directory = directory;
     this.port = port;
     this.#args = args;
+    this.#isTls = options.tls === true;
   }
 
   /** Starts one, and resolves once it accepts connections. */
   static async start(options: RedisServerOptions = {}): Promise<RedisServer> {
     const directory = await mkdtemp(join(tmpdir(), "onceward-redis-"));
-    const port = options.tcp === true ? await freePort() : undefined;
-    const server = new RedisServer(directory, port, options.args ?? []);
+    const port = options.tcp === true ? await freePort() : options.port;
+    const server = new RedisServer(directory, port, options);
+    if (options.config !== undefined) await writeFile(join(directory, CONFIG_FILE), `${options.config.join("\n")}\n`);
     await server.restart().catch(async (error: unknown) => {
       await server.remove();
       throw error;
@@ -59,6 +86,15 @@ export class RedisServer {
     return pid;
   }
 
+  get isRunning(): boolean {
+    return this.#child !== undefined;
+  }
+
+  /** True between {@link hold} and {@link letGo}. */
+  get isHeld(): boolean {
+    return this.#held;
+  }
+
   /** URL of its socket, for the options of a store. */
   url(db = 0): string {
     return `redis+unix://${this.socket}?db=${db}`;
@@ -71,15 +107,16 @@ export class RedisServer {
   /** Starts it on the same directory, socket and port, with other arguments if they are given. */
   async restart(args = this.#args): Promise<void> {
     await this.kill();
-    const where = ["--port", String(this.port ?? 0), "--bind", "127.0.0.1", "--unixsocket", this.socket];
-    const child = spawn("redis-server", [...where, "--dir", this.directory, "--save", "", ...args], {
+    const ports = this.#isTls ? ["--port", "0", "--tls-port", String(this.port)] : ["--port", String(this.port ?? 0)];
+    const where = [...ports, "--bind", "127.0.0.1", "--unixsocket", this.socket];
+    const [program, ...config] = this.#command;
+    const child = spawn(program, [...config, ...where, "--dir", this.directory, "--save", "", ...args], {
       stdio: ["ignore", "pipe", "inherit"],
       env: { ...process.env, PATH: [process.env.PATH ?? "", TOOLS].join(delimiter) },
     });
     this.#child = child;
-    const stray = () => child.kill("SIGKILL");
-    process.once("exit", stray);
-    child.once("exit", () => process.off("exit", stray));
+    running.add(child);
+    child.once("exit", () => running.delete(child));
     await ready(child);
   }
 
@@ -96,10 +133,12 @@ export class RedisServer {
   /** Holds it: it answers nothing until it is let go, but its connections stay. */
   hold(): void {
     process.kill(this.pid, "SIGSTOP");
+    this.#held = true;
   }
 
   letGo(): void {
     process.kill(this.pid, "SIGCONT");
+    this.#held = false;
   }
 
   /** Stops it and removes its directory. */
@@ -111,6 +150,7 @@ export class RedisServer {
   async #end(signal: NodeJS.Signals): Promise<void> {
     const child = this.#child;
     this.#child = undefined;
+    this.#held = false;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
     const gone = once(child, "exit");
     child.kill(signal);
@@ -130,7 +170,7 @@ async function ready(child: ChildProcess): Promise<void> {
     child.once("exit", (code) => fail(`ended with ${code}`));
     child.stdout?.on("data", (data: Buffer) => {
       if (output.length < OUTPUT_LENGTH_MAX) output += data;
-      if (!/ready to accept connections/i.test(output)) return;
+      if (!/ready to accept connections|Sentinel ID is/i.test(output)) return;
       clearTimeout(limit);
       resolve();
     });
