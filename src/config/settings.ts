@@ -17,6 +17,7 @@ import { HTTP_SETTINGS } from "./http-settings.ts";
 import type { InboxSettings } from "./inbox.ts";
 import { inputSchema } from "./input-schema.ts";
 import { describeLeaseNodes, parseLeaseNodes } from "./lease-nodes-setting.ts";
+import { describeAddressMap, parseAddressMap } from "./redis/address-map.ts";
 import { type Setting, setting } from "./setting.ts";
 import { describeStore, parseStore } from "./store-setting.ts";
 import {
@@ -109,8 +110,9 @@ export const SETTINGS = {
   store: setting(
     inputSchema(parseStore, { list: true }),
     "embedded:./.onceward",
-    "Where records are stored: `embedded:<directory>`, one Redis (redis://, rediss://, redis+unix:///path), or " +
-      "independent shards (a=redis://h1,b=redis://h2).",
+    "Where records are stored: `embedded:<directory>`, one Redis (redis://, rediss://, redis+unix:///path), " +
+      "independent shards (a=redis://h1,b=redis://h2), a Redis Cluster (redis-cluster://h1,h2), or a master behind " +
+      "Sentinel (redis-sentinel://s1,s2,s3/name).",
     describeStore,
   ),
   ephemeral_store: setting(
@@ -199,6 +201,12 @@ export const SETTINGS = {
     "Redis command timeout. A call that exceeds it fails with UNAVAILABLE.",
   ),
   redis_connect_timeout: setting(duration({ min: 10, max: MINUTE }), "1s", "Redis connection timeout."),
+  redis_address_map: setting(
+    inputSchema(parseAddressMap, { list: true }),
+    "",
+    "Where to reach the addresses that cluster nodes or sentinels announce, behind NAT: `announced=reachable,…`.",
+    describeAddressMap,
+  ),
   redis_ca: setting(
     path,
     "",

@@ -1,4 +1,5 @@
 import { existsSync } from "node:fs";
+import { describeSeedUrl, isSeedUrl, parseSeedUrl } from "./redis/seed-url.ts";
 import { suggestStore } from "./suggest-store.ts";
 
 /** Where records are stored, as ONCEWARD_STORE says it. */
@@ -7,7 +8,7 @@ export type StoreSetting =
   | { readonly kind: "redis"; readonly shards: readonly ShardSetting[] };
 
 interface ShardSetting {
-  /** Name of the shard in the table that assigns slots to shards. A single Redis is called `main`. */
+  /** Name of the shard in the table that assigns slots to shards. A single Redis or cluster is called `main`. */
   readonly name: string;
   readonly url: string;
 }
@@ -26,13 +27,19 @@ const EMBEDDED = "embedded:";
  * @param given the same text with the spaces and quotes around it
  */
 export function parseStore(trimmed: string, given?: unknown): StoreSetting {
-  const text = trimmed.replace(/^(embedded|rediss?|redis\+unix):/i, (scheme) => scheme.toLowerCase());
+  const text = trimmed.replace(/^(embedded|rediss?(-cluster|-sentinel)?|redis\+unix):/i, (scheme) =>
+    scheme.toLowerCase(),
+  );
   const suggestion = suggestStore(text);
   if (suggestion !== undefined) throw new Error(`must include the store type: write ${suggestion}`);
   if (text.startsWith(EMBEDDED)) {
     const directory = text.slice(EMBEDDED.length);
     if (directory === "") throw new Error("embedded: needs a directory, such as embedded:./.onceward");
     return { kind: "embedded", directory: existingFolder(given) ?? directory };
+  }
+  if (isSeedUrl(text)) {
+    parseSeedUrl(text);
+    return { kind: "redis", shards: [{ name: ONLY_SHARD, url: text }] };
   }
   if (/^[a-z+-]+:/.test(text) && !/^[a-z0-9-]+=/.test(text)) {
     return { kind: "redis", shards: [{ name: ONLY_SHARD, url: redisUrl(text) }] };
@@ -76,10 +83,13 @@ function parseShards(text: string): ShardSetting[] {
 export function redisUrl(text: string): string {
   // A URL ends at a #. If a password contained one, its first half would be used as a host, and shown.
   if (text.includes("#")) throw new Error("a # in a Redis URL must be encoded as %23");
-  const [scheme] = /^redis-(cluster|sentinel):/.exec(text) ?? [];
-  if (scheme !== undefined) throw new Error(`${scheme}// is not supported by this version`);
+  if (isSeedUrl(text)) {
+    throw new Error("a Cluster or Sentinel URL must be the whole of ONCEWARD_STORE, not a named shard or a lease node");
+  }
   if (/^rediss?:\/\/(?:[^/]*@)?[^/@]*,[^/@]*(?:\/|$)/.test(text)) {
-    throw new Error("a Redis URL must have one host; write shards as a=redis://h1,b=redis://h2");
+    throw new Error(
+      "a Redis URL must have one host; write shards as a=redis://h1,b=redis://h2, or use redis-cluster://",
+    );
   }
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !REDIS_SCHEMES.has(url.protocol)) {
@@ -114,7 +124,9 @@ function databaseOf(text: string): string {
 /** Formats the setting without credentials, for people and logs. */
 export function describeStore(store: StoreSetting): string {
   if (store.kind === "embedded") return `embedded:${store.directory}`;
-  return store.shards.map(({ name, url }) => `${name}=${withoutCredentials(url)}`).join(",");
+  return store.shards
+    .map(({ name, url }) => (isSeedUrl(url) ? describeSeedUrl(url) : `${name}=${withoutCredentials(url)}`))
+    .join(",");
 }
 
 /** Replaces the credentials in a URL by `***`. */

@@ -46,9 +46,19 @@ describe("the store setting", () => {
     ["redis://h1:6379,h2:6379", "must have one host; write shards as a=redis://h1,b=redis://h2"],
     ["redis://:pw@h1:6379,redis://:pw@h2:6379", "must have one host"],
     ["redis://:a,b@h1,h2/0", "must have one host"],
-    ["redis-cluster://h1:6379,h2:6379", "redis-cluster:// is not supported by this version"],
-    ["redis-sentinel://s1:26379,s2:26379/mymaster", "redis-sentinel:// is not supported by this version"],
-    ["a=redis-cluster://h1", "redis-cluster:// is not supported by this version"],
+    ["redis://h1,h2", "or use redis-cluster://"],
+    ["redis-cluster://", "a Redis Cluster URL must be redis-cluster://"],
+    ["redis-cluster://h1,", "a Redis Cluster URL must be"],
+    ["redis-cluster://h1:70000", "a Redis Cluster URL must be"],
+    ["redis-cluster://h1,redis-cluster://h2", "a Redis Cluster URL must be"],
+    ["redis-cluster://:a@h1,redis-cluster://:a@h2", "a Redis Cluster URL must be"],
+    ["redis-cluster://h1/1", "a Redis Cluster has only database 0"],
+    ["redis-cluster://:50%off@h1", "a % in a Redis URL"],
+    ["redis-cluster://h1?password=pw", "takes no options"],
+    ["redis-sentinel://s1,s2", "a Sentinel URL must be redis-sentinel://"],
+    ["redis-sentinel://s1/mymaster/zero", "Redis database must be a number"],
+    ["a=redis-cluster://h1", "must be the whole of ONCEWARD_STORE"],
+    ["a=rediss-sentinel://s1/mymaster", "must be the whole of ONCEWARD_STORE"],
     ["a=redis://h1,b", "must be embedded:<directory>"],
     ["A=redis://h1", "the name of shard 1 must match"],
     ["a=redis://h1,=redis://h2", "the name of shard 2 must match"],
@@ -77,6 +87,7 @@ describe("the store setting", () => {
   });
 
   it("is described without credentials", () => {
+    expect(describeStore(parseStore("REDISS-CLUSTER://me:p@w@h1:1,h2"))).toBe("rediss-cluster://:***@h1:1,h2");
     expect(describeStore(parseStore("embedded:./x"))).toBe("embedded:./x");
     expect(describeStore(parseStore("a=redis://me:pw@h1:6380/2,b=redis+unix:///run/r.sock?db=3"))).toBe(
       "a=redis://:***@h1:6380/2,b=redis+unix:///run/r.sock?db=3",

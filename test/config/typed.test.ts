@@ -155,7 +155,11 @@ const TOLD: readonly (readonly [name: string, text: string, told: string])[] = [
   ["store", "file:///var/lib/onceward", "must include the store type: write embedded:/var/lib/onceward"],
   ["store", "/run/redis.sock", "must include the store type: write redis+unix:///run/redis.sock"],
   ["store", "embedded", "must include the store type: write embedded:./.onceward"],
-  ["store", "redis://h1:6379,h2:6379", "a Redis URL must have one host; write shards as a=redis://h1,b=redis://h2"],
+  [
+    "store",
+    "redis://h1:6379,h2:6379",
+    "a Redis URL must have one host; write shards as a=redis://h1,b=redis://h2, or use redis-cluster://",
+  ],
 ];
 
 describe("a value as people type it", () => {

@@ -94,6 +94,14 @@ const entry = (field: string) => `callers:\n  - name: app\n    role: caller\n   
 export const CASES: Readonly<Record<string, Cases>> = {
   store: (place) => ({
     ...redisUrlCases(place, variable("ONCEWARD_STORE")),
+    ...each(
+      {
+        "a cluster without a host": `redis-cluster://default:${PASSWORD}`,
+        "a slash in a cluster's password": `redis-cluster://:${PASSWORD}/${PASSWORD}@${place.redis[0]}`,
+        "a slash in a sentinel's password": `redis-sentinel://user:1/${PASSWORD}@${place.redis[0]}`,
+      },
+      variable("ONCEWARD_STORE"),
+    ),
     "a comma in a shard's password": { env: { ONCEWARD_STORE: `a=redis://:x,${PASSWORD}=@${place.redis[0]}` } },
     "invalid YAML": { env: { ONCEWARD_CONFIG: place.file(`store: "redis://:${PASSWORD}@localhost\n\tlease: 1s`) } },
     "a misspelt variable": { env: { ONCEWARD_STOER: `redis://:${PASSWORD}@localhost` } },
@@ -101,6 +109,11 @@ export const CASES: Readonly<Record<string, Cases>> = {
     "settings instead of their path": { env: { ONCEWARD_CONFIG: `store: redis://:${PASSWORD}@localhost` } },
   }),
   lease_nodes: (place) => redisUrlCases(place, variable("ONCEWARD_LEASE_NODES")),
+  redis_address_map: () =>
+    each(
+      { "a URL with a password": `10.0.0.1=redis://:${PASSWORD}@localhost` },
+      variable("ONCEWARD_REDIS_ADDRESS_MAP"),
+    ),
   http_upstream: () =>
     each({ "a URL with a password": `http://a:${PASSWORD}@localhost:1` }, variable("ONCEWARD_HTTP_UPSTREAM")),
   fingerprint_secrets: () =>

@@ -49,7 +49,7 @@ const ANSWERS: Readonly<Record<string, Sentence>> = {
   NOAUTH: ({ setting }) => `Redis requires a password (NOAUTH): add it to ${setting}`,
   NOPERM: () => "the Redis user lacks a permission (NOPERM): run ACL LOG to see which",
   DENIED: () => "Redis is in protected mode (DENIED): give it a password, or set protected-mode no",
-  MOVED: ({ setting }) => `it is a node of a Redis Cluster (MOVED): set ${setting} to a standalone Redis`,
+  MOVED: ({ setting }) => `it is a node of a Redis Cluster (MOVED): write redis-cluster:// in ${setting}`,
 };
 
 /** Sentences by the system's code for a failed connection. */
@@ -66,6 +66,7 @@ const CONNECTING: Readonly<Record<string, Sentence>> = {
 
 /** Codes for a certificate whose issuer is not trusted. */
 const UNTRUSTED = /^(SELF_SIGNED_CERT|DEPTH_ZERO_SELF_SIGNED_CERT|UNABLE_TO_(VERIFY|GET_ISSUER))/;
+const UNREACHABLE = /^(ECONNREFUSED|ETIMEDOUT|E(HOST|NET)UNREACH|ENOTFOUND|EAI_\w+)$/;
 const CERTIFICATE_WANTED = /CERTIFICATE_REQUIRED|ALERT_(HANDSHAKE_FAILURE|UNKNOWN_CA|BAD_CERTIFICATE)/;
 /** The driver's message when the first byte of a reply is not RESP. */
 const STRANGE_ANSWER = /^Unknown RESP type (\d+)/;
@@ -130,7 +131,21 @@ export function whyDown(fault: unknown, server: ServerRef): Refusal {
   }
   const code = codeOf(fault);
   const isUnknownHost = "syscall" in fault && fault.syscall === "getaddrinfo";
-  return new Refusal(code, isUnknownHost ? unknownHost(code)(server) : connectingFailed(code, server));
+  const sentence = isUnknownHost ? unknownHost(code)(server) : connectingFailed(code, server);
+  return new Refusal(code, announcedFailed(code, endpoint) ?? sentence);
+}
+
+/** The sentence for an announced address, which the user cannot fix in the URL; undefined if another one fits. */
+function announcedFailed(code: string, { announced, address }: RedisEndpoint): string | undefined {
+  if (announced === undefined) return undefined;
+  if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
+    const fix = "add that name to the certificate, or announce a name that it has";
+    return `its certificate is not valid for the announced address ${announced} (${code}): ${fix}`;
+  }
+  if (!UNREACHABLE.test(code)) return undefined;
+  const mapped = address === announced ? "" : `, mapped to ${address},`;
+  const fix = "start that server, correct what it announces, or map the address in ONCEWARD_REDIS_ADDRESS_MAP";
+  return `the announced address ${announced}${mapped} cannot be reached (${code}): ${fix}`;
 }
 
 function connectingFailed(code: string, server: ServerRef): string {

@@ -4,7 +4,10 @@
  * the host has no meaning there).
  */
 import { isIP } from "node:net";
+import { type ConnectionOptions, checkServerIdentity } from "node:tls";
 import type { RedisOptions } from "ioredis";
+import { type AddressMap, reachableAddress } from "../../config/redis/address-map.ts";
+import { formatHostPort, type HostPort, type SeedUrl } from "../../config/redis/seed-url.ts";
 
 const DEFAULT_PORT = 6379;
 
@@ -12,6 +15,8 @@ export interface RedisEndpoint {
   readonly options: Pick<RedisOptions, "host" | "port" | "path" | "db" | "username" | "password" | "tls">;
   /** For people: host and port, or the socket's path; never a credential. */
   readonly address: string;
+  /** The address as a cluster node or a sentinel announced it; absent if it was configured. */
+  readonly announced?: string;
 }
 
 /** @throws unless it has one of the forms above, which the configuration has checked before. */
@@ -38,4 +43,30 @@ export function parseRedisUrl(text: string): RedisEndpoint {
     default:
       throw new Error(`not the URL of a Redis: ${url.protocol}`);
   }
+}
+
+/** The endpoint of a cluster node that the URL names. */
+export function seedEndpoint(url: SeedUrl, seed: HostPort): RedisEndpoint {
+  const tls = url.tls && { tls: tlsOptionsFor(url, seed.host) };
+  return { options: { ...url.login, ...tls, ...seed, db: url.db }, address: formatHostPort(seed) };
+}
+
+/** The endpoint of a master that was discovered. The address map changes where it is reached, but not its TLS name. */
+export function announcedEndpoint(url: SeedUrl, announced: HostPort, map: AddressMap = []): RedisEndpoint {
+  const reachable = reachableAddress(map, announced);
+  const { options, address } = seedEndpoint(url, announced);
+  return { options: { ...options, ...reachable }, address: formatHostPort(reachable), announced: address };
+}
+
+/** A certificate must be for the host's name. For an IP address, it may also be for the name of a seed. */
+function tlsOptionsFor({ seeds }: SeedUrl, host: string): ConnectionOptions {
+  if (isIP(host) === 0) return { servername: host };
+  const names = seeds.map((seed) => seed.host).filter((name) => isIP(name) === 0);
+  return {
+    ...(names[0] !== undefined && { servername: names[0] }),
+    checkServerIdentity: (_, certificate) => {
+      const errors = [host, ...names].map((name) => checkServerIdentity(name, certificate));
+      return errors.includes(undefined) ? undefined : errors[0];
+    },
+  };
 }

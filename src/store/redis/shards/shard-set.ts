@@ -2,6 +2,7 @@ import type { Clock } from "../../../base/clock.ts";
 import type { Random } from "../../../base/random.ts";
 import type { DurationMs, Slot } from "../../../base/units.ts";
 import { sleep } from "../../../base/wait.ts";
+import type { AddressMap } from "../../../config/redis/address-map.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
 import type { ShardStatus } from "../../port.ts";
 import type { DriverDeps } from "../../redis-client/driver.ts";
@@ -22,6 +23,8 @@ interface ShardAddress {
 
 export interface ShardSetDeps extends Pick<DriverDeps, "secrets"> {
   readonly shards: readonly ShardAddress[];
+  /** Absent = announced addresses are used as they are. */
+  readonly addressMap?: AddressMap;
   readonly commandTimeout: DurationMs;
   readonly connectTimeout: DurationMs;
   readonly strict: boolean;
