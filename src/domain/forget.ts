@@ -1,4 +1,4 @@
-import { addDuration, type DurationMs, type FencingToken } from "../base/units.ts";
+import { addDuration, type DurationMs, type EpochMs, type FencingToken } from "../base/units.ts";
 import {
   type Decision,
   type FinishedRecord,
@@ -25,6 +25,8 @@ export interface ForgetCommand {
   readonly onlyUnfinished?: boolean;
   /** Rejects a record with a live lease. A lapsed attempt may have renewed it, which keeps the token. */
   readonly unlessLive?: boolean;
+  /** The time of the last change that the operator saw; absent for any. */
+  readonly seenUpdatedAt?: EpochMs | undefined;
   /** Adds `wasLive` to the outcome. */
   readonly reportWasLive?: boolean;
 }
@@ -44,7 +46,8 @@ export function decideForget(
 ): Decision<ForgetOutcome> {
   const now = recordNow(record, at);
   if (!isPresent(record, now)) return { outcome: { kind: "not_found" } };
-  const another = Boolean(command.token) && command.token !== record.token;
+  const { token: seenToken, seenUpdatedAt = record.updatedAt } = command;
+  const another = (Boolean(seenToken) && seenToken !== record.token) || seenUpdatedAt !== record.updatedAt;
   const wasLive = record.state === "in_progress" && isLive(record, now);
   if (another || (command.onlyUnfinished && isFinished(record)) || (command.unlessLive && wasLive)) {
     return { outcome: { kind: "fenced", record, now } };
@@ -75,4 +78,9 @@ export function decideForget(
     lastToken: token,
     ...(released?.stream && { stream: released.stream }),
   };
+}
+
+/** True if the record must be readable. A damaged one can only be forgotten unconditionally. */
+export function isConditional({ token, onlyUnfinished, unlessLive, seenUpdatedAt }: ForgetCommand): boolean {
+  return Boolean(token || onlyUnfinished || unlessLive) || seenUpdatedAt !== undefined;
 }

@@ -1,4 +1,4 @@
-import { addDuration, type FencingToken } from "../base/units.ts";
+import { addDuration, type EpochMs, type FencingToken } from "../base/units.ts";
 import { advancesStream, endedAttemptFields, finishedFields } from "./complete.ts";
 import {
   type Decision,
@@ -22,6 +22,8 @@ export interface ResolveCommand {
   readonly result: StoredResult | undefined;
   /** The token that the operator saw; 0 for any. */
   readonly token: FencingToken;
+  /** The time of the last change that the operator saw; absent for any. */
+  readonly seenUpdatedAt?: EpochMs | undefined;
   readonly retention: Retention;
 }
 
@@ -41,7 +43,9 @@ export function decideResolve(
   const now = recordNow(record, at);
   if (!isPresent(record, now)) return { outcome: { kind: "not_found" } };
   if (isFinished(record)) return { outcome: { kind: "finished", record, now } };
-  if (command.token !== 0n && command.token !== record.token) return { outcome: { kind: "fenced", record, now } };
+  const { seenUpdatedAt = record.updatedAt } = command;
+  const hasChanged = (command.token !== 0n && command.token !== record.token) || seenUpdatedAt !== record.updatedAt;
+  if (hasChanged) return { outcome: { kind: "fenced", record, now } };
   if (record.state === "in_progress" && isLive(record, now)) return { outcome: { kind: "in_progress", record, now } };
   const write = settle(record, command, now);
   const { ordering, token } = record;

@@ -13,7 +13,7 @@ import {
   STREAM_BYTES_MAX,
 } from "../base/limits.ts";
 import { CHARACTER_BYTES_MAX } from "../base/text.ts";
-import { type DurationMs, durationMs, type FencingToken, fencingToken } from "../base/units.ts";
+import { type DurationMs, durationMs, type EpochMs, epochMs, type FencingToken, fencingToken } from "../base/units.ts";
 import { isNamespace } from "../config/settings.ts";
 import type { RecordAddress } from "../domain/address.ts";
 import { metadataBytes, type ResultInput, unsentBody } from "../domain/result.ts";
@@ -91,6 +91,14 @@ export class FieldChecks {
     if (ms === 0 || (ms >= min && ms <= max)) return durationMs(ms);
     this.reject(field, max === 0 ? "must be 0 here" : `must be ${min} to ${max} milliseconds, or 0 for the default`);
     return durationMs(0);
+  }
+
+  /** Milliseconds since 1970 as a decimal string; undefined for 0. */
+  instant(field: string, value: string): EpochMs | undefined {
+    const ms = Number(value);
+    if (Number.isSafeInteger(ms)) return ms === 0 ? undefined : epochMs(ms);
+    this.reject(field, "must be a time in milliseconds since 1970");
+    return undefined;
   }
 
   /** A token as a decimal string; 0 is only for those who run unguarded. */

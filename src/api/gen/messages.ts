@@ -357,6 +357,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":4,"name":"fencingToken","type":"uint64"},
     {"number":5,"name":"onlyUnfinished","type":"bool"},
     {"number":6,"name":"unlessInProgress","type":"bool"},
+    {"number":7,"name":"seenUpdatedAtMs","type":"uint64"},
   ],
   "onceward.v1.ForgetResponse": [
     {"number":1,"name":"outcome","type":["OUTCOME_UNSPECIFIED","FORGOTTEN","NOT_FOUND","FENCED"]},
@@ -781,6 +782,8 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":5,"name":"actor","type":"string"},
     {"number":6,"name":"fencingToken","type":"uint64"},
     {"number":7,"name":"tombstoneRetentionMs","type":"uint64"},
+    {"number":8,"name":"seenUpdatedAtMs","type":"uint64"},
+    {"number":9,"name":"tombstoneAtLeast","type":"bool"},
   ],
   "onceward.v1.ResolveResponse": [
     {"number":1,"name":"outcome","type":["OUTCOME_UNSPECIFIED","RESOLVED","IN_PROGRESS","FINISHED","FENCED","NOT_FOUND"]},

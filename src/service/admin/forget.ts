@@ -27,11 +27,13 @@ export async function forget(
   const token = fields.token("fencing_token", request.fencingToken, true);
   const reason = fields.text("reason", request.reason, { min: 0, max: ERROR_BYTES_MAX });
   const actor = fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX });
+  const seenUpdatedAt = fields.instant("seen_updated_at_ms", request.seenUpdatedAtMs);
   fields.check();
   const policy = policies(deps, address);
   const fenceMs = longestOf(policy.lease_total, policy.retention);
-  const { onlyUnfinished, unlessInProgress: unlessLive } = request;
-  const outcome = await deps.store.forget(address, { fenceMs, token, onlyUnfinished, unlessLive });
+  const { onlyUnfinished } = request;
+  const unlessLive = request.unlessInProgress || seenUpdatedAt !== undefined;
+  const outcome = await deps.store.forget(address, { fenceMs, token, onlyUnfinished, unlessLive, seenUpdatedAt });
   observe(deps, address, "Forget", outcome.kind);
   deps.logger.info(
     {

@@ -46,8 +46,8 @@ function namespaces({ counters, census }: ServiceDeps): (NamespaceStats & { read
         outcome: outcome.toUpperCase(),
         count,
       })),
-      unfinished: [...(unfinished?.counted ?? [])].map(([state, { records: count }]) => {
-        return { state: stateName(state), count };
+      unfinished: [...(unfinished?.counted ?? [])].map(([state, { records: count, oldest }]) => {
+        return { state: stateName(state), count, oldestAgeMs: oldest };
       }),
       censusAt: unfinished === undefined ? null : timestamp(unfinished.at),
     };

@@ -3,7 +3,7 @@ import type { GroupRecordsResponse } from "../../api/gen/onceward/v1/GroupRecord
 import type { RecordGroup } from "../../api/gen/onceward/v1/RecordGroup.ts";
 import { type EpochMs, latestOf } from "../../base/units.ts";
 import type { RecordAddress } from "../../domain/address.ts";
-import { errorPattern, groupId } from "../../domain/cause.ts";
+import { errorPattern, groupId } from "../../domain/operator/cause.ts";
 import { type RecordAsOf, type RecordState, recordState, type UnfinishedRecord } from "../../domain/record.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";

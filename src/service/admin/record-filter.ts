@@ -1,6 +1,6 @@
 import type { ListRecordsRequest__Output } from "../../api/gen/onceward/v1/ListRecordsRequest.ts";
 import { ERROR_BYTES_MAX, OPERATION_BYTES_MAX, TOMBSTONE_MS_MAX } from "../../base/limits.ts";
-import { errorPattern, GROUP_ID, groupId } from "../../domain/cause.ts";
+import { errorPattern, GROUP_ID, groupId } from "../../domain/operator/cause.ts";
 import type { ListQuery } from "../../store/port.ts";
 import type { FieldChecks } from "../field-checks.ts";
 

@@ -37,12 +37,16 @@ export async function resolve(
   const tombstoneMs = isFinal
     ? fields.duration("tombstone_retention_ms", request.tombstoneRetentionMs, TOMBSTONE)
     : undefined;
+  const seenUpdatedAt = fields.instant("seen_updated_at_ms", request.seenUpdatedAtMs);
   fields.check();
+  const policy = policies(deps, address);
+  const isTooShort = request.tombstoneAtLeast && (tombstoneMs ?? 0) < policy.tombstone_retention;
   const outcome = await deps.store.resolve(address, {
     resolution,
     result: result && toStoredResult(result, deps.settings.result_inline),
     token,
-    retention: retentionOf(policies(deps, address), tombstoneMs),
+    seenUpdatedAt,
+    retention: retentionOf(policy, isTooShort ? undefined : tombstoneMs),
   });
   observe(deps, address, "Resolve", outcome.kind);
   deps.logger.info(

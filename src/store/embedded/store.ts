@@ -5,7 +5,7 @@ import { locationOf, type RecordAddress, type RecordLocation } from "../../domai
 import { type BeginCommand, decideBegin } from "../../domain/begin.ts";
 import { type CheckpointCommand, decideCheckpoint } from "../../domain/checkpoint.ts";
 import { type CompleteCommand, decideComplete } from "../../domain/complete.ts";
-import { decideForget, type ForgetCommand } from "../../domain/forget.ts";
+import { decideForget, type ForgetCommand, isConditional } from "../../domain/forget.ts";
 import { decideGet } from "../../domain/get.ts";
 import type { Decision, StoredRecord } from "../../domain/record.ts";
 import { decideRelease, type ReleaseCommand } from "../../domain/release.ts";
@@ -154,7 +154,7 @@ export class EmbeddedStore implements IdempotencyStore {
   }
 
   forget(at: RecordAddress, command: ForgetCommand) {
-    const forgets = command.token || command.onlyUnfinished || command.unlessLive ? "readable" : "anything";
+    const forgets = isConditional(command) ? "readable" : "anything";
     return this.#apply(at, { decide: (record, context) => decideForget(record, command, context), forgets });
   }
 

@@ -347,6 +347,7 @@ export interface Messages {
     readonly fencingToken: Uint64;
     readonly onlyUnfinished: boolean;
     readonly unlessInProgress: boolean;
+    readonly seenUpdatedAtMs: Uint64;
   };
   ForgetResponse: {
     readonly outcome: "OUTCOME_UNSPECIFIED" | "FORGOTTEN" | "NOT_FOUND" | "FENCED";
@@ -764,6 +765,8 @@ export interface Messages {
     readonly actor: string;
     readonly fencingToken: Uint64;
     readonly tombstoneRetentionMs: Uint64;
+    readonly seenUpdatedAtMs: Uint64;
+    readonly tombstoneAtLeast: boolean;
   };
   ResolveResponse: {
     readonly outcome: "OUTCOME_UNSPECIFIED" | "RESOLVED" | "IN_PROGRESS" | "FINISHED" | "FENCED" | "NOT_FOUND";
@@ -911,7 +914,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   Fingerprint: [[4,"algorithm","string"], [1,"digest","bytes","optional","source"], [2,"payload","bytes","optional","source"], [3,"json","string","optional","source"]],
   ForceReleaseRequest: [[1,"namespace","string"], [2,"resource","string"], [3,"reason","string"], [4,"actor","string"], [5,"fencingToken","uint64"]],
   ForceReleaseResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RELEASED","NOT_HELD","FENCED"]]],
-  ForgetRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"], [4,"fencingToken","uint64"], [5,"onlyUnfinished","bool"], [6,"unlessInProgress","bool"]],
+  ForgetRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"], [4,"fencingToken","uint64"], [5,"onlyUnfinished","bool"], [6,"unlessInProgress","bool"], [7,"seenUpdatedAtMs","uint64"]],
   ForgetResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","FORGOTTEN","NOT_FOUND","FENCED"]], [2,"record","Record"]],
   GapWindow: [[1,"shard","string"], [2,"beganAt","instant"], [3,"noticedAt","instant"]],
   GetEventRequest: [[1,"namespace","string"], [2,"source","string"], [3,"eventId","string"], [4,"key","string"], [5,"stream","string"], [6,"chunk","uint32"], [7,"pageToken","string"]],
@@ -972,7 +975,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   Reservation: [[1,"sequence","uint64"], [2,"leaseMs","uint64"], [3,"revoked","bool"]],
   ResetRequest: [[1,"namespace","string"], [2,"stream","string"], [4,"to","uint64"], [5,"reason","string"], [6,"actor","string"], [3,"expectedLast","uint64","optional","_expectedLast"], [7,"epoch","uint64","optional","_epoch"]],
   ResetResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RESET","CONFLICT"]], [2,"last","uint64","optional","_last"]],
-  ResolveRequest: [[1,"address","RecordAddress"], [2,"resolution",["RESOLUTION_UNSPECIFIED","SUCCEEDED","FAILED","RETRY"]], [3,"result","Result"], [4,"reason","string"], [5,"actor","string"], [6,"fencingToken","uint64"], [7,"tombstoneRetentionMs","uint64"]],
+  ResolveRequest: [[1,"address","RecordAddress"], [2,"resolution",["RESOLUTION_UNSPECIFIED","SUCCEEDED","FAILED","RETRY"]], [3,"result","Result"], [4,"reason","string"], [5,"actor","string"], [6,"fencingToken","uint64"], [7,"tombstoneRetentionMs","uint64"], [8,"seenUpdatedAtMs","uint64"], [9,"tombstoneAtLeast","bool"]],
   ResolveResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RESOLVED","IN_PROGRESS","FINISHED","FENCED","NOT_FOUND"]]],
   Result: [[7,"omitted","string","repeated"], [3,"metadata","string","map"], [1,"body","bytes"], [2,"contentType","string"], [4,"reference","string"], [5,"bodySize","uint64"], [6,"bodySha256","digest"]],
   RetriedOperation: [[1,"namespace","string"], [2,"operation","string"], [3,"duplicates","uint64"], [4,"duplicatesAtLeast","uint64"]],

@@ -439,8 +439,9 @@ type ListRecordsResponse struct {
 	Records []*Record `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	// Asks for the next page. Opaque. Empty = this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// True if the server supports `operation`, `error_contains`, `group` and `ForgetRequest.unless_in_progress`. Older
-	// servers ignore those fields, so check this before acting on a filtered list.
+	// True if the server supports `operation`, `error_contains`, `group`, and in Resolve and Forget `seen_updated_at_ms`,
+	// `unless_in_progress` and `tombstone_at_least`. Older servers ignore those fields, so check this before acting on
+	// a filtered list.
 	SupportsFilters bool `protobuf:"varint,3,opt,name=supports_filters,json=supportsFilters,proto3" json:"supports_filters,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -1043,8 +1044,8 @@ func (x *ReadResultResponse) GetRecord() *Record {
 // Asks for the namespaces.
 type ListNamespacesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Recounts large namespaces at full speed in the background, as is useful after a bulk action. The response does
-	// not wait for that.
+	// Counts again even if the last counts are recent, as is useful after an action. The response does not wait for
+	// large namespaces.
 	Recount       bool `protobuf:"varint,1,opt,name=recount,proto3" json:"recount,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1547,8 +1548,13 @@ type ResolveRequest struct {
 	// How long a second run is prevented, as in `CompleteRequest.tombstone_retention_ms`, but that a length out
 	// of bounds is INVALID_ARGUMENT. Not read with `RETRY`.
 	TombstoneRetentionMs uint64 `protobuf:"varint,7,opt,name=tombstone_retention_ms,json=tombstoneRetentionMs,proto3" json:"tombstone_retention_ms,omitempty"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// The `Record.updated_at` that the operator saw, in milliseconds since 1970. If the record has changed since, even
+	// under the same token, the outcome is `FENCED`. 0 = no such check.
+	SeenUpdatedAtMs uint64 `protobuf:"varint,8,opt,name=seen_updated_at_ms,json=seenUpdatedAtMs,proto3" json:"seen_updated_at_ms,omitempty"`
+	// Uses the namespace's tombstone retention if that is longer than `tombstone_retention_ms`.
+	TombstoneAtLeast bool `protobuf:"varint,9,opt,name=tombstone_at_least,json=tombstoneAtLeast,proto3" json:"tombstone_at_least,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ResolveRequest) Reset() {
@@ -1630,6 +1636,20 @@ func (x *ResolveRequest) GetTombstoneRetentionMs() uint64 {
 	return 0
 }
 
+func (x *ResolveRequest) GetSeenUpdatedAtMs() uint64 {
+	if x != nil {
+		return x.SeenUpdatedAtMs
+	}
+	return 0
+}
+
+func (x *ResolveRequest) GetTombstoneAtLeast() bool {
+	if x != nil {
+		return x.TombstoneAtLeast
+	}
+	return false
+}
+
 // Whether the record was settled.
 type ResolveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1694,8 +1714,10 @@ type ForgetRequest struct {
 	// Leaves a record alone whose attempt holds a live lease, and returns `FENCED`. An attempt that was seen as `UNKNOWN`
 	// can renew its lease afterwards, which keeps its token.
 	UnlessInProgress bool `protobuf:"varint,6,opt,name=unless_in_progress,json=unlessInProgress,proto3" json:"unless_in_progress,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// As in `ResolveRequest`. Implies `unless_in_progress`.
+	SeenUpdatedAtMs uint64 `protobuf:"varint,7,opt,name=seen_updated_at_ms,json=seenUpdatedAtMs,proto3" json:"seen_updated_at_ms,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ForgetRequest) Reset() {
@@ -1768,6 +1790,13 @@ func (x *ForgetRequest) GetUnlessInProgress() bool {
 		return x.UnlessInProgress
 	}
 	return false
+}
+
+func (x *ForgetRequest) GetSeenUpdatedAtMs() uint64 {
+	if x != nil {
+		return x.SeenUpdatedAtMs
+	}
+	return 0
 }
 
 // Whether there was a record to forget.
@@ -3334,7 +3363,7 @@ type UnfinishedCount struct {
 	State Record_State `protobuf:"varint,1,opt,name=state,proto3,enum=onceward.v1.Record_State" json:"state,omitempty"`
 	// How many.
 	Count uint64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
-	// Age of the oldest of them since its first Begin, milliseconds. Set by ListNamespaces only.
+	// Age of the oldest of them since its first Begin, when they were counted, milliseconds. 0 in a `RecordGroup`.
 	OldestAgeMs   uint64 `protobuf:"varint,3,opt,name=oldest_age_ms,json=oldestAgeMs,proto3" json:"oldest_age_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3508,7 +3537,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\adetails\x18\r \x03(\v2$.onceward.v1.AuditEntry.DetailsEntryR\adetails\x1a:\n" +
 	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x94\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xef\x03\n" +
 	"\x0eResolveRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12F\n" +
 	"\n" +
@@ -3518,7 +3547,9 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05actor\x18\x05 \x01(\tR\x05actor\x12#\n" +
 	"\rfencing_token\x18\x06 \x01(\x04R\ffencingToken\x124\n" +
-	"\x16tombstone_retention_ms\x18\a \x01(\x04R\x14tombstoneRetentionMs\"N\n" +
+	"\x16tombstone_retention_ms\x18\a \x01(\x04R\x14tombstoneRetentionMs\x12+\n" +
+	"\x12seen_updated_at_ms\x18\b \x01(\x04R\x0fseenUpdatedAtMs\x12,\n" +
+	"\x12tombstone_at_least\x18\t \x01(\bR\x10tombstoneAtLeast\"N\n" +
 	"\n" +
 	"Resolution\x12\x1a\n" +
 	"\x16RESOLUTION_UNSPECIFIED\x10\x00\x12\r\n" +
@@ -3535,14 +3566,15 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\bFINISHED\x10\x03\x12\n" +
 	"\n" +
 	"\x06FENCED\x10\x04\x12\r\n" +
-	"\tNOT_FOUND\x10\x05\"\xef\x01\n" +
+	"\tNOT_FOUND\x10\x05\"\x9c\x02\n" +
 	"\rForgetRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05actor\x18\x03 \x01(\tR\x05actor\x12#\n" +
 	"\rfencing_token\x18\x04 \x01(\x04R\ffencingToken\x12'\n" +
 	"\x0fonly_unfinished\x18\x05 \x01(\bR\x0eonlyUnfinished\x12,\n" +
-	"\x12unless_in_progress\x18\x06 \x01(\bR\x10unlessInProgress\"\xca\x01\n" +
+	"\x12unless_in_progress\x18\x06 \x01(\bR\x10unlessInProgress\x12+\n" +
+	"\x12seen_updated_at_ms\x18\a \x01(\x04R\x0fseenUpdatedAtMs\"\xca\x01\n" +
 	"\x0eForgetResponse\x12=\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2#.onceward.v1.ForgetResponse.OutcomeR\aoutcome\x12+\n" +
 	"\x06record\x18\x02 \x01(\v2\x13.onceward.v1.RecordR\x06record\"L\n" +

@@ -1023,7 +1023,7 @@ func (x *ListStreamsRequest) GetPageToken() string {
 // One page of blocked streams.
 type ListStreamsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The streams, the longest blocked first.
+	// The streams, in no promised order.
 	Streams []*BlockedStream `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
 	// Asks for the next page. Opaque. Empty = this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`

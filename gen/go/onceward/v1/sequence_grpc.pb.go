@@ -51,7 +51,7 @@ type SequenceServiceClient interface {
 	// failed for good. An attempt that runs is treated as by Reset. Audited.
 	Skip(ctx context.Context, in *SkipRequest, opts ...grpc.CallOption) (*SkipResponse, error)
 	// Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-	// it, until it moves.
+	// it, until it moves. It is left out while an attempt of its next sequence is live.
 	ListStreams(ctx context.Context, in *ListStreamsRequest, opts ...grpc.CallOption) (*ListStreamsResponse, error)
 }
 
@@ -138,7 +138,7 @@ type SequenceServiceServer interface {
 	// failed for good. An attempt that runs is treated as by Reset. Audited.
 	Skip(context.Context, *SkipRequest) (*SkipResponse, error)
 	// Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-	// it, until it moves.
+	// it, until it moves. It is left out while an attempt of its next sequence is live.
 	ListStreams(context.Context, *ListStreamsRequest) (*ListStreamsResponse, error)
 	mustEmbedUnimplementedSequenceServiceServer()
 }

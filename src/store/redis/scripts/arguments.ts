@@ -112,6 +112,7 @@ export function resolveArguments(command: ResolveCommand, id: string): Argument[
     retention.unfinished,
     checksum,
     inlineChecksum,
+    command.seenUpdatedAt ?? "",
   ];
 }
 
@@ -121,7 +122,12 @@ const UNLESS_LIVE = 4;
 
 export function forgetArguments(command: ForgetCommand): Argument[] {
   const flags = (command.onlyUnfinished ? ONLY_UNFINISHED : 0) + (command.reportWasLive ? REPORT_LIVE : 0);
-  return [command.fenceMs, token(command.token ?? 0n), flags + (command.unlessLive ? UNLESS_LIVE : 0)];
+  return [
+    command.fenceMs,
+    token(command.token ?? 0n),
+    flags + (command.unlessLive ? UNLESS_LIVE : 0),
+    command.seenUpdatedAt ?? "",
+  ];
 }
 
 export function getArguments(options: StoreCallOptions): Argument[] {

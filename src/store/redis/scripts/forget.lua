@@ -3,21 +3,22 @@ forget: replaces a record by a tombstone. The next Begin starts anew, and an att
 ARGV[1]  how long older attempts stay fenced, ms
 ARGV[2]  fencing token of the record that the operator saw, decimal string, at most 2^53; 0 = any
 ARGV[3]  the sum of 1 = only an unfinished record, 2 = return whether an attempt was live, 4 = not a live attempt
+ARGV[4]  time of the last change that the operator saw, ms; empty = any
 Returns  {"forgotten", if asked for: was_live} | {"fenced", now_ms, record, body or nil} | {"not_found"}
 Writes   the record's tombstone, the shard's last token, body, index and stream, on "forgotten"; nothing otherwise
 ]]
 -- @include lib/record.lua
-local expected_token, options = tonumber(ARGV[2]), tonumber(ARGV[3])
+local expected_token, options, seen_at = tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])
 -- A damaged record can still be forgotten, but only by a call that accepts any record.
 if damaged then
-  if expected_token ~= 0 or band(options, 5) ~= 0 then return { 'damaged' } end
+  if expected_token ~= 0 or band(options, 5) ~= 0 or seen_at then return { 'damaged' } end
   present, token, state, flags, created_at, retention_for, n_ordering = true, nil, nil, 0, 0, 0, 0
 end
 if not present then return { 'not_found' } end
 local is_finished = state == SUCCEEDED or state == FAILED
 local was_live = state == RUNNING and now < deadline
 if (expected_token ~= 0 and expected_token ~= token) or (band(options, 1) ~= 0 and is_finished)
-  or (band(options, 4) ~= 0 and was_live) then
+  or (band(options, 4) ~= 0 and was_live) or (seen_at and seen_at ~= updated_at) then
   -- @include lib/read-body.lua
   return { 'fenced', now, bytes, body }
 end

@@ -9,6 +9,7 @@ ARGV[6]  retention of a tombstone, ms
 ARGV[7]  retention of an unfinished record, ms
 ARGV[8]  checksum of a finished record, decimal string
 ARGV[9]  its checksum with a small body inline, decimal string
+ARGV[10] time of the last change that the operator saw, ms; empty = any
 Returns  {"resolved", now_ms, record} | {"in_progress" | "finished" | "fenced", now_ms, record, body or nil}
          | {"not_found"}
 Writes   record, body, index and stream on "resolved"; nothing otherwise
@@ -20,7 +21,7 @@ if not present then return { 'not_found' } end
 local kind
 if state == SUCCEEDED or state == FAILED then
   kind = 'finished'
-elseif expected_token ~= 0 and expected_token ~= token then
+elseif (expected_token ~= 0 and expected_token ~= token) or (tonumber(ARGV[10]) or updated_at) ~= updated_at then
   kind = 'fenced'
 elseif state == RUNNING and now < deadline then
   kind = 'in_progress'

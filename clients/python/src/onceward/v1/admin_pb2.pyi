@@ -90,8 +90,9 @@ class ListRecordsResponse(google.protobuf.message.Message):
     next_page_token: builtins.str
     """Asks for the next page. Opaque. Empty = this is the last page."""
     supports_filters: builtins.bool
-    """True if the server supports `operation`, `error_contains`, `group` and `ForgetRequest.unless_in_progress`. Older
-    servers ignore those fields, so check this before acting on a filtered list.
+    """True if the server supports `operation`, `error_contains`, `group`, and in Resolve and Forget `seen_updated_at_ms`,
+    `unless_in_progress` and `tombstone_at_least`. Older servers ignore those fields, so check this before acting on
+    a filtered list.
     """
     def __init__(
         self,
@@ -379,8 +380,8 @@ class ListNamespacesRequest(google.protobuf.message.Message):
 
     RECOUNT_FIELD_NUMBER: builtins.int
     recount: builtins.bool
-    """Recounts large namespaces at full speed in the background, as is useful after a bulk action. The response does
-    not wait for that.
+    """Counts again even if the last counts are recent, as is useful after an action. The response does not wait for
+    large namespaces.
     """
     def __init__(
         self,
@@ -646,6 +647,8 @@ class ResolveRequest(google.protobuf.message.Message):
     ACTOR_FIELD_NUMBER: builtins.int
     FENCING_TOKEN_FIELD_NUMBER: builtins.int
     TOMBSTONE_RETENTION_MS_FIELD_NUMBER: builtins.int
+    SEEN_UPDATED_AT_MS_FIELD_NUMBER: builtins.int
+    TOMBSTONE_AT_LEAST_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
         """Which record. Required."""
@@ -669,6 +672,12 @@ class ResolveRequest(google.protobuf.message.Message):
     """How long a second run is prevented, as in `CompleteRequest.tombstone_retention_ms`, but that a length out
     of bounds is INVALID_ARGUMENT. Not read with `RETRY`.
     """
+    seen_updated_at_ms: builtins.int
+    """The `Record.updated_at` that the operator saw, in milliseconds since 1970. If the record has changed since, even
+    under the same token, the outcome is `FENCED`. 0 = no such check.
+    """
+    tombstone_at_least: builtins.bool
+    """Uses the namespace's tombstone retention if that is longer than `tombstone_retention_ms`."""
     def __init__(
         self,
         *,
@@ -679,9 +688,11 @@ class ResolveRequest(google.protobuf.message.Message):
         actor: builtins.str = ...,
         fencing_token: builtins.int = ...,
         tombstone_retention_ms: builtins.int = ...,
+        seen_updated_at_ms: builtins.int = ...,
+        tombstone_at_least: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["address", b"address", "result", b"result"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "address", b"address", "fencing_token", b"fencing_token", "reason", b"reason", "resolution", b"resolution", "result", b"result", "tombstone_retention_ms", b"tombstone_retention_ms"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "address", b"address", "fencing_token", b"fencing_token", "reason", b"reason", "resolution", b"resolution", "result", b"result", "seen_updated_at_ms", b"seen_updated_at_ms", "tombstone_at_least", b"tombstone_at_least", "tombstone_retention_ms", b"tombstone_retention_ms"]) -> None: ...
 
 global___ResolveRequest = ResolveRequest
 
@@ -750,6 +761,7 @@ class ForgetRequest(google.protobuf.message.Message):
     FENCING_TOKEN_FIELD_NUMBER: builtins.int
     ONLY_UNFINISHED_FIELD_NUMBER: builtins.int
     UNLESS_IN_PROGRESS_FIELD_NUMBER: builtins.int
+    SEEN_UPDATED_AT_MS_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
         """Which record. Required."""
@@ -769,6 +781,8 @@ class ForgetRequest(google.protobuf.message.Message):
     """Leaves a record alone whose attempt holds a live lease, and returns `FENCED`. An attempt that was seen as `UNKNOWN`
     can renew its lease afterwards, which keeps its token.
     """
+    seen_updated_at_ms: builtins.int
+    """As in `ResolveRequest`. Implies `unless_in_progress`."""
     def __init__(
         self,
         *,
@@ -778,9 +792,10 @@ class ForgetRequest(google.protobuf.message.Message):
         fencing_token: builtins.int = ...,
         only_unfinished: builtins.bool = ...,
         unless_in_progress: builtins.bool = ...,
+        seen_updated_at_ms: builtins.int = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["address", b"address"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "address", b"address", "fencing_token", b"fencing_token", "only_unfinished", b"only_unfinished", "reason", b"reason", "unless_in_progress", b"unless_in_progress"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "address", b"address", "fencing_token", b"fencing_token", "only_unfinished", b"only_unfinished", "reason", b"reason", "seen_updated_at_ms", b"seen_updated_at_ms", "unless_in_progress", b"unless_in_progress"]) -> None: ...
 
 global___ForgetRequest = ForgetRequest
 
@@ -1592,7 +1607,7 @@ class UnfinishedCount(google.protobuf.message.Message):
     count: builtins.int
     """How many."""
     oldest_age_ms: builtins.int
-    """Age of the oldest of them since its first Begin, milliseconds. Set by ListNamespaces only."""
+    """Age of the oldest of them since its first Begin, when they were counted, milliseconds. 0 in a `RecordGroup`."""
     def __init__(
         self,
         *,

@@ -465,7 +465,7 @@ class ListStreamsResponse(google.protobuf.message.Message):
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
     @property
     def streams(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___BlockedStream]:
-        """The streams, the longest blocked first."""
+        """The streams, in no promised order."""
     next_page_token: builtins.str
     """Asks for the next page. Opaque. Empty = this is the last page."""
     def __init__(

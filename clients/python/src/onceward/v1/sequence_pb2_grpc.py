@@ -93,7 +93,7 @@ class SequenceServiceServicer(object):
 
     def ListStreams(self, request, context):
         """Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-        it, until it moves.
+        it, until it moves. It is left out while an attempt of its next sequence is live.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -48,7 +48,7 @@ class SequenceServiceStub:
         onceward.v1.sequence_pb2.ListStreamsResponse,
     ]
     """Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-    it, until it moves.
+    it, until it moves. It is left out while an attempt of its next sequence is live.
     """
 
 class SequenceServiceServicer(metaclass=abc.ABCMeta):
@@ -102,7 +102,7 @@ class SequenceServiceServicer(metaclass=abc.ABCMeta):
         context: grpc.ServicerContext,
     ) -> onceward.v1.sequence_pb2.ListStreamsResponse:
         """Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-        it, until it moves.
+        it, until it moves. It is left out while an attempt of its next sequence is live.
         """
 
 def add_SequenceServiceServicer_to_server(servicer: SequenceServiceServicer, server: grpc.Server) -> None: ...

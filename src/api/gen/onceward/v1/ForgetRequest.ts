@@ -10,6 +10,7 @@ export interface ForgetRequest {
   'fencingToken'?: (number | string | Long);
   'onlyUnfinished'?: (boolean);
   'unlessInProgress'?: (boolean);
+  'seenUpdatedAtMs'?: (number | string | Long);
 }
 
 export interface ForgetRequest__Output {
@@ -19,4 +20,5 @@ export interface ForgetRequest__Output {
   'fencingToken': (string);
   'onlyUnfinished': (boolean);
   'unlessInProgress': (boolean);
+  'seenUpdatedAtMs': (string);
 }

@@ -33,6 +33,8 @@ export interface ResolveRequest {
   'actor'?: (string);
   'fencingToken'?: (number | string | Long);
   'tombstoneRetentionMs'?: (number | string | Long);
+  'seenUpdatedAtMs'?: (number | string | Long);
+  'tombstoneAtLeast'?: (boolean);
 }
 
 export interface ResolveRequest__Output {
@@ -43,4 +45,6 @@ export interface ResolveRequest__Output {
   'actor': (string);
   'fencingToken': (string);
   'tombstoneRetentionMs': (string);
+  'seenUpdatedAtMs': (string);
+  'tombstoneAtLeast': (boolean);
 }
