@@ -4,7 +4,7 @@ import { InboxCounters } from "./inbox-counters.ts";
 import { LabelledHistogram } from "./labelled-histogram.ts";
 import { LeaseHoldTimes } from "./lease-hold-times.ts";
 import { METRICS } from "./metrics.ts";
-import { RetryTracker } from "./retry-tracker.ts";
+import { RetryTracker } from "./retries/retry-tracker.ts";
 import { type Tracer, Tracing } from "./tracing.ts";
 import { WaitTimes } from "./wait-times.ts";
 import { WebhookCounters } from "./webhook-counters.ts";

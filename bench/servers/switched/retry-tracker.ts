@@ -1,5 +1,5 @@
 import type { RecordAddress } from "../../../src/domain/address.ts";
-import * as real from "../../../src/telemetry/retry-tracker.ts";
+import * as real from "../../../src/telemetry/retries/retry-tracker.ts";
 import { counts } from "./switch.ts";
 
 export class RetryTracker extends real.RetryTracker {

@@ -1,5 +1,5 @@
-import { monotonicMs } from "../base/clock.ts";
-import type { RecordAddress } from "../domain/address.ts";
+import { monotonicMs } from "../../base/clock.ts";
+import type { RecordAddress } from "../../domain/address.ts";
 import { type HeavyHitter, HeavyHitters } from "./heavy-hitters.ts";
 
 /**
