@@ -1049,3 +1049,54 @@ tests:
       - eval_time: 7m
         alertname: OncewardReloadFailed
         exp_alerts: []
+  - name: "OncewardRetryAnomaly: a caller tests stolen cards"
+    interval: 1m
+    input_series:
+      - series: onceward_retry_anomalies{job="onceward",instance="a",onceward_namespace="pay",onceward_feature="failures"}
+        values: 0x5 1x10
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardRetryAnomaly
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              onceward_namespace: pay
+              instance: a
+            exp_annotations:
+              summary: a sees abnormal callers in pay
+              description: Nothing was blocked. The console's Retries page and `onceward stats --retries`, on that sidecar, name each caller and what is abnormal. Many callers together suggest an outage.
+  - name: "OncewardRetryAnomaly: the caller has stopped"
+    interval: 1m
+    input_series:
+      - series: onceward_retry_anomalies{job="onceward",instance="a",onceward_namespace="pay",onceward_feature="failures"}
+        values: 1x10 0x10
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: OncewardRetryAnomaly
+        exp_alerts: []
+  - name: "OncewardDuplicatesNearExpiry: a sender redelivers after six days"
+    interval: 1m
+    input_series:
+      - series: onceward_late_duplicates_total{job="onceward",instance="a",onceward_namespace="pay",onceward_retention="tombstone"}
+        values: 0x5 1x10
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardDuplicatesNearExpiry
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              onceward_namespace: pay
+            exp_annotations:
+              summary: Duplicates in pay arrive shortly before their records expire
+              description: A slightly later duplicate would run the effect again. The console's Retries page and `onceward stats --retries` show the operation. Raise the namespace's `tombstone_retention`.
+  - name: "OncewardDuplicatesNearExpiry: duplicates arrive after two days, when only the result is gone"
+    interval: 1m
+    input_series:
+      - series: onceward_late_duplicates_total{job="onceward",instance="a",onceward_namespace="pay",onceward_retention="result"}
+        values: 0+1x15
+      - series: onceward_late_duplicates_total{job="onceward",instance="a",onceward_namespace="pay",onceward_retention="tombstone"}
+        values: "0x15"
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OncewardDuplicatesNearExpiry
+        exp_alerts: []

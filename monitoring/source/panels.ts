@@ -1,4 +1,5 @@
 /** What the dashboard shows: a row for each question that an operator comes with. */
+
 import { ACCESS } from "./access-panels.ts";
 import {
   calls,
@@ -14,6 +15,7 @@ import {
 } from "./expressions.ts";
 import { INBOX } from "./inbox-panels.ts";
 import { HERE, type Panel, perSecond, query } from "./panel.ts";
+import { RETRIES } from "./retry-panels.ts";
 
 const OUTCOME = "onceward_outcome";
 
@@ -269,6 +271,7 @@ const STORE: readonly Panel[] = [
 export const ROWS: ReadonlyArray<{ readonly title: string; readonly panels: readonly Panel[] }> = [
   { title: "Golden signals", panels: GOLDEN },
   { title: "Duplicates", panels: IDEMPOTENCY },
+  { title: "Retries", panels: RETRIES },
   { title: "Crashes and retries", panels: CRASHES },
   { title: "Waiting, leases, order", panels: WAITING },
   { title: "Inbox", panels: INBOX },

@@ -17,6 +17,7 @@ import {
 } from "./expressions.ts";
 import { HTTP } from "./http-rules.ts";
 import { INBOX } from "./inbox-rules.ts";
+import { RETRIES } from "./retry-rules.ts";
 import type { Rule } from "./rule.ts";
 
 /** Errors that are not the caller's mistake. */
@@ -264,6 +265,7 @@ const GROUPS = {
   "onceward http": HTTP,
   "onceward inbox": INBOX,
   "onceward access": ACCESS,
+  "onceward retries": RETRIES,
 } as const;
 
 export const RULES: readonly Rule[] = Object.values(GROUPS).flat();

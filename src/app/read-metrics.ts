@@ -7,6 +7,7 @@ import { REJECTIONS, type RejectionReason } from "../telemetry/access.ts";
 import { HTTP_ANSWERS, type HttpAnswer } from "../telemetry/http-answers.ts";
 import type { MetricsReader, Point } from "../telemetry/metric-snapshot.ts";
 import { METRICS, type MetricKey } from "../telemetry/metrics.ts";
+import { retryPoints } from "../telemetry/retries/points.ts";
 
 type Points = Readonly<Record<MetricKey, readonly Point[]>>;
 
@@ -24,6 +25,7 @@ export function metricsReader(deps: ServiceDeps): MetricsReader {
       ...readStore(deps),
       ...readRecords(deps),
       ...deps.inboxCounters.points(),
+      ...retryPoints(deps.analytics, deps.counters),
       ...readAccess(deps),
       ...readProcess(now, previous),
     };

@@ -156,7 +156,7 @@ export const COMMANDS: readonly CommandEntry[] = [
     name: "stats",
     group: OPERATORS,
     summary: "show counts of call outcomes and unfinished records",
-    load: async () => (await import("./commands/stats.ts")).statsCommand,
+    load: async () => (await import("./commands/stats/command.ts")).statsCommand,
   },
   {
     name: "report",

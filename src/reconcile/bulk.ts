@@ -26,6 +26,12 @@ interface ListedPage {
     readonly updatedAt?: string | undefined;
   }[];
   readonly nextPageToken?: string;
+  readonly supportsFilters?: boolean;
+}
+
+/** The list cannot be acted on. The message names the fix. */
+export class BulkError extends Error {
+  override readonly name = "BulkError";
 }
 
 export interface Watch {
@@ -35,7 +41,10 @@ export interface Watch {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Lists all pages of ListRecords, or the first `limit` records. Each record is returned once, as it was last seen. */
+/**
+ * Lists all pages of ListRecords, or the first `limit` records. Each record is returned once, as it was last seen.
+ * @throws {BulkError}
+ */
 export async function listAll(
   listPage: (pageToken: string) => Promise<ListedPage>,
   { onProgress, signal, limit = Number.POSITIVE_INFINITY }: Watch & { readonly limit?: number | undefined } = {},
@@ -45,6 +54,8 @@ export async function listAll(
   do {
     signal?.throwIfAborted();
     const page = await listPage(pageToken);
+    // An older sidecar ignores the filters, and would change records that have changed since.
+    if (!page.supportsFilters) throw new BulkError("this sidecar is too old for bulk actions: update it first");
     for (const { address: listed, state = "", fencingToken = "0", updatedAt = "" } of page.records ?? []) {
       const { namespace = "", operation = "", stream = "", key = "" } = listed ?? {};
       const address = { namespace, operation, stream, key };
@@ -76,7 +87,7 @@ export function previewOf(records: readonly Seen[]): Preview {
 
 /** The fields that make a Resolve or Forget apply only to the record as it was listed. */
 export function onlyIfUnchanged({ address, fencingToken, updatedAt }: Seen) {
-  return { address, fencingToken, seenUpdatedAt: updatedAt };
+  return { address, fencingToken, seenUpdatedAtMs: String(Date.parse(updatedAt)) };
 }
 
 export interface Tally<Target> {

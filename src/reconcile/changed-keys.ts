@@ -9,8 +9,8 @@ interface Cell {
 }
 
 /**
- * Finds records whose key a spreadsheet may have changed in the file, such as `007` into `7`. Reporting such a record as
- * missing would invite a second charge, and the changed key may be that of another record.
+ * Finds records whose key a spreadsheet may have changed in the file, such as `007` into `7`. Reporting such a record
+ * as missing would invite a second charge, and the changed key may be that of another record.
  */
 export class ChangedKeys {
   /** The records' keys, by the digits that a spreadsheet makes of them. */

@@ -188,7 +188,7 @@ function detached(cell: string): string {
 }
 
 function digitsLost(row: number, what: string, cell: string): CsvError {
-  const cause = `row ${row} has the ${what} ${cell}: a spreadsheet has read a long ${what} as a number and dropped digits`;
+  const cause = `row ${row} has the ${what} ${cell}: a spreadsheet has read it as a number and dropped digits`;
   return new CsvError(`${cause}. Use the provider's original file, or import that column as text`);
 }
 

@@ -3,6 +3,7 @@ import type { Role } from "../config/access/grant.ts";
 import { byAddress, byNamespace, inHandler } from "./access/scope.ts";
 import { findRecords } from "./admin/find-records.ts";
 import { forget } from "./admin/forget.ts";
+import { getRetryStats } from "./admin/get-retry-stats.ts";
 import { getServerInfo } from "./admin/get-server-info.ts";
 import { getStats } from "./admin/get-stats.ts";
 import { groupRecords } from "./admin/group-records.ts";
@@ -95,6 +96,7 @@ export const RPCS = {
     Resolve: { priority: "normal", role: "operator", scope: byAddress, run: resolve },
     Forget: { priority: "normal", role: "operator", scope: byAddress, run: forget },
     GetServerInfo: { priority: "normal", role: "observer", scope: inHandler, run: getServerInfo },
+    GetRetryStats: { priority: "normal", role: "observer", scope: inHandler, run: getRetryStats },
     GetStats: { priority: "normal", role: "observer", scope: inHandler, run: getStats },
   },
 } as const;

@@ -6,6 +6,7 @@
 import { ACCESS_ATTRIBUTES, ACCESS_METRICS } from "./access.ts";
 import { INBOX_ATTRIBUTES, INBOX_METRICS } from "./inbox-metrics.ts";
 import { PROCESS_METRICS } from "./process-metrics.ts";
+import { RETRY_ATTRIBUTES, RETRY_METRICS } from "./retries/metrics.ts";
 
 type Kind = "counter" | "gauge" | "histogram";
 
@@ -45,6 +46,7 @@ export const ATTRIBUTES = {
   "onceward.webhook.result": "Result of the delivery, see below.",
   ...INBOX_ATTRIBUTES,
   ...ACCESS_ATTRIBUTES,
+  ...RETRY_ATTRIBUTES,
   "onceward.warning": "Code of a warning about the store or its configuration.",
   "onceward.store": "Kind of the store: `embedded` or `redis`.",
   "onceward.version": "Version of onceward.",
@@ -264,6 +266,7 @@ export const METRICS = {
   },
   ...INBOX_METRICS,
   ...ACCESS_METRICS,
+  ...RETRY_METRICS,
   ...PROCESS_METRICS,
 } as const satisfies Record<string, Metric>;
 

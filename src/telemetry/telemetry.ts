@@ -4,6 +4,7 @@ import { InboxCounters } from "./inbox-counters.ts";
 import { LabelledHistogram } from "./labelled-histogram.ts";
 import { LeaseHoldTimes } from "./lease-hold-times.ts";
 import { METRICS } from "./metrics.ts";
+import { RetryAnalytics } from "./retries/analytics.ts";
 import { RetryTracker } from "./retries/retry-tracker.ts";
 import { type Tracer, Tracing } from "./tracing.ts";
 import { WaitTimes } from "./wait-times.ts";
@@ -15,6 +16,7 @@ export interface Telemetry {
   /** Answers of the listener in front of a service. */
   readonly http: HttpAnswers;
   readonly retries: RetryTracker;
+  readonly analytics: RetryAnalytics;
   readonly tracing: Tracing;
   readonly waits: WaitTimes;
   readonly holds: LeaseHoldTimes;
@@ -36,6 +38,7 @@ export function openTelemetry(tracer?: Tracer): Telemetry {
     counters: new CallCounters(),
     http: new HttpAnswers(),
     retries: new RetryTracker(),
+    analytics: new RetryAnalytics(),
     tracing,
     waits: new WaitTimes(tracing),
     holds: new LeaseHoldTimes(),

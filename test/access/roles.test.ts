@@ -16,7 +16,15 @@ const SPECIFIED: Readonly<Record<Role, Readonly<Record<string, readonly string[]
     IdempotencyService: ["Get"],
     SequenceService: ["Get", "ListStreams"],
     LeaseService: ["Inspect", "List", "CheckFence"],
-    AdminService: ["ListRecords", "GroupRecords", "FindRecords", "ListNamespaces", "GetServerInfo", "GetStats"],
+    AdminService: [
+      "ListRecords",
+      "GroupRecords",
+      "FindRecords",
+      "ListNamespaces",
+      "GetServerInfo",
+      "GetStats",
+      "GetRetryStats",
+    ],
     InboxService: ["ListQueues", "ListDeliveries", "ListGaps"],
   },
   caller: {
@@ -42,7 +50,12 @@ const SPECIFIED: Readonly<Record<Role, Readonly<Record<string, readonly string[]
   },
 };
 /** RPCs whose requests name no namespace. */
-const WITHOUT_NAMESPACE = ["AdminService/GetServerInfo", "AdminService/GetStats", "AdminService/ListNamespaces"];
+const WITHOUT_NAMESPACE = [
+  "AdminService/GetServerInfo",
+  "AdminService/GetStats",
+  "AdminService/GetRetryStats",
+  "AdminService/ListNamespaces",
+];
 
 const ROWS = Object.entries(RPCS).flatMap(([service, rpcs]) =>
   Object.keys(rpcs).map((name) => {

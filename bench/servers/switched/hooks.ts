@@ -17,6 +17,7 @@ const SWITCHED = {
   "src/service/call-span.ts": "observed-call.ts",
   "src/telemetry/call-counters.ts": "call-counters.ts",
   "src/telemetry/labelled-histogram.ts": "labelled-histogram.ts",
+  "src/telemetry/retries/analytics.ts": "analytics.ts",
   "src/telemetry/retries/retry-tracker.ts": "retry-tracker.ts",
   "src/telemetry/tracing.ts": "tracing.ts",
 } as const;

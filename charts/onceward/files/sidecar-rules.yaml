@@ -300,3 +300,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reload its {{ $labels.onceward_file }} file"
           description: The last valid version stays in use, so removed callers still have access, and a restart would fail. `onceward info` shows what is wrong with the file.
+  - name: onceward retries
+    rules:
+      - alert: OncewardRetryAnomaly
+        expr: sum by (instance, onceward_namespace) (onceward_retry_anomalies) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} sees abnormal callers in {{ $labels.onceward_namespace }}"
+          description: Nothing was blocked. The console's Retries page and `onceward stats --retries`, on that sidecar, name each caller and what is abnormal. Many callers together suggest an outage.
+      - alert: OncewardDuplicatesNearExpiry
+        expr: sum by (onceward_namespace) (increase(onceward_late_duplicates_total{onceward_retention=~"tombstone"}[1h])) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: Duplicates in {{ $labels.onceward_namespace }} arrive shortly before their records expire
+          description: A slightly later duplicate would run the effect again. The console's Retries page and `onceward stats --retries` show the operation. Raise the namespace's `tombstone_retention`.

@@ -14,6 +14,8 @@ import type { Fingerprint as _onceward_v1_Fingerprint, Fingerprint__Output as _o
 import type { ForgetRequest as _onceward_v1_ForgetRequest, ForgetRequest__Output as _onceward_v1_ForgetRequest__Output } from './onceward/v1/ForgetRequest.ts';
 import type { ForgetResponse as _onceward_v1_ForgetResponse, ForgetResponse__Output as _onceward_v1_ForgetResponse__Output } from './onceward/v1/ForgetResponse.ts';
 import type { GapWindow as _onceward_v1_GapWindow, GapWindow__Output as _onceward_v1_GapWindow__Output } from './onceward/v1/GapWindow.ts';
+import type { GetRetryStatsRequest as _onceward_v1_GetRetryStatsRequest, GetRetryStatsRequest__Output as _onceward_v1_GetRetryStatsRequest__Output } from './onceward/v1/GetRetryStatsRequest.ts';
+import type { GetRetryStatsResponse as _onceward_v1_GetRetryStatsResponse, GetRetryStatsResponse__Output as _onceward_v1_GetRetryStatsResponse__Output } from './onceward/v1/GetRetryStatsResponse.ts';
 import type { GetServerInfoRequest as _onceward_v1_GetServerInfoRequest, GetServerInfoRequest__Output as _onceward_v1_GetServerInfoRequest__Output } from './onceward/v1/GetServerInfoRequest.ts';
 import type { GetServerInfoResponse as _onceward_v1_GetServerInfoResponse, GetServerInfoResponse__Output as _onceward_v1_GetServerInfoResponse__Output } from './onceward/v1/GetServerInfoResponse.ts';
 import type { GetStatsRequest as _onceward_v1_GetStatsRequest, GetStatsRequest__Output as _onceward_v1_GetStatsRequest__Output } from './onceward/v1/GetStatsRequest.ts';
@@ -31,6 +33,7 @@ import type { ListRecordsRequest as _onceward_v1_ListRecordsRequest, ListRecords
 import type { ListRecordsResponse as _onceward_v1_ListRecordsResponse, ListRecordsResponse__Output as _onceward_v1_ListRecordsResponse__Output } from './onceward/v1/ListRecordsResponse.ts';
 import type { NamespaceStats as _onceward_v1_NamespaceStats, NamespaceStats__Output as _onceward_v1_NamespaceStats__Output } from './onceward/v1/NamespaceStats.ts';
 import type { NamespaceSummary as _onceward_v1_NamespaceSummary, NamespaceSummary__Output as _onceward_v1_NamespaceSummary__Output } from './onceward/v1/NamespaceSummary.ts';
+import type { OperationRetries as _onceward_v1_OperationRetries, OperationRetries__Output as _onceward_v1_OperationRetries__Output } from './onceward/v1/OperationRetries.ts';
 import type { Ordering as _onceward_v1_Ordering, Ordering__Output as _onceward_v1_Ordering__Output } from './onceward/v1/Ordering.ts';
 import type { OutcomeCount as _onceward_v1_OutcomeCount, OutcomeCount__Output as _onceward_v1_OutcomeCount__Output } from './onceward/v1/OutcomeCount.ts';
 import type { ReadResultRequest as _onceward_v1_ReadResultRequest, ReadResultRequest__Output as _onceward_v1_ReadResultRequest__Output } from './onceward/v1/ReadResultRequest.ts';
@@ -43,6 +46,7 @@ import type { ResolveResponse as _onceward_v1_ResolveResponse, ResolveResponse__
 import type { Result as _onceward_v1_Result, Result__Output as _onceward_v1_Result__Output } from './onceward/v1/Result.ts';
 import type { RetriedOperation as _onceward_v1_RetriedOperation, RetriedOperation__Output as _onceward_v1_RetriedOperation__Output } from './onceward/v1/RetriedOperation.ts';
 import type { RetriedRecord as _onceward_v1_RetriedRecord, RetriedRecord__Output as _onceward_v1_RetriedRecord__Output } from './onceward/v1/RetriedRecord.ts';
+import type { RetryAnomaly as _onceward_v1_RetryAnomaly, RetryAnomaly__Output as _onceward_v1_RetryAnomaly__Output } from './onceward/v1/RetryAnomaly.ts';
 import type { Shard as _onceward_v1_Shard, Shard__Output as _onceward_v1_Shard__Output } from './onceward/v1/Shard.ts';
 import type { Topology as _onceward_v1_Topology, Topology__Output as _onceward_v1_Topology__Output } from './onceward/v1/Topology.ts';
 import type { UnfinishedCount as _onceward_v1_UnfinishedCount, UnfinishedCount__Output as _onceward_v1_UnfinishedCount__Output } from './onceward/v1/UnfinishedCount.ts';
@@ -72,6 +76,8 @@ export interface ProtoGrpcType {
       ForgetRequest: MessageTypeDefinition<_onceward_v1_ForgetRequest, _onceward_v1_ForgetRequest__Output>
       ForgetResponse: MessageTypeDefinition<_onceward_v1_ForgetResponse, _onceward_v1_ForgetResponse__Output>
       GapWindow: MessageTypeDefinition<_onceward_v1_GapWindow, _onceward_v1_GapWindow__Output>
+      GetRetryStatsRequest: MessageTypeDefinition<_onceward_v1_GetRetryStatsRequest, _onceward_v1_GetRetryStatsRequest__Output>
+      GetRetryStatsResponse: MessageTypeDefinition<_onceward_v1_GetRetryStatsResponse, _onceward_v1_GetRetryStatsResponse__Output>
       GetServerInfoRequest: MessageTypeDefinition<_onceward_v1_GetServerInfoRequest, _onceward_v1_GetServerInfoRequest__Output>
       GetServerInfoResponse: MessageTypeDefinition<_onceward_v1_GetServerInfoResponse, _onceward_v1_GetServerInfoResponse__Output>
       GetStatsRequest: MessageTypeDefinition<_onceward_v1_GetStatsRequest, _onceward_v1_GetStatsRequest__Output>
@@ -89,6 +95,7 @@ export interface ProtoGrpcType {
       ListRecordsResponse: MessageTypeDefinition<_onceward_v1_ListRecordsResponse, _onceward_v1_ListRecordsResponse__Output>
       NamespaceStats: MessageTypeDefinition<_onceward_v1_NamespaceStats, _onceward_v1_NamespaceStats__Output>
       NamespaceSummary: MessageTypeDefinition<_onceward_v1_NamespaceSummary, _onceward_v1_NamespaceSummary__Output>
+      OperationRetries: MessageTypeDefinition<_onceward_v1_OperationRetries, _onceward_v1_OperationRetries__Output>
       Ordering: MessageTypeDefinition<_onceward_v1_Ordering, _onceward_v1_Ordering__Output>
       OutcomeCount: MessageTypeDefinition<_onceward_v1_OutcomeCount, _onceward_v1_OutcomeCount__Output>
       ReadResultRequest: MessageTypeDefinition<_onceward_v1_ReadResultRequest, _onceward_v1_ReadResultRequest__Output>
@@ -101,6 +108,7 @@ export interface ProtoGrpcType {
       Result: MessageTypeDefinition<_onceward_v1_Result, _onceward_v1_Result__Output>
       RetriedOperation: MessageTypeDefinition<_onceward_v1_RetriedOperation, _onceward_v1_RetriedOperation__Output>
       RetriedRecord: MessageTypeDefinition<_onceward_v1_RetriedRecord, _onceward_v1_RetriedRecord__Output>
+      RetryAnomaly: MessageTypeDefinition<_onceward_v1_RetryAnomaly, _onceward_v1_RetryAnomaly__Output>
       Shard: MessageTypeDefinition<_onceward_v1_Shard, _onceward_v1_Shard__Output>
       Topology: MessageTypeDefinition<_onceward_v1_Topology, _onceward_v1_Topology__Output>
       UnfinishedCount: MessageTypeDefinition<_onceward_v1_UnfinishedCount, _onceward_v1_UnfinishedCount__Output>

@@ -14,6 +14,7 @@ export const METHODS: Readonly<Record<string, Method>> = {
   "onceward.v1.AdminService/Forget": {"request":"onceward.v1.ForgetRequest","response":"onceward.v1.ForgetResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetServerInfo": {"request":"onceward.v1.GetServerInfoRequest","response":"onceward.v1.GetServerInfoResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetStats": {"request":"onceward.v1.GetStatsRequest","response":"onceward.v1.GetStatsResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/GetRetryStats": {"request":"onceward.v1.GetRetryStatsRequest","response":"onceward.v1.GetRetryStatsResponse","requestStream":false,"responseStream":false},
   "onceward.v1.IdempotencyService/Begin": {"request":"onceward.v1.BeginRequest","response":"onceward.v1.BeginResponse","requestStream":false,"responseStream":false},
   "onceward.v1.IdempotencyService/Complete": {"request":"onceward.v1.CompleteRequest","response":"onceward.v1.CompleteResponse","requestStream":false,"responseStream":false},
   "onceward.v1.IdempotencyService/Get": {"request":"onceward.v1.GetRequest","response":"onceward.v1.GetResponse","requestStream":false,"responseStream":false},
@@ -391,6 +392,14 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":1,"name":"found","type":"bool"},
     {"number":2,"name":"record","type":"onceward.v1.Record"},
   ],
+  "onceward.v1.GetRetryStatsRequest": [
+  ],
+  "onceward.v1.GetRetryStatsResponse": [
+    {"number":1,"name":"since","type":"google.protobuf.Timestamp"},
+    {"number":2,"name":"operations","type":"onceward.v1.OperationRetries","is":"repeated"},
+    {"number":3,"name":"delayBoundsMs","type":"uint64","is":"repeated"},
+    {"number":4,"name":"anomalies","type":"onceward.v1.RetryAnomaly","is":"repeated"},
+  ],
   "onceward.v1.GetServerInfoRequest": [
   ],
   "onceward.v1.GetServerInfoResponse": [
@@ -646,6 +655,19 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":4,"name":"operations","type":"string","is":"repeated"},
     {"number":5,"name":"blockedStreams","type":"uint32"},
   ],
+  "onceward.v1.OperationRetries": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"operation","type":"string"},
+    {"number":3,"name":"begins","type":"uint64"},
+    {"number":4,"name":"starts","type":"uint64"},
+    {"number":5,"name":"replays","type":"uint64"},
+    {"number":6,"name":"duplicates","type":"uint64"},
+    {"number":7,"name":"retriesSucceeded","type":"uint64"},
+    {"number":8,"name":"retriesFailed","type":"uint64"},
+    {"number":9,"name":"delayCounts","type":"uint64","is":"repeated"},
+    {"number":10,"name":"warning","type":"string"},
+    {"number":11,"name":"learned","type":"bool"},
+  ],
   "onceward.v1.Ordering": [
     {"number":1,"name":"sequence","type":"uint64"},
     {"number":2,"name":"mode","type":["MODE_UNSPECIFIED","STRICT_NEXT","MONOTONIC","LAST_WRITE_WINS","EXACT"]},
@@ -807,6 +829,17 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":1,"name":"address","type":"onceward.v1.RecordAddress"},
     {"number":2,"name":"duplicates","type":"uint64"},
     {"number":3,"name":"duplicatesAtLeast","type":"uint64"},
+  ],
+  "onceward.v1.RetryAnomaly": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"operation","type":"string"},
+    {"number":3,"name":"caller","type":"string"},
+    {"number":4,"name":"callers","type":"uint32"},
+    {"number":5,"name":"feature","type":"string"},
+    {"number":6,"name":"explanation","type":"string"},
+    {"number":7,"name":"active","type":"bool"},
+    {"number":8,"name":"firstSeenAt","type":"google.protobuf.Timestamp"},
+    {"number":9,"name":"lastSeenAt","type":"google.protobuf.Timestamp"},
   ],
   "onceward.v1.SequenceRange": [
     {"number":1,"name":"from","type":"uint64"},

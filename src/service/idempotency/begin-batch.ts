@@ -10,9 +10,9 @@ import { beginMany, prepareBegin } from "./begin.ts";
 export async function beginBatch(
   deps: ServiceDeps,
   { items }: BeginBatchRequest__Output,
-  { identity, traceparent }: Caller,
+  caller: Caller,
 ): Promise<BeginBatchResponse> {
   // An item cannot wait: it might wait for its own neighbour.
-  const prepare = (item: BeginRequest__Output) => prepareBegin(deps, item, traceparent, 0);
-  return { items: await runBatch(deps, items, { identity, prepare, run: beginMany }) };
+  const prepare = (item: BeginRequest__Output) => prepareBegin(deps, item, caller, 0);
+  return { items: await runBatch(deps, items, { identity: caller.identity, prepare, run: beginMany }) };
 }

@@ -45,6 +45,8 @@ interface PreparedBegin {
   readonly at: RecordAddress;
   readonly command: BeginCommand;
   readonly waitMs: DurationMs;
+  /** The owner, or else the name of the credential. */
+  readonly callerName: string;
 }
 
 /** May I run this effect now? Waits, if asked to, while another attempt of the address is live. */
@@ -54,16 +56,16 @@ export async function begin(
   caller: Caller,
   own?: OwnBegin,
 ): Promise<BeginResponse> {
-  const prepared = prepareBegin(deps, request, caller.traceparent, deps.settings.wait_max);
+  const prepared = prepareBegin(deps, request, caller, deps.settings.wait_max);
   const store = own?.store ?? deps.store;
   if (own?.isQueued) {
     const outcome = await store.begin(prepared.at, prepared.command, { isRepeat: true });
-    if (outcome.kind === "started") observeBegin(deps, prepared.at, outcome);
-    return responseOf(deps, outcome);
+    if (outcome.kind === "started") return answered(deps, prepared, outcome);
+    return responseOf(outcome, retryAfter(deps, outcome));
   }
   const progress = { answered: false };
   try {
-    return answered(deps, prepared.at, await beginOrWait({ store, waiting: deps.waiting }, prepared, caller, progress));
+    return answered(deps, prepared, await beginOrWait({ store, waiting: deps.waiting }, prepared, caller, progress));
   } catch (error) {
     return afterStoreError(deps, prepared, error, progress.answered);
   }
@@ -83,7 +85,7 @@ export async function beginMany(
       reason: new Error("the store returned no outcome for an item"),
     };
     if (outcome.status === "fulfilled") {
-      results[n] = { status: "fulfilled", value: answered(deps, prepared.at, outcome.value) };
+      results[n] = { status: "fulfilled", value: answered(deps, prepared, outcome.value) };
       continue;
     }
     const recovered = Promise.allSettled([afterStoreError(deps, prepared, outcome.reason, false)]);
@@ -97,7 +99,7 @@ export async function beginMany(
 export function prepareBegin(
   deps: ServiceDeps,
   request: BeginRequest__Output,
-  traceparent: string,
+  { traceparent, identity }: Pick<Caller, "traceparent" | "identity">,
   waitMax: number,
 ): PreparedBegin {
   const fields = new FieldChecks();
@@ -124,7 +126,7 @@ export function prepareBegin(
     ordering,
     retention: retentionOf(policy),
   };
-  return { at, command, waitMs };
+  return { at, command, waitMs, callerName: owner || identity.name };
 }
 
 /** `progress.answered` is set once the store has said that another attempt is live. */
@@ -163,7 +165,7 @@ async function afterStoreError(
   if (!isFinished(record) || !sameFingerprint(record.fingerprint, command.fingerprints)) throw error;
   const fields = { namespace: at.namespace, stream: streamLocationOf(at).id, reason: error.message };
   deps.logger.warn(fields, "replayed an event of an unreadable stream; repair it with onceward sequence reset");
-  return answered(deps, at, { kind: "replay", record, now });
+  return answered(deps, prepared, { kind: "replay", record, now });
 }
 
 /**
@@ -200,13 +202,14 @@ const OUTCOME = {
 } as const satisfies Record<BeginOutcome["kind"], BeginResponse["outcome"]>;
 
 /** Counts, traces and words what the store decided. */
-function answered(deps: ServiceDeps, at: RecordAddress, outcome: BeginOutcome): BeginResponse {
+function answered(deps: ServiceDeps, { at, callerName }: PreparedBegin, outcome: BeginOutcome): BeginResponse {
+  const retryAfterMs = retryAfter(deps, outcome);
   observeBegin(deps, at, outcome);
-  return responseOf(deps, outcome);
+  deps.analytics.begin(at, outcome, callerName, retryAfterMs);
+  return responseOf(outcome, retryAfterMs);
 }
 
-function responseOf(deps: ServiceDeps, outcome: BeginOutcome): BeginResponse {
-  const retryAfterMs = retryAfter(deps, outcome);
+function responseOf(outcome: BeginOutcome, retryAfterMs: DurationMs): BeginResponse {
   if ("streamEpoch" in outcome) {
     const { kind, expectedSequence, streamEpoch } = outcome;
     const stream = { expectedSequence: String(expectedSequence), streamEpoch: String(streamEpoch) };

@@ -12,6 +12,6 @@ export async function completeBatch(
   { items }: CompleteBatchRequest__Output,
   { identity }: Caller,
 ): Promise<CompleteBatchResponse> {
-  const prepare = (item: CompleteRequest__Output) => prepareComplete(deps, item);
+  const prepare = (item: CompleteRequest__Output) => prepareComplete(deps, item, identity.name);
   return { items: await runBatch(deps, items, { identity, prepare, run: completeMany }) };
 }

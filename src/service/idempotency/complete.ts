@@ -13,6 +13,7 @@ import type { RecordAddress } from "../../domain/address.ts";
 import type { CompleteCommand, CompleteOutcome } from "../../domain/complete.ts";
 import { isFinished } from "../../domain/record.ts";
 import { toStoredResult } from "../../domain/result.ts";
+import type { Caller } from "../caller.ts";
 import { policies, retentionOf, type ServiceDeps } from "../context.ts";
 import { type Bounds, FieldChecks, resultInput } from "../field-checks.ts";
 import { observeComplete } from "../observe.ts";
@@ -28,13 +29,20 @@ const NOT_FOUND = { kind: "not_found" } as const;
 interface PreparedComplete {
   readonly at: RecordAddress;
   readonly command: CompleteCommand;
+  /** The name of the caller's credential. */
+  readonly credential: string;
 }
 
 /** My attempt has ended. */
-export async function complete(deps: ServiceDeps, request: CompleteRequest__Output): Promise<CompleteResponse> {
-  const { at, command } = prepareComplete(deps, request);
+export async function complete(
+  deps: ServiceDeps,
+  request: CompleteRequest__Output,
+  caller?: Caller,
+): Promise<CompleteResponse> {
+  const prepared = prepareComplete(deps, request, caller?.identity.name ?? "");
+  const { at, command } = prepared;
   const outcome = isUnguarded(command.token) ? NOT_FOUND : await deps.store.complete(at, command);
-  return answered(deps, at, outcome);
+  return answered(deps, prepared, outcome);
 }
 
 /** Completes many at once, each as {@link complete} does. */
@@ -45,10 +53,10 @@ export async function completeMany(
   const guarded = many.filter(({ command }) => !isUnguarded(command.token));
   const outcomes = await deps.store.completeMany(guarded);
   let next = 0;
-  return many.map(({ at, command }) => {
-    if (isUnguarded(command.token)) return { status: "fulfilled", value: answered(deps, at, NOT_FOUND) };
+  return many.map((prepared) => {
+    if (isUnguarded(prepared.command.token)) return { status: "fulfilled", value: answered(deps, prepared, NOT_FOUND) };
     const outcome = outcomes[next++] ?? { status: "rejected", reason: new Error("an item was left out") };
-    return outcome.status === "rejected" ? outcome : { ...outcome, value: answered(deps, at, outcome.value) };
+    return outcome.status === "rejected" ? outcome : { ...outcome, value: answered(deps, prepared, outcome.value) };
   });
 }
 
@@ -56,7 +64,11 @@ export async function completeMany(
  * The effect has run: only an address, a token or a kind that nothing can be done with is refused. Fields that the kind
  * gives no meaning to are not read, so a caller may leave in them what it likes.
  */
-export function prepareComplete(deps: ServiceDeps, request: CompleteRequest__Output): PreparedComplete {
+export function prepareComplete(
+  deps: ServiceDeps,
+  request: CompleteRequest__Output,
+  credential: string,
+): PreparedComplete {
   const fields = new FieldChecks();
   const at = fields.address(request.address);
   const token = fields.token("fencing_token", request.fencingToken, allowsUnguarded(deps, at));
@@ -76,7 +88,7 @@ export function prepareComplete(deps: ServiceDeps, request: CompleteRequest__Out
     retentionMs: isFinal ? within(RETENTION, request.retentionMs) : durationMs(0),
     retention: retentionOf(policy, isFinal ? within(TOMBSTONE, request.tombstoneRetentionMs) : undefined),
   };
-  return { at, command };
+  return { at, command, credential };
 }
 
 /** Milliseconds, as a decimal string, brought into the bounds; 0 = not given. */
@@ -94,8 +106,13 @@ const OUTCOME = {
 } as const satisfies Record<CompleteOutcome["kind"], CompleteResponse["outcome"]>;
 
 /** Counts, traces and words what the store decided. The caller's own result is not sent back. */
-function answered(deps: ServiceDeps, at: RecordAddress, outcome: CompleteOutcome): CompleteResponse {
+function answered(
+  deps: ServiceDeps,
+  { at, command, credential }: PreparedComplete,
+  outcome: CompleteOutcome,
+): CompleteResponse {
   observeComplete(deps, at, outcome);
+  deps.analytics.complete(at, outcome, command, credential);
   if (outcome.kind === "not_found") return { outcome: "NOT_FOUND" };
   const { record, now } = outcome;
   const isKept = outcome.kind === "stored" || outcome.kind === "superseded";

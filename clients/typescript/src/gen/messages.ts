@@ -30,6 +30,7 @@ export const RPCS = {
   "AdminService/Forget": ["/onceward.v1.AdminService/Forget", "ForgetRequest", "ForgetResponse"],
   "AdminService/GetServerInfo": ["/onceward.v1.AdminService/GetServerInfo", "GetServerInfoRequest", "GetServerInfoResponse"],
   "AdminService/GetStats": ["/onceward.v1.AdminService/GetStats", "GetStatsRequest", "GetStatsResponse"],
+  "AdminService/GetRetryStats": ["/onceward.v1.AdminService/GetRetryStats", "GetRetryStatsRequest", "GetRetryStatsResponse"],
   "IdempotencyService/Begin": ["/onceward.v1.IdempotencyService/Begin", "BeginRequest", "BeginResponse"],
   "IdempotencyService/Complete": ["/onceward.v1.IdempotencyService/Complete", "CompleteRequest", "CompleteResponse"],
   "IdempotencyService/Get": ["/onceward.v1.IdempotencyService/Get", "GetRequest", "GetResponse"],
@@ -382,6 +383,14 @@ export interface Messages {
     readonly found: boolean;
     readonly record: Messages["Record"] | undefined;
   };
+  GetRetryStatsRequest: {
+  };
+  GetRetryStatsResponse: {
+    readonly operations: readonly Messages["OperationRetries"][];
+    readonly delayBoundsMs: readonly Uint64[];
+    readonly anomalies: readonly Messages["RetryAnomaly"][];
+    readonly since: Instant | undefined;
+  };
   GetServerInfoRequest: {
   };
   GetServerInfoResponse: {
@@ -625,6 +634,19 @@ export interface Messages {
     readonly countedAt: Instant | undefined;
     readonly blockedStreams: number;
   };
+  OperationRetries: {
+    readonly delayCounts: readonly Uint64[];
+    readonly namespace: string;
+    readonly operation: string;
+    readonly begins: Uint64;
+    readonly starts: Uint64;
+    readonly replays: Uint64;
+    readonly duplicates: Uint64;
+    readonly retriesSucceeded: Uint64;
+    readonly retriesFailed: Uint64;
+    readonly warning: string;
+    readonly learned: boolean;
+  };
   Ordering: {
     readonly sequence: Uint64;
     readonly mode: "MODE_UNSPECIFIED" | "STRICT_NEXT" | "MONOTONIC" | "LAST_WRITE_WINS" | "EXACT";
@@ -792,6 +814,17 @@ export interface Messages {
     readonly duplicates: Uint64;
     readonly duplicatesAtLeast: Uint64;
   };
+  RetryAnomaly: {
+    readonly namespace: string;
+    readonly operation: string;
+    readonly caller: string;
+    readonly callers: number;
+    readonly feature: string;
+    readonly explanation: string;
+    readonly active: boolean;
+    readonly firstSeenAt: Instant | undefined;
+    readonly lastSeenAt: Instant | undefined;
+  };
   SequenceRange: {
     readonly from: Uint64;
     readonly to: Uint64;
@@ -921,6 +954,8 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   GetEventResponse: [[2,"targets","TargetRecord","repeated"], [1,"event","StoredEvent"], [3,"body","bytes"], [4,"nextPageToken","string"]],
   GetRequest: [[1,"address","RecordAddress"], [2,"waitMs","uint64"]],
   GetResponse: [[1,"found","bool"], [2,"record","Record"]],
+  GetRetryStatsRequest: [],
+  GetRetryStatsResponse: [[2,"operations","OperationRetries","repeated"], [3,"delayBoundsMs","uint64","repeated"], [4,"anomalies","RetryAnomaly","repeated"], [1,"since","instant"]],
   GetServerInfoRequest: [],
   GetServerInfoResponse: [[7,"warnings","Warning","repeated"], [8,"gapWindows","GapWindow","repeated"], [1,"version","string"], [2,"storeKind","string"], [3,"topology","Topology"], [4,"limits","Limits"], [5,"defaults","Defaults"], [6,"durability","string"], [9,"leases","LeaseInfo"], [10,"caller","CallerInfo"]],
   GetStatsRequest: [],
@@ -957,6 +992,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   ListStreamsResponse: [[1,"streams","BlockedStream","repeated"], [2,"nextPageToken","string"]],
   NamespaceStats: [[2,"outcomes","OutcomeCount","repeated"], [3,"unfinished","UnfinishedCount","repeated"], [1,"namespace","string"], [4,"censusAt","instant"]],
   NamespaceSummary: [[2,"unfinished","UnfinishedCount","repeated"], [4,"operations","string","repeated"], [1,"namespace","string"], [3,"countedAt","instant"], [5,"blockedStreams","uint32"]],
+  OperationRetries: [[9,"delayCounts","uint64","repeated"], [1,"namespace","string"], [2,"operation","string"], [3,"begins","uint64"], [4,"starts","uint64"], [5,"replays","uint64"], [6,"duplicates","uint64"], [7,"retriesSucceeded","uint64"], [8,"retriesFailed","uint64"], [10,"warning","string"], [11,"learned","bool"]],
   Ordering: [[1,"sequence","uint64"], [2,"mode",["MODE_UNSPECIFIED","STRICT_NEXT","MONOTONIC","LAST_WRITE_WINS","EXACT"]], [3,"epoch","uint64"], [4,"tiebreak","uint64"], [6,"onUnknownStream",["UNKNOWN_STREAM_UNSPECIFIED","REQUIRE_INITIAL","ADOPT"]], [7,"onTerminalFailure",["TERMINAL_FAILURE_UNSPECIFIED","BLOCK","SKIP"]], [5,"initial","uint64","optional","_initial"]],
   OutcomeCount: [[1,"rpc","string"], [2,"outcome","string"], [3,"count","uint64"]],
   ReadResultRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"]],
@@ -980,6 +1016,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   Result: [[7,"omitted","string","repeated"], [3,"metadata","string","map"], [1,"body","bytes"], [2,"contentType","string"], [4,"reference","string"], [5,"bodySize","uint64"], [6,"bodySha256","digest"]],
   RetriedOperation: [[1,"namespace","string"], [2,"operation","string"], [3,"duplicates","uint64"], [4,"duplicatesAtLeast","uint64"]],
   RetriedRecord: [[1,"address","RecordAddress"], [2,"duplicates","uint64"], [3,"duplicatesAtLeast","uint64"]],
+  RetryAnomaly: [[1,"namespace","string"], [2,"operation","string"], [3,"caller","string"], [4,"callers","uint32"], [5,"feature","string"], [6,"explanation","string"], [7,"active","bool"], [8,"firstSeenAt","instant"], [9,"lastSeenAt","instant"]],
   SequenceRange: [[1,"from","uint64"], [2,"to","uint64"]],
   SequenceServiceGetRequest: [[1,"namespace","string"], [2,"stream","string"]],
   SequenceServiceGetResponse: [[1,"found","bool"], [3,"epoch","uint64"], [4,"tiebreak","uint64"], [5,"reservation","Reservation"], [6,"updatedAt","instant"], [2,"last","uint64","optional","_last"]],

@@ -3080,6 +3080,373 @@ func (x *GetStatsResponse) GetRetriedRecords() []*RetriedRecord {
 	return nil
 }
 
+// Requests the retry analytics of one sidecar.
+type GetRetryStatsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetRetryStatsRequest) Reset() {
+	*x = GetRetryStatsRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetRetryStatsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetRetryStatsRequest) ProtoMessage() {}
+
+func (x *GetRetryStatsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetRetryStatsRequest.ProtoReflect.Descriptor instead.
+func (*GetRetryStatsRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{32}
+}
+
+// The retry analytics of one sidecar.
+type GetRetryStatsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// When the sidecar started. All counts start then.
+	Since *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=since,proto3" json:"since,omitempty"`
+	// One entry for each operation, the most duplicates first. After 200 operations, further ones are counted together
+	// under the namespace and operation `(other)`.
+	Operations []*OperationRetries `protobuf:"bytes,2,rep,name=operations,proto3" json:"operations,omitempty"`
+	// The upper bounds of the buckets of `OperationRetries.delay_counts`, ascending, in milliseconds.
+	DelayBoundsMs []uint64 `protobuf:"varint,3,rep,packed,name=delay_bounds_ms,json=delayBoundsMs,proto3" json:"delay_bounds_ms,omitempty"`
+	// The findings of the last 24 hours, the most recent first; at most 200. They never block a call.
+	Anomalies     []*RetryAnomaly `protobuf:"bytes,4,rep,name=anomalies,proto3" json:"anomalies,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetRetryStatsResponse) Reset() {
+	*x = GetRetryStatsResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetRetryStatsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetRetryStatsResponse) ProtoMessage() {}
+
+func (x *GetRetryStatsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetRetryStatsResponse.ProtoReflect.Descriptor instead.
+func (*GetRetryStatsResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *GetRetryStatsResponse) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *GetRetryStatsResponse) GetOperations() []*OperationRetries {
+	if x != nil {
+		return x.Operations
+	}
+	return nil
+}
+
+func (x *GetRetryStatsResponse) GetDelayBoundsMs() []uint64 {
+	if x != nil {
+		return x.DelayBoundsMs
+	}
+	return nil
+}
+
+func (x *GetRetryStatsResponse) GetAnomalies() []*RetryAnomaly {
+	if x != nil {
+		return x.Anomalies
+	}
+	return nil
+}
+
+// How one operation is retried.
+type OperationRetries struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespace.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// The operation.
+	Operation string `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
+	// Begins that returned an outcome.
+	Begins uint64 `protobuf:"varint,3,opt,name=begins,proto3" json:"begins,omitempty"`
+	// Begins that started an attempt.
+	Starts uint64 `protobuf:"varint,4,opt,name=starts,proto3" json:"starts,omitempty"`
+	// Begins that returned a stored result. The hit rate is `replays / (starts + replays)`.
+	Replays uint64 `protobuf:"varint,5,opt,name=replays,proto3" json:"replays,omitempty"`
+	// Begins that found a record and started nothing, including the replays.
+	Duplicates uint64 `protobuf:"varint,6,opt,name=duplicates,proto3" json:"duplicates,omitempty"`
+	// Attempts after a record's first one that succeeded.
+	RetriesSucceeded uint64 `protobuf:"varint,7,opt,name=retries_succeeded,json=retriesSucceeded,proto3" json:"retries_succeeded,omitempty"`
+	// Attempts after a record's first one that ended `FAILED` or `RETRYABLE`, or stored an HTTP status of 400 or higher.
+	RetriesFailed uint64 `protobuf:"varint,8,opt,name=retries_failed,json=retriesFailed,proto3" json:"retries_failed,omitempty"`
+	// The duplicates by their delay after the record's first Begin: one count for each of `delay_bounds_ms`, and one
+	// for longer delays.
+	DelayCounts []uint64 `protobuf:"varint,9,rep,packed,name=delay_counts,json=delayCounts,proto3" json:"delay_counts,omitempty"`
+	// Set if duplicates came close to the end of a retention: what happened and what to change, for people.
+	Warning string `protobuf:"bytes,10,opt,name=warning,proto3" json:"warning,omitempty"`
+	// False while the sidecar has seen too little traffic to know what is normal for this operation.
+	Learned       bool `protobuf:"varint,11,opt,name=learned,proto3" json:"learned,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OperationRetries) Reset() {
+	*x = OperationRetries{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OperationRetries) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OperationRetries) ProtoMessage() {}
+
+func (x *OperationRetries) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OperationRetries.ProtoReflect.Descriptor instead.
+func (*OperationRetries) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *OperationRetries) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *OperationRetries) GetOperation() string {
+	if x != nil {
+		return x.Operation
+	}
+	return ""
+}
+
+func (x *OperationRetries) GetBegins() uint64 {
+	if x != nil {
+		return x.Begins
+	}
+	return 0
+}
+
+func (x *OperationRetries) GetStarts() uint64 {
+	if x != nil {
+		return x.Starts
+	}
+	return 0
+}
+
+func (x *OperationRetries) GetReplays() uint64 {
+	if x != nil {
+		return x.Replays
+	}
+	return 0
+}
+
+func (x *OperationRetries) GetDuplicates() uint64 {
+	if x != nil {
+		return x.Duplicates
+	}
+	return 0
+}
+
+func (x *OperationRetries) GetRetriesSucceeded() uint64 {
+	if x != nil {
+		return x.RetriesSucceeded
+	}
+	return 0
+}
+
+func (x *OperationRetries) GetRetriesFailed() uint64 {
+	if x != nil {
+		return x.RetriesFailed
+	}
+	return 0
+}
+
+func (x *OperationRetries) GetDelayCounts() []uint64 {
+	if x != nil {
+		return x.DelayCounts
+	}
+	return nil
+}
+
+func (x *OperationRetries) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
+func (x *OperationRetries) GetLearned() bool {
+	if x != nil {
+		return x.Learned
+	}
+	return false
+}
+
+// A caller outside the normal range of an operation, or many callers with a common cause.
+type RetryAnomaly struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespace.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// The operation.
+	Operation string `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
+	// The hash of the HTTP scope, else the `owner`, else the credential's name; cut to 64 characters. Empty if the
+	// caller has none of them, or if `callers` is above 1.
+	Caller string `protobuf:"bytes,3,opt,name=caller,proto3" json:"caller,omitempty"`
+	// 1, or the number of callers that are abnormal together, as in an outage.
+	Callers uint32 `protobuf:"varint,4,opt,name=callers,proto3" json:"callers,omitempty"`
+	// What is abnormal: `keys_per_request`, `mismatches`, `failures`, `early_retries` or `duplicates`.
+	Feature string `protobuf:"bytes,5,opt,name=feature,proto3" json:"feature,omitempty"`
+	// For people, such as "412 keys for one request; normal is 1 to 2".
+	Explanation string `protobuf:"bytes,6,opt,name=explanation,proto3" json:"explanation,omitempty"`
+	// True if it was seen in the last five to ten minutes.
+	Active bool `protobuf:"varint,7,opt,name=active,proto3" json:"active,omitempty"`
+	// When it was first seen.
+	FirstSeenAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=first_seen_at,json=firstSeenAt,proto3" json:"first_seen_at,omitempty"`
+	// When it was last seen.
+	LastSeenAt    *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=last_seen_at,json=lastSeenAt,proto3" json:"last_seen_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetryAnomaly) Reset() {
+	*x = RetryAnomaly{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetryAnomaly) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetryAnomaly) ProtoMessage() {}
+
+func (x *RetryAnomaly) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetryAnomaly.ProtoReflect.Descriptor instead.
+func (*RetryAnomaly) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *RetryAnomaly) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *RetryAnomaly) GetOperation() string {
+	if x != nil {
+		return x.Operation
+	}
+	return ""
+}
+
+func (x *RetryAnomaly) GetCaller() string {
+	if x != nil {
+		return x.Caller
+	}
+	return ""
+}
+
+func (x *RetryAnomaly) GetCallers() uint32 {
+	if x != nil {
+		return x.Callers
+	}
+	return 0
+}
+
+func (x *RetryAnomaly) GetFeature() string {
+	if x != nil {
+		return x.Feature
+	}
+	return ""
+}
+
+func (x *RetryAnomaly) GetExplanation() string {
+	if x != nil {
+		return x.Explanation
+	}
+	return ""
+}
+
+func (x *RetryAnomaly) GetActive() bool {
+	if x != nil {
+		return x.Active
+	}
+	return false
+}
+
+func (x *RetryAnomaly) GetFirstSeenAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.FirstSeenAt
+	}
+	return nil
+}
+
+func (x *RetryAnomaly) GetLastSeenAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastSeenAt
+	}
+	return nil
+}
+
 // How often one effect was asked for although it had been started.
 type RetriedOperation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3097,7 +3464,7 @@ type RetriedOperation struct {
 
 func (x *RetriedOperation) Reset() {
 	*x = RetriedOperation{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3109,7 +3476,7 @@ func (x *RetriedOperation) String() string {
 func (*RetriedOperation) ProtoMessage() {}
 
 func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3122,7 +3489,7 @@ func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedOperation.ProtoReflect.Descriptor instead.
 func (*RetriedOperation) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RetriedOperation) GetNamespace() string {
@@ -3168,7 +3535,7 @@ type RetriedRecord struct {
 
 func (x *RetriedRecord) Reset() {
 	*x = RetriedRecord{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	mi := &file_onceward_v1_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3180,7 +3547,7 @@ func (x *RetriedRecord) String() string {
 func (*RetriedRecord) ProtoMessage() {}
 
 func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	mi := &file_onceward_v1_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3193,7 +3560,7 @@ func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedRecord.ProtoReflect.Descriptor instead.
 func (*RetriedRecord) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RetriedRecord) GetAddress() *RecordAddress {
@@ -3236,7 +3603,7 @@ type NamespaceStats struct {
 
 func (x *NamespaceStats) Reset() {
 	*x = NamespaceStats{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	mi := &file_onceward_v1_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3248,7 +3615,7 @@ func (x *NamespaceStats) String() string {
 func (*NamespaceStats) ProtoMessage() {}
 
 func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	mi := &file_onceward_v1_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3261,7 +3628,7 @@ func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceStats.ProtoReflect.Descriptor instead.
 func (*NamespaceStats) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *NamespaceStats) GetNamespace() string {
@@ -3307,7 +3674,7 @@ type OutcomeCount struct {
 
 func (x *OutcomeCount) Reset() {
 	*x = OutcomeCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	mi := &file_onceward_v1_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3319,7 +3686,7 @@ func (x *OutcomeCount) String() string {
 func (*OutcomeCount) ProtoMessage() {}
 
 func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	mi := &file_onceward_v1_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3332,7 +3699,7 @@ func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutcomeCount.ProtoReflect.Descriptor instead.
 func (*OutcomeCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *OutcomeCount) GetRpc() string {
@@ -3371,7 +3738,7 @@ type UnfinishedCount struct {
 
 func (x *UnfinishedCount) Reset() {
 	*x = UnfinishedCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[36]
+	mi := &file_onceward_v1_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3383,7 +3750,7 @@ func (x *UnfinishedCount) String() string {
 func (*UnfinishedCount) ProtoMessage() {}
 
 func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[36]
+	mi := &file_onceward_v1_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3396,7 +3763,7 @@ func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfinishedCount.ProtoReflect.Descriptor instead.
 func (*UnfinishedCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UnfinishedCount) GetState() Record_State {
@@ -3704,7 +4071,41 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\tin_flight\x18\x03 \x01(\rR\binFlight\x12\x18\n" +
 	"\awaiters\x18\x04 \x01(\rR\awaiters\x12L\n" +
 	"\x12retried_operations\x18\x05 \x03(\v2\x1d.onceward.v1.RetriedOperationR\x11retriedOperations\x12C\n" +
-	"\x0fretried_records\x18\x06 \x03(\v2\x1a.onceward.v1.RetriedRecordR\x0eretriedRecords\"\x9e\x01\n" +
+	"\x0fretried_records\x18\x06 \x03(\v2\x1a.onceward.v1.RetriedRecordR\x0eretriedRecords\"\x16\n" +
+	"\x14GetRetryStatsRequest\"\xe9\x01\n" +
+	"\x15GetRetryStatsResponse\x120\n" +
+	"\x05since\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12=\n" +
+	"\n" +
+	"operations\x18\x02 \x03(\v2\x1d.onceward.v1.OperationRetriesR\n" +
+	"operations\x12&\n" +
+	"\x0fdelay_bounds_ms\x18\x03 \x03(\x04R\rdelayBoundsMs\x127\n" +
+	"\tanomalies\x18\x04 \x03(\v2\x19.onceward.v1.RetryAnomalyR\tanomalies\"\xe3\x02\n" +
+	"\x10OperationRetries\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n" +
+	"\toperation\x18\x02 \x01(\tR\toperation\x12\x16\n" +
+	"\x06begins\x18\x03 \x01(\x04R\x06begins\x12\x16\n" +
+	"\x06starts\x18\x04 \x01(\x04R\x06starts\x12\x18\n" +
+	"\areplays\x18\x05 \x01(\x04R\areplays\x12\x1e\n" +
+	"\n" +
+	"duplicates\x18\x06 \x01(\x04R\n" +
+	"duplicates\x12+\n" +
+	"\x11retries_succeeded\x18\a \x01(\x04R\x10retriesSucceeded\x12%\n" +
+	"\x0eretries_failed\x18\b \x01(\x04R\rretriesFailed\x12!\n" +
+	"\fdelay_counts\x18\t \x03(\x04R\vdelayCounts\x12\x18\n" +
+	"\awarning\x18\n" +
+	" \x01(\tR\awarning\x12\x18\n" +
+	"\alearned\x18\v \x01(\bR\alearned\"\xce\x02\n" +
+	"\fRetryAnomaly\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n" +
+	"\toperation\x18\x02 \x01(\tR\toperation\x12\x16\n" +
+	"\x06caller\x18\x03 \x01(\tR\x06caller\x12\x18\n" +
+	"\acallers\x18\x04 \x01(\rR\acallers\x12\x18\n" +
+	"\afeature\x18\x05 \x01(\tR\afeature\x12 \n" +
+	"\vexplanation\x18\x06 \x01(\tR\vexplanation\x12\x16\n" +
+	"\x06active\x18\a \x01(\bR\x06active\x12>\n" +
+	"\rfirst_seen_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\vfirstSeenAt\x12<\n" +
+	"\flast_seen_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"lastSeenAt\"\x9e\x01\n" +
 	"\x10RetriedOperation\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n" +
 	"\toperation\x18\x02 \x01(\tR\toperation\x12\x1e\n" +
@@ -3732,7 +4133,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x0fUnfinishedCount\x12/\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x19.onceward.v1.Record.StateR\x05state\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\"\n" +
-	"\roldest_age_ms\x18\x03 \x01(\x04R\voldestAgeMs2\xa7\x06\n" +
+	"\roldest_age_ms\x18\x03 \x01(\x04R\voldestAgeMs2\xff\x06\n" +
 	"\fAdminService\x12P\n" +
 	"\vListRecords\x12\x1f.onceward.v1.ListRecordsRequest\x1a .onceward.v1.ListRecordsResponse\x12S\n" +
 	"\fGroupRecords\x12 .onceward.v1.GroupRecordsRequest\x1a!.onceward.v1.GroupRecordsResponse\x12P\n" +
@@ -3744,7 +4145,8 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\aResolve\x12\x1b.onceward.v1.ResolveRequest\x1a\x1c.onceward.v1.ResolveResponse\x12A\n" +
 	"\x06Forget\x12\x1a.onceward.v1.ForgetRequest\x1a\x1b.onceward.v1.ForgetResponse\x12V\n" +
 	"\rGetServerInfo\x12!.onceward.v1.GetServerInfoRequest\x1a\".onceward.v1.GetServerInfoResponse\x12G\n" +
-	"\bGetStats\x12\x1c.onceward.v1.GetStatsRequest\x1a\x1d.onceward.v1.GetStatsResponseBO\n" +
+	"\bGetStats\x12\x1c.onceward.v1.GetStatsRequest\x1a\x1d.onceward.v1.GetStatsResponse\x12V\n" +
+	"\rGetRetryStats\x12!.onceward.v1.GetRetryStatsRequest\x1a\".onceward.v1.GetRetryStatsResponseBO\n" +
 	"\x0fcom.onceward.v1P\x01Z:github.com/onceward/onceward/gen/go/onceward/v1;oncewardv1b\x06proto3"
 
 var (
@@ -3760,7 +4162,7 @@ func file_onceward_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_onceward_v1_admin_proto_goTypes = []any{
 	(ResolveRequest_Resolution)(0), // 0: onceward.v1.ResolveRequest.Resolution
 	(ResolveResponse_Outcome)(0),   // 1: onceward.v1.ResolveResponse.Outcome
@@ -3799,45 +4201,49 @@ var file_onceward_v1_admin_proto_goTypes = []any{
 	(*GapWindow)(nil),              // 34: onceward.v1.GapWindow
 	(*GetStatsRequest)(nil),        // 35: onceward.v1.GetStatsRequest
 	(*GetStatsResponse)(nil),       // 36: onceward.v1.GetStatsResponse
-	(*RetriedOperation)(nil),       // 37: onceward.v1.RetriedOperation
-	(*RetriedRecord)(nil),          // 38: onceward.v1.RetriedRecord
-	(*NamespaceStats)(nil),         // 39: onceward.v1.NamespaceStats
-	(*OutcomeCount)(nil),           // 40: onceward.v1.OutcomeCount
-	(*UnfinishedCount)(nil),        // 41: onceward.v1.UnfinishedCount
-	nil,                            // 42: onceward.v1.FindRecordsRequest.ScopePartsEntry
-	nil,                            // 43: onceward.v1.AuditEntry.DetailsEntry
-	(Record_State)(0),              // 44: onceward.v1.Record.State
-	(*Record)(nil),                 // 45: onceward.v1.Record
-	(*timestamppb.Timestamp)(nil),  // 46: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 47: onceward.v1.RecordAddress
-	(*Result)(nil),                 // 48: onceward.v1.Result
+	(*GetRetryStatsRequest)(nil),   // 37: onceward.v1.GetRetryStatsRequest
+	(*GetRetryStatsResponse)(nil),  // 38: onceward.v1.GetRetryStatsResponse
+	(*OperationRetries)(nil),       // 39: onceward.v1.OperationRetries
+	(*RetryAnomaly)(nil),           // 40: onceward.v1.RetryAnomaly
+	(*RetriedOperation)(nil),       // 41: onceward.v1.RetriedOperation
+	(*RetriedRecord)(nil),          // 42: onceward.v1.RetriedRecord
+	(*NamespaceStats)(nil),         // 43: onceward.v1.NamespaceStats
+	(*OutcomeCount)(nil),           // 44: onceward.v1.OutcomeCount
+	(*UnfinishedCount)(nil),        // 45: onceward.v1.UnfinishedCount
+	nil,                            // 46: onceward.v1.FindRecordsRequest.ScopePartsEntry
+	nil,                            // 47: onceward.v1.AuditEntry.DetailsEntry
+	(Record_State)(0),              // 48: onceward.v1.Record.State
+	(*Record)(nil),                 // 49: onceward.v1.Record
+	(*timestamppb.Timestamp)(nil),  // 50: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 51: onceward.v1.RecordAddress
+	(*Result)(nil),                 // 52: onceward.v1.Result
 }
 var file_onceward_v1_admin_proto_depIdxs = []int32{
-	44, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
-	45, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
-	44, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
+	48, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
+	49, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
+	48, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
 	9,  // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
-	41, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
-	46, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
-	46, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
-	47, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
-	42, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
-	45, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
-	47, // 10: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
-	45, // 11: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
+	45, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
+	50, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
+	50, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
+	51, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
+	46, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
+	49, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
+	51, // 10: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
+	49, // 11: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
 	16, // 12: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
-	41, // 13: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
-	46, // 14: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
+	45, // 13: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
+	50, // 14: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
 	19, // 15: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
-	46, // 16: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	43, // 17: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
-	47, // 18: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
+	50, // 16: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	47, // 17: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
+	51, // 18: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
 	0,  // 19: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
-	48, // 20: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
+	52, // 20: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
 	1,  // 21: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
-	47, // 22: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
+	51, // 22: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
 	2,  // 23: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
-	45, // 24: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
+	49, // 24: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
 	29, // 25: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
 	31, // 26: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
 	32, // 27: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
@@ -3849,42 +4255,49 @@ var file_onceward_v1_admin_proto_depIdxs = []int32{
 	3,  // 33: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
 	30, // 34: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
 	4,  // 35: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
-	46, // 36: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
-	46, // 37: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
-	46, // 38: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
-	39, // 39: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
-	37, // 40: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
-	38, // 41: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
-	47, // 42: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
-	40, // 43: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
-	41, // 44: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
-	46, // 45: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
-	44, // 46: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
-	5,  // 47: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
-	7,  // 48: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
-	10, // 49: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
-	12, // 50: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
-	14, // 51: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
-	17, // 52: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
-	20, // 53: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
-	22, // 54: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
-	24, // 55: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
-	35, // 56: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
-	6,  // 57: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
-	8,  // 58: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
-	11, // 59: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
-	13, // 60: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
-	15, // 61: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
-	18, // 62: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
-	21, // 63: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
-	23, // 64: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
-	25, // 65: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
-	36, // 66: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
-	57, // [57:67] is the sub-list for method output_type
-	47, // [47:57] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	50, // 36: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
+	50, // 37: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
+	50, // 38: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
+	43, // 39: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
+	41, // 40: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
+	42, // 41: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
+	50, // 42: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
+	39, // 43: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
+	40, // 44: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
+	50, // 45: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
+	50, // 46: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
+	51, // 47: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
+	44, // 48: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
+	45, // 49: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
+	50, // 50: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
+	48, // 51: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
+	5,  // 52: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
+	7,  // 53: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
+	10, // 54: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
+	12, // 55: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
+	14, // 56: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
+	17, // 57: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
+	20, // 58: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
+	22, // 59: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
+	24, // 60: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
+	35, // 61: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
+	37, // 62: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
+	6,  // 63: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
+	8,  // 64: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
+	11, // 65: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
+	13, // 66: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
+	15, // 67: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
+	18, // 68: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
+	21, // 69: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
+	23, // 70: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
+	25, // 71: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
+	36, // 72: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
+	38, // 73: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
+	63, // [63:74] is the sub-list for method output_type
+	52, // [52:63] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_admin_proto_init() }
@@ -3902,7 +4315,7 @@ func file_onceward_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_admin_proto_rawDesc), len(file_onceward_v1_admin_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   39,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

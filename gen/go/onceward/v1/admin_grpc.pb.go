@@ -29,6 +29,7 @@ const (
 	AdminService_Forget_FullMethodName         = "/onceward.v1.AdminService/Forget"
 	AdminService_GetServerInfo_FullMethodName  = "/onceward.v1.AdminService/GetServerInfo"
 	AdminService_GetStats_FullMethodName       = "/onceward.v1.AdminService/GetStats"
+	AdminService_GetRetryStats_FullMethodName  = "/onceward.v1.AdminService/GetRetryStats"
 )
 
 // AdminServiceClient is the client API for AdminService service.
@@ -69,6 +70,9 @@ type AdminServiceClient interface {
 	GetServerInfo(ctx context.Context, in *GetServerInfoRequest, opts ...grpc.CallOption) (*GetServerInfoResponse, error)
 	// Counts what the process that answers has decided since it started, and how many records are unfinished.
 	GetStats(ctx context.Context, in *GetStatsRequest, opts ...grpc.CallOption) (*GetStatsResponse, error)
+	// Returns how callers have retried since this process started, and the callers that behave abnormally. It covers
+	// only this sidecar, and only the namespaces granted to the credential.
+	GetRetryStats(ctx context.Context, in *GetRetryStatsRequest, opts ...grpc.CallOption) (*GetRetryStatsResponse, error)
 }
 
 type adminServiceClient struct {
@@ -179,6 +183,16 @@ func (c *adminServiceClient) GetStats(ctx context.Context, in *GetStatsRequest, 
 	return out, nil
 }
 
+func (c *adminServiceClient) GetRetryStats(ctx context.Context, in *GetRetryStatsRequest, opts ...grpc.CallOption) (*GetRetryStatsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetRetryStatsResponse)
+	err := c.cc.Invoke(ctx, AdminService_GetRetryStats_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AdminServiceServer is the server API for AdminService service.
 // All implementations must embed UnimplementedAdminServiceServer
 // for forward compatibility.
@@ -217,6 +231,9 @@ type AdminServiceServer interface {
 	GetServerInfo(context.Context, *GetServerInfoRequest) (*GetServerInfoResponse, error)
 	// Counts what the process that answers has decided since it started, and how many records are unfinished.
 	GetStats(context.Context, *GetStatsRequest) (*GetStatsResponse, error)
+	// Returns how callers have retried since this process started, and the callers that behave abnormally. It covers
+	// only this sidecar, and only the namespaces granted to the credential.
+	GetRetryStats(context.Context, *GetRetryStatsRequest) (*GetRetryStatsResponse, error)
 	mustEmbedUnimplementedAdminServiceServer()
 }
 
@@ -256,6 +273,9 @@ func (UnimplementedAdminServiceServer) GetServerInfo(context.Context, *GetServer
 }
 func (UnimplementedAdminServiceServer) GetStats(context.Context, *GetStatsRequest) (*GetStatsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetStats not implemented")
+}
+func (UnimplementedAdminServiceServer) GetRetryStats(context.Context, *GetRetryStatsRequest) (*GetRetryStatsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetRetryStats not implemented")
 }
 func (UnimplementedAdminServiceServer) mustEmbedUnimplementedAdminServiceServer() {}
 func (UnimplementedAdminServiceServer) testEmbeddedByValue()                      {}
@@ -458,6 +478,24 @@ func _AdminService_GetStats_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_GetRetryStats_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetRetryStatsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).GetRetryStats(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_GetRetryStats_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).GetRetryStats(ctx, req.(*GetRetryStatsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // AdminService_ServiceDesc is the grpc.ServiceDesc for AdminService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -504,6 +542,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetStats",
 			Handler:    _AdminService_GetStats_Handler,
+		},
+		{
+			MethodName: "GetRetryStats",
+			Handler:    _AdminService_GetRetryStats_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -1472,6 +1472,171 @@ class GetStatsResponse(google.protobuf.message.Message):
 global___GetStatsResponse = GetStatsResponse
 
 @typing_extensions.final
+class GetRetryStatsRequest(google.protobuf.message.Message):
+    """Requests the retry analytics of one sidecar."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+
+global___GetRetryStatsRequest = GetRetryStatsRequest
+
+@typing_extensions.final
+class GetRetryStatsResponse(google.protobuf.message.Message):
+    """The retry analytics of one sidecar."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    SINCE_FIELD_NUMBER: builtins.int
+    OPERATIONS_FIELD_NUMBER: builtins.int
+    DELAY_BOUNDS_MS_FIELD_NUMBER: builtins.int
+    ANOMALIES_FIELD_NUMBER: builtins.int
+    @property
+    def since(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When the sidecar started. All counts start then."""
+    @property
+    def operations(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___OperationRetries]:
+        """One entry for each operation, the most duplicates first. After 200 operations, further ones are counted together
+        under the namespace and operation `(other)`.
+        """
+    @property
+    def delay_bounds_ms(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.int]:
+        """The upper bounds of the buckets of `OperationRetries.delay_counts`, ascending, in milliseconds."""
+    @property
+    def anomalies(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___RetryAnomaly]:
+        """The findings of the last 24 hours, the most recent first; at most 200. They never block a call."""
+    def __init__(
+        self,
+        *,
+        since: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        operations: collections.abc.Iterable[global___OperationRetries] | None = ...,
+        delay_bounds_ms: collections.abc.Iterable[builtins.int] | None = ...,
+        anomalies: collections.abc.Iterable[global___RetryAnomaly] | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["since", b"since"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["anomalies", b"anomalies", "delay_bounds_ms", b"delay_bounds_ms", "operations", b"operations", "since", b"since"]) -> None: ...
+
+global___GetRetryStatsResponse = GetRetryStatsResponse
+
+@typing_extensions.final
+class OperationRetries(google.protobuf.message.Message):
+    """How one operation is retried."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    OPERATION_FIELD_NUMBER: builtins.int
+    BEGINS_FIELD_NUMBER: builtins.int
+    STARTS_FIELD_NUMBER: builtins.int
+    REPLAYS_FIELD_NUMBER: builtins.int
+    DUPLICATES_FIELD_NUMBER: builtins.int
+    RETRIES_SUCCEEDED_FIELD_NUMBER: builtins.int
+    RETRIES_FAILED_FIELD_NUMBER: builtins.int
+    DELAY_COUNTS_FIELD_NUMBER: builtins.int
+    WARNING_FIELD_NUMBER: builtins.int
+    LEARNED_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """The namespace."""
+    operation: builtins.str
+    """The operation."""
+    begins: builtins.int
+    """Begins that returned an outcome."""
+    starts: builtins.int
+    """Begins that started an attempt."""
+    replays: builtins.int
+    """Begins that returned a stored result. The hit rate is `replays / (starts + replays)`."""
+    duplicates: builtins.int
+    """Begins that found a record and started nothing, including the replays."""
+    retries_succeeded: builtins.int
+    """Attempts after a record's first one that succeeded."""
+    retries_failed: builtins.int
+    """Attempts after a record's first one that ended `FAILED` or `RETRYABLE`, or stored an HTTP status of 400 or higher."""
+    @property
+    def delay_counts(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.int]:
+        """The duplicates by their delay after the record's first Begin: one count for each of `delay_bounds_ms`, and one
+        for longer delays.
+        """
+    warning: builtins.str
+    """Set if duplicates came close to the end of a retention: what happened and what to change, for people."""
+    learned: builtins.bool
+    """False while the sidecar has seen too little traffic to know what is normal for this operation."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        operation: builtins.str = ...,
+        begins: builtins.int = ...,
+        starts: builtins.int = ...,
+        replays: builtins.int = ...,
+        duplicates: builtins.int = ...,
+        retries_succeeded: builtins.int = ...,
+        retries_failed: builtins.int = ...,
+        delay_counts: collections.abc.Iterable[builtins.int] | None = ...,
+        warning: builtins.str = ...,
+        learned: builtins.bool = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["begins", b"begins", "delay_counts", b"delay_counts", "duplicates", b"duplicates", "learned", b"learned", "namespace", b"namespace", "operation", b"operation", "replays", b"replays", "retries_failed", b"retries_failed", "retries_succeeded", b"retries_succeeded", "starts", b"starts", "warning", b"warning"]) -> None: ...
+
+global___OperationRetries = OperationRetries
+
+@typing_extensions.final
+class RetryAnomaly(google.protobuf.message.Message):
+    """A caller outside the normal range of an operation, or many callers with a common cause."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    OPERATION_FIELD_NUMBER: builtins.int
+    CALLER_FIELD_NUMBER: builtins.int
+    CALLERS_FIELD_NUMBER: builtins.int
+    FEATURE_FIELD_NUMBER: builtins.int
+    EXPLANATION_FIELD_NUMBER: builtins.int
+    ACTIVE_FIELD_NUMBER: builtins.int
+    FIRST_SEEN_AT_FIELD_NUMBER: builtins.int
+    LAST_SEEN_AT_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """The namespace."""
+    operation: builtins.str
+    """The operation."""
+    caller: builtins.str
+    """The hash of the HTTP scope, else the `owner`, else the credential's name; cut to 64 characters. Empty if the
+    caller has none of them, or if `callers` is above 1.
+    """
+    callers: builtins.int
+    """1, or the number of callers that are abnormal together, as in an outage."""
+    feature: builtins.str
+    """What is abnormal: `keys_per_request`, `mismatches`, `failures`, `early_retries` or `duplicates`."""
+    explanation: builtins.str
+    """For people, such as "412 keys for one request; normal is 1 to 2"."""
+    active: builtins.bool
+    """True if it was seen in the last five to ten minutes."""
+    @property
+    def first_seen_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When it was first seen."""
+    @property
+    def last_seen_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When it was last seen."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        operation: builtins.str = ...,
+        caller: builtins.str = ...,
+        callers: builtins.int = ...,
+        feature: builtins.str = ...,
+        explanation: builtins.str = ...,
+        active: builtins.bool = ...,
+        first_seen_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        last_seen_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["first_seen_at", b"first_seen_at", "last_seen_at", b"last_seen_at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["active", b"active", "caller", b"caller", "callers", b"callers", "explanation", b"explanation", "feature", b"feature", "first_seen_at", b"first_seen_at", "last_seen_at", b"last_seen_at", "namespace", b"namespace", "operation", b"operation"]) -> None: ...
+
+global___RetryAnomaly = RetryAnomaly
+
+@typing_extensions.final
 class RetriedOperation(google.protobuf.message.Message):
     """How often one effect was asked for although it had been started."""
 

@@ -66,6 +66,11 @@ class AdminServiceStub(object):
                 request_serializer=onceward_dot_v1_dot_admin__pb2.GetStatsRequest.SerializeToString,
                 response_deserializer=onceward_dot_v1_dot_admin__pb2.GetStatsResponse.FromString,
                 )
+        self.GetRetryStats = channel.unary_unary(
+                '/onceward.v1.AdminService/GetRetryStats',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.GetRetryStatsRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.GetRetryStatsResponse.FromString,
+                )
 
 
 class AdminServiceServicer(object):
@@ -154,6 +159,14 @@ class AdminServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetRetryStats(self, request, context):
+        """Returns how callers have retried since this process started, and the callers that behave abnormally. It covers
+        only this sidecar, and only the namespaces granted to the credential.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_AdminServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -206,6 +219,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.GetStats,
                     request_deserializer=onceward_dot_v1_dot_admin__pb2.GetStatsRequest.FromString,
                     response_serializer=onceward_dot_v1_dot_admin__pb2.GetStatsResponse.SerializeToString,
+            ),
+            'GetRetryStats': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetRetryStats,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.GetRetryStatsRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.GetRetryStatsResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -386,5 +404,22 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/GetStats',
             onceward_dot_v1_dot_admin__pb2.GetStatsRequest.SerializeToString,
             onceward_dot_v1_dot_admin__pb2.GetStatsResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def GetRetryStats(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/GetRetryStats',
+            onceward_dot_v1_dot_admin__pb2.GetRetryStatsRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.GetRetryStatsResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)

@@ -79,6 +79,13 @@ class AdminServiceStub:
         onceward.v1.admin_pb2.GetStatsResponse,
     ]
     """Counts what the process that answers has decided since it started, and how many records are unfinished."""
+    GetRetryStats: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.GetRetryStatsRequest,
+        onceward.v1.admin_pb2.GetRetryStatsResponse,
+    ]
+    """Returns how callers have retried since this process started, and the callers that behave abnormally. It covers
+    only this sidecar, and only the namespaces granted to the credential.
+    """
 
 class AdminServiceServicer(metaclass=abc.ABCMeta):
     """What operators need: to see what is unfinished, to settle what no caller can settle, and to know the
@@ -172,5 +179,14 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         context: grpc.ServicerContext,
     ) -> onceward.v1.admin_pb2.GetStatsResponse:
         """Counts what the process that answers has decided since it started, and how many records are unfinished."""
+    @abc.abstractmethod
+    def GetRetryStats(
+        self,
+        request: onceward.v1.admin_pb2.GetRetryStatsRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.GetRetryStatsResponse:
+        """Returns how callers have retried since this process started, and the callers that behave abnormally. It covers
+        only this sidecar, and only the namespaces granted to the credential.
+        """
 
 def add_AdminServiceServicer_to_server(servicer: AdminServiceServicer, server: grpc.Server) -> None: ...

@@ -6,6 +6,8 @@ import type { FindRecordsRequest as _onceward_v1_FindRecordsRequest, FindRecords
 import type { FindRecordsResponse as _onceward_v1_FindRecordsResponse, FindRecordsResponse__Output as _onceward_v1_FindRecordsResponse__Output } from '../../onceward/v1/FindRecordsResponse.ts';
 import type { ForgetRequest as _onceward_v1_ForgetRequest, ForgetRequest__Output as _onceward_v1_ForgetRequest__Output } from '../../onceward/v1/ForgetRequest.ts';
 import type { ForgetResponse as _onceward_v1_ForgetResponse, ForgetResponse__Output as _onceward_v1_ForgetResponse__Output } from '../../onceward/v1/ForgetResponse.ts';
+import type { GetRetryStatsRequest as _onceward_v1_GetRetryStatsRequest, GetRetryStatsRequest__Output as _onceward_v1_GetRetryStatsRequest__Output } from '../../onceward/v1/GetRetryStatsRequest.ts';
+import type { GetRetryStatsResponse as _onceward_v1_GetRetryStatsResponse, GetRetryStatsResponse__Output as _onceward_v1_GetRetryStatsResponse__Output } from '../../onceward/v1/GetRetryStatsResponse.ts';
 import type { GetServerInfoRequest as _onceward_v1_GetServerInfoRequest, GetServerInfoRequest__Output as _onceward_v1_GetServerInfoRequest__Output } from '../../onceward/v1/GetServerInfoRequest.ts';
 import type { GetServerInfoResponse as _onceward_v1_GetServerInfoResponse, GetServerInfoResponse__Output as _onceward_v1_GetServerInfoResponse__Output } from '../../onceward/v1/GetServerInfoResponse.ts';
 import type { GetStatsRequest as _onceward_v1_GetStatsRequest, GetStatsRequest__Output as _onceward_v1_GetStatsRequest__Output } from '../../onceward/v1/GetStatsRequest.ts';
@@ -41,6 +43,15 @@ export interface AdminServiceClient extends grpc.Client {
   forget(argument: _onceward_v1_ForgetRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ForgetResponse__Output>): grpc.ClientUnaryCall;
   forget(argument: _onceward_v1_ForgetRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ForgetResponse__Output>): grpc.ClientUnaryCall;
   forget(argument: _onceward_v1_ForgetRequest, callback: grpc.requestCallback<_onceward_v1_ForgetResponse__Output>): grpc.ClientUnaryCall;
+  
+  GetRetryStats(argument: _onceward_v1_GetRetryStatsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GetRetryStatsResponse__Output>): grpc.ClientUnaryCall;
+  GetRetryStats(argument: _onceward_v1_GetRetryStatsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_GetRetryStatsResponse__Output>): grpc.ClientUnaryCall;
+  GetRetryStats(argument: _onceward_v1_GetRetryStatsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GetRetryStatsResponse__Output>): grpc.ClientUnaryCall;
+  GetRetryStats(argument: _onceward_v1_GetRetryStatsRequest, callback: grpc.requestCallback<_onceward_v1_GetRetryStatsResponse__Output>): grpc.ClientUnaryCall;
+  getRetryStats(argument: _onceward_v1_GetRetryStatsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GetRetryStatsResponse__Output>): grpc.ClientUnaryCall;
+  getRetryStats(argument: _onceward_v1_GetRetryStatsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_GetRetryStatsResponse__Output>): grpc.ClientUnaryCall;
+  getRetryStats(argument: _onceward_v1_GetRetryStatsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GetRetryStatsResponse__Output>): grpc.ClientUnaryCall;
+  getRetryStats(argument: _onceward_v1_GetRetryStatsRequest, callback: grpc.requestCallback<_onceward_v1_GetRetryStatsResponse__Output>): grpc.ClientUnaryCall;
   
   GetServerInfo(argument: _onceward_v1_GetServerInfoRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GetServerInfoResponse__Output>): grpc.ClientUnaryCall;
   GetServerInfo(argument: _onceward_v1_GetServerInfoRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_GetServerInfoResponse__Output>): grpc.ClientUnaryCall;
@@ -121,6 +132,8 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
   
   Forget: grpc.handleUnaryCall<_onceward_v1_ForgetRequest__Output, _onceward_v1_ForgetResponse>;
   
+  GetRetryStats: grpc.handleUnaryCall<_onceward_v1_GetRetryStatsRequest__Output, _onceward_v1_GetRetryStatsResponse>;
+  
   GetServerInfo: grpc.handleUnaryCall<_onceward_v1_GetServerInfoRequest__Output, _onceward_v1_GetServerInfoResponse>;
   
   GetStats: grpc.handleUnaryCall<_onceward_v1_GetStatsRequest__Output, _onceward_v1_GetStatsResponse>;
@@ -142,6 +155,7 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
 export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   FindRecords: MethodDefinition<_onceward_v1_FindRecordsRequest, _onceward_v1_FindRecordsResponse, _onceward_v1_FindRecordsRequest__Output, _onceward_v1_FindRecordsResponse__Output>
   Forget: MethodDefinition<_onceward_v1_ForgetRequest, _onceward_v1_ForgetResponse, _onceward_v1_ForgetRequest__Output, _onceward_v1_ForgetResponse__Output>
+  GetRetryStats: MethodDefinition<_onceward_v1_GetRetryStatsRequest, _onceward_v1_GetRetryStatsResponse, _onceward_v1_GetRetryStatsRequest__Output, _onceward_v1_GetRetryStatsResponse__Output>
   GetServerInfo: MethodDefinition<_onceward_v1_GetServerInfoRequest, _onceward_v1_GetServerInfoResponse, _onceward_v1_GetServerInfoRequest__Output, _onceward_v1_GetServerInfoResponse__Output>
   GetStats: MethodDefinition<_onceward_v1_GetStatsRequest, _onceward_v1_GetStatsResponse, _onceward_v1_GetStatsRequest__Output, _onceward_v1_GetStatsResponse__Output>
   GroupRecords: MethodDefinition<_onceward_v1_GroupRecordsRequest, _onceward_v1_GroupRecordsResponse, _onceward_v1_GroupRecordsRequest__Output, _onceward_v1_GroupRecordsResponse__Output>

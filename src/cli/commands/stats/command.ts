@@ -1,21 +1,28 @@
 import { Command } from "commander";
-import type { Messages } from "../../../clients/typescript/src/index.ts";
-import { systemClock } from "../../base/clock.ts";
-import { EXIT_CODE } from "../../base/exit-code.ts";
-import { withExitCode } from "../exit.ts";
-import { formatDuration, printable, relative, timestampToMs } from "../format.ts";
-import { type ConnectionOptions, withConnection, withExample } from "../options.ts";
-import { formatFields, printAnswer, table } from "../output.ts";
-import { withClient } from "../sidecar.ts";
+import type { Messages } from "../../../../clients/typescript/src/index.ts";
+import { systemClock } from "../../../base/clock.ts";
+import { EXIT_CODE } from "../../../base/exit-code.ts";
+import { withExitCode } from "../../exit.ts";
+import { formatDuration, printable, relative, timestampToMs } from "../../format.ts";
+import { type ConnectionOptions, withConnection, withExample } from "../../options.ts";
+import { formatFields, printAnswer, table } from "../../output.ts";
+import { withClient } from "../../sidecar.ts";
+import { describeRetries } from "./retries.ts";
 
 export function statsCommand(): Command {
   const command = new Command("stats").description(
     "Shows one sidecar's call outcomes since it started, and the number of unfinished records.",
   );
-  return withExample(withConnection(command), "onceward stats").action(withExitCode(stats));
+  command.option("--retries", "show retry analytics instead: hit rate, delays of duplicates and abnormal callers");
+  return withExample(withConnection(command), "onceward stats", "onceward stats --retries").action(withExitCode(stats));
 }
 
-async function stats(options: ConnectionOptions) {
+async function stats(options: ConnectionOptions & { readonly retries?: true }) {
+  if (options.retries) {
+    const retries = await withClient(options, (call) => call("AdminService/GetRetryStats", {}));
+    printAnswer(retries, options, () => describeRetries(retries, systemClock.now()));
+    return EXIT_CODE.done;
+  }
   const response = await withClient(options, (call) => call("AdminService/GetStats", {}));
   printAnswer(response, options, () => describe(response));
   return EXIT_CODE.done;

@@ -1,0 +1,31 @@
+import { increase, NAMESPACE, type Scope, select } from "./expressions.ts";
+import type { Rule } from "./rule.ts";
+
+const HOUR: Scope = { all: "", namespaced: "", range: "1h" };
+
+export const RETRIES: readonly Rule[] = [
+  {
+    name: "OncewardRetryAnomaly",
+    measure: `sum by (instance, ${NAMESPACE}) (${select("retryAnomalies", HOUR)})`,
+    comparison: ">",
+    threshold: 0,
+    lasts: "2m",
+    severity: "warning",
+    summary: "{{ $labels.instance }} sees abnormal callers in {{ $labels.onceward_namespace }}",
+    remedy:
+      "Nothing was blocked. The console's Retries page and `onceward stats --retries`, on that sidecar, name each " +
+      "caller and what is abnormal. Many callers together suggest an outage.",
+  },
+  {
+    name: "OncewardDuplicatesNearExpiry",
+    measure: `sum by (${NAMESPACE}) (${increase("lateDuplicates", HOUR, { "onceward.retention": "tombstone" })})`,
+    comparison: ">",
+    threshold: 0,
+    lasts: "0m",
+    severity: "warning",
+    summary: "Duplicates in {{ $labels.onceward_namespace }} arrive shortly before their records expire",
+    remedy:
+      "A slightly later duplicate would run the effect again. The console's Retries page and " +
+      "`onceward stats --retries` show the operation. Raise the namespace's `tombstone_retention`.",
+  },
+];
