@@ -99,8 +99,8 @@ export class Traffic {
 
   /** A Poisson count. */
   #count(mean: number): number {
-    let count = -1;
-    for (let left = mean; left >= 0; left -= -Math.log(1 - this.#random())) count++;
+    let [count, left] = [-1, mean];
+    for (; left >= 0; count++) left += Math.log(1 - this.#random());
     return mean === 0 ? 0 : count;
   }
 }
