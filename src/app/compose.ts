@@ -27,10 +27,11 @@ const FIRST_CHECK_MS = 1000;
 export async function openStore(settings: Settings, logger: Logger): Promise<IdempotencyStore> {
   const { store } = settings;
   const retentionMax = longestRetention(settings);
+  const format = settings.store_format === 1 ? 1 : 2;
   if (store.kind === "embedded") {
     const { openEmbeddedStore } = await import("../store/embedded/open.ts");
     const { strict } = settings;
-    return openEmbeddedStore({ directory: store.directory, retentionMax, clock: systemClock, logger, strict });
+    return openEmbeddedStore({ directory: store.directory, retentionMax, clock: systemClock, logger, strict, format });
   }
   const { openRedisStore } = await import("../store/redis/open.ts");
   return openRedisStore({
@@ -41,6 +42,7 @@ export async function openStore(settings: Settings, logger: Logger): Promise<Ide
     firstVerifyTimeout: durationMs(FIRST_CHECK_MS),
     files: redisFiles(settings),
     strict: settings.strict,
+    format,
     retentionMax,
     logger,
     clock: systemClock,

@@ -34,6 +34,11 @@ export const ERRORS = {
     meaning: "The shard belongs to a different set of shards than this sidecar's configuration. Nothing was changed.",
     remedy: "Give every sidecar the same ONCEWARD_STORE shard names, and the same version of onceward.",
   },
+  RECORD_TOO_NEW: {
+    status: "UNAVAILABLE",
+    meaning: "The record was written by a newer version of onceward, and this one cannot use it. Nothing was changed.",
+    remedy: "Update this sidecar, or retry through one that is up to date.",
+  },
   STORE_DAMAGED: {
     status: "INTERNAL",
     meaning: "The stored record cannot be read: it is corrupt or was written by another version. Nothing was changed.",

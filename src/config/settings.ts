@@ -115,6 +115,12 @@ export const SETTINGS = {
       "Sentinel (redis-sentinel://s1,s2,s3/name).",
     describeStore,
   ),
+  store_format: setting(
+    integer({ min: 1, max: 2 }),
+    "2",
+    "Format of a new, empty store. Set 1 while older sidecars may connect to it. `onceward upgrade` raises the " +
+      "format of an existing store.",
+  ),
   ephemeral_store: setting(
     flag,
     "false",

@@ -3,6 +3,7 @@ import { addDuration, type DurationMs, type EpochMs, type FencingToken } from ".
 import type { RecordAddress } from "./address.ts";
 import { advancesStream } from "./complete.ts";
 import { type Fingerprint, sameFingerprint } from "./fingerprint.ts";
+import { extensionsOfNext, withLapse } from "./history.ts";
 import {
   type Decision,
   type FinishedRecord,
@@ -135,6 +136,7 @@ function deadLetter(record: RunningRecord | RetryableRecord, { command, at, now 
     retentionMs: record.retentionMs,
     lastError: record.lastError,
     checkpoint: record.checkpoint,
+    extensions: withLapse(record, at).extensions,
     ...{ address, token, attempts, maybeExecuted, createdAt, fingerprint, traceparent, owner, ordering },
   } as const;
   const decision = { outcome: { kind: "unresolved", record: dead, now }, write: dead, duplicate: true } as const;
@@ -174,7 +176,7 @@ function start(
   const token = mintToken(found, at);
   const takeover = before?.state === "in_progress";
   const fresh = newAttempt(address, command, token, now);
-  const record = before === undefined ? fresh : { ...fresh, ...keptFields(before, command), ordering };
+  const record = before === undefined ? fresh : { ...fresh, ...keptFields(before, command, at), ordering };
   const outcome = { kind: "started", takeover, resumed: false, record, now } as const;
   return { outcome, write: record, lastToken: token };
 }
@@ -213,7 +215,8 @@ export function newAttempt(
 }
 
 /** What a later attempt keeps of the record before it. */
-function keptFields(before: RunningRecord | RetryableRecord, { fingerprints }: BeginCommand) {
+function keptFields(before: RunningRecord | RetryableRecord, command: BeginCommand, at: TransitionContext) {
+  const { fingerprints } = command;
   return {
     address: before.address,
     attempts: before.attempts + 1,
@@ -224,6 +227,7 @@ function keptFields(before: RunningRecord | RetryableRecord, { fingerprints }: B
     traceparent: before.traceparent,
     lastError: before.lastError,
     checkpoint: sameFingerprint(before.fingerprint, fingerprints) ? before.checkpoint : undefined,
+    extensions: extensionsOfNext(before, command.traceparent, at),
   };
 }
 

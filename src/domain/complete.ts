@@ -1,6 +1,7 @@
 import { addDuration, type DurationMs, durationMs, type EpochMs, type FencingToken, longestOf } from "../base/units.ts";
 import type { RecordAddress } from "./address.ts";
 import { type Backoff, fullJitter } from "./backoff.ts";
+import { extensionsWhenFinished, withFailure } from "./history.ts";
 import { isLost } from "./loss.ts";
 import {
   type Decision,
@@ -72,7 +73,10 @@ export function decideComplete(
     return { outcome: { kind: "already_stored", differs: record.endedBy !== "retryable", record, now } };
   }
   const late = record.state !== "in_progress" || !isLive(record, now);
-  const next = command.kind === "retryable" ? toRetryable(record, command, now) : toFinished(record, command, now);
+  const next =
+    command.kind === "retryable"
+      ? toRetryable(withFailure(record, command.error, now, at), command, now)
+      : toFinished(record, command, now);
   const stored = { outcome: { kind: "stored", late, restored: false, record: next, now }, write: next } as const;
   if (record.ordering === undefined) return stored;
   const released = releaseReservation(
@@ -140,6 +144,7 @@ function toFinished(before: UnfinishedRecord, command: CompleteCommand, now: Epo
     ...{ address, token, attempts, maybeExecuted, createdAt, duplicates },
     ...{ fingerprint, traceparent, owner, retentionMs },
     lastError: command.error === "" ? before.lastError : command.error,
+    extensions: extensionsWhenFinished(before),
   };
 }
 
@@ -190,10 +195,10 @@ function toRetryable(before: UnfinishedRecord, command: CompleteCommand, now: Ep
 /** The fields that a record keeps when an attempt ends without an effect. */
 export function endedAttemptFields(before: UnfinishedRecord) {
   const { address, token, attempts, maybeExecuted, createdAt, duplicates } = before;
-  const { fingerprint, traceparent, owner, retentionMs, lastError, ordering, checkpoint } = before;
+  const { fingerprint, traceparent, owner, retentionMs, lastError, ordering, checkpoint, extensions } = before;
   return {
     state: "retryable",
     ...{ address, token, attempts, maybeExecuted, createdAt, duplicates },
-    ...{ fingerprint, traceparent, owner, retentionMs, lastError, ordering, checkpoint },
+    ...{ fingerprint, traceparent, owner, retentionMs, lastError, ordering, checkpoint, extensions },
   } as const;
 }

@@ -1,6 +1,7 @@
 import type { DurationMs, EpochMs, FencingToken } from "../base/units.ts";
 import type { RecordAddress } from "./address.ts";
 import type { Fingerprint } from "./fingerprint.ts";
+import type { RecordExtensions } from "./history.ts";
 import { type StoredResult, withoutBody } from "./result.ts";
 import type { Ordering, Stream } from "./stream.ts";
 
@@ -49,6 +50,7 @@ interface RecordBase {
   /** Retention that Begin asked for, ms; 0 for the namespace's default. */
   readonly retentionMs: DurationMs;
   readonly lastError: string;
+  readonly extensions?: RecordExtensions | undefined;
 }
 
 /** An attempt holds a lease. From `leaseUntil` on the lease has lapsed, and the effect may or may not have happened. */

@@ -1,5 +1,6 @@
 import { addDuration, type EpochMs, type FencingToken } from "../base/units.ts";
 import { advancesStream, endedAttemptFields, finishedFields } from "./complete.ts";
+import { extensionsWhenFinished, withLapse } from "./history.ts";
 import {
   type Decision,
   isFinished,
@@ -47,7 +48,7 @@ export function decideResolve(
   const hasChanged = (command.token !== 0n && command.token !== record.token) || seenUpdatedAt !== record.updatedAt;
   if (hasChanged) return { outcome: { kind: "fenced", record, now } };
   if (record.state === "in_progress" && isLive(record, now)) return { outcome: { kind: "in_progress", record, now } };
-  const write = settle(record, command, now);
+  const write = settle(withLapse(record, at), command, now);
   const { ordering, token } = record;
   const released =
     ordering && releaseReservation(requireStream(at), { ordering, token }, advancesStream(write, ordering), now);
@@ -78,5 +79,6 @@ function settle(before: UnfinishedRecord, command: ResolveCommand, now: RecordAs
     ...kept,
     ...finishedFields(command.resolution, command.result, retentionMs, command.retention, now),
     lastError: before.lastError,
+    extensions: extensionsWhenFinished(before),
   };
 }

@@ -1,6 +1,7 @@
 import { invariant } from "../base/assert.ts";
 import { type EpochMs, type EpochUs, epochMs, type FencingToken, fencingToken, toEpochMs } from "../base/units.ts";
 import type { Loss } from "./loss.ts";
+import type { StoreFormat } from "./store-format.ts";
 import type { StreamContext } from "./stream.ts";
 
 /**
@@ -14,6 +15,8 @@ export interface TransitionContext {
   readonly losses: readonly Loss[];
   /** True if single records may disappear at any time without notice, as in a Redis that evicts. */
   readonly evicts?: boolean;
+  /** What the store may contain; absent means 1. */
+  readonly format?: StoreFormat;
   /** The stream to decide about; absent if the address has none. */
   readonly streamContext?: StreamContext;
 }

@@ -2,10 +2,12 @@
 import type { Timestamp } from "../api/gen/google/protobuf/Timestamp.ts";
 import type { Attempt } from "../api/gen/onceward/v1/Attempt.ts";
 import type { Checkpoint as CheckpointMessage } from "../api/gen/onceward/v1/Checkpoint.ts";
+import type { EndedAttempt as EndedAttemptMessage } from "../api/gen/onceward/v1/EndedAttempt.ts";
 import type { Record as RecordMessage } from "../api/gen/onceward/v1/Record.ts";
 import type { Result as ResultMessage } from "../api/gen/onceward/v1/Result.ts";
 import { type EpochMs, type FencingToken, timeLeft } from "../base/units.ts";
 import type { BeginOutcome } from "../domain/begin.ts";
+import { attemptTraceparent, type EndedAttempt } from "../domain/history.ts";
 import {
   type Checkpoint,
   type FinishedRecord,
@@ -24,6 +26,8 @@ export interface RecordView {
   /** Where the result is not shown, but more of it is missing than its body: what. */
   readonly omitted?: boolean;
   readonly checkpoint?: boolean;
+  /** Earlier attempts, and the start and trace of the latest one. */
+  readonly history?: boolean;
   /** For whoever may settle the record: who lost the race for an attempt must not learn its token. */
   readonly token?: boolean;
   /** For the role `observer`: the result and the checkpoint are described, but their content is left out. */
@@ -48,7 +52,7 @@ export function recordMessage(record: StoredRecord, now: EpochMs, view: RecordVi
   const state = recordState(record, now);
   if (state === undefined) return null;
   const finished = isFinished(record) ? record : undefined;
-  return {
+  const message: RecordMessage = {
     address: record.address,
     state: STATE[state],
     attempts: record.attempts,
@@ -65,6 +69,22 @@ export function recordMessage(record: StoredRecord, now: EpochMs, view: RecordVi
     resultOmitted: finished !== undefined && isBodyOmitted(finished, now, view),
     leaseUntil: record.state === "in_progress" ? timestamp(record.leaseUntil) : null,
     fencingToken: view.token === true ? String(record.token) : 0,
+  };
+  if (view.history !== true) return message;
+  message.history = record.extensions?.history.map((attempt) => endedAttemptMessage(attempt, view)) ?? [];
+  message.attemptTraceparent = attemptTraceparent(record);
+  message.startedAt = record.state === "in_progress" ? timestamp(record.startedAt) : null;
+  return message;
+}
+
+function endedAttemptMessage(attempt: EndedAttempt, view: RecordView): EndedAttemptMessage {
+  const { number, token, startedAt, endedAt, ending, traceparent, owner, error } = attempt;
+  return {
+    ...{ number, traceparent, owner, error },
+    fencingToken: view.token === true ? String(token) : 0,
+    startedAt: timestamp(startedAt),
+    endedAt: timestamp(endedAt),
+    ending: ending === "lapsed" ? "LAPSED" : "RETRYABLE",
   };
 }
 

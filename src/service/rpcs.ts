@@ -12,6 +12,7 @@ import { listNamespaces } from "./admin/list-namespaces.ts";
 import { listRecords } from "./admin/list-records.ts";
 import { readResult } from "./admin/read-result.ts";
 import { resolve } from "./admin/resolve.ts";
+import { upgrade } from "./admin/upgrade.ts";
 import { begin } from "./idempotency/begin.ts";
 import { beginBatch } from "./idempotency/begin-batch.ts";
 import { checkpoint } from "./idempotency/checkpoint.ts";
@@ -95,6 +96,7 @@ export const RPCS = {
     ListAudit: { priority: "normal", role: "operator", scope: byNamespace, run: listAudit },
     Resolve: { priority: "normal", role: "operator", scope: byAddress, run: resolve },
     Forget: { priority: "normal", role: "operator", scope: byAddress, run: forget },
+    Upgrade: { priority: "normal", role: "operator", scope: inHandler, run: upgrade },
     GetServerInfo: { priority: "normal", role: "observer", scope: inHandler, run: getServerInfo },
     GetRetryStats: { priority: "normal", role: "observer", scope: inHandler, run: getRetryStats },
     GetStats: { priority: "normal", role: "observer", scope: inHandler, run: getStats },

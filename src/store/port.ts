@@ -25,6 +25,7 @@ import type { RenewCommand, RenewOutcome } from "../domain/renew.ts";
 import type { ResetCommand, ResetOutcome } from "../domain/reset.ts";
 import type { ResolveCommand, ResolveOutcome } from "../domain/resolve.ts";
 import type { StreamStanding } from "../domain/standing.ts";
+import type { StoreFormats } from "./format-port.ts";
 import type { InboxAccess } from "./inbox-port.ts";
 
 export interface StoreCallOptions {
@@ -68,6 +69,7 @@ export interface IdempotencyStore {
   /** The streams in which the records of this store have their places. */
   readonly sequences: SequenceStore;
   readonly inbox: InboxAccess;
+  readonly formats: StoreFormats;
   /** Lists unfinished records of one namespace from an index, without scanning all records. */
   list(query: ListQuery): Promise<ListPage>;
   /** Counts the same records, which is cheaper than reading them. */

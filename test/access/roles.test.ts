@@ -45,7 +45,7 @@ const SPECIFIED: Readonly<Record<Role, Readonly<Record<string, readonly string[]
   operator: {
     SequenceService: ["Reset", "Skip"],
     LeaseService: ["ForceRelease"],
-    AdminService: ["Resolve", "Forget", "ReadResult", "ListAudit"],
+    AdminService: ["Resolve", "Forget", "ReadResult", "ListAudit", "Upgrade"],
     InboxService: ["GetEvent", "Redrive", "Discard", "Replay"],
   },
 };
@@ -132,7 +132,11 @@ describe("the table of RPCs", () => {
 });
 
 describe.each(UNARY)("$method needs $role", ({ method, role, request }) => {
-  const verdictOf = (one: Case) => expected(one, role, !WITHOUT_NAMESPACE.includes(method));
+  // An upgrade affects every namespace, so it needs access to all of them.
+  const verdictOf = (one: Case) =>
+    method === "AdminService/Upgrade"
+      ? expected({ ...one, namespace: "foreign" }, role)
+      : expected(one, role, !WITHOUT_NAMESPACE.includes(method));
 
   it("over gRPC", () =>
     expectVerdicts(async ({ token, namespace }) => {

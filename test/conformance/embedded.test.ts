@@ -2,3 +2,4 @@ import { openEmbedded } from "../support/embedded-harness.ts";
 import { conformance } from "./suite.ts";
 
 conformance("embedded", openEmbedded);
+conformance("embedded in format 1", () => openEmbedded({ format: 1 }));

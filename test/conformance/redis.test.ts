@@ -3,8 +3,8 @@ import { openRedis } from "../support/redis-harness.ts";
 import { conformance } from "./suite.ts";
 
 conformance("redis", () => openRedis(1));
-conformance("redis, asked for many at once,", async () => {
-  const harness = await openRedis(1);
+conformance("redis in format 1, asked for many at once,", async () => {
+  const harness = await openRedis(1, { format: 1 });
   return { ...harness, store: manyAtOnce(harness.store) };
 });
 conformance("redis with three shards", () => openRedis(3));

@@ -10,6 +10,7 @@ import { correctedCases } from "./corrected.cases.ts";
 import { endLeaseCases } from "./end-lease.cases.ts";
 import { forgetCases } from "./forget.cases.ts";
 import type { Harness, OpenHarness } from "./harness.ts";
+import { historyCases } from "./history.cases.ts";
 import { lackingCases } from "./lacking.cases.ts";
 import { lapseCases } from "./lapse.cases.ts";
 import { lifecycleRowCases } from "./lifecycle-rows.cases.ts";
@@ -54,6 +55,7 @@ export function conformance(name: string, open: OpenHarness): void {
     attemptCases(on);
     correctedCases(on);
     checkpointCases(on);
+    historyCases(on);
     resolveCases(on);
     forgetCases(on);
     listCases(on);

@@ -13,9 +13,11 @@ import { decideRenew, type RenewCommand } from "../../src/domain/renew.ts";
 import { decideReset } from "../../src/domain/reset.ts";
 import { decideResolve, type ResolveCommand } from "../../src/domain/resolve.ts";
 import { streamStanding } from "../../src/domain/standing.ts";
+import { LATEST_FORMAT, type StoreFormat } from "../../src/domain/store-format.ts";
 import type { Stream } from "../../src/domain/stream.ts";
 import { recordNow, type TransitionContext } from "../../src/domain/transition-context.ts";
 import { censusByList } from "../../src/store/census.ts";
+import type { StoreFormats } from "../../src/store/format-port.ts";
 import { LazyInbox } from "../../src/store/inbox-access.ts";
 import type {
   CensusPage,
@@ -45,9 +47,18 @@ class ReferenceStore implements IdempotencyStore {
   readonly #nowUs: () => EpochUs;
   #lastToken = fencingToken(0n);
   #losses: readonly Loss[] = [];
+  #format: StoreFormat;
+  readonly formats: StoreFormats = {
+    current: () => this.#format,
+    check: async () => ({ format: this.#format, oldSidecars: [] }),
+    upgrade: async () => {
+      this.#format = LATEST_FORMAT;
+    },
+  };
   readonly inbox = new LazyInbox({ mayExist: () => false, load: () => Promise.reject(new Error("it has no inbox")) });
 
-  constructor(deps: { readonly nowUs: () => EpochUs }) {
+  constructor(deps: { readonly nowUs: () => EpochUs; readonly format: StoreFormat }) {
+    this.#format = deps.format;
     this.#nowUs = deps.nowUs;
   }
 
@@ -172,7 +183,7 @@ class ReferenceStore implements IdempotencyStore {
   }
 
   #moment(): TransitionContext {
-    return { nowUs: this.#nowUs(), lastToken: this.#lastToken, losses: this.#losses };
+    return { nowUs: this.#nowUs(), lastToken: this.#lastToken, losses: this.#losses, format: this.#format };
   }
 
   #apply<Outcome>(
@@ -208,9 +219,12 @@ export interface ReferenceHarness extends Harness {
 }
 
 /** A reference store under its own clock; `fromUs` where it shares the start of another's. */
-export async function openReference(fromUs: number = Date.now() * 1000): Promise<ReferenceHarness> {
+export async function openReference(
+  fromUs: number = Date.now() * 1000,
+  format: StoreFormat = LATEST_FORMAT,
+): Promise<ReferenceHarness> {
   let nowUs = fromUs;
-  const store = new ReferenceStore({ nowUs: () => epochUs(nowUs) });
+  const store = new ReferenceStore({ nowUs: () => epochUs(nowUs), format });
   return {
     store,
     nowUs: () => nowUs,

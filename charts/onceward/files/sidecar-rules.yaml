@@ -143,7 +143,7 @@ groups:
   - name: onceward process
     rules:
       - alert: OncewardErrors
-        expr: sum(rate(onceward_errors_total{error_type=~"STORE_UNAVAILABLE|SHARD_TABLE_CHANGED|STORE_DAMAGED|OVERLOADED|INBOX_FULL|RESPONSE_TOO_LARGE|SHUTTING_DOWN|INTERNAL"}[5m])) / clamp_min(sum(rate(onceward_calls_total[5m])), 1) > 0.01
+        expr: sum(rate(onceward_errors_total{error_type=~"STORE_UNAVAILABLE|SHARD_TABLE_CHANGED|RECORD_TOO_NEW|STORE_DAMAGED|OVERLOADED|INBOX_FULL|RESPONSE_TOO_LARGE|SHUTTING_DOWN|INTERNAL"}[5m])) / clamp_min(sum(rate(onceward_calls_total[5m])), 1) > 0.01
         for: 5m
         labels:
           severity: critical

@@ -28,6 +28,7 @@ const NOTHING_DONE: ReadonlySet<string> = new Set([
   "INBOX_FULL",
   "INVALID_ARGUMENT",
   "OVERLOADED",
+  "RECORD_TOO_NEW",
   "SHARD_TABLE_CHANGED",
   "STORE_DAMAGED",
 ]);

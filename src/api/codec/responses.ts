@@ -4,6 +4,7 @@ import type { Checkpoint } from "../gen/onceward/v1/Checkpoint.ts";
 import type { Attempt } from "../gen/onceward/v1/Attempt.ts";
 import type { RecordAddress } from "../gen/onceward/v1/RecordAddress.ts";
 import type { Result } from "../gen/onceward/v1/Result.ts";
+import type { EndedAttempt } from "../gen/onceward/v1/EndedAttempt.ts";
 import type { Record } from "../gen/onceward/v1/Record.ts";
 import type { BeginResponse } from "../gen/onceward/v1/BeginResponse.ts";
 import type { CompleteResponse } from "../gen/onceward/v1/CompleteResponse.ts";
@@ -23,6 +24,7 @@ import { messageBytes, ProtobufWriter } from "../protobuf-writer.ts";
 /** Writing is synchronous, so one is enough. */
 const OUT = new ProtobufWriter();
 
+const ENDED_ATTEMPT_ENDING: ReadonlyMap<string, number> = new Map([["ENDING_UNSPECIFIED",0],["RETRYABLE",1],["LAPSED",2]]);
 const RECORD_STATE: ReadonlyMap<string, number> = new Map([["STATE_UNSPECIFIED",0],["IN_PROGRESS",1],["UNKNOWN",2],["SUCCEEDED",3],["FAILED",4],["RETRYABLE",5],["DEAD_LETTERED",6]]);
 const BEGIN_RESPONSE_OUTCOME: ReadonlyMap<string, number> = new Map([["OUTCOME_UNSPECIFIED",0],["STARTED",1],["REPLAY",2],["IN_PROGRESS",3],["MISMATCH",4],["UNRESOLVED",5],["BACKING_OFF",6],["STALE",7],["GAP",8],["CONFLICT",9]]);
 const COMPLETE_RESPONSE_OUTCOME: ReadonlyMap<string, number> = new Map([["OUTCOME_UNSPECIFIED",0],["STORED",1],["ALREADY_STORED",2],["FENCED",3],["SUPERSEDED",4],["NOT_FOUND",5]]);
@@ -79,6 +81,25 @@ function result(out: ProtobufWriter, message: Result): void {
   if (message.omitted) for (const one of message.omitted) out.presentText(7, one);
 }
 
+function endedAttempt(out: ProtobufWriter, message: EndedAttempt): void {
+  out.integer(1, message.number);
+  out.integer(2, message.fencingToken);
+  if (message.startedAt) {
+    const start = out.open(3);
+    timestamp(out, message.startedAt);
+    out.close(start);
+  }
+  if (message.endedAt) {
+    const start = out.open(4);
+    timestamp(out, message.endedAt);
+    out.close(start);
+  }
+  out.member(5, message.ending, ENDED_ATTEMPT_ENDING);
+  out.text(6, message.traceparent);
+  out.text(7, message.owner);
+  out.text(8, message.error);
+}
+
 function record(out: ProtobufWriter, message: Record): void {
   if (message.address) {
     const start = out.open(1);
@@ -128,6 +149,17 @@ function record(out: ProtobufWriter, message: Record): void {
     out.close(start);
   }
   out.integer(16, message.fencingToken);
+  if (message.history) for (const one of message.history) {
+    const start = out.open(17);
+    endedAttempt(out, one);
+    out.close(start);
+  }
+  out.text(18, message.attemptTraceparent);
+  if (message.startedAt) {
+    const start = out.open(19);
+    timestamp(out, message.startedAt);
+    out.close(start);
+  }
 }
 
 function beginResponse(out: ProtobufWriter, message: BeginResponse): void {

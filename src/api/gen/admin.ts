@@ -8,6 +8,7 @@ import type { AuditEntry as _onceward_v1_AuditEntry, AuditEntry__Output as _once
 import type { CallerInfo as _onceward_v1_CallerInfo, CallerInfo__Output as _onceward_v1_CallerInfo__Output } from './onceward/v1/CallerInfo.ts';
 import type { Checkpoint as _onceward_v1_Checkpoint, Checkpoint__Output as _onceward_v1_Checkpoint__Output } from './onceward/v1/Checkpoint.ts';
 import type { Defaults as _onceward_v1_Defaults, Defaults__Output as _onceward_v1_Defaults__Output } from './onceward/v1/Defaults.ts';
+import type { EndedAttempt as _onceward_v1_EndedAttempt, EndedAttempt__Output as _onceward_v1_EndedAttempt__Output } from './onceward/v1/EndedAttempt.ts';
 import type { FindRecordsRequest as _onceward_v1_FindRecordsRequest, FindRecordsRequest__Output as _onceward_v1_FindRecordsRequest__Output } from './onceward/v1/FindRecordsRequest.ts';
 import type { FindRecordsResponse as _onceward_v1_FindRecordsResponse, FindRecordsResponse__Output as _onceward_v1_FindRecordsResponse__Output } from './onceward/v1/FindRecordsResponse.ts';
 import type { Fingerprint as _onceward_v1_Fingerprint, Fingerprint__Output as _onceward_v1_Fingerprint__Output } from './onceward/v1/Fingerprint.ts';
@@ -33,6 +34,7 @@ import type { ListRecordsRequest as _onceward_v1_ListRecordsRequest, ListRecords
 import type { ListRecordsResponse as _onceward_v1_ListRecordsResponse, ListRecordsResponse__Output as _onceward_v1_ListRecordsResponse__Output } from './onceward/v1/ListRecordsResponse.ts';
 import type { NamespaceStats as _onceward_v1_NamespaceStats, NamespaceStats__Output as _onceward_v1_NamespaceStats__Output } from './onceward/v1/NamespaceStats.ts';
 import type { NamespaceSummary as _onceward_v1_NamespaceSummary, NamespaceSummary__Output as _onceward_v1_NamespaceSummary__Output } from './onceward/v1/NamespaceSummary.ts';
+import type { OldSidecar as _onceward_v1_OldSidecar, OldSidecar__Output as _onceward_v1_OldSidecar__Output } from './onceward/v1/OldSidecar.ts';
 import type { OperationRetries as _onceward_v1_OperationRetries, OperationRetries__Output as _onceward_v1_OperationRetries__Output } from './onceward/v1/OperationRetries.ts';
 import type { Ordering as _onceward_v1_Ordering, Ordering__Output as _onceward_v1_Ordering__Output } from './onceward/v1/Ordering.ts';
 import type { OutcomeCount as _onceward_v1_OutcomeCount, OutcomeCount__Output as _onceward_v1_OutcomeCount__Output } from './onceward/v1/OutcomeCount.ts';
@@ -50,6 +52,8 @@ import type { RetryAnomaly as _onceward_v1_RetryAnomaly, RetryAnomaly__Output as
 import type { Shard as _onceward_v1_Shard, Shard__Output as _onceward_v1_Shard__Output } from './onceward/v1/Shard.ts';
 import type { Topology as _onceward_v1_Topology, Topology__Output as _onceward_v1_Topology__Output } from './onceward/v1/Topology.ts';
 import type { UnfinishedCount as _onceward_v1_UnfinishedCount, UnfinishedCount__Output as _onceward_v1_UnfinishedCount__Output } from './onceward/v1/UnfinishedCount.ts';
+import type { UpgradeRequest as _onceward_v1_UpgradeRequest, UpgradeRequest__Output as _onceward_v1_UpgradeRequest__Output } from './onceward/v1/UpgradeRequest.ts';
+import type { UpgradeResponse as _onceward_v1_UpgradeResponse, UpgradeResponse__Output as _onceward_v1_UpgradeResponse__Output } from './onceward/v1/UpgradeResponse.ts';
 import type { Warning as _onceward_v1_Warning, Warning__Output as _onceward_v1_Warning__Output } from './onceward/v1/Warning.ts';
 
 type SubtypeConstructor<Constructor extends new (...args: any) => any, Subtype> = {
@@ -70,6 +74,7 @@ export interface ProtoGrpcType {
       CallerInfo: MessageTypeDefinition<_onceward_v1_CallerInfo, _onceward_v1_CallerInfo__Output>
       Checkpoint: MessageTypeDefinition<_onceward_v1_Checkpoint, _onceward_v1_Checkpoint__Output>
       Defaults: MessageTypeDefinition<_onceward_v1_Defaults, _onceward_v1_Defaults__Output>
+      EndedAttempt: MessageTypeDefinition<_onceward_v1_EndedAttempt, _onceward_v1_EndedAttempt__Output>
       FindRecordsRequest: MessageTypeDefinition<_onceward_v1_FindRecordsRequest, _onceward_v1_FindRecordsRequest__Output>
       FindRecordsResponse: MessageTypeDefinition<_onceward_v1_FindRecordsResponse, _onceward_v1_FindRecordsResponse__Output>
       Fingerprint: MessageTypeDefinition<_onceward_v1_Fingerprint, _onceward_v1_Fingerprint__Output>
@@ -95,6 +100,7 @@ export interface ProtoGrpcType {
       ListRecordsResponse: MessageTypeDefinition<_onceward_v1_ListRecordsResponse, _onceward_v1_ListRecordsResponse__Output>
       NamespaceStats: MessageTypeDefinition<_onceward_v1_NamespaceStats, _onceward_v1_NamespaceStats__Output>
       NamespaceSummary: MessageTypeDefinition<_onceward_v1_NamespaceSummary, _onceward_v1_NamespaceSummary__Output>
+      OldSidecar: MessageTypeDefinition<_onceward_v1_OldSidecar, _onceward_v1_OldSidecar__Output>
       OperationRetries: MessageTypeDefinition<_onceward_v1_OperationRetries, _onceward_v1_OperationRetries__Output>
       Ordering: MessageTypeDefinition<_onceward_v1_Ordering, _onceward_v1_Ordering__Output>
       OutcomeCount: MessageTypeDefinition<_onceward_v1_OutcomeCount, _onceward_v1_OutcomeCount__Output>
@@ -112,6 +118,8 @@ export interface ProtoGrpcType {
       Shard: MessageTypeDefinition<_onceward_v1_Shard, _onceward_v1_Shard__Output>
       Topology: MessageTypeDefinition<_onceward_v1_Topology, _onceward_v1_Topology__Output>
       UnfinishedCount: MessageTypeDefinition<_onceward_v1_UnfinishedCount, _onceward_v1_UnfinishedCount__Output>
+      UpgradeRequest: MessageTypeDefinition<_onceward_v1_UpgradeRequest, _onceward_v1_UpgradeRequest__Output>
+      UpgradeResponse: MessageTypeDefinition<_onceward_v1_UpgradeResponse, _onceward_v1_UpgradeResponse__Output>
       Warning: MessageTypeDefinition<_onceward_v1_Warning, _onceward_v1_Warning__Output>
     }
   }

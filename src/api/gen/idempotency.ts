@@ -18,6 +18,7 @@ import type { CompleteBatchRequest as _onceward_v1_CompleteBatchRequest, Complet
 import type { CompleteBatchResponse as _onceward_v1_CompleteBatchResponse, CompleteBatchResponse__Output as _onceward_v1_CompleteBatchResponse__Output } from './onceward/v1/CompleteBatchResponse.ts';
 import type { CompleteRequest as _onceward_v1_CompleteRequest, CompleteRequest__Output as _onceward_v1_CompleteRequest__Output } from './onceward/v1/CompleteRequest.ts';
 import type { CompleteResponse as _onceward_v1_CompleteResponse, CompleteResponse__Output as _onceward_v1_CompleteResponse__Output } from './onceward/v1/CompleteResponse.ts';
+import type { EndedAttempt as _onceward_v1_EndedAttempt, EndedAttempt__Output as _onceward_v1_EndedAttempt__Output } from './onceward/v1/EndedAttempt.ts';
 import type { Fingerprint as _onceward_v1_Fingerprint, Fingerprint__Output as _onceward_v1_Fingerprint__Output } from './onceward/v1/Fingerprint.ts';
 import type { GetRequest as _onceward_v1_GetRequest, GetRequest__Output as _onceward_v1_GetRequest__Output } from './onceward/v1/GetRequest.ts';
 import type { GetResponse as _onceward_v1_GetResponse, GetResponse__Output as _onceward_v1_GetResponse__Output } from './onceward/v1/GetResponse.ts';
@@ -63,6 +64,7 @@ export interface ProtoGrpcType {
       CompleteBatchResponse: MessageTypeDefinition<_onceward_v1_CompleteBatchResponse, _onceward_v1_CompleteBatchResponse__Output>
       CompleteRequest: MessageTypeDefinition<_onceward_v1_CompleteRequest, _onceward_v1_CompleteRequest__Output>
       CompleteResponse: MessageTypeDefinition<_onceward_v1_CompleteResponse, _onceward_v1_CompleteResponse__Output>
+      EndedAttempt: MessageTypeDefinition<_onceward_v1_EndedAttempt, _onceward_v1_EndedAttempt__Output>
       Fingerprint: MessageTypeDefinition<_onceward_v1_Fingerprint, _onceward_v1_Fingerprint__Output>
       GetRequest: MessageTypeDefinition<_onceward_v1_GetRequest, _onceward_v1_GetRequest__Output>
       GetResponse: MessageTypeDefinition<_onceward_v1_GetResponse, _onceward_v1_GetResponse__Output>

@@ -7,6 +7,7 @@ import type { Checkpoint as _onceward_v1_Checkpoint, Checkpoint__Output as _once
 import type { Delivery as _onceward_v1_Delivery, Delivery__Output as _onceward_v1_Delivery__Output } from './onceward/v1/Delivery.ts';
 import type { DiscardRequest as _onceward_v1_DiscardRequest, DiscardRequest__Output as _onceward_v1_DiscardRequest__Output } from './onceward/v1/DiscardRequest.ts';
 import type { DiscardResponse as _onceward_v1_DiscardResponse, DiscardResponse__Output as _onceward_v1_DiscardResponse__Output } from './onceward/v1/DiscardResponse.ts';
+import type { EndedAttempt as _onceward_v1_EndedAttempt, EndedAttempt__Output as _onceward_v1_EndedAttempt__Output } from './onceward/v1/EndedAttempt.ts';
 import type { EnqueueRequest as _onceward_v1_EnqueueRequest, EnqueueRequest__Output as _onceward_v1_EnqueueRequest__Output } from './onceward/v1/EnqueueRequest.ts';
 import type { EnqueueResponse as _onceward_v1_EnqueueResponse, EnqueueResponse__Output as _onceward_v1_EnqueueResponse__Output } from './onceward/v1/EnqueueResponse.ts';
 import type { EventHeader as _onceward_v1_EventHeader, EventHeader__Output as _onceward_v1_EventHeader__Output } from './onceward/v1/EventHeader.ts';
@@ -52,6 +53,7 @@ export interface ProtoGrpcType {
       Delivery: MessageTypeDefinition<_onceward_v1_Delivery, _onceward_v1_Delivery__Output>
       DiscardRequest: MessageTypeDefinition<_onceward_v1_DiscardRequest, _onceward_v1_DiscardRequest__Output>
       DiscardResponse: MessageTypeDefinition<_onceward_v1_DiscardResponse, _onceward_v1_DiscardResponse__Output>
+      EndedAttempt: MessageTypeDefinition<_onceward_v1_EndedAttempt, _onceward_v1_EndedAttempt__Output>
       EnqueueRequest: MessageTypeDefinition<_onceward_v1_EnqueueRequest, _onceward_v1_EnqueueRequest__Output>
       EnqueueResponse: MessageTypeDefinition<_onceward_v1_EnqueueResponse, _onceward_v1_EnqueueResponse__Output>
       EventHeader: MessageTypeDefinition<_onceward_v1_EventHeader, _onceward_v1_EventHeader__Output>

@@ -12,6 +12,7 @@ export const METHODS: Readonly<Record<string, Method>> = {
   "onceward.v1.AdminService/ListAudit": {"request":"onceward.v1.ListAuditRequest","response":"onceward.v1.ListAuditResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/Resolve": {"request":"onceward.v1.ResolveRequest","response":"onceward.v1.ResolveResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/Forget": {"request":"onceward.v1.ForgetRequest","response":"onceward.v1.ForgetResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/Upgrade": {"request":"onceward.v1.UpgradeRequest","response":"onceward.v1.UpgradeResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetServerInfo": {"request":"onceward.v1.GetServerInfoRequest","response":"onceward.v1.GetServerInfoResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetStats": {"request":"onceward.v1.GetStatsRequest","response":"onceward.v1.GetStatsResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetRetryStats": {"request":"onceward.v1.GetRetryStatsRequest","response":"onceward.v1.GetRetryStatsResponse","requestStream":false,"responseStream":false},
@@ -303,6 +304,16 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":2,"name":"nextPageToken","type":"string"},
     {"number":3,"name":"skipped","type":"uint32"},
   ],
+  "onceward.v1.EndedAttempt": [
+    {"number":1,"name":"number","type":"uint32"},
+    {"number":2,"name":"fencingToken","type":"uint64"},
+    {"number":3,"name":"startedAt","type":"google.protobuf.Timestamp"},
+    {"number":4,"name":"endedAt","type":"google.protobuf.Timestamp"},
+    {"number":5,"name":"ending","type":["ENDING_UNSPECIFIED","RETRYABLE","LAPSED"]},
+    {"number":6,"name":"traceparent","type":"string"},
+    {"number":7,"name":"owner","type":"string"},
+    {"number":8,"name":"error","type":"string"},
+  ],
   "onceward.v1.EnqueueRequest": [
     {"number":1,"name":"namespace","type":"string"},
     {"number":2,"name":"topic","type":"string"},
@@ -413,6 +424,8 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":8,"name":"gapWindows","type":"onceward.v1.GapWindow","is":"repeated"},
     {"number":9,"name":"leases","type":"onceward.v1.LeaseInfo"},
     {"number":10,"name":"caller","type":"onceward.v1.CallerInfo"},
+    {"number":11,"name":"storeFormat","type":"uint32"},
+    {"number":12,"name":"storeFormatMax","type":"uint32"},
   ],
   "onceward.v1.GetStatsRequest": [
   ],
@@ -655,6 +668,10 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":4,"name":"operations","type":"string","is":"repeated"},
     {"number":5,"name":"blockedStreams","type":"uint32"},
   ],
+  "onceward.v1.OldSidecar": [
+    {"number":1,"name":"shard","type":"string"},
+    {"number":2,"name":"lastWriteAt","type":"google.protobuf.Timestamp"},
+  ],
   "onceward.v1.OperationRetries": [
     {"number":1,"name":"namespace","type":"string"},
     {"number":2,"name":"operation","type":"string"},
@@ -707,6 +724,9 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":14,"name":"resultOmitted","type":"bool"},
     {"number":15,"name":"leaseUntil","type":"google.protobuf.Timestamp"},
     {"number":16,"name":"fencingToken","type":"uint64"},
+    {"number":17,"name":"history","type":"onceward.v1.EndedAttempt","is":"repeated"},
+    {"number":18,"name":"attemptTraceparent","type":"string"},
+    {"number":19,"name":"startedAt","type":"google.protobuf.Timestamp"},
   ],
   "onceward.v1.RecordAddress": [
     {"number":1,"name":"namespace","type":"string"},
@@ -932,6 +952,17 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":1,"name":"state","type":["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]},
     {"number":2,"name":"count","type":"uint64"},
     {"number":3,"name":"oldestAgeMs","type":"uint64"},
+  ],
+  "onceward.v1.UpgradeRequest": [
+    {"number":1,"name":"check","type":"bool"},
+    {"number":2,"name":"force","type":"bool"},
+    {"number":3,"name":"actor","type":"string"},
+  ],
+  "onceward.v1.UpgradeResponse": [
+    {"number":1,"name":"outcome","type":["OUTCOME_UNSPECIFIED","UPGRADED","CURRENT","READY","BLOCKED"]},
+    {"number":2,"name":"storeFormat","type":"uint32"},
+    {"number":3,"name":"storeFormatMax","type":"uint32"},
+    {"number":4,"name":"oldSidecars","type":"onceward.v1.OldSidecar","is":"repeated"},
   ],
   "onceward.v1.Warning": [
     {"number":1,"name":"code","type":"string"},

@@ -7,6 +7,7 @@ import type { AdvanceResponse as _onceward_v1_AdvanceResponse, AdvanceResponse__
 import type { Attempt as _onceward_v1_Attempt, Attempt__Output as _onceward_v1_Attempt__Output } from './onceward/v1/Attempt.ts';
 import type { BlockedStream as _onceward_v1_BlockedStream, BlockedStream__Output as _onceward_v1_BlockedStream__Output } from './onceward/v1/BlockedStream.ts';
 import type { Checkpoint as _onceward_v1_Checkpoint, Checkpoint__Output as _onceward_v1_Checkpoint__Output } from './onceward/v1/Checkpoint.ts';
+import type { EndedAttempt as _onceward_v1_EndedAttempt, EndedAttempt__Output as _onceward_v1_EndedAttempt__Output } from './onceward/v1/EndedAttempt.ts';
 import type { Fingerprint as _onceward_v1_Fingerprint, Fingerprint__Output as _onceward_v1_Fingerprint__Output } from './onceward/v1/Fingerprint.ts';
 import type { ListStreamsRequest as _onceward_v1_ListStreamsRequest, ListStreamsRequest__Output as _onceward_v1_ListStreamsRequest__Output } from './onceward/v1/ListStreamsRequest.ts';
 import type { ListStreamsResponse as _onceward_v1_ListStreamsResponse, ListStreamsResponse__Output as _onceward_v1_ListStreamsResponse__Output } from './onceward/v1/ListStreamsResponse.ts';
@@ -40,6 +41,7 @@ export interface ProtoGrpcType {
       Attempt: MessageTypeDefinition<_onceward_v1_Attempt, _onceward_v1_Attempt__Output>
       BlockedStream: MessageTypeDefinition<_onceward_v1_BlockedStream, _onceward_v1_BlockedStream__Output>
       Checkpoint: MessageTypeDefinition<_onceward_v1_Checkpoint, _onceward_v1_Checkpoint__Output>
+      EndedAttempt: MessageTypeDefinition<_onceward_v1_EndedAttempt, _onceward_v1_EndedAttempt__Output>
       Fingerprint: MessageTypeDefinition<_onceward_v1_Fingerprint, _onceward_v1_Fingerprint__Output>
       ListStreamsRequest: MessageTypeDefinition<_onceward_v1_ListStreamsRequest, _onceward_v1_ListStreamsRequest__Output>
       ListStreamsResponse: MessageTypeDefinition<_onceward_v1_ListStreamsResponse, _onceward_v1_ListStreamsResponse__Output>

@@ -50,5 +50,8 @@ export async function forget(
   );
   if (outcome.kind !== "fenced") return { outcome: OUTCOME[outcome.kind] };
   const { record, now } = outcome;
-  return { outcome: "FENCED", record: recordMessage(record, now, { result: true, checkpoint: true, token: true }) };
+  return {
+    outcome: "FENCED",
+    record: recordMessage(record, now, { result: true, checkpoint: true, history: true, token: true }),
+  };
 }

@@ -7,6 +7,7 @@ import type { Limits } from "../../api/gen/onceward/v1/Limits.ts";
 import type { Shard } from "../../api/gen/onceward/v1/Shard.ts";
 import * as limits from "../../base/limits.ts";
 import { SLOT_COUNT } from "../../base/units.ts";
+import { LATEST_FORMAT } from "../../domain/store-format.ts";
 import type { LeaseNodeStatus, LeaseStoreStatus, ShardStatus } from "../../store/port.ts";
 import type { Identity } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
@@ -24,6 +25,8 @@ export async function getServerInfo(
   return {
     version: deps.version,
     storeKind: status.kind,
+    storeFormat: deps.store.formats.current() ?? 0,
+    storeFormatMax: LATEST_FORMAT,
     topology: { shards: status.shards.map(shardMessage), slots: SLOT_COUNT },
     limits: limitsMessage(deps),
     defaults: defaultsMessage(deps),

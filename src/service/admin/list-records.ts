@@ -12,6 +12,9 @@ import { readRecordFilter } from "./record-filter.ts";
 
 /** Records that the store is asked for at a time: of these, with the longest checkpoints, a few MB are in memory. */
 const STEP_RECORDS = 100;
+/** Largest encoded size of one attempt in a record's history, bytes. */
+const ATTEMPT_BYTES_MAX = 320;
+
 /** Most that a record takes of an answer beside its texts and the data of its checkpoint, bytes. */
 const FIXED_BYTES_MAX = 512;
 
@@ -26,7 +29,12 @@ export async function listRecords(
   fields.check();
   const page = await readPage(deps, query);
   // A fencing token is all that Complete needs, so only an operator sees it.
-  const view = { checkpoint: true, token: hasRole(identity, "operator"), redacted: !hasRole(identity, "caller") };
+  const view = {
+    checkpoint: true,
+    history: true,
+    token: hasRole(identity, "operator"),
+    redacted: !hasRole(identity, "caller"),
+  };
   const records = page.records.map(({ record, now }) => recordMessage(record, now, view));
   return { records: records.filter((record) => record !== null), nextPageToken: page.next, supportsFilters: true };
 }
@@ -57,8 +65,9 @@ async function readPage(deps: ServiceDeps, query: ListQuery): Promise<ListPage> 
 }
 
 /** Most that a record takes of an answer, bytes. */
-function sizeOf({ address, owner, lastError, checkpoint }: UnfinishedRecord): number {
+function sizeOf({ address, owner, lastError, checkpoint, extensions }: UnfinishedRecord): number {
   const { namespace, operation, stream, key } = address;
   const texts = [namespace, operation, stream, key, owner, lastError, checkpoint?.name ?? ""];
-  return texts.reduce((sum, text) => sum + Buffer.byteLength(text), FIXED_BYTES_MAX + (checkpoint?.data.length ?? 0));
+  const others = (checkpoint?.data.length ?? 0) + (1 + (extensions?.history.length ?? 0)) * ATTEMPT_BYTES_MAX;
+  return texts.reduce((sum, text) => sum + Buffer.byteLength(text), FIXED_BYTES_MAX + others);
 }

@@ -21,6 +21,6 @@ export async function get(deps: ServiceDeps, request: GetRequest__Output, caller
   });
   observeGet(deps, address, outcome);
   if (outcome.kind === "not_found") return { found: false };
-  const view = { result: true, checkpoint: true, redacted: !hasRole(caller.identity, "caller") };
+  const view = { result: true, checkpoint: true, history: true, redacted: !hasRole(caller.identity, "caller") };
   return { found: true, record: recordMessage(outcome.record, outcome.now, view) };
 }

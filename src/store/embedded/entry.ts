@@ -11,6 +11,7 @@ import {
   type FencingToken,
   fencingToken,
   longestOf,
+  type Slot,
 } from "../../base/units.ts";
 import type { RecordAddress } from "../../domain/address.ts";
 import { isFinished, type Retention, type StoredRecord, type UnfinishedRecord } from "../../domain/record.ts";
@@ -94,11 +95,13 @@ export interface EntryChange {
   readonly next: StoredRecord;
   /** The best time for the sweep to look at the record. If the record expires earlier, that time is used. */
   readonly sweepAt: EpochMs;
+  /** The slot to store in the record: that of its stream, in format 2. */
+  readonly slot?: Slot | undefined;
 }
 
 /** Adds to `writes` what makes `next` the record of `id`, and returns the new entry. */
-export function writeChange({ id, before, next, sweepAt }: EntryChange, writes: Write[]): StoredEntry {
-  const { record, body } = packRecord(next, id);
+export function writeChange({ id, before, next, sweepAt, slot }: EntryChange, writes: Write[]): StoredEntry {
+  const { record, body } = packRecord(next, id, slot);
   const sweepAtS = chooseSecond(before, earliestOf(sweepAt, next.expiresAt));
   const moves = before !== undefined && before.sweepAtS !== sweepAtS;
   if (moves) writes.push({ key: keys.recordKey(before.sweepAtS, id), value: undefined });

@@ -4,7 +4,7 @@
  *
  * | key | value | bytes of key |
  * |---|---|---|
- * | `m`, name | about the store: `layout`, its version; `token`, the last fencing token minted; `losses`, in JSON | |
+ * | `m`, name | about the store: `layout`, its version; `upgraded`; `token`, the last token minted; `losses`, in JSON | |
  * | `e`, second (4), id | a packed record, which the sweep looks at in that second | 29 |
  * | `r`, id | that second (4), which leads to the record | 25 |
  * | `b`, second (4), id, token (8) | the separate body of a result, kept until that second | 37 |
@@ -22,9 +22,14 @@
  */
 import type { EpochMs, FencingToken } from "../../base/units.ts";
 
-/** Version of the keys and values. It is raised when older versions of onceward could no longer read them. */
-export const DISK_LAYOUT_VERSION = 2;
+/** The value of {@link LAYOUT_KEY} for each store format. Every version rejects layouts that it does not know. */
+export const LAYOUTS = { 1: "2", 2: "3" } as const;
 export const LAYOUT_KEY = Buffer.from("mlayout");
+/**
+ * Since when the store has format 2, in decimal ms; 0 if it always had. Records that finished before do not say whether
+ * they had a stream.
+ */
+export const UPGRADED_KEY = Buffer.from("mupgraded");
 export const TOKEN_KEY = Buffer.from("mtoken");
 export const LOSSES_KEY = Buffer.from("mlosses");
 

@@ -1,10 +1,12 @@
 /** Opens a LevelDB directory after checking it for damage. The records and the inbox each have one. */
 import { epochMs, type FencingToken, fencingToken } from "../../base/units.ts";
+import type { StoreFormat } from "../../domain/store-format.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { StoreOpenError } from "../port.ts";
 import { checkDirectory, settleLosses } from "./check-directory.ts";
 import { makeDirectory, OwnDirectory } from "./directory.ts";
-import { DISK_LAYOUT_VERSION, EVERY_KEY, LAYOUT_KEY, TOKEN_KEY } from "./keys.ts";
+import { formatWrites } from "./formats.ts";
+import { EVERY_KEY, LAYOUT_KEY, LAYOUTS, TOKEN_KEY, UPGRADED_KEY } from "./keys.ts";
 import type { Database, OpenDatabase } from "./leveldb/database.ts";
 import { withRemedy } from "./leveldb/root-cause.ts";
 import type { KnownLosses } from "./losses.ts";
@@ -29,12 +31,15 @@ interface OpenContext {
   readonly logger: Logger;
   readonly strict: boolean;
   readonly openDatabase: OpenDatabase;
+  /** The format of a new database; 1 if absent. */
+  readonly format?: StoreFormat;
 }
 
 export interface OpenedDatabase {
   readonly database: Database;
   /** The last fencing token that was minted in this database. */
   readonly lastToken: FencingToken;
+  readonly format: StoreFormat;
 }
 
 /** Opens the database once its directory has been checked, and records what is missing. */
@@ -45,13 +50,13 @@ export async function openChecked(opening: OpenContext): Promise<OpenedDatabase>
     const { isNew, lost } = checkDirectory(own.path, strict);
     database = await openDatabase(own.path, { create: isNew });
     own.noteOpened();
-    const isEmpty = await checkLayout(own.path, database);
+    const { isEmpty, format } = await checkLayout(database, opening);
     const token = fencingToken(database.read(TOKEN_KEY)?.readBigUInt64BE(0) ?? 0n);
     losses.read(database);
     if (isEmpty) await losses.add(database, { what: "", from: epochMs(0) });
     for (const { what, after = token } of lost) await recordLoss({ what, after }, database, opening);
     settleLosses(own.path);
-    return { database, lastToken: token > losses.lastToken ? token : losses.lastToken };
+    return { database, format, lastToken: token > losses.lastToken ? token : losses.lastToken };
   } catch (cause) {
     await database?.close();
     own.noteClosed();
@@ -69,22 +74,28 @@ async function recordLoss(
   logger.error({ directory: own.path }, `acknowledged records are lost: ${what}`);
 }
 
-/** Checks that this version can read the database. Returns true for a new database, which it marks with the version. */
-async function checkLayout(directory: string, database: Database): Promise<boolean> {
+/** Checks that this version can read the database. A new one is marked with the layout of its format. */
+async function checkLayout(
+  database: Database,
+  { own: { path: directory }, format: configured = 1 }: OpenContext,
+): Promise<{ readonly isEmpty: boolean; readonly format: StoreFormat }> {
   const found = database.read(LAYOUT_KEY)?.toString();
-  if (found === String(DISK_LAYOUT_VERSION)) return false;
+  if (found === LAYOUTS[1]) return { isEmpty: false, format: 1 };
+  if (found === LAYOUTS[2]) return { isEmpty: false, format: 2 };
   if (found !== undefined) {
-    const versions = `layout ${found}, and this one reads layout ${DISK_LAYOUT_VERSION}`;
+    const versions = `layout ${found}, and this one reads layouts ${Object.values(LAYOUTS).join(" and ")}`;
     const remedy = "use that version, or another directory: records are not migrated";
     throw new StoreOpenError(`${directory} was written by another version of onceward (${versions}): ${remedy}`);
   }
-  const isNew = (await database.keys(EVERY_KEY, 1)).length === 0;
+  const isEmpty = (await database.keys(EVERY_KEY, 1)).length === 0;
   // The version is the first entry that is ever written, so damage at the beginning of the log may have removed it.
-  if (!isNew && database.read(TOKEN_KEY) === undefined) {
+  if (!isEmpty && database.read(TOKEN_KEY) === undefined) {
     throw new StoreOpenError(`${directory} holds a database that is not onceward's: use another directory`);
   }
-  await database.write([{ key: LAYOUT_KEY, value: Buffer.from(String(DISK_LAYOUT_VERSION)) }]);
-  return isNew;
+  const upgraded = database.read(UPGRADED_KEY);
+  const format = isEmpty ? configured : upgraded === undefined ? 1 : 2;
+  await database.write(formatWrites(format, Number(upgraded ?? 0)));
+  return { isEmpty, format };
 }
 
 function openFailure(directory: string, cause: unknown): string {

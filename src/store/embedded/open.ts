@@ -3,6 +3,7 @@ import { join, resolve } from "node:path";
 import type { Clock } from "../../base/clock.ts";
 import { RETENTION_MS_MAX } from "../../base/limits.ts";
 import { type DurationMs, durationMs } from "../../base/units.ts";
+import { LATEST_FORMAT, type StoreFormat } from "../../domain/store-format.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { LazyInbox } from "../inbox-access.ts";
 import type { IdempotencyStore } from "../port.ts";
@@ -17,13 +18,15 @@ import { SWEEP_EVERY_MS } from "./sweep.ts";
 /** The subdirectory with the inbox's database. LevelDB ignores it, and so do versions without an inbox. */
 const INBOX_DIRECTORY = "inbox";
 
-/** Options of {@link openEmbeddedStore}. All optional ones but `strict` and `retentionMax` are for tests. */
+/** Options of {@link openEmbeddedStore}. All optional ones but `strict`, `format` and `retentionMax` are for tests. */
 export interface EmbeddedOptions {
   readonly directory: string;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Refuses to open a directory that has lost acknowledged records, instead of reporting the loss and going on. */
   readonly strict?: boolean;
+  /** The format of a new store; by default the latest. */
+  readonly format?: StoreFormat;
   /** Longest time that any namespace keeps a result; by default the longest that the settings allow. */
   readonly retentionMax?: DurationMs;
   /** How often to look for expired records, ms. */
@@ -48,7 +51,8 @@ export async function openEmbeddedStore(options: EmbeddedOptions): Promise<Idemp
   const { retentionMax = durationMs(RETENTION_MS_MAX) } = options;
   const { losses = new KnownLosses({ clock, retentionMax }) } = options;
   const own = openDirectory(resolve(options.directory));
-  const open = () => openChecked({ own, losses, logger, strict, openDatabase: options.openDatabase ?? openDatabase });
+  const opening = { own, losses, logger, strict, format: options.format ?? LATEST_FORMAT };
+  const open = () => openChecked({ ...opening, openDatabase: options.openDatabase ?? openDatabase });
   const directory = join(own.path, INBOX_DIRECTORY);
   const inbox = new LazyInbox({
     mayExist: () => existsSync(directory),

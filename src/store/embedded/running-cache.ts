@@ -45,9 +45,9 @@ export class RunningRecordCache {
   }
 }
 
-/** True if the record may take many kilobytes. Only these two fields can be that long. */
-function isLarge({ checkpoint, lastError }: RunningRecord): boolean {
-  return checkpoint !== undefined || lastError !== "";
+/** True if the record may take many kilobytes. Only these fields can be that long. */
+function isLarge({ checkpoint, lastError, extensions }: RunningRecord): boolean {
+  return checkpoint !== undefined || lastError !== "" || extensions !== undefined;
 }
 
 /** Copies a fingerprint. Its digest is mostly a view of the request, all of which would otherwise stay in memory. */

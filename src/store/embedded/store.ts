@@ -30,11 +30,13 @@ import type {
 import type { OwnDirectory } from "./directory.ts";
 import { DuplicateCounter } from "./duplicates.ts";
 import { firstSweepTime, writeChange } from "./entry.ts";
+import { EmbeddedFormats } from "./formats.ts";
 import { type Flush, GroupCommit, WRITE_MS_MAX } from "./group-commit.ts";
 import type { Database, Write } from "./leveldb/database.ts";
 import { ReopeningDatabase, SHARD } from "./leveldb/reopening-database.ts";
 import { listUnfinished } from "./list.ts";
 import type { KnownLosses } from "./losses.ts";
+import type { OpenedDatabase } from "./open-database.ts";
 import { type CurrentRecord, needsBody, RecordReader } from "./records.ts";
 import { RunningRecordCache } from "./running-cache.ts";
 import { EmbeddedSequences } from "./sequences.ts";
@@ -42,17 +44,14 @@ import { StreamReader, streamWrite } from "./streams.ts";
 import { Sweep } from "./sweep.ts";
 import { Watchers } from "./watchers.ts";
 
-export interface EmbeddedDeps {
+export interface EmbeddedDeps extends OpenedDatabase {
   readonly own: OwnDirectory;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly database: Database;
-  /** The last fencing token on disk. */
-  readonly lastToken: FencingToken;
   /** The known losses. They are read again each time the database is opened. */
   readonly losses: KnownLosses;
   /** Opens the database again after a failure. */
-  readonly reopen: () => Promise<{ readonly database: Database; readonly lastToken: FencingToken }>;
+  readonly reopen: () => Promise<OpenedDatabase>;
   readonly inbox: LazyInbox;
   readonly sweepEveryMs: number;
   readonly running?: RunningRecordCache | undefined;
@@ -76,6 +75,7 @@ interface Transition<Outcome> {
 export class EmbeddedStore implements IdempotencyStore {
   readonly sequences: SequenceStore;
   readonly inbox: LazyInbox;
+  readonly formats: EmbeddedFormats;
   readonly #directory: string;
   readonly #clock: Clock;
   readonly #losses: KnownLosses;
@@ -112,6 +112,8 @@ export class EmbeddedStore implements IdempotencyStore {
     this.#records = new RecordReader({ disk, commit, counts, running, logger });
     this.#streams = new StreamReader({ disk, commit });
     this.sequences = new EmbeddedSequences({ streams: this.#streams, commit, clock });
+    const write = (writes: readonly Write[]) => commit.addWrites(writes, this.#lastToken).done;
+    this.formats = new EmbeddedFormats(deps.format, { clock, write });
     this.#sweep = new Sweep({ disk, commit, counts, running, clock, logger, everyMs: deps.sweepEveryMs });
   }
 
@@ -224,6 +226,7 @@ export class EmbeddedStore implements IdempotencyStore {
       nowUs: this.#clock.nowUs(),
       lastToken: this.#lastToken,
       losses: this.#losses.all,
+      format: this.formats.format,
       ...(streamContext && { streamContext }),
     };
     const decision = transition.decide(found.entry?.record, context);
@@ -239,7 +242,7 @@ export class EmbeddedStore implements IdempotencyStore {
 
   /** Hands a decision to the next flush. Returns undefined if there is nothing to write. */
   #store(
-    { id, streamId = "" }: RecordLocation,
+    { id, slot: streamSlot, streamId = "" }: RecordLocation,
     found: CurrentRecord,
     decision: Decision<unknown>,
     sweepAt: Transition<unknown>["sweepAt"],
@@ -252,7 +255,9 @@ export class EmbeddedStore implements IdempotencyStore {
       return stream && this.#commit.addStream(stream, writes);
     }
     const next = duplicate ? { ...write, duplicates: write.duplicates + 1 } : write;
-    const entry = writeChange({ id, before: found.entry, next, sweepAt: sweepAt?.(next) ?? next.expiresAt }, writes);
+    const slot = streamId !== "" && this.formats.format >= 2 ? streamSlot : undefined;
+    const change = { id, slot, before: found.entry, next, sweepAt: sweepAt?.(next) ?? next.expiresAt };
+    const entry = writeChange(change, writes);
     if (lastToken !== undefined) this.#lastToken = lastToken;
     this.#counts.clear(id);
     const before = found.entry?.record;
@@ -264,7 +269,8 @@ export class EmbeddedStore implements IdempotencyStore {
   }
 
   async #reopen(reopen: EmbeddedDeps["reopen"]): Promise<Database> {
-    const { database, lastToken } = await reopen();
+    const { database, lastToken, format } = await reopen();
+    this.formats.format = format;
     if (lastToken > this.#lastToken) this.#lastToken = lastToken; // another process may have had the database meanwhile
     this.#sweep.restart();
     return database;

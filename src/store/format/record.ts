@@ -5,7 +5,7 @@
  *
  * | offset | size | field | | offset | size | field |
  * |---|---|---|---|---|---|---|
- * | 0 | 1 | layout version, 1 | | 40 | 6 | start of the attempt, or finish, ms |
+ * | 0 | 1 | version, 1 or 2 | | 40 | 6 | start of the attempt, or finish, ms |
  * | 1 | 1 | state, see STATES | | 46 | 4 | lease length, ms; for a finished record its checksum |
  * | 2 | 1 | flags, see FLAG | | 50 | 6 | retention asked for at Begin, ms |
  * | 3 | 1 | how the last attempt ended | | 56 | 4 | duplicates |
@@ -18,16 +18,22 @@
  * | | | | | 68 | 2 | length of last error |
  * | | | | | 70 | 4 | length of checkpoint |
  * | | | | | 74 | | the sections, in that order, then the result |
+ *
+ * Version 2 has an extension block (extensions.ts) between the header and the sections. A record without extensions is
+ * written as version 1 in every store format.
  */
 import { crc32 } from "node:zlib";
+import type { Slot } from "../../base/units.ts";
 import { checksumSeedOf } from "../../domain/address.ts";
 import { type FinishedRecord, isFinished, type StoredRecord } from "../../domain/record.ts";
 import type { StoredResult } from "../../domain/result.ts";
 import { ByteWriter } from "./byte-writer.ts";
+import { writeExtensions } from "./extensions.ts";
 import { omittedFlags } from "./omitted-fields.ts";
 import * as section from "./sections.ts";
 
 export const LAYOUT_VERSION = 1;
+export const EXTENDED_VERSION = 2;
 export const HEADER_BYTES = 74;
 export const TOKEN_OFFSET = 8;
 /** Offset of a finished record's checksum. An unfinished record has its lease length there. */
@@ -81,9 +87,9 @@ export function checksumOf(
 /** One writer is enough, because packing is synchronous. */
 const out = new ByteWriter();
 
-/** Packs a record. `id` is that of its address. */
-export function packRecord(record: StoredRecord, id: string): PackedRecord {
-  const packed = packInPlace(record, id).finish();
+/** Packs a record. `id` is that of its address. `slot` is given for a record with a stream, in format 2. */
+export function packRecord(record: StoredRecord, id: string, slot?: Slot): PackedRecord {
+  const packed = packInPlace(record, id, slot).finish();
   const result = "result" in record ? record.result : undefined;
   return { record: packed, body: hasSeparateBody(result) ? result?.body : undefined };
 }
@@ -92,9 +98,12 @@ export function packRecord(record: StoredRecord, id: string): PackedRecord {
  * Packs a record like {@link packRecord}, but returns the writer that holds it. Copy the bytes before the next record
  * is packed.
  */
-export function packInPlace(record: StoredRecord, id: string): ByteWriter {
+export function packInPlace(record: StoredRecord, id: string, slot?: Slot): ByteWriter {
   const result = "result" in record ? record.result : undefined;
+  const { extensions } = record;
   out.restart(HEADER_BYTES);
+  if (extensions !== undefined || slot !== undefined) writeExtensions(out, { extensions, slot });
+  const fingerprintAt = out.end;
   section.writeFingerprint(out, record.fingerprint);
   const traceAt = out.end;
   section.writeTrace(out, record.traceparent);
@@ -117,7 +126,8 @@ export function packInPlace(record: StoredRecord, id: string): ByteWriter {
     const checksum = checksumOf(id, record.state, hasSeparateBody(result), out.buffer.subarray(resultAt, out.end));
     out.uint32At(CHECKSUM_OFFSET, checksum);
   }
-  out.uint8At(60, traceAt - HEADER_BYTES);
+  out.uint8At(0, fingerprintAt === HEADER_BYTES ? LAYOUT_VERSION : EXTENDED_VERSION);
+  out.uint8At(60, traceAt - fingerprintAt);
   out.uint8At(61, addressAt - traceAt);
   out.uint16At(62, orderingAt - addressAt);
   out.uint8At(64, ownerAt - orderingAt);
@@ -128,12 +138,11 @@ export function packInPlace(record: StoredRecord, id: string): ByteWriter {
   return out;
 }
 
-/** Writes the header but for the lengths of the sections. */
+/** Writes the header but for the version and the lengths of the sections. */
 function packHeader(record: StoredRecord, resultFlags: number, hasResult: boolean): void {
   const running = record.state === "in_progress" ? record : undefined;
   const hold = running?.lapsePolicy === "hold";
   const recordFlags = (record.maybeExecuted ? FLAG.maybeExecuted : 0) | (hold ? FLAG.hold : 0);
-  out.uint8At(0, LAYOUT_VERSION);
   out.uint8At(1, STATES.indexOf(record.state) + 1);
   out.uint8At(2, recordFlags | resultFlags | (hasResult ? FLAG.result : 0));
   out.uint8At(3, "endedBy" in record ? ENDED_BY.indexOf(record.endedBy) : 0);

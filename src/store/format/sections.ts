@@ -20,7 +20,7 @@ function section(write: (out: ByteWriter) => void): Buffer {
 
 const SHA256_BYTES = 32;
 /** Length of a W3C trace context of version 00: trace id, parent id and flags. */
-const TRACE_BYTES = 25;
+export const TRACE_BYTES = 25;
 
 /** Reads one part of `bytes` after the other. It throws rather than read beyond the end. */
 export class ByteReader {
@@ -30,6 +30,10 @@ export class ByteReader {
   constructor(bytes: Buffer, at: number) {
     this.#bytes = bytes;
     this.#at = at;
+  }
+
+  get isAtEnd(): boolean {
+    return this.#at === this.#bytes.length;
   }
 
   /** The next `length` bytes, as a view. Most sections are empty, and no view is made for them. */

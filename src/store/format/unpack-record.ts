@@ -2,12 +2,14 @@ import { OncewardError } from "../../base/errors.ts";
 import { durationMs, type EpochMs, epochMs, fencingToken } from "../../base/units.ts";
 import type { RecordAddress } from "../../domain/address.ts";
 import type { EndedBy, StoredRecord } from "../../domain/record.ts";
+import { NO_BLOCK, RequiredExtensionError, readExtensions } from "./extensions.ts";
 import { omittedIn } from "./omitted-fields.ts";
 import {
   CHECKSUM_OFFSET,
   checksumOf,
   DUPLICATES_OFFSET,
   ENDED_BY,
+  EXTENDED_VERSION,
   FLAG,
   HEADER_BYTES,
   LAYOUT_VERSION,
@@ -43,14 +45,20 @@ export interface RecordSource {
 /**
  * Reads a record from its bytes.
  * @throws {OncewardError} STORE_DAMAGED if the bytes are no record of this layout, or if the result is not the one that
- * was stored under that id. The message contains `source.name`.
+ * was stored under that id. RECORD_TOO_NEW if it needs a newer version. The message contains `source.name`.
  */
 export function unpackRecord(bytes: Buffer, source: RecordSource): UnpackedRecord {
   try {
     return unpack(bytes, source);
   } catch (cause) {
-    throw damagedRecord(source.name, cause);
+    throw cause instanceof RequiredExtensionError ? recordTooNew(source.name) : damagedRecord(source.name, cause);
   }
+}
+
+/** Unlike STORE_UNAVAILABLE, this never fails open: the record exists, so its effect may have run. */
+export function recordTooNew(where: LazyText): OncewardError {
+  const message = `a record in ${where} was written by a newer version of onceward: update this sidecar`;
+  return new OncewardError("RECORD_TOO_NEW", message, { retryAfterMs: 1000 });
 }
 
 export function damagedRecord(where: LazyText, cause: unknown): OncewardError {
@@ -58,9 +66,11 @@ export function damagedRecord(where: LazyText, cause: unknown): OncewardError {
 }
 
 function unpack(bytes: Buffer, { address: requestedAddress, id, body }: RecordSource): UnpackedRecord {
-  if (bytes.readUInt8(0) !== LAYOUT_VERSION) throw new Error(`layout version ${bytes.readUInt8(0)}`);
+  const version = bytes.readUInt8(0);
+  if (version !== LAYOUT_VERSION && version !== EXTENDED_VERSION) throw new Error(`layout version ${version}`);
   const flags = bytes.readUInt8(2);
   const parts = new section.ByteReader(bytes, HEADER_BYTES);
+  const { extensions } = version === EXTENDED_VERSION ? readExtensions(parts) : NO_BLOCK;
   const fingerprint = section.unpackFingerprint(parts.take(bytes.readUInt8(60)));
   const traceparent = section.unpackTrace(parts.take(bytes.readUInt8(61)));
   const packedAddress = parts.take(bytes.readUInt16BE(62));
@@ -79,7 +89,15 @@ function unpack(bytes: Buffer, { address: requestedAddress, id, body }: RecordSo
   checkSections(state, bytes, result.length > 0);
   const deadline = instant(bytes, 16);
   const changedAt = instant(bytes, 40);
-  const base = { address, fingerprint, traceparent, owner, lastError, ...unpackNumbers(bytes) };
+  const base = {
+    address,
+    fingerprint,
+    traceparent,
+    owner,
+    lastError,
+    ...unpackNumbers(bytes),
+    ...(extensions && { extensions }),
+  };
   const found = (record: StoredRecord) => ({ record, bodyIsSeparate, hasWaiters: (flags & FLAG.hasWaiters) !== 0 });
   switch (state) {
     case "in_progress": {

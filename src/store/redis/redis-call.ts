@@ -5,6 +5,7 @@
 import { locationOf, type RecordAddress, type RecordLocation } from "../../domain/address.ts";
 import { type BeginCommand, type BeginOutcome, newAttempt } from "../../domain/begin.ts";
 import type { RunningRecord } from "../../domain/record.ts";
+import { recordTooNew } from "../format/unpack-record.ts";
 import { describeSlot, type StoreCall, type StoreCallOptions } from "../port.ts";
 import type { Argument } from "../redis-client/encoded.ts";
 import type { RespWriter } from "../redis-client/resp-writer.ts";
@@ -78,9 +79,9 @@ abstract class RedisCall<T> implements BatchedCall, ReplyContext {
 
   settle(reply: StoreReply): void {
     try {
-      if (!Buffer.isBuffer(reply) && storeReplyTag(reply) === "damaged") {
-        throw damagedReply(this, "no record of this layout");
-      }
+      const tag = Buffer.isBuffer(reply) ? "" : storeReplyTag(reply);
+      if (tag === "damaged") throw damagedReply(this, "no record of this layout");
+      if (tag === "too_new") throw recordTooNew(this);
       this.callbacks.resolve(this.read(reply));
     } catch (fault) {
       this.callbacks.reject(fault);

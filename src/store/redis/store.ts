@@ -22,6 +22,7 @@ import type {
   Watch,
 } from "../port.ts";
 import { readCensus } from "./census.ts";
+import { RedisFormats } from "./formats.ts";
 import { listFromShards } from "./list.ts";
 import { BeginCall, ScriptCall, type ScriptRequest } from "./redis-call.ts";
 import * as args from "./scripts/arguments.ts";
@@ -36,11 +37,13 @@ import type { ShardSet } from "./shards/shard-set.ts";
 export class RedisStore implements IdempotencyStore {
   readonly sequences: SequenceStore;
   readonly inbox: LazyInbox;
+  readonly formats: RedisFormats;
   readonly #shards: ShardSet;
 
   constructor(shards: ShardSet, inbox: LazyInbox) {
     this.inbox = inbox;
     this.#shards = shards;
+    this.formats = new RedisFormats(shards);
     this.sequences = new RedisSequences(shards);
   }
 

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
-import { DISK_LAYOUT_VERSION, LAYOUT_KEY } from "../../../src/store/embedded/keys.ts";
+import { LAYOUT_KEY } from "../../../src/store/embedded/keys.ts";
 import { openDatabase } from "../../../src/store/embedded/leveldb/database.ts";
 import { openEmbeddedStore } from "../../../src/store/embedded/open.ts";
 import { StoreOpenError } from "../../../src/store/port.ts";
@@ -51,11 +51,11 @@ describe("opening the embedded store", () => {
   it("is refused where a newer onceward has written", async () => {
     await (await open()).close();
     const database = await openDatabase(directory, { create: false });
-    await database.write([{ key: LAYOUT_KEY, value: Buffer.from(String(DISK_LAYOUT_VERSION + 1)) }]);
+    await database.write([{ key: LAYOUT_KEY, value: Buffer.from("4") }]);
     await database.close();
     const why = await refusal();
     expect(why).toContain(directory);
-    expect(why).toContain(`layout ${DISK_LAYOUT_VERSION + 1}`);
+    expect(why).toContain("layout 4");
     // The database was closed again, so that the newer version can open it.
     await (await openDatabase(directory, { create: false })).close();
   });

@@ -5,7 +5,11 @@ import { shardTable } from "../../../src/store/redis/shards/shard-table.ts";
 
 const TABLE = shardTable(["a", "b"]);
 const marker = (table = TABLE, name = "a") =>
-  newShardMarker({ table, name }, { facts: undefined, acceptLoss: false }, { tableWon: true, isFirst: true });
+  newShardMarker(
+    { table, name },
+    { facts: undefined, acceptLoss: false },
+    { tableWon: true, isFirst: true, format: 1 },
+  );
 
 const header = (stamp = TABLE.stamp) => Buffer.concat([stamp, Buffer.alloc(8)]);
 

@@ -7,7 +7,7 @@ import { sources } from "../../support/tree.ts";
 const scripts = readStoreScripts();
 
 const names = Object.keys(scripts) as StoreScriptName[]; // the keys of a record of them
-const pieces = sources("src/store/redis/scripts/lib/*.lua");
+const pieces = sources("src/store/redis/scripts/lib/*.lua", "src/store/redis/scripts/record/*.lua");
 /** The piece that every transition is put into. */
 const BATCH = "batch.lua";
 const whole = sources("src/store/redis/scripts/*.lua", "src/store/redis/scripts/upkeep/*.lua");
@@ -24,7 +24,7 @@ describe("the Lua scripts", () => {
     const used = [
       BATCH,
       ...[...whole, ...pieces].flatMap(({ text }) =>
-        [...text.matchAll(/@include lib\/(\S+)/g)].map((match) => match[1]),
+        [...text.matchAll(/@include \w+\/(\S+)/g)].map((match) => match[1]),
       ),
     ];
     expect(pieces.map(({ path }) => path.replace(/^.*\//, "")).filter((name) => !used.includes(name))).toEqual([]);

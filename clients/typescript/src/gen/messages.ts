@@ -28,6 +28,7 @@ export const RPCS = {
   "AdminService/ListAudit": ["/onceward.v1.AdminService/ListAudit", "ListAuditRequest", "ListAuditResponse"],
   "AdminService/Resolve": ["/onceward.v1.AdminService/Resolve", "ResolveRequest", "ResolveResponse"],
   "AdminService/Forget": ["/onceward.v1.AdminService/Forget", "ForgetRequest", "ForgetResponse"],
+  "AdminService/Upgrade": ["/onceward.v1.AdminService/Upgrade", "UpgradeRequest", "UpgradeResponse"],
   "AdminService/GetServerInfo": ["/onceward.v1.AdminService/GetServerInfo", "GetServerInfoRequest", "GetServerInfoResponse"],
   "AdminService/GetStats": ["/onceward.v1.AdminService/GetStats", "GetStatsRequest", "GetStatsResponse"],
   "AdminService/GetRetryStats": ["/onceward.v1.AdminService/GetRetryStats", "GetRetryStatsRequest", "GetRetryStatsResponse"],
@@ -287,6 +288,16 @@ export interface Messages {
     readonly nextPageToken: string;
     readonly skipped: number;
   };
+  EndedAttempt: {
+    readonly number: number;
+    readonly fencingToken: Uint64;
+    readonly startedAt: Instant | undefined;
+    readonly endedAt: Instant | undefined;
+    readonly ending: "ENDING_UNSPECIFIED" | "RETRYABLE" | "LAPSED";
+    readonly traceparent: string;
+    readonly owner: string;
+    readonly error: string;
+  };
   EnqueueRequest: {
     readonly namespace: string;
     readonly topic: string;
@@ -404,6 +415,8 @@ export interface Messages {
     readonly durability: string;
     readonly leases: Messages["LeaseInfo"] | undefined;
     readonly caller: Messages["CallerInfo"] | undefined;
+    readonly storeFormat: number;
+    readonly storeFormatMax: number;
   };
   GetStatsRequest: {
   };
@@ -634,6 +647,10 @@ export interface Messages {
     readonly countedAt: Instant | undefined;
     readonly blockedStreams: number;
   };
+  OldSidecar: {
+    readonly shard: string;
+    readonly lastWriteAt: Instant | undefined;
+  };
   OperationRetries: {
     readonly delayCounts: readonly Uint64[];
     readonly namespace: string;
@@ -671,6 +688,7 @@ export interface Messages {
     readonly record: Messages["Record"] | undefined;
   };
   Record: {
+    readonly history: readonly Messages["EndedAttempt"][];
     readonly address: Messages["RecordAddress"] | undefined;
     readonly state: "STATE_UNSPECIFIED" | "IN_PROGRESS" | "UNKNOWN" | "SUCCEEDED" | "FAILED" | "RETRYABLE" | "DEAD_LETTERED";
     readonly attempts: number;
@@ -687,6 +705,8 @@ export interface Messages {
     readonly resultOmitted: boolean;
     readonly leaseUntil: Instant | undefined;
     readonly fencingToken: Uint64;
+    readonly attemptTraceparent: string;
+    readonly startedAt: Instant | undefined;
   };
   RecordAddress: {
     readonly namespace: string;
@@ -899,6 +919,17 @@ export interface Messages {
     readonly count: Uint64;
     readonly oldestAgeMs: Uint64;
   };
+  UpgradeRequest: {
+    readonly check: boolean;
+    readonly force: boolean;
+    readonly actor: string;
+  };
+  UpgradeResponse: {
+    readonly oldSidecars: readonly Messages["OldSidecar"][];
+    readonly outcome: "OUTCOME_UNSPECIFIED" | "UPGRADED" | "CURRENT" | "READY" | "BLOCKED";
+    readonly storeFormat: number;
+    readonly storeFormatMax: number;
+  };
   Warning: {
     readonly code: string;
     readonly message: string;
@@ -939,6 +970,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   Delivery: [[1,"key","string"], [2,"stream","string"], [4,"address","RecordAddress"], [5,"attempts","uint32"], [6,"lastError","string"], [7,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]], [8,"eventId","string"], [9,"acceptedAt","instant"], [10,"run","string"], [11,"subscription","string"], [3,"sequence","uint64","optional","_sequence"]],
   DiscardRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"], [13,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]]],
   DiscardResponse: [[1,"count","uint32"], [2,"nextPageToken","string"], [3,"skipped","uint32"]],
+  EndedAttempt: [[1,"number","uint32"], [2,"fencingToken","uint64"], [3,"startedAt","instant"], [4,"endedAt","instant"], [5,"ending",["ENDING_UNSPECIFIED","RETRYABLE","LAPSED"]], [6,"traceparent","string"], [7,"owner","string"], [8,"error","string"]],
   EnqueueRequest: [[1,"namespace","string"], [2,"topic","string"], [3,"key","string"], [4,"body","bytes"], [5,"contentType","string"], [6,"stream","string"], [7,"sequence","uint64","optional","_sequence"]],
   EnqueueResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","ACCEPTED","DUPLICATE","MISMATCH"]], [2,"eventId","string"]],
   EventHeader: [[1,"name","string"], [2,"value","string"]],
@@ -957,7 +989,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   GetRetryStatsRequest: [],
   GetRetryStatsResponse: [[2,"operations","OperationRetries","repeated"], [3,"delayBoundsMs","uint64","repeated"], [4,"anomalies","RetryAnomaly","repeated"], [1,"since","instant"]],
   GetServerInfoRequest: [],
-  GetServerInfoResponse: [[7,"warnings","Warning","repeated"], [8,"gapWindows","GapWindow","repeated"], [1,"version","string"], [2,"storeKind","string"], [3,"topology","Topology"], [4,"limits","Limits"], [5,"defaults","Defaults"], [6,"durability","string"], [9,"leases","LeaseInfo"], [10,"caller","CallerInfo"]],
+  GetServerInfoResponse: [[7,"warnings","Warning","repeated"], [8,"gapWindows","GapWindow","repeated"], [1,"version","string"], [2,"storeKind","string"], [3,"topology","Topology"], [4,"limits","Limits"], [5,"defaults","Defaults"], [6,"durability","string"], [9,"leases","LeaseInfo"], [10,"caller","CallerInfo"], [11,"storeFormat","uint32"], [12,"storeFormatMax","uint32"]],
   GetStatsRequest: [],
   GetStatsResponse: [[1,"namespaces","NamespaceStats","repeated"], [5,"retriedOperations","RetriedOperation","repeated"], [6,"retriedRecords","RetriedRecord","repeated"], [2,"uptimeMs","uint64"], [3,"inFlight","uint32"], [4,"waiters","uint32"]],
   GroupRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [5,"errorContains","string"], [6,"pageToken","string"], [4,"operation","string","optional","_operation"]],
@@ -992,12 +1024,13 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   ListStreamsResponse: [[1,"streams","BlockedStream","repeated"], [2,"nextPageToken","string"]],
   NamespaceStats: [[2,"outcomes","OutcomeCount","repeated"], [3,"unfinished","UnfinishedCount","repeated"], [1,"namespace","string"], [4,"censusAt","instant"]],
   NamespaceSummary: [[2,"unfinished","UnfinishedCount","repeated"], [4,"operations","string","repeated"], [1,"namespace","string"], [3,"countedAt","instant"], [5,"blockedStreams","uint32"]],
+  OldSidecar: [[1,"shard","string"], [2,"lastWriteAt","instant"]],
   OperationRetries: [[9,"delayCounts","uint64","repeated"], [1,"namespace","string"], [2,"operation","string"], [3,"begins","uint64"], [4,"starts","uint64"], [5,"replays","uint64"], [6,"duplicates","uint64"], [7,"retriesSucceeded","uint64"], [8,"retriesFailed","uint64"], [10,"warning","string"], [11,"learned","bool"]],
   Ordering: [[1,"sequence","uint64"], [2,"mode",["MODE_UNSPECIFIED","STRICT_NEXT","MONOTONIC","LAST_WRITE_WINS","EXACT"]], [3,"epoch","uint64"], [4,"tiebreak","uint64"], [6,"onUnknownStream",["UNKNOWN_STREAM_UNSPECIFIED","REQUIRE_INITIAL","ADOPT"]], [7,"onTerminalFailure",["TERMINAL_FAILURE_UNSPECIFIED","BLOCK","SKIP"]], [5,"initial","uint64","optional","_initial"]],
   OutcomeCount: [[1,"rpc","string"], [2,"outcome","string"], [3,"count","uint64"]],
   ReadResultRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"]],
   ReadResultResponse: [[1,"record","Record"]],
-  Record: [[1,"address","RecordAddress"], [2,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [3,"attempts","uint32"], [4,"result","Result"], [5,"createdAt","instant"], [6,"updatedAt","instant"], [7,"finishedAt","instant"], [8,"expiresAt","instant"], [9,"owner","string"], [10,"checkpoint","Checkpoint"], [11,"lastError","string"], [12,"duplicates","uint64"], [13,"traceparent","string"], [14,"resultOmitted","bool"], [15,"leaseUntil","instant"], [16,"fencingToken","uint64"]],
+  Record: [[17,"history","EndedAttempt","repeated"], [1,"address","RecordAddress"], [2,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [3,"attempts","uint32"], [4,"result","Result"], [5,"createdAt","instant"], [6,"updatedAt","instant"], [7,"finishedAt","instant"], [8,"expiresAt","instant"], [9,"owner","string"], [10,"checkpoint","Checkpoint"], [11,"lastError","string"], [12,"duplicates","uint64"], [13,"traceparent","string"], [14,"resultOmitted","bool"], [15,"leaseUntil","instant"], [16,"fencingToken","uint64"], [18,"attemptTraceparent","string"], [19,"startedAt","instant"]],
   RecordAddress: [[1,"namespace","string"], [2,"operation","string"], [3,"stream","string"], [4,"key","string"]],
   RecordGroup: [[5,"states","UnfinishedCount","repeated"], [8,"examples","RecordAddress","repeated"], [1,"id","string"], [2,"operation","string"], [3,"errorPattern","string"], [4,"count","uint64"], [6,"firstAt","instant"], [7,"lastAt","instant"]],
   RedriveRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"]],
@@ -1028,5 +1061,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   TargetRecord: [[1,"target","string"], [2,"record","Record"]],
   Topology: [[1,"shards","Shard","repeated"], [2,"slots","uint32"]],
   UnfinishedCount: [[1,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [2,"count","uint64"], [3,"oldestAgeMs","uint64"]],
+  UpgradeRequest: [[1,"check","bool"], [2,"force","bool"], [3,"actor","string"]],
+  UpgradeResponse: [[4,"oldSidecars","OldSidecar","repeated"], [1,"outcome",["OUTCOME_UNSPECIFIED","UPGRADED","CURRENT","READY","BLOCKED"]], [2,"storeFormat","uint32"], [3,"storeFormatMax","uint32"]],
   Warning: [[1,"code","string"], [2,"message","string"], [3,"since","instant"]],
 };

@@ -42,6 +42,17 @@ export interface Result {
   omitted: string[];
 }
 
+export interface EndedAttempt {
+  number: number;
+  fencingToken: bigint;
+  startedAt: Timestamp | null;
+  endedAt: Timestamp | null;
+  ending: "ENDING_UNSPECIFIED" | "RETRYABLE" | "LAPSED";
+  traceparent: string;
+  owner: string;
+  error: string;
+}
+
 export interface Record {
   address: RecordAddress | null;
   state: "STATE_UNSPECIFIED" | "IN_PROGRESS" | "UNKNOWN" | "SUCCEEDED" | "FAILED" | "RETRYABLE" | "DEAD_LETTERED";
@@ -59,6 +70,9 @@ export interface Record {
   resultOmitted: boolean;
   leaseUntil: Timestamp | null;
   fencingToken: bigint;
+  history: EndedAttempt[];
+  attemptTraceparent: string;
+  startedAt: Timestamp | null;
 }
 
 export interface BeginResponse {
@@ -179,6 +193,7 @@ const EMPTY: Buffer = Buffer.alloc(0);
 const RECORD_ADDRESS_NAMESPACE = new CachedString();
 const RECORD_ADDRESS_OPERATION = new CachedString();
 const RESULT_CONTENT_TYPE = new CachedString();
+const ENDED_ATTEMPT_ENDING = ["ENDING_UNSPECIFIED","RETRYABLE","LAPSED"] as const;
 const RECORD_STATE = ["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"] as const;
 const BEGIN_RESPONSE_OUTCOME = ["OUTCOME_UNSPECIFIED","STARTED","REPLAY","IN_PROGRESS","MISMATCH","UNRESOLVED","BACKING_OFF","STALE","GAP","CONFLICT"] as const;
 const COMPLETE_RESPONSE_OUTCOME = ["OUTCOME_UNSPECIFIED","STORED","ALREADY_STORED","FENCED","SUPERSEDED","NOT_FOUND"] as const;
@@ -348,6 +363,56 @@ function result(reader: ProtobufReader, into?: Result | null): Result {
   }
 }
 
+function endedAttempt(reader: ProtobufReader, into?: EndedAttempt | null): EndedAttempt {
+  const message: EndedAttempt = into ?? {
+    number: 0,
+    fencingToken: 0n,
+    startedAt: null,
+    endedAt: null,
+    ending: "ENDING_UNSPECIFIED",
+    traceparent: "",
+    owner: "",
+    error: "",
+  };
+  let outer = 0;
+  for (;;) {
+    switch (reader.next()) {
+      case 0:
+        return message;
+      case 1:
+        message.number = reader.uint32();
+        break;
+      case 2:
+        message.fencingToken = reader.bigint();
+        break;
+      case 3:
+        outer = reader.enter();
+        message.startedAt = timestamp(reader, message.startedAt);
+        reader.leave(outer, "started_at");
+        break;
+      case 4:
+        outer = reader.enter();
+        message.endedAt = timestamp(reader, message.endedAt);
+        reader.leave(outer, "ended_at");
+        break;
+      case 5:
+        message.ending = reader.member(ENDED_ATTEMPT_ENDING);
+        break;
+      case 6:
+        message.traceparent = reader.text("traceparent");
+        break;
+      case 7:
+        message.owner = reader.text("owner");
+        break;
+      case 8:
+        message.error = reader.text("error");
+        break;
+      default:
+        reader.skip();
+    }
+  }
+}
+
 function record(reader: ProtobufReader, into?: Record | null): Record {
   const message: Record = into ?? {
     address: null,
@@ -366,6 +431,9 @@ function record(reader: ProtobufReader, into?: Record | null): Record {
     resultOmitted: false,
     leaseUntil: null,
     fencingToken: 0n,
+    history: [],
+    attemptTraceparent: "",
+    startedAt: null,
   };
   let outer = 0;
   for (;;) {
@@ -435,6 +503,17 @@ function record(reader: ProtobufReader, into?: Record | null): Record {
         break;
       case 16:
         message.fencingToken = reader.bigint();
+        break;
+      case 17:
+        message.history.push(reader.message(endedAttempt));
+        break;
+      case 18:
+        message.attemptTraceparent = reader.text("attempt_traceparent");
+        break;
+      case 19:
+        outer = reader.enter();
+        message.startedAt = timestamp(reader, message.startedAt);
+        reader.leave(outer, "started_at");
         break;
       default:
         reader.skip();

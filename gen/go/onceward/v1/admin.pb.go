@@ -320,6 +320,67 @@ func (Shard_State) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{25, 0}
 }
 
+// Whether the store was upgraded.
+type UpgradeResponse_Outcome int32
+
+const (
+	// Never in a response.
+	UpgradeResponse_OUTCOME_UNSPECIFIED UpgradeResponse_Outcome = 0
+	// This call upgraded the store.
+	UpgradeResponse_UPGRADED UpgradeResponse_Outcome = 1
+	// The store already had the highest format.
+	UpgradeResponse_CURRENT UpgradeResponse_Outcome = 2
+	// With `check`: the same request without it would upgrade the store.
+	UpgradeResponse_READY UpgradeResponse_Outcome = 3
+	// Older sidecars use the store, and `force` was not set. Nothing was changed.
+	UpgradeResponse_BLOCKED UpgradeResponse_Outcome = 4
+)
+
+// Enum value maps for UpgradeResponse_Outcome.
+var (
+	UpgradeResponse_Outcome_name = map[int32]string{
+		0: "OUTCOME_UNSPECIFIED",
+		1: "UPGRADED",
+		2: "CURRENT",
+		3: "READY",
+		4: "BLOCKED",
+	}
+	UpgradeResponse_Outcome_value = map[string]int32{
+		"OUTCOME_UNSPECIFIED": 0,
+		"UPGRADED":            1,
+		"CURRENT":             2,
+		"READY":               3,
+		"BLOCKED":             4,
+	}
+)
+
+func (x UpgradeResponse_Outcome) Enum() *UpgradeResponse_Outcome {
+	p := new(UpgradeResponse_Outcome)
+	*p = x
+	return p
+}
+
+func (x UpgradeResponse_Outcome) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (UpgradeResponse_Outcome) Descriptor() protoreflect.EnumDescriptor {
+	return file_onceward_v1_admin_proto_enumTypes[5].Descriptor()
+}
+
+func (UpgradeResponse_Outcome) Type() protoreflect.EnumType {
+	return &file_onceward_v1_admin_proto_enumTypes[5]
+}
+
+func (x UpgradeResponse_Outcome) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use UpgradeResponse_Outcome.Descriptor instead.
+func (UpgradeResponse_Outcome) EnumDescriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{42, 0}
+}
+
 // Which unfinished records to list.
 type ListRecordsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1915,9 +1976,14 @@ type GetServerInfoResponse struct {
 	// Where leases are kept, and what keeps their tokens rising.
 	Leases *LeaseInfo `protobuf:"bytes,9,opt,name=leases,proto3" json:"leases,omitempty"`
 	// The caller that the request's credential identifies. Not set = the server has no access control.
-	Caller        *CallerInfo `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Caller *CallerInfo `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"`
+	// The store's format, 1 or 2; with several shards, the lowest. 0 = not known, because no shard was reached yet
+	// or the server is older than this field. An upgrade through another server shows here within a minute.
+	StoreFormat uint32 `protobuf:"varint,11,opt,name=store_format,json=storeFormat,proto3" json:"store_format,omitempty"`
+	// The highest format that this server supports. If it is above `store_format`, Upgrade can raise the format.
+	StoreFormatMax uint32 `protobuf:"varint,12,opt,name=store_format_max,json=storeFormatMax,proto3" json:"store_format_max,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GetServerInfoResponse) Reset() {
@@ -2018,6 +2084,20 @@ func (x *GetServerInfoResponse) GetCaller() *CallerInfo {
 		return x.Caller
 	}
 	return nil
+}
+
+func (x *GetServerInfoResponse) GetStoreFormat() uint32 {
+	if x != nil {
+		return x.StoreFormat
+	}
+	return 0
+}
+
+func (x *GetServerInfoResponse) GetStoreFormatMax() uint32 {
+	if x != nil {
+		return x.StoreFormatMax
+	}
+	return 0
 }
 
 // A caller and what it may do.
@@ -3787,6 +3867,199 @@ func (x *UnfinishedCount) GetOldestAgeMs() uint64 {
 	return 0
 }
 
+// How to upgrade the store.
+type UpgradeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only report what an upgrade would do.
+	Check bool `protobuf:"varint,1,opt,name=check,proto3" json:"check,omitempty"`
+	// Upgrade even if older sidecars still use the store. They then stop serving.
+	Force bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	// Who decided, for the log; a person or a tool. 0..256 bytes.
+	Actor         string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpgradeRequest) Reset() {
+	*x = UpgradeRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpgradeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpgradeRequest) ProtoMessage() {}
+
+func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
+func (*UpgradeRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *UpgradeRequest) GetCheck() bool {
+	if x != nil {
+		return x.Check
+	}
+	return false
+}
+
+func (x *UpgradeRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
+func (x *UpgradeRequest) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+// Whether the store was upgraded.
+type UpgradeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The decision.
+	Outcome UpgradeResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.UpgradeResponse_Outcome" json:"outcome,omitempty"`
+	// The store's format after this call.
+	StoreFormat uint32 `protobuf:"varint,2,opt,name=store_format,json=storeFormat,proto3" json:"store_format,omitempty"`
+	// The highest format that this server supports.
+	StoreFormatMax uint32 `protobuf:"varint,3,opt,name=store_format_max,json=storeFormatMax,proto3" json:"store_format_max,omitempty"`
+	// Sidecars that do not support that format, wrote in the last 10 minutes and have not shut down. One that wrote
+	// to several shards is listed for each.
+	OldSidecars   []*OldSidecar `protobuf:"bytes,4,rep,name=old_sidecars,json=oldSidecars,proto3" json:"old_sidecars,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpgradeResponse) Reset() {
+	*x = UpgradeResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpgradeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpgradeResponse) ProtoMessage() {}
+
+func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
+func (*UpgradeResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *UpgradeResponse) GetOutcome() UpgradeResponse_Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return UpgradeResponse_OUTCOME_UNSPECIFIED
+}
+
+func (x *UpgradeResponse) GetStoreFormat() uint32 {
+	if x != nil {
+		return x.StoreFormat
+	}
+	return 0
+}
+
+func (x *UpgradeResponse) GetStoreFormatMax() uint32 {
+	if x != nil {
+		return x.StoreFormatMax
+	}
+	return 0
+}
+
+func (x *UpgradeResponse) GetOldSidecars() []*OldSidecar {
+	if x != nil {
+		return x.OldSidecars
+	}
+	return nil
+}
+
+// A sidecar of an older version. The store knows only its last write.
+type OldSidecar struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The shard that it wrote to.
+	Shard string `protobuf:"bytes,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	// When it last wrote there.
+	LastWriteAt   *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=last_write_at,json=lastWriteAt,proto3" json:"last_write_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OldSidecar) Reset() {
+	*x = OldSidecar{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OldSidecar) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OldSidecar) ProtoMessage() {}
+
+func (x *OldSidecar) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OldSidecar.ProtoReflect.Descriptor instead.
+func (*OldSidecar) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *OldSidecar) GetShard() string {
+	if x != nil {
+		return x.Shard
+	}
+	return ""
+}
+
+func (x *OldSidecar) GetLastWriteAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastWriteAt
+	}
+	return nil
+}
+
 var File_onceward_v1_admin_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_admin_proto_rawDesc = "" +
@@ -3951,7 +4224,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\tNOT_FOUND\x10\x02\x12\n" +
 	"\n" +
 	"\x06FENCED\x10\x03\"\x16\n" +
-	"\x14GetServerInfoRequest\"\xcf\x03\n" +
+	"\x14GetServerInfoRequest\"\x9c\x04\n" +
 	"\x15GetServerInfoResponse\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1d\n" +
 	"\n" +
@@ -3967,7 +4240,9 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"gapWindows\x12.\n" +
 	"\x06leases\x18\t \x01(\v2\x16.onceward.v1.LeaseInfoR\x06leases\x12/\n" +
 	"\x06caller\x18\n" +
-	" \x01(\v2\x17.onceward.v1.CallerInfoR\x06caller\"T\n" +
+	" \x01(\v2\x17.onceward.v1.CallerInfoR\x06caller\x12!\n" +
+	"\fstore_format\x18\v \x01(\rR\vstoreFormat\x12(\n" +
+	"\x10store_format_max\x18\f \x01(\rR\x0estoreFormatMax\"T\n" +
 	"\n" +
 	"CallerInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -4133,7 +4408,26 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x0fUnfinishedCount\x12/\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x19.onceward.v1.Record.StateR\x05state\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\"\n" +
-	"\roldest_age_ms\x18\x03 \x01(\x04R\voldestAgeMs2\xff\x06\n" +
+	"\roldest_age_ms\x18\x03 \x01(\x04R\voldestAgeMs\"R\n" +
+	"\x0eUpgradeRequest\x12\x14\n" +
+	"\x05check\x18\x01 \x01(\bR\x05check\x12\x14\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\x12\x14\n" +
+	"\x05actor\x18\x03 \x01(\tR\x05actor\"\xb1\x02\n" +
+	"\x0fUpgradeResponse\x12>\n" +
+	"\aoutcome\x18\x01 \x01(\x0e2$.onceward.v1.UpgradeResponse.OutcomeR\aoutcome\x12!\n" +
+	"\fstore_format\x18\x02 \x01(\rR\vstoreFormat\x12(\n" +
+	"\x10store_format_max\x18\x03 \x01(\rR\x0estoreFormatMax\x12:\n" +
+	"\fold_sidecars\x18\x04 \x03(\v2\x17.onceward.v1.OldSidecarR\voldSidecars\"U\n" +
+	"\aOutcome\x12\x17\n" +
+	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\f\n" +
+	"\bUPGRADED\x10\x01\x12\v\n" +
+	"\aCURRENT\x10\x02\x12\t\n" +
+	"\x05READY\x10\x03\x12\v\n" +
+	"\aBLOCKED\x10\x04\"b\n" +
+	"\n" +
+	"OldSidecar\x12\x14\n" +
+	"\x05shard\x18\x01 \x01(\tR\x05shard\x12>\n" +
+	"\rlast_write_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vlastWriteAt2\xc5\a\n" +
 	"\fAdminService\x12P\n" +
 	"\vListRecords\x12\x1f.onceward.v1.ListRecordsRequest\x1a .onceward.v1.ListRecordsResponse\x12S\n" +
 	"\fGroupRecords\x12 .onceward.v1.GroupRecordsRequest\x1a!.onceward.v1.GroupRecordsResponse\x12P\n" +
@@ -4143,7 +4437,8 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x0eListNamespaces\x12\".onceward.v1.ListNamespacesRequest\x1a#.onceward.v1.ListNamespacesResponse\x12J\n" +
 	"\tListAudit\x12\x1d.onceward.v1.ListAuditRequest\x1a\x1e.onceward.v1.ListAuditResponse\x12D\n" +
 	"\aResolve\x12\x1b.onceward.v1.ResolveRequest\x1a\x1c.onceward.v1.ResolveResponse\x12A\n" +
-	"\x06Forget\x12\x1a.onceward.v1.ForgetRequest\x1a\x1b.onceward.v1.ForgetResponse\x12V\n" +
+	"\x06Forget\x12\x1a.onceward.v1.ForgetRequest\x1a\x1b.onceward.v1.ForgetResponse\x12D\n" +
+	"\aUpgrade\x12\x1b.onceward.v1.UpgradeRequest\x1a\x1c.onceward.v1.UpgradeResponse\x12V\n" +
 	"\rGetServerInfo\x12!.onceward.v1.GetServerInfoRequest\x1a\".onceward.v1.GetServerInfoResponse\x12G\n" +
 	"\bGetStats\x12\x1c.onceward.v1.GetStatsRequest\x1a\x1d.onceward.v1.GetStatsResponse\x12V\n" +
 	"\rGetRetryStats\x12!.onceward.v1.GetRetryStatsRequest\x1a\".onceward.v1.GetRetryStatsResponseBO\n" +
@@ -4161,143 +4456,152 @@ func file_onceward_v1_admin_proto_rawDescGZIP() []byte {
 	return file_onceward_v1_admin_proto_rawDescData
 }
 
-var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
+var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_onceward_v1_admin_proto_goTypes = []any{
 	(ResolveRequest_Resolution)(0), // 0: onceward.v1.ResolveRequest.Resolution
 	(ResolveResponse_Outcome)(0),   // 1: onceward.v1.ResolveResponse.Outcome
 	(ForgetResponse_Outcome)(0),    // 2: onceward.v1.ForgetResponse.Outcome
 	(LeaseNode_State)(0),           // 3: onceward.v1.LeaseNode.State
 	(Shard_State)(0),               // 4: onceward.v1.Shard.State
-	(*ListRecordsRequest)(nil),     // 5: onceward.v1.ListRecordsRequest
-	(*ListRecordsResponse)(nil),    // 6: onceward.v1.ListRecordsResponse
-	(*GroupRecordsRequest)(nil),    // 7: onceward.v1.GroupRecordsRequest
-	(*GroupRecordsResponse)(nil),   // 8: onceward.v1.GroupRecordsResponse
-	(*RecordGroup)(nil),            // 9: onceward.v1.RecordGroup
-	(*FindRecordsRequest)(nil),     // 10: onceward.v1.FindRecordsRequest
-	(*FindRecordsResponse)(nil),    // 11: onceward.v1.FindRecordsResponse
-	(*ReadResultRequest)(nil),      // 12: onceward.v1.ReadResultRequest
-	(*ReadResultResponse)(nil),     // 13: onceward.v1.ReadResultResponse
-	(*ListNamespacesRequest)(nil),  // 14: onceward.v1.ListNamespacesRequest
-	(*ListNamespacesResponse)(nil), // 15: onceward.v1.ListNamespacesResponse
-	(*NamespaceSummary)(nil),       // 16: onceward.v1.NamespaceSummary
-	(*ListAuditRequest)(nil),       // 17: onceward.v1.ListAuditRequest
-	(*ListAuditResponse)(nil),      // 18: onceward.v1.ListAuditResponse
-	(*AuditEntry)(nil),             // 19: onceward.v1.AuditEntry
-	(*ResolveRequest)(nil),         // 20: onceward.v1.ResolveRequest
-	(*ResolveResponse)(nil),        // 21: onceward.v1.ResolveResponse
-	(*ForgetRequest)(nil),          // 22: onceward.v1.ForgetRequest
-	(*ForgetResponse)(nil),         // 23: onceward.v1.ForgetResponse
-	(*GetServerInfoRequest)(nil),   // 24: onceward.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),  // 25: onceward.v1.GetServerInfoResponse
-	(*CallerInfo)(nil),             // 26: onceward.v1.CallerInfo
-	(*LeaseInfo)(nil),              // 27: onceward.v1.LeaseInfo
-	(*LeaseNode)(nil),              // 28: onceward.v1.LeaseNode
-	(*Topology)(nil),               // 29: onceward.v1.Topology
-	(*Shard)(nil),                  // 30: onceward.v1.Shard
-	(*Limits)(nil),                 // 31: onceward.v1.Limits
-	(*Defaults)(nil),               // 32: onceward.v1.Defaults
-	(*Warning)(nil),                // 33: onceward.v1.Warning
-	(*GapWindow)(nil),              // 34: onceward.v1.GapWindow
-	(*GetStatsRequest)(nil),        // 35: onceward.v1.GetStatsRequest
-	(*GetStatsResponse)(nil),       // 36: onceward.v1.GetStatsResponse
-	(*GetRetryStatsRequest)(nil),   // 37: onceward.v1.GetRetryStatsRequest
-	(*GetRetryStatsResponse)(nil),  // 38: onceward.v1.GetRetryStatsResponse
-	(*OperationRetries)(nil),       // 39: onceward.v1.OperationRetries
-	(*RetryAnomaly)(nil),           // 40: onceward.v1.RetryAnomaly
-	(*RetriedOperation)(nil),       // 41: onceward.v1.RetriedOperation
-	(*RetriedRecord)(nil),          // 42: onceward.v1.RetriedRecord
-	(*NamespaceStats)(nil),         // 43: onceward.v1.NamespaceStats
-	(*OutcomeCount)(nil),           // 44: onceward.v1.OutcomeCount
-	(*UnfinishedCount)(nil),        // 45: onceward.v1.UnfinishedCount
-	nil,                            // 46: onceward.v1.FindRecordsRequest.ScopePartsEntry
-	nil,                            // 47: onceward.v1.AuditEntry.DetailsEntry
-	(Record_State)(0),              // 48: onceward.v1.Record.State
-	(*Record)(nil),                 // 49: onceward.v1.Record
-	(*timestamppb.Timestamp)(nil),  // 50: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 51: onceward.v1.RecordAddress
-	(*Result)(nil),                 // 52: onceward.v1.Result
+	(UpgradeResponse_Outcome)(0),   // 5: onceward.v1.UpgradeResponse.Outcome
+	(*ListRecordsRequest)(nil),     // 6: onceward.v1.ListRecordsRequest
+	(*ListRecordsResponse)(nil),    // 7: onceward.v1.ListRecordsResponse
+	(*GroupRecordsRequest)(nil),    // 8: onceward.v1.GroupRecordsRequest
+	(*GroupRecordsResponse)(nil),   // 9: onceward.v1.GroupRecordsResponse
+	(*RecordGroup)(nil),            // 10: onceward.v1.RecordGroup
+	(*FindRecordsRequest)(nil),     // 11: onceward.v1.FindRecordsRequest
+	(*FindRecordsResponse)(nil),    // 12: onceward.v1.FindRecordsResponse
+	(*ReadResultRequest)(nil),      // 13: onceward.v1.ReadResultRequest
+	(*ReadResultResponse)(nil),     // 14: onceward.v1.ReadResultResponse
+	(*ListNamespacesRequest)(nil),  // 15: onceward.v1.ListNamespacesRequest
+	(*ListNamespacesResponse)(nil), // 16: onceward.v1.ListNamespacesResponse
+	(*NamespaceSummary)(nil),       // 17: onceward.v1.NamespaceSummary
+	(*ListAuditRequest)(nil),       // 18: onceward.v1.ListAuditRequest
+	(*ListAuditResponse)(nil),      // 19: onceward.v1.ListAuditResponse
+	(*AuditEntry)(nil),             // 20: onceward.v1.AuditEntry
+	(*ResolveRequest)(nil),         // 21: onceward.v1.ResolveRequest
+	(*ResolveResponse)(nil),        // 22: onceward.v1.ResolveResponse
+	(*ForgetRequest)(nil),          // 23: onceward.v1.ForgetRequest
+	(*ForgetResponse)(nil),         // 24: onceward.v1.ForgetResponse
+	(*GetServerInfoRequest)(nil),   // 25: onceward.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),  // 26: onceward.v1.GetServerInfoResponse
+	(*CallerInfo)(nil),             // 27: onceward.v1.CallerInfo
+	(*LeaseInfo)(nil),              // 28: onceward.v1.LeaseInfo
+	(*LeaseNode)(nil),              // 29: onceward.v1.LeaseNode
+	(*Topology)(nil),               // 30: onceward.v1.Topology
+	(*Shard)(nil),                  // 31: onceward.v1.Shard
+	(*Limits)(nil),                 // 32: onceward.v1.Limits
+	(*Defaults)(nil),               // 33: onceward.v1.Defaults
+	(*Warning)(nil),                // 34: onceward.v1.Warning
+	(*GapWindow)(nil),              // 35: onceward.v1.GapWindow
+	(*GetStatsRequest)(nil),        // 36: onceward.v1.GetStatsRequest
+	(*GetStatsResponse)(nil),       // 37: onceward.v1.GetStatsResponse
+	(*GetRetryStatsRequest)(nil),   // 38: onceward.v1.GetRetryStatsRequest
+	(*GetRetryStatsResponse)(nil),  // 39: onceward.v1.GetRetryStatsResponse
+	(*OperationRetries)(nil),       // 40: onceward.v1.OperationRetries
+	(*RetryAnomaly)(nil),           // 41: onceward.v1.RetryAnomaly
+	(*RetriedOperation)(nil),       // 42: onceward.v1.RetriedOperation
+	(*RetriedRecord)(nil),          // 43: onceward.v1.RetriedRecord
+	(*NamespaceStats)(nil),         // 44: onceward.v1.NamespaceStats
+	(*OutcomeCount)(nil),           // 45: onceward.v1.OutcomeCount
+	(*UnfinishedCount)(nil),        // 46: onceward.v1.UnfinishedCount
+	(*UpgradeRequest)(nil),         // 47: onceward.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),        // 48: onceward.v1.UpgradeResponse
+	(*OldSidecar)(nil),             // 49: onceward.v1.OldSidecar
+	nil,                            // 50: onceward.v1.FindRecordsRequest.ScopePartsEntry
+	nil,                            // 51: onceward.v1.AuditEntry.DetailsEntry
+	(Record_State)(0),              // 52: onceward.v1.Record.State
+	(*Record)(nil),                 // 53: onceward.v1.Record
+	(*timestamppb.Timestamp)(nil),  // 54: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 55: onceward.v1.RecordAddress
+	(*Result)(nil),                 // 56: onceward.v1.Result
 }
 var file_onceward_v1_admin_proto_depIdxs = []int32{
-	48, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
-	49, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
-	48, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
-	9,  // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
-	45, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
-	50, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
-	50, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
-	51, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
-	46, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
-	49, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
-	51, // 10: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
-	49, // 11: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
-	16, // 12: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
-	45, // 13: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
-	50, // 14: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
-	19, // 15: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
-	50, // 16: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	47, // 17: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
-	51, // 18: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
+	52, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
+	53, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
+	52, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
+	10, // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
+	46, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
+	54, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
+	54, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
+	55, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
+	50, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
+	53, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
+	55, // 10: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
+	53, // 11: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
+	17, // 12: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
+	46, // 13: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
+	54, // 14: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
+	20, // 15: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
+	54, // 16: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	51, // 17: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
+	55, // 18: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
 	0,  // 19: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
-	52, // 20: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
+	56, // 20: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
 	1,  // 21: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
-	51, // 22: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
+	55, // 22: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
 	2,  // 23: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
-	49, // 24: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
-	29, // 25: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
-	31, // 26: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
-	32, // 27: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
-	33, // 28: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
-	34, // 29: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
-	27, // 30: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
-	26, // 31: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
-	28, // 32: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
+	53, // 24: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
+	30, // 25: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
+	32, // 26: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
+	33, // 27: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
+	34, // 28: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
+	35, // 29: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
+	28, // 30: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
+	27, // 31: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
+	29, // 32: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
 	3,  // 33: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
-	30, // 34: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
+	31, // 34: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
 	4,  // 35: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
-	50, // 36: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
-	50, // 37: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
-	50, // 38: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
-	43, // 39: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
-	41, // 40: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
-	42, // 41: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
-	50, // 42: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
-	39, // 43: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
-	40, // 44: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
-	50, // 45: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
-	50, // 46: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
-	51, // 47: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
-	44, // 48: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
-	45, // 49: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
-	50, // 50: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
-	48, // 51: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
-	5,  // 52: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
-	7,  // 53: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
-	10, // 54: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
-	12, // 55: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
-	14, // 56: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
-	17, // 57: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
-	20, // 58: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
-	22, // 59: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
-	24, // 60: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
-	35, // 61: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
-	37, // 62: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
-	6,  // 63: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
-	8,  // 64: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
-	11, // 65: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
-	13, // 66: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
-	15, // 67: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
-	18, // 68: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
-	21, // 69: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
-	23, // 70: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
-	25, // 71: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
-	36, // 72: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
-	38, // 73: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
-	63, // [63:74] is the sub-list for method output_type
-	52, // [52:63] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	54, // 36: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
+	54, // 37: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
+	54, // 38: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
+	44, // 39: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
+	42, // 40: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
+	43, // 41: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
+	54, // 42: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
+	40, // 43: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
+	41, // 44: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
+	54, // 45: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
+	54, // 46: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
+	55, // 47: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
+	45, // 48: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
+	46, // 49: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
+	54, // 50: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
+	52, // 51: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
+	5,  // 52: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
+	49, // 53: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
+	54, // 54: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
+	6,  // 55: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
+	8,  // 56: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
+	11, // 57: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
+	13, // 58: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
+	15, // 59: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
+	18, // 60: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
+	21, // 61: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
+	23, // 62: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
+	47, // 63: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
+	25, // 64: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
+	36, // 65: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
+	38, // 66: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
+	7,  // 67: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
+	9,  // 68: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
+	12, // 69: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
+	14, // 70: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
+	16, // 71: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
+	19, // 72: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
+	22, // 73: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
+	24, // 74: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
+	48, // 75: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
+	26, // 76: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
+	37, // 77: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
+	39, // 78: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
+	67, // [67:79] is the sub-list for method output_type
+	55, // [55:67] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_admin_proto_init() }
@@ -4314,8 +4618,8 @@ func file_onceward_v1_admin_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_admin_proto_rawDesc), len(file_onceward_v1_admin_proto_rawDesc)),
-			NumEnums:      5,
-			NumMessages:   43,
+			NumEnums:      6,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -27,6 +27,7 @@ const (
 	AdminService_ListAudit_FullMethodName      = "/onceward.v1.AdminService/ListAudit"
 	AdminService_Resolve_FullMethodName        = "/onceward.v1.AdminService/Resolve"
 	AdminService_Forget_FullMethodName         = "/onceward.v1.AdminService/Forget"
+	AdminService_Upgrade_FullMethodName        = "/onceward.v1.AdminService/Upgrade"
 	AdminService_GetServerInfo_FullMethodName  = "/onceward.v1.AdminService/GetServerInfo"
 	AdminService_GetStats_FullMethodName       = "/onceward.v1.AdminService/GetStats"
 	AdminService_GetRetryStats_FullMethodName  = "/onceward.v1.AdminService/GetRetryStats"
@@ -66,6 +67,10 @@ type AdminServiceClient interface {
 	// stream is not reopened. A row that a database keeps for the effect, as docs/guarantees.md shows, has to go
 	// as well. Say what you looked at, by its token, or somebody's new attempt is forgotten instead. Audited.
 	Forget(ctx context.Context, in *ForgetRequest, opts ...grpc.CallOption) (*ForgetResponse, error)
+	// Raises the store's format to the highest one that this server supports. No record is rewritten and no call
+	// fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
+	// for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
+	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error)
 	// Tells version, store, limits, defaults and known trouble of the process that answers.
 	GetServerInfo(ctx context.Context, in *GetServerInfoRequest, opts ...grpc.CallOption) (*GetServerInfoResponse, error)
 	// Counts what the process that answers has decided since it started, and how many records are unfinished.
@@ -163,6 +168,16 @@ func (c *adminServiceClient) Forget(ctx context.Context, in *ForgetRequest, opts
 	return out, nil
 }
 
+func (c *adminServiceClient) Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpgradeResponse)
+	err := c.cc.Invoke(ctx, AdminService_Upgrade_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminServiceClient) GetServerInfo(ctx context.Context, in *GetServerInfoRequest, opts ...grpc.CallOption) (*GetServerInfoResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetServerInfoResponse)
@@ -227,6 +242,10 @@ type AdminServiceServer interface {
 	// stream is not reopened. A row that a database keeps for the effect, as docs/guarantees.md shows, has to go
 	// as well. Say what you looked at, by its token, or somebody's new attempt is forgotten instead. Audited.
 	Forget(context.Context, *ForgetRequest) (*ForgetResponse, error)
+	// Raises the store's format to the highest one that this server supports. No record is rewritten and no call
+	// fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
+	// for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
+	Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error)
 	// Tells version, store, limits, defaults and known trouble of the process that answers.
 	GetServerInfo(context.Context, *GetServerInfoRequest) (*GetServerInfoResponse, error)
 	// Counts what the process that answers has decided since it started, and how many records are unfinished.
@@ -267,6 +286,9 @@ func (UnimplementedAdminServiceServer) Resolve(context.Context, *ResolveRequest)
 }
 func (UnimplementedAdminServiceServer) Forget(context.Context, *ForgetRequest) (*ForgetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Forget not implemented")
+}
+func (UnimplementedAdminServiceServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
 }
 func (UnimplementedAdminServiceServer) GetServerInfo(context.Context, *GetServerInfoRequest) (*GetServerInfoResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetServerInfo not implemented")
@@ -442,6 +464,24 @@ func _AdminService_Forget_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_Upgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpgradeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).Upgrade(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_Upgrade_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).Upgrade(ctx, req.(*UpgradeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_GetServerInfo_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetServerInfoRequest)
 	if err := dec(in); err != nil {
@@ -534,6 +574,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Forget",
 			Handler:    _AdminService_Forget_Handler,
+		},
+		{
+			MethodName: "Upgrade",
+			Handler:    _AdminService_Upgrade_Handler,
 		},
 		{
 			MethodName: "GetServerInfo",

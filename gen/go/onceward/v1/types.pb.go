@@ -263,6 +263,59 @@ func (Record_State) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_types_proto_rawDescGZIP(), []int{6, 0}
 }
 
+// How an attempt ended.
+type EndedAttempt_Ending int32
+
+const (
+	// Never in a response.
+	EndedAttempt_ENDING_UNSPECIFIED EndedAttempt_Ending = 0
+	// The caller completed it as `RETRYABLE`.
+	EndedAttempt_RETRYABLE EndedAttempt_Ending = 1
+	// Its lease lapsed, so its effect may have happened.
+	EndedAttempt_LAPSED EndedAttempt_Ending = 2
+)
+
+// Enum value maps for EndedAttempt_Ending.
+var (
+	EndedAttempt_Ending_name = map[int32]string{
+		0: "ENDING_UNSPECIFIED",
+		1: "RETRYABLE",
+		2: "LAPSED",
+	}
+	EndedAttempt_Ending_value = map[string]int32{
+		"ENDING_UNSPECIFIED": 0,
+		"RETRYABLE":          1,
+		"LAPSED":             2,
+	}
+)
+
+func (x EndedAttempt_Ending) Enum() *EndedAttempt_Ending {
+	p := new(EndedAttempt_Ending)
+	*p = x
+	return p
+}
+
+func (x EndedAttempt_Ending) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (EndedAttempt_Ending) Descriptor() protoreflect.EnumDescriptor {
+	return file_onceward_v1_types_proto_enumTypes[4].Descriptor()
+}
+
+func (EndedAttempt_Ending) Type() protoreflect.EnumType {
+	return &file_onceward_v1_types_proto_enumTypes[4]
+}
+
+func (x EndedAttempt_Ending) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use EndedAttempt_Ending.Descriptor instead.
+func (EndedAttempt_Ending) EnumDescriptor() ([]byte, []int) {
+	return file_onceward_v1_types_proto_rawDescGZIP(), []int{7, 0}
+}
+
 // The identity of a record. All four parts count: the same key sent once with and once without its stream or
 // its operation names two records, and the effect runs twice.
 type RecordAddress struct {
@@ -937,7 +990,15 @@ type Record struct {
 	LeaseUntil *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=lease_until,json=leaseUntil,proto3" json:"lease_until,omitempty"`
 	// The current token. Set in answers of AdminService, and where Begin answers `UNRESOLVED`. 0 elsewhere:
 	// whoever lost the race for an attempt must not learn it.
-	FencingToken  uint64 `protobuf:"varint,16,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
+	FencingToken uint64 `protobuf:"varint,16,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
+	// The last 8 attempts that ended without a result, oldest first. Released attempts are not listed. Only Get and
+	// AdminService return it, and only a store in format 2 records it: see `AdminService.Upgrade`.
+	History []*EndedAttempt `protobuf:"bytes,17,rep,name=history,proto3" json:"history,omitempty"`
+	// W3C trace context of the latest attempt; empty if it had none. Set where `history` is. A store in format 1
+	// only knows that of the first attempt, and repeats it here.
+	AttemptTraceparent string `protobuf:"bytes,18,opt,name=attempt_traceparent,json=attemptTraceparent,proto3" json:"attempt_traceparent,omitempty"`
+	// When the latest attempt began. Set where `history` is, in `IN_PROGRESS` and `UNKNOWN` only.
+	StartedAt     *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1084,6 +1145,136 @@ func (x *Record) GetFencingToken() uint64 {
 	return 0
 }
 
+func (x *Record) GetHistory() []*EndedAttempt {
+	if x != nil {
+		return x.History
+	}
+	return nil
+}
+
+func (x *Record) GetAttemptTraceparent() string {
+	if x != nil {
+		return x.AttemptTraceparent
+	}
+	return ""
+}
+
+func (x *Record) GetStartedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartedAt
+	}
+	return nil
+}
+
+// An attempt that ended without a result.
+type EndedAttempt struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its `Attempt.number`. Numbers start at 1 again after an operator resolves the record with `RETRY`.
+	Number uint32 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	// Its token. 0 wherever `Record.fencing_token` is 0, because the last token can still complete the record.
+	FencingToken uint64 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
+	// When it began.
+	StartedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
+	// When it was completed, or when its lease ended.
+	EndedAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
+	// How it ended.
+	Ending EndedAttempt_Ending `protobuf:"varint,5,opt,name=ending,proto3,enum=onceward.v1.EndedAttempt_Ending" json:"ending,omitempty"`
+	// W3C trace context of its Begin. Empty = none.
+	Traceparent string `protobuf:"bytes,6,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
+	// Its owner, truncated to 64 bytes.
+	Owner string `protobuf:"bytes,7,opt,name=owner,proto3" json:"owner,omitempty"`
+	// The error that it reported, truncated to 128 bytes. Empty = none.
+	Error         string `protobuf:"bytes,8,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndedAttempt) Reset() {
+	*x = EndedAttempt{}
+	mi := &file_onceward_v1_types_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndedAttempt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndedAttempt) ProtoMessage() {}
+
+func (x *EndedAttempt) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_types_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndedAttempt.ProtoReflect.Descriptor instead.
+func (*EndedAttempt) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_types_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *EndedAttempt) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *EndedAttempt) GetFencingToken() uint64 {
+	if x != nil {
+		return x.FencingToken
+	}
+	return 0
+}
+
+func (x *EndedAttempt) GetStartedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartedAt
+	}
+	return nil
+}
+
+func (x *EndedAttempt) GetEndedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndedAt
+	}
+	return nil
+}
+
+func (x *EndedAttempt) GetEnding() EndedAttempt_Ending {
+	if x != nil {
+		return x.Ending
+	}
+	return EndedAttempt_ENDING_UNSPECIFIED
+}
+
+func (x *EndedAttempt) GetTraceparent() string {
+	if x != nil {
+		return x.Traceparent
+	}
+	return ""
+}
+
+func (x *EndedAttempt) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *EndedAttempt) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 var File_onceward_v1_types_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_types_proto_rawDesc = "" +
@@ -1154,7 +1345,7 @@ const file_onceward_v1_types_proto_rawDesc = "" +
 	"\aomitted\x18\a \x03(\tR\aomitted\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xda\x06\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfb\a\n" +
 	"\x06Record\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12/\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x19.onceward.v1.Record.StateR\x05state\x12\x1a\n" +
@@ -1182,7 +1373,11 @@ const file_onceward_v1_types_proto_rawDesc = "" +
 	"\x0eresult_omitted\x18\x0e \x01(\bR\rresultOmitted\x12;\n" +
 	"\vlease_until\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"leaseUntil\x12#\n" +
-	"\rfencing_token\x18\x10 \x01(\x04R\ffencingToken\"y\n" +
+	"\rfencing_token\x18\x10 \x01(\x04R\ffencingToken\x123\n" +
+	"\ahistory\x18\x11 \x03(\v2\x19.onceward.v1.EndedAttemptR\ahistory\x12/\n" +
+	"\x13attempt_traceparent\x18\x12 \x01(\tR\x12attemptTraceparent\x129\n" +
+	"\n" +
+	"started_at\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\"y\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vIN_PROGRESS\x10\x01\x12\v\n" +
@@ -1191,7 +1386,22 @@ const file_onceward_v1_types_proto_rawDesc = "" +
 	"\n" +
 	"\x06FAILED\x10\x04\x12\r\n" +
 	"\tRETRYABLE\x10\x05\x12\x11\n" +
-	"\rDEAD_LETTERED\x10\x06BO\n" +
+	"\rDEAD_LETTERED\x10\x06\"\x82\x03\n" +
+	"\fEndedAttempt\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\rR\x06number\x12#\n" +
+	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x129\n" +
+	"\n" +
+	"started_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x125\n" +
+	"\bended_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\x128\n" +
+	"\x06ending\x18\x05 \x01(\x0e2 .onceward.v1.EndedAttempt.EndingR\x06ending\x12 \n" +
+	"\vtraceparent\x18\x06 \x01(\tR\vtraceparent\x12\x14\n" +
+	"\x05owner\x18\a \x01(\tR\x05owner\x12\x14\n" +
+	"\x05error\x18\b \x01(\tR\x05error\";\n" +
+	"\x06Ending\x12\x16\n" +
+	"\x12ENDING_UNSPECIFIED\x10\x00\x12\r\n" +
+	"\tRETRYABLE\x10\x01\x12\n" +
+	"\n" +
+	"\x06LAPSED\x10\x02BO\n" +
 	"\x0fcom.onceward.v1P\x01Z:github.com/onceward/onceward/gen/go/onceward/v1;oncewardv1b\x06proto3"
 
 var (
@@ -1206,44 +1416,51 @@ func file_onceward_v1_types_proto_rawDescGZIP() []byte {
 	return file_onceward_v1_types_proto_rawDescData
 }
 
-var file_onceward_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_onceward_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_onceward_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_onceward_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_onceward_v1_types_proto_goTypes = []any{
 	(Ordering_Mode)(0),            // 0: onceward.v1.Ordering.Mode
 	(Ordering_UnknownStream)(0),   // 1: onceward.v1.Ordering.UnknownStream
 	(Ordering_TerminalFailure)(0), // 2: onceward.v1.Ordering.TerminalFailure
 	(Record_State)(0),             // 3: onceward.v1.Record.State
-	(*RecordAddress)(nil),         // 4: onceward.v1.RecordAddress
-	(*Fingerprint)(nil),           // 5: onceward.v1.Fingerprint
-	(*Ordering)(nil),              // 6: onceward.v1.Ordering
-	(*Attempt)(nil),               // 7: onceward.v1.Attempt
-	(*Checkpoint)(nil),            // 8: onceward.v1.Checkpoint
-	(*Result)(nil),                // 9: onceward.v1.Result
-	(*Record)(nil),                // 10: onceward.v1.Record
-	nil,                           // 11: onceward.v1.Result.MetadataEntry
-	(*timestamppb.Timestamp)(nil), // 12: google.protobuf.Timestamp
+	(EndedAttempt_Ending)(0),      // 4: onceward.v1.EndedAttempt.Ending
+	(*RecordAddress)(nil),         // 5: onceward.v1.RecordAddress
+	(*Fingerprint)(nil),           // 6: onceward.v1.Fingerprint
+	(*Ordering)(nil),              // 7: onceward.v1.Ordering
+	(*Attempt)(nil),               // 8: onceward.v1.Attempt
+	(*Checkpoint)(nil),            // 9: onceward.v1.Checkpoint
+	(*Result)(nil),                // 10: onceward.v1.Result
+	(*Record)(nil),                // 11: onceward.v1.Record
+	(*EndedAttempt)(nil),          // 12: onceward.v1.EndedAttempt
+	nil,                           // 13: onceward.v1.Result.MetadataEntry
+	(*timestamppb.Timestamp)(nil), // 14: google.protobuf.Timestamp
 }
 var file_onceward_v1_types_proto_depIdxs = []int32{
 	0,  // 0: onceward.v1.Ordering.mode:type_name -> onceward.v1.Ordering.Mode
 	1,  // 1: onceward.v1.Ordering.on_unknown_stream:type_name -> onceward.v1.Ordering.UnknownStream
 	2,  // 2: onceward.v1.Ordering.on_terminal_failure:type_name -> onceward.v1.Ordering.TerminalFailure
-	8,  // 3: onceward.v1.Attempt.checkpoint:type_name -> onceward.v1.Checkpoint
-	12, // 4: onceward.v1.Checkpoint.saved_at:type_name -> google.protobuf.Timestamp
-	11, // 5: onceward.v1.Result.metadata:type_name -> onceward.v1.Result.MetadataEntry
-	4,  // 6: onceward.v1.Record.address:type_name -> onceward.v1.RecordAddress
+	9,  // 3: onceward.v1.Attempt.checkpoint:type_name -> onceward.v1.Checkpoint
+	14, // 4: onceward.v1.Checkpoint.saved_at:type_name -> google.protobuf.Timestamp
+	13, // 5: onceward.v1.Result.metadata:type_name -> onceward.v1.Result.MetadataEntry
+	5,  // 6: onceward.v1.Record.address:type_name -> onceward.v1.RecordAddress
 	3,  // 7: onceward.v1.Record.state:type_name -> onceward.v1.Record.State
-	9,  // 8: onceward.v1.Record.result:type_name -> onceward.v1.Result
-	12, // 9: onceward.v1.Record.created_at:type_name -> google.protobuf.Timestamp
-	12, // 10: onceward.v1.Record.updated_at:type_name -> google.protobuf.Timestamp
-	12, // 11: onceward.v1.Record.finished_at:type_name -> google.protobuf.Timestamp
-	12, // 12: onceward.v1.Record.expires_at:type_name -> google.protobuf.Timestamp
-	8,  // 13: onceward.v1.Record.checkpoint:type_name -> onceward.v1.Checkpoint
-	12, // 14: onceward.v1.Record.lease_until:type_name -> google.protobuf.Timestamp
-	15, // [15:15] is the sub-list for method output_type
-	15, // [15:15] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	10, // 8: onceward.v1.Record.result:type_name -> onceward.v1.Result
+	14, // 9: onceward.v1.Record.created_at:type_name -> google.protobuf.Timestamp
+	14, // 10: onceward.v1.Record.updated_at:type_name -> google.protobuf.Timestamp
+	14, // 11: onceward.v1.Record.finished_at:type_name -> google.protobuf.Timestamp
+	14, // 12: onceward.v1.Record.expires_at:type_name -> google.protobuf.Timestamp
+	9,  // 13: onceward.v1.Record.checkpoint:type_name -> onceward.v1.Checkpoint
+	14, // 14: onceward.v1.Record.lease_until:type_name -> google.protobuf.Timestamp
+	12, // 15: onceward.v1.Record.history:type_name -> onceward.v1.EndedAttempt
+	14, // 16: onceward.v1.Record.started_at:type_name -> google.protobuf.Timestamp
+	14, // 17: onceward.v1.EndedAttempt.started_at:type_name -> google.protobuf.Timestamp
+	14, // 18: onceward.v1.EndedAttempt.ended_at:type_name -> google.protobuf.Timestamp
+	4,  // 19: onceward.v1.EndedAttempt.ending:type_name -> onceward.v1.EndedAttempt.Ending
+	20, // [20:20] is the sub-list for method output_type
+	20, // [20:20] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_types_proto_init() }
@@ -1262,8 +1479,8 @@ func file_onceward_v1_types_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_types_proto_rawDesc), len(file_onceward_v1_types_proto_rawDesc)),
-			NumEnums:      4,
-			NumMessages:   8,
+			NumEnums:      5,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

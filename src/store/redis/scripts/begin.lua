@@ -28,17 +28,19 @@ if stream_key then
   if ordering == '' and present then ordering = sub(bytes, at_ordering, at_owner - 1) end
 end
 
-local new_flags, new_retention_for, new_fingerprint, new_owner, new_attempt, at_new_owner, at_new_attempt, new_lease_for
+local AT_SECTIONS = HEADER_BYTES + 1 -- in the first record, which has no extensions
+local new_flags, new_retention_for, new_fingerprint, new_trace, new_owner, new_attempt, at_new_owner, at_new_attempt
+local new_lease_for
 if present then
-  local _, trace, address, place
-  _, _, new_flags, _, _, _, _, _, _, _, _, new_lease_for, new_retention_for, _, new_fingerprint, trace, address, place,
-    new_owner, new_attempt = unpack(HEADER, first)
-  at_new_owner = at_fingerprint + new_fingerprint + trace + address + place
+  local _, address, place
+  _, _, new_flags, _, _, _, _, _, _, _, _, new_lease_for, new_retention_for, _, new_fingerprint, new_trace, address,
+    place, new_owner, new_attempt = unpack(HEADER, first)
+  at_new_owner = AT_SECTIONS + new_fingerprint + new_trace + address + place
   at_new_attempt = at_new_owner + new_owner
   local fits = n_fingerprint == 0 or new_fingerprint == 0
   if not fits then
     local kept = sub(bytes, at_fingerprint, at_fingerprint + n_fingerprint - 1)
-    fits = sub(first, at_fingerprint, at_fingerprint + new_fingerprint - 1) == kept
+    fits = sub(first, AT_SECTIONS, AT_SECTIONS + new_fingerprint - 1) == kept
     for i = 2, #ARGV do fits = fits or ARGV[i] == kept end
   end
   -- Every attempt was given up, and none has lapsed: the next Begin may correct the request.
@@ -76,6 +78,10 @@ if present then
     takeover = 1
   end
 
+  if dead or takeover == 1 then
+    local failure
+    -- @include record/add-to-history.lua
+  end
   if dead then
     local ended = {
       state = DEAD_LETTERED, by = state == RETRYABLE and ended_by or BY_LAPSED, attempts = attempts,
@@ -118,19 +124,25 @@ end
 local record_until = lease_until + unfinished
 if present then
   local about = sub(bytes, at_fingerprint, at_ordering - 1)
+  local trace = sub(first, AT_SECTIONS + new_fingerprint, AT_SECTIONS + new_fingerprint + new_trace - 1)
+  attempt_trace = store_format > 1 and trace ~= sub(bytes, at_address - n_trace, at_address - 1) and trace
+  -- @include record/pack-extensions.lua
   if never_executed then
-    about = sub(first, at_fingerprint, at_fingerprint + new_fingerprint - 1) .. sub(about, n_fingerprint + 1)
+    about = sub(first, AT_SECTIONS, AT_SECTIONS + new_fingerprint - 1) .. sub(about, n_fingerprint + 1)
     n_fingerprint = new_fingerprint
   end
-  record = pack(HEADER, LAYOUT_VERSION, RUNNING,
+  record = pack(HEADER, new_version, RUNNING,
     bor(new_flags, band(flags, MAYBE_EXECUTED), takeover * MAYBE_EXECUTED), 0, attempts + 1, new_token,
     lease_until, now, record_until, created_at, now, new_lease_for, new_retention_for, duplicates, n_fingerprint,
     n_trace, n_address, #ordering, new_owner, new_attempt, n_error, n_checkpoint)
-    .. about .. ordering .. sub(first, at_new_owner, at_new_attempt + new_attempt - 1)
+    .. block .. about .. ordering .. sub(first, at_new_owner, at_new_attempt + new_attempt - 1)
     .. sub(bytes, at_error, at_result - 1)
 else
   -- Token and instants are adjacent, from offset 8 up to offset 46.
   record = pack('>c8I8I6I6I6I6I6c0', first, new_token, lease_until, now, record_until, now, now, sub(first, 47))
+  if slot_entry ~= '' then
+    record = '\2' .. sub(record, 2, HEADER_BYTES) .. pack('>I4', #slot_entry) .. slot_entry .. sub(record, AT_SECTIONS)
+  end
 end
 call('SET', record_key, record, 'PXAT', text_of(record_until + sweep_after))
 last_token = new_token

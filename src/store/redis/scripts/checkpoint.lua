@@ -37,10 +37,11 @@ end
 if stale then return { 'stale', math.max(0, deadline - now) } end
 -- A section has the step, 8 bytes; the instant, 6 bytes; name and data.
 local checkpoint = sub(ARGV[5], 1, 8) .. pack('>I6', now) .. sub(ARGV[5], 15)
-local record = pack(HEADER, LAYOUT_VERSION, RUNNING, flags, ended_by, attempts, token, lease_until, now,
+-- @include record/pack-extensions.lua
+local record = pack(HEADER, new_version, RUNNING, flags, ended_by, attempts, token, lease_until, now,
   record_until, created_at, mark, lease_for, retention_for, duplicates, n_fingerprint, n_trace, n_address, n_ordering,
   n_owner, n_attempt, n_error, #checkpoint)
-  .. sub(bytes, at_fingerprint, at_checkpoint - 1) .. checkpoint
+  .. block .. sub(bytes, at_fingerprint, at_checkpoint - 1) .. checkpoint
 call('SET', record_key, record, 'PXAT', text_of(record_until + sweep_after))
 -- @include lib/add-to-index.lua
 return { 'saved', math.max(0, lease_until - now) }

@@ -8,7 +8,8 @@ ARGV[1]  packed as >I8BBI6I6I6I2I4I4: fencing token held by the caller; state th
          next attempt (0 = by the back-off), the base and the cap of the back-off, the retention of an unfinished
          record; the jitter, in [0, 1)
 ARGV[2]  separate body; left out if there is none
-Returns  for a final completion that is stored in time, the parts of the record that the caller does not know, packed as
+Returns  for a final completion that is stored in time and has no extension but its slot, the parts of the record that
+         the caller does not know, packed as
          >I6I6I6I6I6I4I4BBBI2: the instant, the ends of the body's retention and of the record's, when it was created
          and the retention that Begin asked for, all in ms; attempts; duplicates; 1 = an earlier attempt may have been
          executed; the lengths of fingerprint, trace and owner. Then these three, then the error
@@ -36,6 +37,7 @@ if not fences or (caller_token > token and not finished_before) then
   restored, attempts, token, created_at, retention_for, duplicates = 1, 1, caller_token, now, 0, 0
   bytes, n_fingerprint, n_trace, n_ordering, n_owner, n_error = '', 0, 0, 0, 0, 0
   at_fingerprint, at_address, at_owner, at_attempt, at_error, at_checkpoint = 1, 1, 1, 1, 1, 1
+  history, attempt_trace, unknown_if_finished = '', nil, ''
 else
   local kind
   if caller_token ~= token or state == FORGOTTEN then
@@ -75,6 +77,8 @@ if final == RETRYABLE then
     state = RETRYABLE, by = BY_RETRYABLE, attempts = attempts, flags = maybe, deadline = now + wait,
     expires_at = now + wait + unfinished, error = error,
   }
+  local failure = error
+  -- @include record/add-to-history.lua
   -- @include lib/store-ended.lua
   if stream_write then call(spread(stream_write)) end
   -- @include lib/wake.lua
@@ -89,7 +93,7 @@ maybe = maybe + omitted
 if stream_write then call(spread(stream_write)) end
 if token > last_token then last_token = token end
 -- @include lib/wake.lua
-if answer == 'stored' and late + restored == 0 then
+if answer == 'stored' and late + restored == 0 and history == '' and not attempt_trace and unknown == '' then
   return pack('>I6I6I6I6I6I4I4BBBI2', now, kept_until, record_until, created_at, retention_for, attempts, duplicates,
     executed, n_fingerprint, n_trace, n_owner) .. of_first .. owner .. error
 end

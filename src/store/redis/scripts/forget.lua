@@ -31,8 +31,10 @@ if known_stream and #known_stream >= 94 and byte(known_stream) == 1 then
 end
 -- @include lib/next-token.lua
 local fenced_until = now + ARGV[1]
-local tombstone = pack(HEADER, LAYOUT_VERSION, FORGOTTEN, 0, 0, 0, new_token, 0, now, fenced_until, created_at, 0, 0,
-  retention_for, 0, 0, 0, 0, 0, 0, 0, 0, 0)
+history, attempt_trace, unknown = '', nil, ''
+-- @include record/pack-extensions.lua
+local tombstone = pack(HEADER, new_version, FORGOTTEN, 0, 0, 0, new_token, 0, now, fenced_until, created_at, 0, 0,
+  retention_for, 0, 0, 0, 0, 0, 0, 0, 0, 0) .. block
 call('SET', record_key, tombstone, 'PXAT', text_of(fenced_until + sweep_after))
 last_token = new_token
 call('DEL', body_key_of(record_key))

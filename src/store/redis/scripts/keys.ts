@@ -15,6 +15,7 @@
  * | `onceward:losses` | what the shard has lost: a list in JSON, of which scripts read the instants |
  * | `onceward:run` | the run of the server that kept the data last, and how well: see server-info.ts |
  * | `onceward:here` | the sidecars that have looked at that run: see last-writes.ts |
+ * | `onceward:sidecars` | `<sidecar index>:<highest format>` by when it last registered: a sorted set |
  * | `onceward:leases` | the lease nodes that sidecars of this store have used, if any |
  * | `onceward:accept-loss` | set by an operator: a strict sidecar may go on without what was lost |
  */
@@ -72,6 +73,7 @@ export class ShardKeys {
   readonly losses: string;
   readonly run: string;
   readonly here: string;
+  readonly sidecars: string;
   readonly leases: string;
   readonly acceptLoss: string;
   /** Keys that never exist. */
@@ -88,6 +90,7 @@ export class ShardKeys {
     this.losses = this.fixed(LOSSES_KEY);
     this.run = this.fixed(RUN_KEY);
     this.here = this.fixed(HERE_KEY);
+    this.sidecars = this.fixed("onceward:sidecars");
     this.leases = this.fixed("onceward:leases");
     this.acceptLoss = this.fixed(ACCEPT_LOSS_KEY);
     this.unused = this.fixed("onceward:unused");

@@ -19,6 +19,7 @@ const TRANSITIONS = [
 const UPKEEP = [
   "stamp",
   "block",
+  "upgrade",
   "mark-present",
   "record-lease-nodes",
   "time",

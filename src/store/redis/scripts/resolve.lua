@@ -30,6 +30,8 @@ if kind then
   -- @include lib/read-body.lua
   return { kind, now, bytes, body }
 end
+local failure
+-- @include record/add-to-history.lua
 
 if n_ordering > 0 then
   local ordering = sub(bytes, at_ordering, at_owner - 1)

@@ -48,6 +48,13 @@ export interface ShardEvidence {
   readonly isReplica: boolean;
 }
 
+/** The other shards of the table. */
+export interface ShardPeers {
+  identitiesBeside(name: string): Pick<ShardEvidence, "others" | "before">;
+  /** A change of one shard can settle what another one waits for. */
+  shardChanged(): void;
+}
+
 export type ShardDecision =
   /** `complete_table`: record that all shards were seen stamped, then serve. `loss` undefined = nothing is gone. */
   | { readonly kind: "serve" | "complete_table"; readonly loss: DataLoss | undefined }

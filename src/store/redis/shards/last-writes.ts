@@ -55,6 +55,14 @@ export function readLastWrites(numbers: Buffer, present: Buffer, options: LastWr
   return { sidecarIndex: ownIndex, own, latest, before, absent };
 }
 
+/** The number of the last write of each sidecar that has written and has not shut down in order. */
+export function activeWriters(numbers: Buffer): { readonly index: number; readonly number: number }[] {
+  return Array.from({ length: Math.floor(numbers.length / TOKEN_BYTES) }, (_, index) => {
+    const hasEnded = numbers[index * TOKEN_BYTES] !== 0;
+    return { index, number: hasEnded ? 0 : Number(numbers.readBigUInt64BE(index * TOKEN_BYTES)) };
+  }).filter(({ number }) => number > 0);
+}
+
 /** Draws until the index is free: two sidecars with one index would not notice that their own writes are lost. */
 function pickIndex(numbers: Buffer, flags: Buffer | undefined, random: Random): number {
   let index = 0;

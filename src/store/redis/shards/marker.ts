@@ -1,6 +1,8 @@
 import { uniqueId } from "../../../base/random.ts";
 import type { EpochMs } from "../../../base/units.ts";
+import type { StoreFormat } from "../../../domain/store-format.ts";
 import { LAYOUT_VERSION } from "../../format/record.ts";
+import { formatMembers } from "./format/stamps.ts";
 import type { ServerFacts } from "./server-info.ts";
 import type { ShardTable } from "./shard-table.ts";
 
@@ -13,8 +15,12 @@ export interface ShardMarker {
   /** Unique to one set of data: after a loss the shard gets another one. */
   readonly generation: string;
   readonly shard: string;
+  /** The shards' names in format 1. Later formats have a hint for older versions here, and the names in `shards`. */
   readonly table: readonly string[];
-  /** The stamp of the shard table, hexadecimal. */
+  readonly shards?: readonly string[] | undefined;
+  /** The store format; absent means 1. The header's stamp decides. */
+  readonly format?: number | undefined;
+  /** The stamp of the shard table in this format, hexadecimal. */
   readonly stamp: string;
   /** The run id of the server that was stamped. */
   readonly runId: string;
@@ -57,7 +63,7 @@ export function parseShardMarker(text: string): ShardMarker | undefined {
 }
 
 /** The text of a marker of the same data, with some members replaced. */
-export function changeMarker(text: string, changes: Partial<Pick<ShardMarker, "tableWon" | "lacks">>): string {
+export function changeMarker(text: string, changes: Partial<Omit<ShardMarker, "generation" | "shard">>): string {
   return JSON.stringify({ ...parseShardMarker(text), ...changes });
 }
 
@@ -65,13 +71,14 @@ export interface NewMarkerOptions {
   readonly tableWon: boolean;
   /** True if the shard was empty and is new; false after a loss. */
   readonly isFirst: boolean;
+  readonly format: StoreFormat;
 }
 
 export function newShardMarker(
-  { table: { names, stamp }, name: shard }: { readonly table: ShardTable; readonly name: string },
+  { table, name: shard }: { readonly table: ShardTable; readonly name: string },
   { facts, acceptLoss: accepted }: { readonly facts: ServerFacts | undefined; readonly acceptLoss: boolean },
-  { tableWon, isFirst }: NewMarkerOptions,
+  { tableWon, isFirst, format }: NewMarkerOptions,
 ): ShardMarker {
-  const data = { layout: LAYOUT_VERSION, generation: uniqueId(), table: names, stamp: stamp.toString("hex") };
+  const data = { layout: LAYOUT_VERSION, generation: uniqueId(), ...formatMembers(table, format) };
   return { ...data, shard, runId: facts?.runId ?? "", accepted, tableWon, lossTold: !isFirst, tellsLeases: isFirst };
 }

@@ -8,7 +8,8 @@ import type { Refusal } from "../../redis-client/refusal.ts";
 import type { ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
 import { OTHER_STAMP, type WrongStamp } from "../scripts/reply-values.ts";
-import { decideShardState, type ShardDecision, type ShardEvidence } from "./decide-state.ts";
+import { decideShardState, type ShardDecision, type ShardPeers } from "./decide-state.ts";
+import { ShardFormat, type ShardFormatDeps } from "./format/shard-format.ts";
 import { LastServed } from "./last-served.ts";
 import { changeMarker, newShardMarker } from "./marker.ts";
 import type { NodeListener, RedisNode } from "./node.ts";
@@ -20,14 +21,10 @@ import { BEGINNING, Stamper, type StampOptions } from "./stamper.ts";
 import { PROBING, type ShardState, StateTracker, type StateTrackerDeps, tableChanged } from "./state.ts";
 import { ShardWarnings, type ShardWarningsDeps } from "./warnings.ts";
 
-/** The other shards of the table. */
-export interface ShardPeers {
-  identitiesBeside(name: string): Pick<ShardEvidence, "others" | "before">;
-  /** A change of one shard can settle what another one waits for. */
-  shardChanged(): void;
-}
-
-export interface ShardMonitorDeps extends Omit<StateTrackerDeps, "address">, ShardWarningsDeps {
+export interface ShardMonitorDeps
+  extends Omit<StateTrackerDeps, "address">,
+    ShardWarningsDeps,
+    Pick<ShardFormatDeps, "format"> {
   readonly node: RedisNode;
   readonly keys: ShardKeys;
   readonly random: Random;
@@ -46,6 +43,7 @@ export class ShardMonitor implements NodeListener {
   /** Index of this process's last write in `onceward:tokens`; -1 = before the first probe. */
   sidecarIndex = -1;
   readonly lastServed = new LastServed();
+  readonly format: ShardFormat;
   readonly #deps: ShardMonitorDeps;
   readonly #tracker: StateTracker;
   readonly #warnings: ShardWarnings;
@@ -67,6 +65,7 @@ export class ShardMonitor implements NodeListener {
     this.#tracker = new StateTracker({ ...deps, address: () => this.node.address });
     this.#warnings = new ShardWarnings(deps);
     this.#stamper = new Stamper({ ...deps, connection: () => this.connection, warnings: this.#warnings });
+    this.format = new ShardFormat({ ...deps, connection: () => this.connection });
     this.#timer = new ProbeTimer({ probe: () => this.probe(), reconnect: () => this.connection.reconnect() });
     this.node.attach(this);
   }
@@ -209,31 +208,31 @@ export class ShardMonitor implements NodeListener {
     this.#warnings.update(probe);
     const compared = this.lastServed.compare(probe, { lastWrite, emptyForMs: PROBE_SOON_MS });
     if (probe.identity.kind === "ours") this.#stamper.markPresent(probe, compared.missingSince === undefined);
-    const others = peers.identitiesBeside(name);
-    const decision = decideShardState({ ...others, ...compared, probe, strict, isReplica: isReplica(probe) });
-    await this.#carryOut(decision, probe, epoch);
+    const evidence = { ...peers.identitiesBeside(name), ...compared, probe, strict, isReplica: isReplica(probe) };
+    await this.#carryOut(decideShardState(evidence), probe, epoch);
   }
 
   async #carryOut(decision: ShardDecision, probe: ShardProbe, epoch: number): Promise<void> {
     const { identity } = probe;
+    const format = this.format.toStamp(identity, this.#deps.peers.identitiesBeside(this.#deps.name).others);
     switch (decision.kind) {
       case "serve":
       case "complete_table": {
         if (identity.kind !== "ours") return;
         const completes = decision.kind === "complete_table";
         const marker = completes ? changeMarker(probe.marker, { tableWon: true }) : probe.marker;
-        if (!(await this.#stamp(probe, { marker, loss: decision.loss }, epoch))) return;
+        if (!(await this.#stamp(probe, { marker, format, loss: decision.loss }, epoch))) return;
         if (completes) this.#setIdentity({ ...identity, tableWon: true });
-        return this.#serve(probe, identity.generation);
+        return this.#serve(probe, identity.generation, format);
       }
       case "claim":
       case "stamp": {
         const isFirst = decision.kind === "claim";
         const { loss, tableWon } = isFirst ? { loss: BEGINNING, tableWon: false } : decision;
-        const marker = newShardMarker(this.#deps, probe, { tableWon, isFirst });
-        if (!(await this.#stamp(probe, { marker: JSON.stringify(marker), loss }, epoch))) return;
-        if (!isFirst) this.#setIdentity({ kind: "ours", ...marker });
-        return tableWon ? this.#serve(probe, marker.generation) : this.probe(); // sees who has stamped the table
+        const marker = newShardMarker(this.#deps, probe, { tableWon, isFirst, format });
+        if (!(await this.#stamp(probe, { marker: JSON.stringify(marker), format, loss }, epoch))) return;
+        if (!isFirst) this.#setIdentity({ kind: "ours", ...marker, format });
+        return tableWon ? this.#serve(probe, marker.generation, format) : this.probe(); // sees who has stamped the table
       }
       case "wait":
         if (decision.soon) this.lastServed.noteEmpty();
@@ -259,9 +258,10 @@ export class ShardMonitor implements NodeListener {
     return stamped && epoch === this.#epoch;
   }
 
-  #serve(probe: ShardProbe, generation: string): void {
+  #serve(probe: ShardProbe, generation: string, format: StampOptions["format"]): void {
     const { facts, refusal, lastRun } = probe;
     this.lastServed.noteServed(generation);
+    this.format.noteServed(format, this.sidecarIndex, probe.now);
     if (this.lastServed.isSettled) this.#stamper.recordRun(probe);
     this.#facts = facts;
     this.#isFull = refusal?.code === "OOM";
@@ -283,6 +283,7 @@ export class ShardMonitor implements NodeListener {
       this.#warnings.update(server);
       this.#facts = server.facts;
       if (server.lastRun?.id === server.facts?.runId) this.#stamper.recordRun(server);
+      this.format.noteMarker(server.marker, this.sidecarIndex, server.now);
       const hasOtherData = !server.marker.includes(this.lastServed.generation);
       const hasFindings = this.#deps.strict && server.findings.length > 0;
       const isRefused = server.refusal !== undefined || isReplica(server) || hasFindings;

@@ -2,11 +2,13 @@
 import { OncewardError } from "../../../base/errors.ts";
 import type { Random } from "../../../base/random.ts";
 import { epochMs } from "../../../base/units.ts";
+import { LATEST_FORMAT, type StoreFormat } from "../../../domain/store-format.ts";
 import { isTimeout, refusalIn } from "../../redis-client/connection.ts";
 import { checkPermissions, type Permission } from "../../redis-client/permissions.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
 import type { ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
+import { formatOfStamp } from "./format/stamps.ts";
 import type { NodeReport } from "./inspect-node.ts";
 import { type LastWrites, readLastWrites } from "./last-writes.ts";
 import { type DataLoss, parseShardMarker, type ShardMarker } from "./marker.ts";
@@ -49,8 +51,16 @@ export type ShardIdentity =
   /** It has neither header nor marker. */
   | { readonly kind: "empty" }
   /** It is of this table, but header or marker is missing. */
-  | { readonly kind: "partial"; readonly lacks: DataLoss; readonly tableWon: boolean }
-  | ({ readonly kind: "ours" } & Pick<ShardMarker, "generation" | "accepted" | "lossTold" | "tableWon">)
+  | {
+      readonly kind: "partial";
+      readonly lacks: DataLoss;
+      readonly tableWon: boolean;
+      readonly format?: StoreFormat | undefined;
+    }
+  | ({ readonly kind: "ours"; readonly format?: StoreFormat | undefined } & Pick<
+      ShardMarker,
+      "generation" | "accepted" | "lossTold" | "tableWon"
+    >)
   /** It belongs to another table, or is another shard of this one. `what` says whose it is. */
   | { readonly kind: "foreign"; readonly what: string };
 
@@ -145,16 +155,22 @@ export function identifyShard(
   name: string,
 ): ShardIdentity {
   const marker = parseShardMarker(markerText);
-  const whose = marker === undefined ? "an unknown table" : `the table of ${marker.table.join(", ")}`;
-  if (marker !== undefined && marker.stamp !== table.stamp.toString("hex") && hasSameNames(marker, table)) {
+  const whose = marker === undefined ? "an unknown table" : `the table of ${namesIn(marker).join(", ")}`;
+  const markedFormat = marker && formatOfStamp(table, Buffer.from(marker.stamp, "hex"));
+  if (Number(marker?.format) > LATEST_FORMAT) {
+    return { kind: "foreign", what: `it was upgraded to format ${marker?.format}: update onceward` };
+  }
+  if (marker !== undefined && markedFormat === undefined && hasSameNames(marker, table)) {
     return { kind: "foreign", what: OTHER_VERSION };
   }
   const ours = `this sidecar's table is ${table.names.join(", ")} (stamp ${table.stamp.toString("hex")})`;
   const stamp = header?.subarray(0, table.stamp.length);
-  if (stamp !== undefined && (header?.length !== HEADER_BYTES || !stamp.equals(table.stamp))) {
+  // An upgrade may come between reading the marker and the header, so their formats may differ.
+  const format = stamp === undefined ? markedFormat : formatOfStamp(table, stamp);
+  if (stamp !== undefined && (header?.length !== HEADER_BYTES || format === undefined)) {
     return { kind: "foreign", what: `it is stamped for ${whose} (stamp ${stamp.toString("hex")}); ${ours}` };
   }
-  if (marker !== undefined && marker.stamp !== table.stamp.toString("hex")) {
+  if (marker !== undefined && markedFormat === undefined) {
     return { kind: "foreign", what: `it is marked for ${whose} (stamp ${marker.stamp}); ${ours}` };
   }
   if (marker !== undefined && marker.shard !== name) {
@@ -165,12 +181,13 @@ export function identifyShard(
   }
   if (header === undefined && markerText === "") return { kind: "empty" };
   const tableWon = marker?.tableWon === true;
-  const without = (what: string): ShardIdentity => ({ kind: "partial", lacks: { what, from: epochMs(0) }, tableWon });
+  const partial = { kind: "partial", tableWon, format } as const;
+  const without = (what: string): ShardIdentity => ({ ...partial, lacks: { what, from: epochMs(0) } });
   if (marker === undefined) return without("its generation marker is missing");
-  if (header === undefined && marker.lacks !== undefined) return { kind: "partial", lacks: marker.lacks, tableWon };
+  if (header === undefined && marker.lacks !== undefined) return { ...partial, lacks: marker.lacks };
   if (header === undefined) return without("its header is missing");
   const { generation, accepted, lossTold = false } = marker;
-  return { kind: "ours", generation, accepted, lossTold, tableWon };
+  return { kind: "ours", generation, accepted, lossTold, tableWon, format };
 }
 
 const OTHER_VERSION =
@@ -178,7 +195,11 @@ const OTHER_VERSION =
   "stopping every sidecar of that version";
 
 function hasSameNames(marker: ShardMarker, { names }: ShardTable): boolean {
-  return marker.table.length === names.length && names.every((name, at) => name === marker.table[at]);
+  return JSON.stringify(namesIn(marker)) === JSON.stringify(names);
+}
+
+function namesIn({ shards, table }: ShardMarker): readonly string[] {
+  return Array.isArray(shards) ? shards : table;
 }
 
 /** True if the shard's marker says that every shard of its table was seen stamped once. */

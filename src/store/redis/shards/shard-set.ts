@@ -3,13 +3,14 @@ import type { Random } from "../../../base/random.ts";
 import type { DurationMs, Slot } from "../../../base/units.ts";
 import { sleep } from "../../../base/wait.ts";
 import type { AddressMap } from "../../../config/redis/address-map.ts";
+import type { StoreFormat } from "../../../domain/store-format.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
 import type { ShardStatus } from "../../port.ts";
 import type { DriverDeps } from "../../redis-client/driver.ts";
 import { parseRedisUrl } from "../../redis-client/url.ts";
 import { ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
-import type { ShardPeers } from "./monitor.ts";
+import type { ShardPeers } from "./decide-state.ts";
 import { RedisNode } from "./node.ts";
 import { isTableComplete } from "./probe.ts";
 import { Shard } from "./shard.ts";
@@ -28,6 +29,8 @@ export interface ShardSetDeps extends Pick<DriverDeps, "secrets"> {
   readonly commandTimeout: DurationMs;
   readonly connectTimeout: DurationMs;
   readonly strict: boolean;
+  /** The format of a new store; by default the latest. */
+  readonly format?: StoreFormat;
   /** Longest that any namespace keeps a result. */
   readonly retentionMax: DurationMs;
   readonly logger: Logger;

@@ -1,7 +1,9 @@
 import { earliestOf, epochMs, epochUs } from "../../../base/units.ts";
+import type { StoreFormat } from "../../../domain/store-format.ts";
 import type { Connection } from "../../redis-client/connection.ts";
 import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
+import { stampOfFormat } from "./format/stamps.ts";
 import { changeMarker, type DataLoss } from "./marker.ts";
 import type { ServerReport, ShardProbe } from "./probe.ts";
 import { serverRunOf } from "./server-info.ts";
@@ -24,6 +26,7 @@ export interface StampOptions {
   readonly loss: DataLoss | undefined;
   /** The highest token that this process was ever given here; 0 = none. */
   readonly highestToken: number;
+  readonly format: StoreFormat;
 }
 
 /** The entry for a shard that was empty: tokens from before its first stamping belong to other data. */
@@ -47,13 +50,13 @@ export class Stamper {
   }
 
   /** Records marker and loss. False, with nothing written, if another sidecar has stamped the shard since the probe. */
-  async stamp(probe: ShardProbe, { marker, loss: noticed, highestToken }: StampOptions): Promise<boolean> {
+  async stamp(probe: ShardProbe, { marker, loss: noticed, ...header }: StampOptions): Promise<boolean> {
     const { warnings } = this.#deps;
     const loss = merge(noticed, this.#unrecorded);
     let losses: Buffer | undefined = probe.losses;
     try {
       if (marker !== probe.marker || (loss !== undefined && !loss.known)) {
-        losses = await this.#write(probe, { marker, loss, highestToken });
+        losses = await this.#write(probe, { ...header, marker, loss });
       }
       if (losses !== undefined) this.#unrecorded = undefined;
     } catch (fault) {
@@ -100,14 +103,20 @@ export class Stamper {
   }
 
   /** Returns the shard's new list of losses; undefined if another sidecar was faster. */
-  async #write(probe: ShardProbe, { marker, loss, highestToken }: StampOptions): Promise<Buffer | undefined> {
+  async #write(probe: ShardProbe, { marker, loss, highestToken, format }: StampOptions): Promise<Buffer | undefined> {
     const { connection, keys, scripts, table, warnings } = this.#deps;
     // Read after the probe: between a loss of the header and the next stamping no token is given out.
     const now = Number(await connection().run(scripts.time, [], []));
     const last = epochUs(Math.max(now, highestToken));
     const losses = loss === undefined || loss.known ? probe.losses : warnings.withLoss(probe.losses, loss, last);
     const scriptKeys = [keys.generation, keys.acceptLoss, keys.header, keys.losses];
-    const args = [Buffer.concat([table.stamp, uint64(last)]), probe.marker, marker, probe.losses, losses];
+    const args = [
+      Buffer.concat([stampOfFormat(table, format), uint64(last)]),
+      probe.marker,
+      marker,
+      probe.losses,
+      losses,
+    ];
     return String(await connection().run(scripts.stamp, scriptKeys, args)) === "stamped" ? losses : undefined;
   }
 }

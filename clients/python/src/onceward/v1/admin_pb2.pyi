@@ -882,6 +882,8 @@ class GetServerInfoResponse(google.protobuf.message.Message):
     GAP_WINDOWS_FIELD_NUMBER: builtins.int
     LEASES_FIELD_NUMBER: builtins.int
     CALLER_FIELD_NUMBER: builtins.int
+    STORE_FORMAT_FIELD_NUMBER: builtins.int
+    STORE_FORMAT_MAX_FIELD_NUMBER: builtins.int
     version: builtins.str
     """Version of the server, a semantic version such as `1.4.0`."""
     store_kind: builtins.str
@@ -913,6 +915,12 @@ class GetServerInfoResponse(google.protobuf.message.Message):
     @property
     def caller(self) -> global___CallerInfo:
         """The caller that the request's credential identifies. Not set = the server has no access control."""
+    store_format: builtins.int
+    """The store's format, 1 or 2; with several shards, the lowest. 0 = not known, because no shard was reached yet
+    or the server is older than this field. An upgrade through another server shows here within a minute.
+    """
+    store_format_max: builtins.int
+    """The highest format that this server supports. If it is above `store_format`, Upgrade can raise the format."""
     def __init__(
         self,
         *,
@@ -926,9 +934,11 @@ class GetServerInfoResponse(google.protobuf.message.Message):
         gap_windows: collections.abc.Iterable[global___GapWindow] | None = ...,
         leases: global___LeaseInfo | None = ...,
         caller: global___CallerInfo | None = ...,
+        store_format: builtins.int = ...,
+        store_format_max: builtins.int = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["caller", b"caller", "defaults", b"defaults", "leases", b"leases", "limits", b"limits", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["caller", b"caller", "defaults", b"defaults", "durability", b"durability", "gap_windows", b"gap_windows", "leases", b"leases", "limits", b"limits", "store_kind", b"store_kind", "topology", b"topology", "version", b"version", "warnings", b"warnings"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["caller", b"caller", "defaults", b"defaults", "durability", b"durability", "gap_windows", b"gap_windows", "leases", b"leases", "limits", b"limits", "store_format", b"store_format", "store_format_max", b"store_format_max", "store_kind", b"store_kind", "topology", b"topology", "version", b"version", "warnings", b"warnings"]) -> None: ...
 
 global___GetServerInfoResponse = GetServerInfoResponse
 
@@ -1783,3 +1793,117 @@ class UnfinishedCount(google.protobuf.message.Message):
     def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "oldest_age_ms", b"oldest_age_ms", "state", b"state"]) -> None: ...
 
 global___UnfinishedCount = UnfinishedCount
+
+@typing_extensions.final
+class UpgradeRequest(google.protobuf.message.Message):
+    """How to upgrade the store."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    CHECK_FIELD_NUMBER: builtins.int
+    FORCE_FIELD_NUMBER: builtins.int
+    ACTOR_FIELD_NUMBER: builtins.int
+    check: builtins.bool
+    """Only report what an upgrade would do."""
+    force: builtins.bool
+    """Upgrade even if older sidecars still use the store. They then stop serving."""
+    actor: builtins.str
+    """Who decided, for the log; a person or a tool. 0..256 bytes."""
+    def __init__(
+        self,
+        *,
+        check: builtins.bool = ...,
+        force: builtins.bool = ...,
+        actor: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "check", b"check", "force", b"force"]) -> None: ...
+
+global___UpgradeRequest = UpgradeRequest
+
+@typing_extensions.final
+class UpgradeResponse(google.protobuf.message.Message):
+    """Whether the store was upgraded."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    class _Outcome:
+        ValueType = typing.NewType("ValueType", builtins.int)
+        V: typing_extensions.TypeAlias = ValueType
+
+    class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[UpgradeResponse._Outcome.ValueType], builtins.type):  # noqa: F821
+        DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+        OUTCOME_UNSPECIFIED: UpgradeResponse._Outcome.ValueType  # 0
+        """Never in a response."""
+        UPGRADED: UpgradeResponse._Outcome.ValueType  # 1
+        """This call upgraded the store."""
+        CURRENT: UpgradeResponse._Outcome.ValueType  # 2
+        """The store already had the highest format."""
+        READY: UpgradeResponse._Outcome.ValueType  # 3
+        """With `check`: the same request without it would upgrade the store."""
+        BLOCKED: UpgradeResponse._Outcome.ValueType  # 4
+        """Older sidecars use the store, and `force` was not set. Nothing was changed."""
+
+    class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
+        """Whether the store was upgraded."""
+
+    OUTCOME_UNSPECIFIED: UpgradeResponse.Outcome.ValueType  # 0
+    """Never in a response."""
+    UPGRADED: UpgradeResponse.Outcome.ValueType  # 1
+    """This call upgraded the store."""
+    CURRENT: UpgradeResponse.Outcome.ValueType  # 2
+    """The store already had the highest format."""
+    READY: UpgradeResponse.Outcome.ValueType  # 3
+    """With `check`: the same request without it would upgrade the store."""
+    BLOCKED: UpgradeResponse.Outcome.ValueType  # 4
+    """Older sidecars use the store, and `force` was not set. Nothing was changed."""
+
+    OUTCOME_FIELD_NUMBER: builtins.int
+    STORE_FORMAT_FIELD_NUMBER: builtins.int
+    STORE_FORMAT_MAX_FIELD_NUMBER: builtins.int
+    OLD_SIDECARS_FIELD_NUMBER: builtins.int
+    outcome: global___UpgradeResponse.Outcome.ValueType
+    """The decision."""
+    store_format: builtins.int
+    """The store's format after this call."""
+    store_format_max: builtins.int
+    """The highest format that this server supports."""
+    @property
+    def old_sidecars(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___OldSidecar]:
+        """Sidecars that do not support that format, wrote in the last 10 minutes and have not shut down. One that wrote
+        to several shards is listed for each.
+        """
+    def __init__(
+        self,
+        *,
+        outcome: global___UpgradeResponse.Outcome.ValueType = ...,
+        store_format: builtins.int = ...,
+        store_format_max: builtins.int = ...,
+        old_sidecars: collections.abc.Iterable[global___OldSidecar] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["old_sidecars", b"old_sidecars", "outcome", b"outcome", "store_format", b"store_format", "store_format_max", b"store_format_max"]) -> None: ...
+
+global___UpgradeResponse = UpgradeResponse
+
+@typing_extensions.final
+class OldSidecar(google.protobuf.message.Message):
+    """A sidecar of an older version. The store knows only its last write."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    SHARD_FIELD_NUMBER: builtins.int
+    LAST_WRITE_AT_FIELD_NUMBER: builtins.int
+    shard: builtins.str
+    """The shard that it wrote to."""
+    @property
+    def last_write_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When it last wrote there."""
+    def __init__(
+        self,
+        *,
+        shard: builtins.str = ...,
+        last_write_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["last_write_at", b"last_write_at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["last_write_at", b"last_write_at", "shard", b"shard"]) -> None: ...
+
+global___OldSidecar = OldSidecar

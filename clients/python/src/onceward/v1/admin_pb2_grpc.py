@@ -56,6 +56,11 @@ class AdminServiceStub(object):
                 request_serializer=onceward_dot_v1_dot_admin__pb2.ForgetRequest.SerializeToString,
                 response_deserializer=onceward_dot_v1_dot_admin__pb2.ForgetResponse.FromString,
                 )
+        self.Upgrade = channel.unary_unary(
+                '/onceward.v1.AdminService/Upgrade',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.UpgradeRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.UpgradeResponse.FromString,
+                )
         self.GetServerInfo = channel.unary_unary(
                 '/onceward.v1.AdminService/GetServerInfo',
                 request_serializer=onceward_dot_v1_dot_admin__pb2.GetServerInfoRequest.SerializeToString,
@@ -145,6 +150,15 @@ class AdminServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def Upgrade(self, request, context):
+        """Raises the store's format to the highest one that this server supports. No record is rewritten and no call
+        fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
+        for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def GetServerInfo(self, request, context):
         """Tells version, store, limits, defaults and known trouble of the process that answers.
         """
@@ -209,6 +223,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.Forget,
                     request_deserializer=onceward_dot_v1_dot_admin__pb2.ForgetRequest.FromString,
                     response_serializer=onceward_dot_v1_dot_admin__pb2.ForgetResponse.SerializeToString,
+            ),
+            'Upgrade': grpc.unary_unary_rpc_method_handler(
+                    servicer.Upgrade,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.UpgradeRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.UpgradeResponse.SerializeToString,
             ),
             'GetServerInfo': grpc.unary_unary_rpc_method_handler(
                     servicer.GetServerInfo,
@@ -370,6 +389,23 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/Forget',
             onceward_dot_v1_dot_admin__pb2.ForgetRequest.SerializeToString,
             onceward_dot_v1_dot_admin__pb2.ForgetResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def Upgrade(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/Upgrade',
+            onceward_dot_v1_dot_admin__pb2.UpgradeRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.UpgradeResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 

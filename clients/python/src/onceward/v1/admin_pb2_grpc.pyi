@@ -69,6 +69,14 @@ class AdminServiceStub:
     stream is not reopened. A row that a database keeps for the effect, as docs/guarantees.md shows, has to go
     as well. Say what you looked at, by its token, or somebody's new attempt is forgotten instead. Audited.
     """
+    Upgrade: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.UpgradeRequest,
+        onceward.v1.admin_pb2.UpgradeResponse,
+    ]
+    """Raises the store's format to the highest one that this server supports. No record is rewritten and no call
+    fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
+    for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
+    """
     GetServerInfo: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.GetServerInfoRequest,
         onceward.v1.admin_pb2.GetServerInfoResponse,
@@ -164,6 +172,16 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         attempt that is live loses its token (`FENCED`); its effect is not stopped. The place of the record in a
         stream is not reopened. A row that a database keeps for the effect, as docs/guarantees.md shows, has to go
         as well. Say what you looked at, by its token, or somebody's new attempt is forgotten instead. Audited.
+        """
+    @abc.abstractmethod
+    def Upgrade(
+        self,
+        request: onceward.v1.admin_pb2.UpgradeRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.UpgradeResponse:
+        """Raises the store's format to the highest one that this server supports. No record is rewritten and no call
+        fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
+        for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
         """
     @abc.abstractmethod
     def GetServerInfo(

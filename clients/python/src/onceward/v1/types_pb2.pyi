@@ -516,6 +516,9 @@ class Record(google.protobuf.message.Message):
     RESULT_OMITTED_FIELD_NUMBER: builtins.int
     LEASE_UNTIL_FIELD_NUMBER: builtins.int
     FENCING_TOKEN_FIELD_NUMBER: builtins.int
+    HISTORY_FIELD_NUMBER: builtins.int
+    ATTEMPT_TRACEPARENT_FIELD_NUMBER: builtins.int
+    STARTED_AT_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> global___RecordAddress:
         """The record's identity. An empty namespace of the request reads `default` here."""
@@ -572,6 +575,18 @@ class Record(google.protobuf.message.Message):
     """The current token. Set in answers of AdminService, and where Begin answers `UNRESOLVED`. 0 elsewhere:
     whoever lost the race for an attempt must not learn it.
     """
+    @property
+    def history(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___EndedAttempt]:
+        """The last 8 attempts that ended without a result, oldest first. Released attempts are not listed. Only Get and
+        AdminService return it, and only a store in format 2 records it: see `AdminService.Upgrade`.
+        """
+    attempt_traceparent: builtins.str
+    """W3C trace context of the latest attempt; empty if it had none. Set where `history` is. A store in format 1
+    only knows that of the first attempt, and repeats it here.
+    """
+    @property
+    def started_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When the latest attempt began. Set where `history` is, in `IN_PROGRESS` and `UNKNOWN` only."""
     def __init__(
         self,
         *,
@@ -591,8 +606,83 @@ class Record(google.protobuf.message.Message):
         result_omitted: builtins.bool = ...,
         lease_until: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         fencing_token: builtins.int = ...,
+        history: collections.abc.Iterable[global___EndedAttempt] | None = ...,
+        attempt_traceparent: builtins.str = ...,
+        started_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing_extensions.Literal["address", b"address", "checkpoint", b"checkpoint", "created_at", b"created_at", "expires_at", b"expires_at", "finished_at", b"finished_at", "lease_until", b"lease_until", "result", b"result", "updated_at", b"updated_at"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempts", b"attempts", "checkpoint", b"checkpoint", "created_at", b"created_at", "duplicates", b"duplicates", "expires_at", b"expires_at", "fencing_token", b"fencing_token", "finished_at", b"finished_at", "last_error", b"last_error", "lease_until", b"lease_until", "owner", b"owner", "result", b"result", "result_omitted", b"result_omitted", "state", b"state", "traceparent", b"traceparent", "updated_at", b"updated_at"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["address", b"address", "checkpoint", b"checkpoint", "created_at", b"created_at", "expires_at", b"expires_at", "finished_at", b"finished_at", "lease_until", b"lease_until", "result", b"result", "started_at", b"started_at", "updated_at", b"updated_at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "attempt_traceparent", b"attempt_traceparent", "attempts", b"attempts", "checkpoint", b"checkpoint", "created_at", b"created_at", "duplicates", b"duplicates", "expires_at", b"expires_at", "fencing_token", b"fencing_token", "finished_at", b"finished_at", "history", b"history", "last_error", b"last_error", "lease_until", b"lease_until", "owner", b"owner", "result", b"result", "result_omitted", b"result_omitted", "started_at", b"started_at", "state", b"state", "traceparent", b"traceparent", "updated_at", b"updated_at"]) -> None: ...
 
 global___Record = Record
+
+@typing_extensions.final
+class EndedAttempt(google.protobuf.message.Message):
+    """An attempt that ended without a result."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    class _Ending:
+        ValueType = typing.NewType("ValueType", builtins.int)
+        V: typing_extensions.TypeAlias = ValueType
+
+    class _EndingEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[EndedAttempt._Ending.ValueType], builtins.type):  # noqa: F821
+        DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+        ENDING_UNSPECIFIED: EndedAttempt._Ending.ValueType  # 0
+        """Never in a response."""
+        RETRYABLE: EndedAttempt._Ending.ValueType  # 1
+        """The caller completed it as `RETRYABLE`."""
+        LAPSED: EndedAttempt._Ending.ValueType  # 2
+        """Its lease lapsed, so its effect may have happened."""
+
+    class Ending(_Ending, metaclass=_EndingEnumTypeWrapper):
+        """How an attempt ended."""
+
+    ENDING_UNSPECIFIED: EndedAttempt.Ending.ValueType  # 0
+    """Never in a response."""
+    RETRYABLE: EndedAttempt.Ending.ValueType  # 1
+    """The caller completed it as `RETRYABLE`."""
+    LAPSED: EndedAttempt.Ending.ValueType  # 2
+    """Its lease lapsed, so its effect may have happened."""
+
+    NUMBER_FIELD_NUMBER: builtins.int
+    FENCING_TOKEN_FIELD_NUMBER: builtins.int
+    STARTED_AT_FIELD_NUMBER: builtins.int
+    ENDED_AT_FIELD_NUMBER: builtins.int
+    ENDING_FIELD_NUMBER: builtins.int
+    TRACEPARENT_FIELD_NUMBER: builtins.int
+    OWNER_FIELD_NUMBER: builtins.int
+    ERROR_FIELD_NUMBER: builtins.int
+    number: builtins.int
+    """Its `Attempt.number`. Numbers start at 1 again after an operator resolves the record with `RETRY`."""
+    fencing_token: builtins.int
+    """Its token. 0 wherever `Record.fencing_token` is 0, because the last token can still complete the record."""
+    @property
+    def started_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When it began."""
+    @property
+    def ended_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When it was completed, or when its lease ended."""
+    ending: global___EndedAttempt.Ending.ValueType
+    """How it ended."""
+    traceparent: builtins.str
+    """W3C trace context of its Begin. Empty = none."""
+    owner: builtins.str
+    """Its owner, truncated to 64 bytes."""
+    error: builtins.str
+    """The error that it reported, truncated to 128 bytes. Empty = none."""
+    def __init__(
+        self,
+        *,
+        number: builtins.int = ...,
+        fencing_token: builtins.int = ...,
+        started_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        ended_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        ending: global___EndedAttempt.Ending.ValueType = ...,
+        traceparent: builtins.str = ...,
+        owner: builtins.str = ...,
+        error: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["ended_at", b"ended_at", "started_at", b"started_at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["ended_at", b"ended_at", "ending", b"ending", "error", b"error", "fencing_token", b"fencing_token", "number", b"number", "owner", b"owner", "started_at", b"started_at", "traceparent", b"traceparent"]) -> None: ...
+
+global___EndedAttempt = EndedAttempt

@@ -24,6 +24,8 @@ import type { ReadResultRequest as _onceward_v1_ReadResultRequest, ReadResultReq
 import type { ReadResultResponse as _onceward_v1_ReadResultResponse, ReadResultResponse__Output as _onceward_v1_ReadResultResponse__Output } from '../../onceward/v1/ReadResultResponse.ts';
 import type { ResolveRequest as _onceward_v1_ResolveRequest, ResolveRequest__Output as _onceward_v1_ResolveRequest__Output } from '../../onceward/v1/ResolveRequest.ts';
 import type { ResolveResponse as _onceward_v1_ResolveResponse, ResolveResponse__Output as _onceward_v1_ResolveResponse__Output } from '../../onceward/v1/ResolveResponse.ts';
+import type { UpgradeRequest as _onceward_v1_UpgradeRequest, UpgradeRequest__Output as _onceward_v1_UpgradeRequest__Output } from '../../onceward/v1/UpgradeRequest.ts';
+import type { UpgradeResponse as _onceward_v1_UpgradeResponse, UpgradeResponse__Output as _onceward_v1_UpgradeResponse__Output } from '../../onceward/v1/UpgradeResponse.ts';
 
 export interface AdminServiceClient extends grpc.Client {
   FindRecords(argument: _onceward_v1_FindRecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
@@ -125,6 +127,15 @@ export interface AdminServiceClient extends grpc.Client {
   resolve(argument: _onceward_v1_ResolveRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ResolveResponse__Output>): grpc.ClientUnaryCall;
   resolve(argument: _onceward_v1_ResolveRequest, callback: grpc.requestCallback<_onceward_v1_ResolveResponse__Output>): grpc.ClientUnaryCall;
   
+  Upgrade(argument: _onceward_v1_UpgradeRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_UpgradeResponse__Output>): grpc.ClientUnaryCall;
+  Upgrade(argument: _onceward_v1_UpgradeRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_UpgradeResponse__Output>): grpc.ClientUnaryCall;
+  Upgrade(argument: _onceward_v1_UpgradeRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_UpgradeResponse__Output>): grpc.ClientUnaryCall;
+  Upgrade(argument: _onceward_v1_UpgradeRequest, callback: grpc.requestCallback<_onceward_v1_UpgradeResponse__Output>): grpc.ClientUnaryCall;
+  upgrade(argument: _onceward_v1_UpgradeRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_UpgradeResponse__Output>): grpc.ClientUnaryCall;
+  upgrade(argument: _onceward_v1_UpgradeRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_UpgradeResponse__Output>): grpc.ClientUnaryCall;
+  upgrade(argument: _onceward_v1_UpgradeRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_UpgradeResponse__Output>): grpc.ClientUnaryCall;
+  upgrade(argument: _onceward_v1_UpgradeRequest, callback: grpc.requestCallback<_onceward_v1_UpgradeResponse__Output>): grpc.ClientUnaryCall;
+  
 }
 
 export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation {
@@ -150,6 +161,8 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
   
   Resolve: grpc.handleUnaryCall<_onceward_v1_ResolveRequest__Output, _onceward_v1_ResolveResponse>;
   
+  Upgrade: grpc.handleUnaryCall<_onceward_v1_UpgradeRequest__Output, _onceward_v1_UpgradeResponse>;
+  
 }
 
 export interface AdminServiceDefinition extends grpc.ServiceDefinition {
@@ -164,4 +177,5 @@ export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   ListRecords: MethodDefinition<_onceward_v1_ListRecordsRequest, _onceward_v1_ListRecordsResponse, _onceward_v1_ListRecordsRequest__Output, _onceward_v1_ListRecordsResponse__Output>
   ReadResult: MethodDefinition<_onceward_v1_ReadResultRequest, _onceward_v1_ReadResultResponse, _onceward_v1_ReadResultRequest__Output, _onceward_v1_ReadResultResponse__Output>
   Resolve: MethodDefinition<_onceward_v1_ResolveRequest, _onceward_v1_ResolveResponse, _onceward_v1_ResolveRequest__Output, _onceward_v1_ResolveResponse__Output>
+  Upgrade: MethodDefinition<_onceward_v1_UpgradeRequest, _onceward_v1_UpgradeResponse, _onceward_v1_UpgradeRequest__Output, _onceward_v1_UpgradeResponse__Output>
 }

@@ -19,6 +19,8 @@ export interface GetServerInfoResponse {
   'gapWindows'?: (_onceward_v1_GapWindow)[];
   'leases'?: (_onceward_v1_LeaseInfo | null);
   'caller'?: (_onceward_v1_CallerInfo | null);
+  'storeFormat'?: (number);
+  'storeFormatMax'?: (number);
 }
 
 export interface GetServerInfoResponse__Output {
@@ -32,4 +34,6 @@ export interface GetServerInfoResponse__Output {
   'gapWindows': (_onceward_v1_GapWindow__Output)[];
   'leases': (_onceward_v1_LeaseInfo__Output | null);
   'caller': (_onceward_v1_CallerInfo__Output | null);
+  'storeFormat': (number);
+  'storeFormatMax': (number);
 }

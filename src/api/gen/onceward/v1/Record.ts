@@ -4,6 +4,7 @@ import type { RecordAddress as _onceward_v1_RecordAddress, RecordAddress__Output
 import type { Result as _onceward_v1_Result, Result__Output as _onceward_v1_Result__Output } from '../../onceward/v1/Result.ts';
 import type { Timestamp as _google_protobuf_Timestamp, Timestamp__Output as _google_protobuf_Timestamp__Output } from '../../google/protobuf/Timestamp.ts';
 import type { Checkpoint as _onceward_v1_Checkpoint, Checkpoint__Output as _onceward_v1_Checkpoint__Output } from '../../onceward/v1/Checkpoint.ts';
+import type { EndedAttempt as _onceward_v1_EndedAttempt, EndedAttempt__Output as _onceward_v1_EndedAttempt__Output } from '../../onceward/v1/EndedAttempt.ts';
 import type { Long } from '@grpc/proto-loader';
 
 // Original file: proto/onceward/v1/types.proto
@@ -53,6 +54,9 @@ export interface Record {
   'resultOmitted'?: (boolean);
   'leaseUntil'?: (_google_protobuf_Timestamp | null);
   'fencingToken'?: (number | string | Long);
+  'history'?: (_onceward_v1_EndedAttempt)[];
+  'attemptTraceparent'?: (string);
+  'startedAt'?: (_google_protobuf_Timestamp | null);
 }
 
 export interface Record__Output {
@@ -72,4 +76,7 @@ export interface Record__Output {
   'resultOmitted': (boolean);
   'leaseUntil': (_google_protobuf_Timestamp__Output | null);
   'fencingToken': (string);
+  'history': (_onceward_v1_EndedAttempt__Output)[];
+  'attemptTraceparent': (string);
+  'startedAt': (_google_protobuf_Timestamp__Output | null);
 }

@@ -27,7 +27,7 @@ local calls, indexes = (#call_bytes - 1) / 3, byte(call_bytes, -1)
 local found = call('MGET', spread(KEYS, 1, calls + 1))
 local header = found[1]
 if not header then return false end
-if #header ~= 24 or sub(header, 1, 16) ~= sub(shard_state, 1, 16) then return 0 end
+-- @include record/store-format.lua
 -- @include lib/clock.lua
 -- last_token: the shard's; a transition that gives out a higher one sets it, after writing the record that has it.
 -- entries_by_index, removals_by_index: what each index gets (score, then key) and loses. Written at the end, together.

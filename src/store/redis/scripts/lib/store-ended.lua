@@ -4,10 +4,11 @@
 -- Sets  record
 local last_error = ended.error
 if last_error == '' then last_error = sub(bytes, at_error, at_checkpoint - 1) end
-local record = pack(HEADER, LAYOUT_VERSION, ended.state, ended.flags, ended.by, ended.attempts, token,
+-- @include record/pack-extensions.lua
+local record = pack(HEADER, new_version, ended.state, ended.flags, ended.by, ended.attempts, token,
   ended.deadline, now, ended.expires_at, created_at, 0, 0, retention_for, duplicates, n_fingerprint, n_trace,
   n_address, n_ordering, n_owner, 0, #last_error, n_checkpoint)
-  .. sub(bytes, at_fingerprint, at_attempt - 1) .. last_error
+  .. block .. sub(bytes, at_fingerprint, at_attempt - 1) .. last_error
   .. sub(bytes, at_checkpoint, at_result - 1)
 call('SET', record_key, record, 'PXAT', text_of(ended.expires_at + sweep_after))
 -- @include lib/add-to-index.lua

@@ -11,7 +11,7 @@ local now_ms = (now_us - now_us % 1000) / 1000
 local records, oldest, not_unfinished = { 0, 0, 0, 0 }, { 0, 0, 0, 0 }, {}
 -- Position of each state in the reply; a running attempt whose lease has lapsed comes first. The layout and its numbers
 -- are those of store/format/record.ts.
-local LAYOUT_VERSION, RUNNING, PLACES = 1, 1, { [1] = 2, [4] = 3, [5] = 4 }
+local RUNNING, PLACES = 1, { [1] = 2, [4] = 3, [5] = 4 }
 for which = 1, #KEYS do
   -- A key of another type must not end the count of the others.
   local head = redis.pcall('GETRANGE', KEYS[which], 0, 39)
@@ -20,7 +20,7 @@ for which = 1, #KEYS do
   local place = PLACES[state]
   if readable and state == nil or state == 2 or state == 3 or state == 6 then
     not_unfinished[#not_unfinished + 1] = which
-  elseif place and version == LAYOUT_VERSION and #head == 40 then
+  elseif place and (version == 1 or version == 2) and #head == 40 then
     local deadline, updated_at, expires_at, created_at = struct.unpack('>I6I6I6I6', head, 17)
     local now = math.max(now_ms, updated_at)
     if now < expires_at then

@@ -10,7 +10,7 @@ local call, sub, byte, format = redis.call, string.sub, string.byte, string.form
 local pack, unpack = struct.pack, struct.unpack
 local header = call('GET', KEYS[1])
 if not header then return false end
-if #header ~= 24 or sub(header, 1, 16) ~= sub(ARGV[1], 1, 16) then return 0 end
+-- @include record/store-format.lua
 -- @include lib/clock.lua
 local now_ms = (now_us - now_us % 1000) / 1000
 local function finish(reply, wrote)

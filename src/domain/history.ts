@@ -1,0 +1,93 @@
+/** The earlier attempts of a record. `redis/scripts/record/add-to-history.lua` does the same on Redis. */
+import { truncateUtf8 } from "../base/text.ts";
+import type { EpochMs, FencingToken } from "../base/units.ts";
+import type { RunningRecord, StoredRecord, UnfinishedRecord } from "./record.ts";
+import type { TransitionContext } from "./transition-context.ts";
+
+const HISTORY_LENGTH_MAX = 8;
+const OWNER_BYTES_MAX = 64;
+const ERROR_BYTES_MAX = 128;
+
+/** An attempt that ended without a result and was not released. */
+export interface EndedAttempt {
+  readonly number: number;
+  readonly token: FencingToken;
+  readonly startedAt: EpochMs;
+  /** When it was completed, or when its lease ended. */
+  readonly endedAt: EpochMs;
+  readonly ending: "retryable" | "lapsed";
+  readonly traceparent: string;
+  readonly owner: string;
+  readonly error: string;
+}
+
+/** An extension that a newer version wrote. It is preserved unread. */
+export interface UnknownExtension {
+  readonly type: number;
+  readonly value: Uint8Array;
+}
+
+/** The parts of a record that need format 2. A record that has none of them has no such object. */
+export interface RecordExtensions {
+  /** Oldest first. */
+  readonly history: readonly EndedAttempt[];
+  /** Trace context of the latest attempt; undefined if it is that of the first. */
+  readonly traceparent: string | undefined;
+  /** Sorted by type. */
+  readonly unknown: readonly UnknownExtension[];
+}
+
+/** This bit of a type says that the extension is dropped when its record finishes. */
+const DROP_WHEN_FINISHED = 0x40;
+
+const NONE: RecordExtensions = { history: [], traceparent: undefined, unknown: [] };
+
+export function unlessEmpty(extensions: RecordExtensions): RecordExtensions | undefined {
+  const { history, traceparent, unknown } = extensions;
+  return history.length > 0 || traceparent !== undefined || unknown.length > 0 ? extensions : undefined;
+}
+
+export function attemptTraceparent(record: StoredRecord): string {
+  return record.extensions?.traceparent ?? record.traceparent;
+}
+
+/** The record with its attempt added to the history, because the caller reported a retryable failure. */
+export function withFailure(record: UnfinishedRecord, error: string, now: EpochMs, at: TransitionContext) {
+  return record.state === "in_progress" ? withEnded(record, { ending: "retryable", endedAt: now, error }, at) : record;
+}
+
+/** The record with its attempt added to the history, if that is still open. The caller knows that it has lapsed. */
+export function withLapse(record: UnfinishedRecord, at: TransitionContext): UnfinishedRecord {
+  if (record.state !== "in_progress") return record;
+  return withEnded(record, { ending: "lapsed", endedAt: record.leaseUntil, error: "" }, at);
+}
+
+function withEnded(
+  record: RunningRecord,
+  { ending, endedAt, error }: Pick<EndedAttempt, "ending" | "endedAt" | "error">,
+  { format = 1 }: TransitionContext,
+): RunningRecord {
+  if (format < 2) return record;
+  const { attempts: number, token, startedAt, extensions = NONE } = record;
+  const attempt: EndedAttempt = {
+    ...{ number, token, startedAt, endedAt, ending },
+    traceparent: attemptTraceparent(record),
+    owner: truncateUtf8(record.owner, OWNER_BYTES_MAX),
+    error: truncateUtf8(error, ERROR_BYTES_MAX),
+  };
+  const history = [...extensions.history, attempt].slice(-HISTORY_LENGTH_MAX);
+  return { ...record, extensions: { ...extensions, history } };
+}
+
+/** The extensions after an attempt with this trace context has followed `before`. */
+export function extensionsOfNext(before: UnfinishedRecord, traceparent: string, at: TransitionContext) {
+  const { extensions = NONE } = withLapse(before, at);
+  const isStored = (at.format ?? 1) >= 2 && traceparent !== before.traceparent;
+  return unlessEmpty({ ...extensions, traceparent: isStored ? traceparent : undefined });
+}
+
+/** The extensions that a record keeps when it finishes. */
+export function extensionsWhenFinished({ extensions }: UnfinishedRecord): RecordExtensions | undefined {
+  if (extensions === undefined) return undefined;
+  return unlessEmpty({ ...extensions, unknown: extensions.unknown.filter(({ type }) => !(type & DROP_WHEN_FINISHED)) });
+}

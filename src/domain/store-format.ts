@@ -1,0 +1,8 @@
+/**
+ * What a store may contain. Format 1 is what the first releases read. Format 2 adds record extensions, compressed
+ * bodies and compact tombstones. Only `onceward upgrade` raises the format of a store that has data.
+ */
+export type StoreFormat = 1 | 2;
+
+/** The highest format that this version supports. */
+export const LATEST_FORMAT = 2 satisfies StoreFormat;

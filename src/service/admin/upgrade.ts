@@ -1,0 +1,37 @@
+import type { UpgradeRequest__Output } from "../../api/gen/onceward/v1/UpgradeRequest.ts";
+import type { UpgradeResponse } from "../../api/gen/onceward/v1/UpgradeResponse.ts";
+import { OncewardError } from "../../base/errors.ts";
+import { OWNER_BYTES_MAX } from "../../base/limits.ts";
+import { LATEST_FORMAT } from "../../domain/store-format.ts";
+import { auditedCredential } from "../access/identity.ts";
+import type { Caller } from "../caller.ts";
+import type { ServiceDeps } from "../context.ts";
+import { FieldChecks } from "../field-checks.ts";
+import { timestamp } from "../record-message.ts";
+
+/** Raises the store's format, unless older sidecars still use the store. */
+export async function upgrade(
+  { store: { formats }, logger }: ServiceDeps,
+  request: UpgradeRequest__Output,
+  { identity }: Caller,
+): Promise<UpgradeResponse> {
+  if (identity.namespaces !== "*") {
+    const message = `${identity.name} has access to some namespaces only, but an upgrade needs access to all ("*")`;
+    throw new OncewardError("PERMISSION_DENIED", message);
+  }
+  const fields = new FieldChecks();
+  const actor = fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX });
+  fields.check();
+  const { format, oldSidecars: old } = await formats.check();
+  const storeFormatMax = LATEST_FORMAT;
+  if (format === LATEST_FORMAT) return { outcome: "CURRENT", storeFormat: format, storeFormatMax };
+  const oldSidecars = old.map(({ shard, lastWriteAt }) => ({ shard, lastWriteAt: timestamp(lastWriteAt) }));
+  const found = { storeFormat: format, storeFormatMax, oldSidecars };
+  if (old.length > 0 && !request.force) return { outcome: "BLOCKED", ...found };
+  if (request.check) return { outcome: "READY", ...found };
+  const about = { audit: "upgrade", from: format, to: LATEST_FORMAT, force: request.force, actor };
+  // Logged first, because a call that fails may still have upgraded some shards.
+  logger.info({ ...about, credential: auditedCredential(identity) }, "an operator is upgrading the store's format");
+  await formats.upgrade();
+  return { outcome: "UPGRADED", ...found, storeFormat: LATEST_FORMAT };
+}

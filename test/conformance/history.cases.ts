@@ -1,0 +1,77 @@
+import { describe, expect, it } from "vitest";
+import { attemptTraceparent } from "../../src/domain/history.ts";
+import { HOUR, SECOND } from "../support/commands.ts";
+import { narrow, subjectOf } from "../support/subject.ts";
+import type { Harness } from "./harness.ts";
+
+const trace = (digit: number) => `00-${String(digit).repeat(32)}-${String(digit).repeat(16)}-01`;
+
+/** In format 1 the same steps must leave no extension, because the first releases could not read the record. */
+export function historyCases(on: () => Harness): void {
+  const inFormat2 = <T>(value: T) => (on().store.formats.current() === 2 ? value : undefined);
+
+  describe("a record's history", () => {
+    it("is absent after a first attempt that succeeds", async () => {
+      const effect = subjectOf(on());
+      await effect.finish((await effect.start({ traceparent: trace(1) })).record.token);
+      expect((await effect.read()).extensions).toBeUndefined();
+    });
+
+    it("lists failed and lapsed attempts but not released ones, and survives Checkpoint and Complete", async () => {
+      const effect = subjectOf(on());
+      const first = (await effect.start({ owner: "a", traceparent: trace(1) })).record;
+      await on().advance(5);
+      await effect.fail(first.token, { error: "timeout" });
+      await on().advance(HOUR);
+      await effect.release((await effect.start({ owner: "released", traceparent: trace(2) })).record.token);
+      const second = (await effect.start({ owner: "b", traceparent: "", leaseMs: SECOND })).record;
+      await on().advance(2 * SECOND);
+      const third = (await effect.start({ owner: "c", traceparent: trace(3) })).record;
+      await effect.checkpoint(third.token);
+      const { record } = await effect.finish(third.token);
+      const history = [
+        {
+          ...{ number: 1, token: first.token, startedAt: first.startedAt, endedAt: first.startedAt + 5 },
+          ...{ ending: "retryable", traceparent: trace(1), owner: "a", error: "timeout" },
+        },
+        {
+          ...{ number: 2, token: second.token, startedAt: second.startedAt, endedAt: second.leaseUntil },
+          ...{ ending: "lapsed", traceparent: "", owner: "b", error: "" },
+        },
+      ];
+      expect(record.extensions?.history).toEqual(inFormat2(history));
+      expect((await effect.read()).extensions).toEqual(record.extensions);
+      expect([record.traceparent, attemptTraceparent(record)]).toEqual([trace(1), inFormat2(trace(3)) ?? trace(1)]);
+    });
+
+    it("keeps the last 8 attempts, and truncates their texts between characters", async () => {
+      const effect = subjectOf(on());
+      for (let n = 0; n < 11; n++) {
+        const { record } = await effect.start({ owner: `a${"€".repeat(40)}` });
+        await effect.fail(record.token, { error: `x${"😀".repeat(40)}`, retryAfterMs: 1 });
+        await on().advance(1);
+      }
+      const texts = { owner: `a${"€".repeat(21)}`, error: `x${"😀".repeat(31)}` };
+      const expected = [4, 5, 6, 7, 8, 9, 10, 11].map((number) => expect.objectContaining({ number, ...texts }));
+      expect((await effect.read()).extensions?.history).toEqual(inFormat2(expected));
+    });
+
+    it("lists a lapsed attempt once when it is dead-lettered and then resolved", async () => {
+      const effect = subjectOf(on());
+      await effect.start({ leaseMs: SECOND });
+      await on().advance(SECOND);
+      narrow("unresolved", await effect.begin({ maxAttempts: 1 }));
+      narrow("resolved", await effect.resolve({ resolution: "succeeded" }));
+      const { extensions } = await effect.read();
+      expect(extensions?.history.map(({ ending }) => ending)).toEqual(inFormat2(["lapsed"]));
+    });
+
+    it("is deleted by Forget", async () => {
+      const effect = subjectOf(on());
+      await effect.fail((await effect.start()).record.token);
+      await effect.forget();
+      await effect.start();
+      expect((await effect.read()).extensions).toBeUndefined();
+    });
+  });
+}
