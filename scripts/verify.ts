@@ -30,6 +30,10 @@ const JAVA: Step = { name: "a JDK and Maven to test with", command: "node", args
 
 const KAFKA: Step = { name: "a Kafka broker to test with", command: "node", args: ["scripts/ensure-kafka.ts"] };
 
+const RABBITMQ: Step = { name: "a RabbitMQ to test with", command: "node", args: ["scripts/ensure-rabbitmq.ts"] };
+
+const ELASTICMQ: Step = { name: "an ElasticMQ to test with", command: "node", args: ["scripts/ensure-elasticmq.ts"] };
+
 const GO: Step = { name: "Go to test with", command: "go", args: ["version"], remedy: "install Go 1.26" };
 
 const CHROMIUM: Step = { name: "a browser to test with", command: "node", args: ["scripts/ensure-chromium.ts"] };
@@ -112,7 +116,7 @@ const PARTS = {
   quick: { prepare: [], covers: "logic that needs no server" },
   servers: { prepare: [REDIS], covers: "the running sidecar and the TypeScript client (needs redis-server 7)" },
   extended: {
-    prepare: [REDIS, POSTGRES, MARIADB, NATS, JAVA, KAFKA, GO, CHROMIUM, PROMETHEUS],
+    prepare: [REDIS, POSTGRES, MARIADB, NATS, JAVA, KAFKA, RABBITMQ, ELASTICMQ, GO, CHROMIUM, PROMETHEUS],
     covers: "the other clients, installation, examples, drills and slow tests (needs Python, Go, Java and databases)",
   },
   chart: { prepare: [KUBERNETES], covers: "the Helm charts (downloads Helm and kubectl)" },

@@ -20,7 +20,7 @@ export interface RunningKafka {
 }
 
 /** Kafka must know its ports in advance. All stay open until each is chosen, so that they differ. */
-async function freePorts(count: number): Promise<number[]> {
+export async function freePorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer());
   await Promise.all(servers.map((server) => new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))));
   const ports = servers.map((server) => (server.address() as AddressInfo).port);

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ._attempt import Attempt, Checkpoint, attempt
 from ._client import AsyncClient, Client
+from ._consumer import ConsumerStopped, DeadLetter
 from ._db.rows import SCHEMA
 from ._enqueue import Enqueued
 from ._errors import (
@@ -39,6 +40,8 @@ __all__ = [
     "Attempt",
     "Checkpoint",
     "Client",
+    "ConsumerStopped",
+    "DeadLetter",
     "EffectError",
     "Enqueued",
     "Fatal",
@@ -71,6 +74,6 @@ if not TYPE_CHECKING:  # Type checkers would accept every misspelled name.
 
     def __getattr__(name: str) -> object:
         """Imports an integration on first use, so that `import onceward` loads no framework."""
-        if name in ("asgi", "celery", "django", "fastapi", "grpc", "nats", "otel", "testing", "wsgi"):
+        if name in ("asgi", "celery", "django", "fastapi", "grpc", "nats", "otel", "rabbitmq", "testing", "wsgi"):
             return import_module(f"{__name__}.{name}")
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -21,7 +21,7 @@ Key = str | int | UUID
 """An idempotency key. An integer or a UUID is the same key as its string."""
 
 DEFAULT_WAIT = 10.0
-_LIMITS = {"namespace": 63, "key": 512, "operation": 128, "stream": 256}
+LIMITS = {"namespace": 63, "key": 512, "operation": 128, "stream": 256}
 _OWNER = socket.gethostname()
 
 
@@ -155,8 +155,8 @@ def _set_address(settings: Settings, operation: str, key: Key, options: Mapping[
         except UnicodeEncodeError:
             settings.faults.append(f"the {name} is not valid UTF-8: encode it as hex or base64")
             continue
-        if size > _LIMITS[name]:
-            settings.faults.append(f"the {name} is {size} bytes, over the limit of {_LIMITS[name]}: hash it")
+        if size > LIMITS[name]:
+            settings.faults.append(f"the {name} is {size} bytes, over the limit of {LIMITS[name]}: hash it")
         else:
             setattr(address, name, text)
 

@@ -1,0 +1,16 @@
+/** The RabbitMQ and the SQS-compatible server that the queue tests run. */
+import { dirname } from "node:path";
+import { unpack } from "./unpack.ts";
+
+export const ELASTICMQ = "org.elasticmq:elasticmq-server_2.13:1.6.14";
+
+const ERLANG = "asn1 base crypto eldap inets mnesia os-mon public-key runtime-tools ssl syntax-tools tools xmerl";
+
+/** The folder with Debian's RabbitMQ and Erlang. They are only unpacked, because installing them starts services. */
+export async function rabbitmqFolder(): Promise<string> {
+  const packages = [
+    ["rabbitmq-server", "3.10.8-1.1+deb12u1"] as const,
+    ...ERLANG.split(" ").map((name) => [`erlang-${name}`, "1:25.2.3+dfsg-1+deb12u4"] as const),
+  ];
+  return dirname(await unpack({ name: "rabbitmq-server", packages }));
+}
