@@ -117,6 +117,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./commands/resolve.ts")).resolveCommand,
   },
   {
+    name: "reconcile",
+    group: OPERATORS,
+    summary: "resolve unknown records from a provider's CSV export",
+    load: async () => (await import("./commands/reconcile/command.ts")).reconcileCommand,
+  },
+  {
     name: "sequence",
     group: OPERATORS,
     summary: "show, skip or reset a stream's position",

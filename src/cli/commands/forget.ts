@@ -1,6 +1,8 @@
 import { Command } from "commander";
 import type { Messages } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
+import { onlyIfUnchanged } from "../../reconcile/bulk.ts";
+import { actOnMatching, type BulkOptions, withAll } from "../bulk/action.ts";
 import { deletionOf } from "../effect-row.ts";
 import { withExitCode } from "../exit.ts";
 import {
@@ -18,7 +20,7 @@ import { formatFields, printAnswer } from "../output.ts";
 import { addressFields, recordFields } from "../record.ts";
 import { withClient } from "../sidecar.ts";
 
-interface ForgetOptions extends ConnectionOptions, AddressOptions {
+interface ForgetOptions extends ConnectionOptions, Pick<BulkOptions, "all">, AddressOptions {
   readonly reason: string;
   readonly actor: string;
   readonly token?: string;
@@ -35,14 +37,25 @@ export function forgetCommand(): Command {
     "Removes a record in any state, so its effect may run again. A running attempt is fenced, but not stopped.",
   );
   command.addOption(lookedAtOption("only if the record is unfinished and still has the token that list showed"));
-  withConnection(command).addHelpText("after", exitHelp(TEXTS));
+  withAll(withConnection(command)).addHelpText("after", exitHelp(TEXTS));
   const example = 'onceward forget order-17 --operation charge --token 1795356426000000 --reason "test order"';
-  return withExample(command, example).action(withExitCode(forget));
+  return withExample(command, example, "onceward forget --all -n staging --older-than 7d --dry-run").action(
+    withExitCode(forget),
+  );
 }
 
-async function forget(key: string, options: ForgetOptions) {
-  const address = addressOf(key, options);
+async function forget(key: string, options: ForgetOptions, command: Command) {
   const { reason, actor, token } = options;
+  if (options.all) {
+    return actOnMatching(command, {
+      describe: (what) => `forget ${what}`,
+      past: "Forgot",
+      allowsRerun: true,
+      act: (call, target) =>
+        call("AdminService/Forget", { ...onlyIfUnchanged(target), onlyUnfinished: true, reason, actor }),
+    });
+  }
+  const address = addressOf(key, options);
   const request = { address, reason, actor, fencingToken: token ?? "0", onlyUnfinished: token !== undefined };
   const response = await withClient(options, (call) => call("AdminService/Forget", request));
   const text = explainOutcome(TEXTS, response.outcome);

@@ -1,6 +1,8 @@
 import { Command } from "commander";
 import type { Messages, RpcRequest } from "../../../clients/typescript/src/index.ts";
 import type { DurationMs } from "../../base/units.ts";
+import { onlyIfUnchanged } from "../../reconcile/bulk.ts";
+import { actOnMatching, type BulkOptions, withAll } from "../bulk/action.ts";
 import { usageError, withExitCode } from "../exit.ts";
 import { type ResultOptions, resultOf, withResult } from "../input.ts";
 import {
@@ -20,7 +22,7 @@ import { formatFields, printAnswer } from "../output.ts";
 import { addressFields } from "../record.ts";
 import { withClient } from "../sidecar.ts";
 
-interface ResolveOptions extends ConnectionOptions, AddressOptions, ResultOptions {
+interface ResolveOptions extends ConnectionOptions, Pick<BulkOptions, "all">, AddressOptions, ResultOptions {
   readonly succeeded?: true;
   readonly failed?: true;
   readonly retry?: true;
@@ -49,23 +51,35 @@ export function resolveCommand(): Command {
   });
   withAudit(command).addOption(lookedAtOption("only if the record still has the token that list showed"));
   withResult(command, "retry").addOption(tombstoneOption().conflicts("retry"));
-  withConnection(command).addHelpText("after", exitHelp(TEXTS));
-  return withExample(command, 'onceward resolve order-17 -o charge --succeeded --reason "seen at the bank"').action(
-    withExitCode(resolve),
-  );
+  withAll(withConnection(command)).addHelpText("after", exitHelp(TEXTS));
+  return withExample(
+    command,
+    'onceward resolve order-17 -o charge --succeeded --reason "seen at the bank"',
+    'onceward resolve --all -o charge --state dead-lettered --retry --reason "the provider is back"',
+  ).action(withExitCode(resolve));
 }
 
-async function resolve(key: string, options: ResolveOptions) {
-  const address = addressOf(key, options);
-  const request: RpcRequest<"AdminService/Resolve"> = {
-    address,
+async function resolve(key: string, options: ResolveOptions, command: Command) {
+  if (options.all && options.succeeded) {
+    throw usageError("--all cannot resolve as succeeded, which needs evidence for each record: use onceward reconcile");
+  }
+  const decision: RpcRequest<"AdminService/Resolve"> = {
     resolution: resolutionOf(options),
     ...(!options.retry && { result: await resultOf(options) }),
     reason: options.reason,
     actor: options.actor,
-    fencingToken: options.token ?? "0",
     tombstoneRetentionMs: options.tombstoneRetention ?? 0,
   };
+  if (options.all) {
+    return actOnMatching(command, {
+      describe: (what) => (options.retry ? `let ${what} run again` : `resolve ${what} as failed`),
+      past: "Resolved",
+      allowsRerun: options.retry === true,
+      act: (call, target) => call("AdminService/Resolve", { ...decision, ...onlyIfUnchanged(target) }),
+    });
+  }
+  const address = addressOf(key, options);
+  const request = { ...decision, address, fencingToken: options.token ?? "0" };
   const response = await withClient(options, (call) => call("AdminService/Resolve", request));
   const text = explainOutcome(TEXTS, response.outcome);
   printAnswer(response, options, () => `${headline(response.outcome, text)}\n${formatFields(addressFields(address))}`);

@@ -1,0 +1,104 @@
+/** `resolve --all` and `forget --all`: preview, confirm, apply. */
+import { type Command, Option } from "commander";
+import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
+import { type Preview, previewOf, type Seen } from "../../reconcile/bulk.ts";
+import { usageError } from "../exit.ts";
+import type { ConnectionOptions } from "../options.ts";
+import { printAnswer } from "../output.ts";
+import type { CallSidecar } from "../sidecar.ts";
+import { confirm } from "./confirm.ts";
+import { type FilterOptions, filterOptions } from "./filters.ts";
+import { applyToAll, listSeen, records, recordTable } from "./steps.ts";
+
+export interface BulkOptions extends ConnectionOptions, FilterOptions {
+  readonly all?: true;
+  readonly dryRun?: true;
+  readonly yes?: true;
+  readonly reason?: string;
+}
+
+interface BulkAction {
+  /** Such as "forget 3 records". */
+  describe(what: string): string;
+  /** Such as "Forgot". */
+  readonly past: string;
+  /** True if the effects can run again afterwards. */
+  readonly allowsRerun: boolean;
+  act(call: CallSidecar, target: Seen): Promise<{ readonly outcome: string }>;
+}
+
+const GROUP = "Options for many records:";
+const PREVIEW_ROWS = 10;
+
+/** Lets a command for one record take `--all` in place of its key. */
+export function withAll(command: Command): Command {
+  for (const argument of command.registeredArguments) argument.argOptional();
+  for (const option of command.options) if (option.long === "--reason") option.makeOptionMandatory(false);
+  const options = [
+    new Option("--all", "all unfinished records that match the filters and -o, except live attempts"),
+    ...filterOptions(),
+    new Option("--dry-run", "show what would change, and change nothing"),
+    new Option("-y, --yes", "do not ask for confirmation"),
+  ];
+  options[0]?.conflicts(["token", "stream"]);
+  for (const option of options) command.addOption(option.helpGroup(GROUP));
+  return command.hook("preAction", checkUsage);
+}
+
+function checkUsage(command: Command): void {
+  const { all, dryRun, reason } = command.opts<BulkOptions>();
+  const [key] = command.args;
+  const given = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === "cli");
+  const bulkOnly = given.find((option) => option.helpGroupHeading === GROUP);
+  if (!all && bulkOnly !== undefined) command.error(`error: option '${bulkOnly.flags}' needs --all`);
+  if (all && key !== undefined) command.error("error: pass either a key or --all");
+  if (reason === undefined && !dryRun) command.error("error: required option '--reason <text>' not specified");
+  if (!all && key === undefined) command.error("error: missing required argument 'key'");
+}
+
+export async function actOnMatching(command: Command, action: BulkAction): Promise<ExitCode> {
+  const options = command.opts<BulkOptions>();
+  // For one record, no operation means the empty one. Here it means all.
+  const operation = command.getOptionValueSource("operation") === "default" ? undefined : options.operation;
+  const { targets, ...counts } = previewOf(await listSeen({ ...options, operation }));
+  const preview = () => previewText({ targets, ...counts }, action);
+  if (options.dryRun || targets.length === 0) {
+    const listed = targets.map(({ address, state }) => ({ address, state }));
+    printAnswer({ dryRun: options.dryRun ?? false, done: 0, ...counts, records: listed }, options, preview);
+    return EXIT_CODE.done;
+  }
+  if (!options.yes) {
+    process.stderr.write(`${preview()}\n`);
+    if (!(await confirm("Continue?"))) throw usageError("nothing was changed");
+  }
+  const { exit, done, changed, left } = await applyToAll(options, targets, action.act);
+  printAnswer({ dryRun: false, done, ...counts, changed: changed.map(({ address }) => address), left }, options, () =>
+    [`${action.past} ${records(done)}.`, ...changedText(changed)].join("\n"),
+  );
+  return exit;
+}
+
+export function changedText(changed: readonly Seen[]): string[] {
+  if (changed.length === 0) return [];
+  const rows = changed.map((record) => [record, record.state] as const);
+  return [`Skipped ${records(changed.length)} that changed after the preview:`, recordTable(rows, "WAS", PREVIEW_ROWS)];
+}
+
+function previewText({ targets, live, unknown, deadLettered }: Preview, action: BulkAction): string {
+  const spared = live === 0 ? [] : [`It leaves ${records(live)} with a live attempt unchanged.`];
+  if (targets.length === 0) return ["No matching records to change.", ...spared].join("\n");
+  const rows = targets.map((record) => [record, record.state] as const);
+  const effects = `${unknown} unknown ${unknown === 1 ? "effect" : "effects"}`;
+  const risk = action.allowsRerun
+    ? `${effects} may run twice. To check against the provider first, use onceward reconcile.`
+    : `${effects} may have happened, and will be reported to callers as failed.`;
+  const dead = `The same holds for those of the ${records(deadLettered, "dead-lettered")} whose attempt crashed.`;
+  return [
+    recordTable(rows, "STATE", PREVIEW_ROWS),
+    "",
+    `This would ${action.describe(records(targets.length))}.`,
+    ...spared,
+    risk,
+    ...(deadLettered > 0 ? [dead] : []),
+  ].join("\n");
+}

@@ -1,0 +1,82 @@
+/** Lists and changes many records with a progress line, for the bulk actions and `reconcile`. */
+import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
+import { PAGE_SIZE_MAX } from "../../base/limits.ts";
+import { actOnAll, BulkError, listAll, type Seen, type Tally } from "../../reconcile/bulk.ts";
+import { CommandFailed, printError } from "../exit.ts";
+import { printable } from "../format.ts";
+import type { ConnectionOptions } from "../options.ts";
+import { table } from "../output.ts";
+import { openProgressLine } from "../progress.ts";
+import { type CallSidecar, withClient } from "../sidecar.ts";
+import { type FilterOptions, filtersOf } from "./filters.ts";
+
+const BAR_COLUMNS = 20;
+const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
+
+export async function listSeen(options: ConnectionOptions & FilterOptions): Promise<Seen[]> {
+  const progress = openProgressLine();
+  const onProgress = (count: number) => progress.show(() => `listed ${count} records`);
+  const request = { ...filtersOf(options), pageSize: PAGE_SIZE_MAX };
+  try {
+    return await withClient(options, (call) => {
+      const page = (pageToken: string) => call("AdminService/ListRecords", { ...request, pageToken });
+      return listAll(page, { onProgress, limit: options.limit });
+    });
+  } catch (error) {
+    throw error instanceof BulkError ? new CommandFailed(EXIT_CODE.no, [error.message], error) : error;
+  } finally {
+    progress.clear();
+  }
+}
+
+export interface Applied<Target> extends Omit<Tally<Target>, "error"> {
+  readonly exit: ExitCode;
+}
+
+/** Makes one call for each target. A signal or a failed call stops it, and is reported on stderr. */
+export async function applyToAll<Target>(
+  options: ConnectionOptions,
+  targets: readonly Target[],
+  act: (call: CallSidecar, target: Target) => Promise<{ readonly outcome: string }>,
+): Promise<Applied<Target>> {
+  const progress = openProgressLine();
+  const onProgress = (count: number) => progress.show(() => bar(count, targets.length));
+  const stop = new AbortController();
+  const onSignal = () => stop.abort();
+  for (const signal of STOP_SIGNALS) process.once(signal, onSignal);
+  let tally: Tally<Target> = { done: 0, changed: [], left: targets.length };
+  let exit: ExitCode = EXIT_CODE.done;
+  try {
+    await withClient(options, async (call) => {
+      tally = await actOnAll(targets, (target) => act(call, target), { onProgress, signal: stop.signal });
+      progress.clear();
+      if (tally.error !== undefined) throw tally.error;
+    });
+  } catch (error) {
+    if (!(error instanceof CommandFailed)) throw error;
+    for (const line of error.lines) printError(line);
+    exit = error.exitCode;
+  } finally {
+    for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
+  }
+  const { done, changed, left } = tally;
+  if (left > 0) printError(`stopped with ${records(left)} left. Run the command again to continue`);
+  return { done, changed, left, exit: exit || (left + changed.length > 0 ? EXIT_CODE.no : EXIT_CODE.done) };
+}
+
+export function records(count: number, kind = ""): string {
+  return `${count} ${kind}${kind && " "}${count === 1 ? "record" : "records"}`;
+}
+
+/** The first `max` records as a table, with one more column. */
+export function recordTable(all: readonly (readonly [Seen, string])[], column: string, max: number): string {
+  const rows = all.slice(0, max).map(([{ address }, text]) => {
+    return [address.key, address.operation, address.stream, text].map((cell) => printable(cell));
+  });
+  const more = all.length > max ? `\nand ${all.length - max} more; --json lists all` : "";
+  return table(["KEY", "OPERATION", "STREAM", column], rows) + more;
+}
+
+function bar(count: number, total: number): string {
+  return `[${"#".repeat(Math.floor((BAR_COLUMNS * count) / total)).padEnd(BAR_COLUMNS)}] ${count} of ${total}`;
+}
