@@ -20,6 +20,12 @@ interface Step {
 
 const REDIS: Step = { name: "a Redis server to test with", command: "node", args: ["scripts/ensure-redis.ts"] };
 
+const REDIS_8: Step = {
+  name: "Redis 8 to test durability with",
+  command: "node",
+  args: ["scripts/ensure-redis-versions.ts", "redis-8.8"],
+};
+
 const POSTGRES: Step = { name: "a PostgreSQL to test with", command: "node", args: ["scripts/ensure-postgres.ts"] };
 
 const MARIADB: Step = { name: "a MariaDB to test with", command: "node", args: ["scripts/ensure-mariadb.ts"] };
@@ -116,7 +122,7 @@ const PARTS = {
   quick: { prepare: [], covers: "logic that needs no server" },
   servers: { prepare: [REDIS], covers: "the running sidecar and the TypeScript client (needs redis-server 7)" },
   extended: {
-    prepare: [REDIS, POSTGRES, MARIADB, NATS, JAVA, KAFKA, RABBITMQ, ELASTICMQ, GO, CHROMIUM, PROMETHEUS],
+    prepare: [REDIS, REDIS_8, POSTGRES, MARIADB, NATS, JAVA, KAFKA, RABBITMQ, ELASTICMQ, GO, CHROMIUM, PROMETHEUS],
     covers: "the other clients, installation, examples, drills and slow tests (needs Python, Go, Java and databases)",
   },
   chart: { prepare: [KUBERNETES], covers: "the Helm charts (downloads Helm and kubectl)" },

@@ -36,6 +36,7 @@ export async function openStore(settings: Settings, logger: Logger): Promise<Ide
   const { openRedisStore } = await import("../store/redis/open.ts");
   return openRedisStore({
     shards: store.shards,
+    durability: settings.durability,
     addressMap: settings.redis_address_map,
     commandTimeout: settings.redis_command_timeout,
     connectTimeout: settings.redis_connect_timeout,

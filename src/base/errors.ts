@@ -97,6 +97,8 @@ interface Details {
   readonly refusal?: string | undefined;
   /** The nonce for repeating the call, if the server has chosen it. */
   readonly attemptId?: string | undefined;
+  /** The store is reachable and may know the effect, so `fail_open` must not run it unguarded. */
+  readonly neverFailOpen?: boolean;
 }
 
 /** The only error class. `cause` is logged, but never sent to a caller. */
@@ -107,6 +109,7 @@ export class OncewardError extends Error {
   readonly retryAfterMs: number | undefined;
   readonly refusal: string | undefined;
   readonly attemptId: string | undefined;
+  readonly neverFailOpen: boolean;
 
   constructor(code: ErrorCode, message: string, details: Details = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
@@ -117,6 +120,7 @@ export class OncewardError extends Error {
     this.retryAfterMs = details.retryAfterMs;
     this.refusal = details.refusal || undefined;
     this.attemptId = details.attemptId;
+    this.neverFailOpen = details.neverFailOpen ?? false;
   }
 }
 

@@ -89,6 +89,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   const webhooks = readWebhooks(file.webhooks, environment, problems, String(values.http_namespace));
   const inbox = readInbox(file, webhooks, environment, problems);
   checkTogether(values, problems);
+  checkReplicas(values, problems);
   checkAccessSettings(values, problems);
   checkDurable({ ...values, webhooks, ...inbox }, problems);
   checkGuard({ ...values, http }, file, problems);
@@ -131,6 +132,12 @@ function checkTogether(values: Readonly<Record<string, unknown>>, problems: stri
   const { lease_ttl: ttl, lease_ttl_max: max } = values as Partial<Settings>;
   if (ttl === undefined || max === undefined || ttl <= max) return;
   problems.push(`${variableName("lease_ttl")}: must be at most ${variableName("lease_ttl_max")}, ${showDuration(max)}`);
+}
+
+function checkReplicas({ durability, store }: Partial<Settings>, problems: string[]): void {
+  if (store?.kind !== "embedded" || !durability?.replicas) return;
+  const fix = `remove this setting, or set ${variableName("store")} to a Redis with replicas`;
+  problems.push(`${variableName("durability")}: the embedded store has no replicas: ${fix}`);
 }
 
 /** Rejects an inbox whose acknowledged events would be deleted with the pod. */

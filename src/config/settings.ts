@@ -18,6 +18,7 @@ import type { InboxSettings } from "./inbox.ts";
 import { inputSchema } from "./input-schema.ts";
 import { describeLeaseNodes, parseLeaseNodes } from "./lease-nodes-setting.ts";
 import { describeAddressMap, parseAddressMap } from "./redis/address-map.ts";
+import { parseDurability } from "./redis/durability.ts";
 import { type Setting, setting } from "./setting.ts";
 import { describeStore, parseStore } from "./store-setting.ts";
 import {
@@ -200,6 +201,12 @@ export const SETTINGS = {
     "",
     "HMAC secrets for fingerprints: id=base64,id=base64. The first signs new records; the others still match old ones.",
     (secrets) => secrets.map(({ id }) => `${id}=***`).join(","),
+  ),
+  durability: setting(
+    inputSchema(parseDurability),
+    "none",
+    "What Redis must confirm before a response: `none`, `replicas:N` (N replicas have the write) or `synced:N` " +
+      "(it is on the disks of the master and N replicas).",
   ),
   redis_command_timeout: setting(
     duration({ min: 10, max: MINUTE }),

@@ -6,7 +6,9 @@ import { openRedisStore, type RedisStoreOptions } from "../../src/store/redis/op
 import { ACCEPT_LOSS_KEY, HEADER_KEY } from "../../src/store/redis/scripts/keys.ts";
 import type { Harness } from "../conformance/harness.ts";
 import { RedisProxy } from "./proxy.ts";
+import { type GroupOptions, ServerGroup } from "./redis-group.ts";
 import { storeOptions } from "./redis-harness.ts";
+import { RedisSentinel, type SentinelOptions } from "./redis-sentinel.ts";
 import { RedisServer, type RedisServerOptions } from "./redis-server.ts";
 
 /** What a store's status comes to, on a busy machine, ms. */
@@ -32,6 +34,20 @@ export function redisLab() {
     server: async (options?: RedisServerOptions) => {
       const server = await RedisServer.start(options);
       return atEnd(server, () => server.remove());
+    },
+    /** A master with replicas that are in sync. */
+    replicated: async (replicas: number, options: GroupOptions = {}) => {
+      const group = await ServerGroup.create(options);
+      atEnd(group, () => group.remove());
+      const master = await group.startNode(await group.newPort(), []);
+      const startReplica = async () => group.startNode(await group.newPort(), [`replicaof 127.0.0.1 ${master.port}`]);
+      const started = await Promise.all(Array.from({ length: replicas }, startReplica));
+      await group.replicated(master, replicas);
+      return { group, master, replicas: started, startReplica };
+    },
+    sentinel: async (options?: SentinelOptions) => {
+      const sentinel = await RedisSentinel.start(options);
+      return atEnd(sentinel, () => sentinel.remove());
     },
     proxy: async (server: RedisServer) => {
       const proxy = await RedisProxy.start(server.socket);

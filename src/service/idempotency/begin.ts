@@ -180,7 +180,7 @@ function unguardedStart(
   error: unknown,
   answered: boolean,
 ): BeginResponse {
-  const isUnavailable = error instanceof OncewardError && error.code === "STORE_UNAVAILABLE";
+  const isUnavailable = error instanceof OncewardError && error.code === "STORE_UNAVAILABLE" && !error.neverFailOpen;
   // Silence is no reason to run out of turn either, and a record may have a place without this Begin saying so.
   const mustBeGuarded = command.lapsePolicy === "hold" || at.stream !== "" || answered;
   if (!policies(deps, at).fail_open || mustBeGuarded || !isUnavailable) throw error;

@@ -2,7 +2,7 @@ import type { Redis } from "ioredis";
 import { OncewardError } from "../../base/errors.ts";
 import { runEvery } from "../../base/wait.ts";
 import { type DriverDeps, newDriver } from "./driver.ts";
-import { type Argument, EncodedCommand, encode } from "./encoded.ts";
+import { type Argument, EncodedCommand, encode, encodeScript } from "./encoded.ts";
 import { Refusal, refusalOf, type ServerRef, whyDown } from "./refusal.ts";
 import { ReplyTimeout, ReplyTimer } from "./reply-timer.ts";
 import type { Script } from "./script.ts";
@@ -78,12 +78,13 @@ export class Connection {
 
   /** Runs a script at most once. After STORE_UNAVAILABLE it is not known whether it ran. */
   run(script: Script, keys: readonly string[], args: readonly Argument[]): Promise<unknown> {
-    return this.runEncoded(script, encode("evalsha", [script.sha, keys.length, ...keys, ...args]));
+    return this.runEncoded(script, encodeScript(script, keys, args));
   }
 
-  /** Like {@link run}, with the whole EVALSHA of that script as bytes. */
-  async runEncoded(script: Script, command: Buffer): Promise<unknown> {
+  /** Like {@link run}, with the whole EVALSHA of that script as bytes. `onSend` is called each time it is sent. */
+  async runEncoded(script: Script, command: Buffer, onSend?: () => void): Promise<unknown> {
     try {
+      onSend?.();
       return await this.#write("evalsha", command);
     } catch (cause) {
       if (!isNoScript(cause)) throw this.#unavailable(cause);
@@ -91,6 +92,7 @@ export class Connection {
     // The server did not know the script, so it has not run. In no other case may a command be sent again.
     await this.load(script);
     try {
+      onSend?.();
       return await this.#write("evalsha", command);
     } catch (cause) {
       throw this.#unavailable(cause);

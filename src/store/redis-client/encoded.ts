@@ -1,6 +1,7 @@
 import { Command } from "ioredis";
 import { invariant } from "../../base/assert.ts";
 import { RespWriter } from "./resp-writer.ts";
+import type { Script } from "./script.ts";
 
 export type Argument = string | number | Buffer;
 
@@ -34,4 +35,8 @@ export function encode(name: string, args: readonly Argument[]): Buffer {
   writer.text(name);
   for (const arg of args) writer.argument(arg);
   return writer.finish();
+}
+
+export function encodeScript({ sha }: Script, keys: readonly string[], args: readonly Argument[]): Buffer {
+  return encode("evalsha", [sha, keys.length, ...keys, ...args]);
 }

@@ -1,4 +1,5 @@
 import type { DurationMs } from "../../base/units.ts";
+import type { Durability } from "../../config/redis/durability.ts";
 import { LazyInbox } from "../inbox-access.ts";
 import { type IdempotencyStore, StoreOpenError } from "../port.ts";
 import { type RedisFiles, secretsFrom } from "../redis-client/files.ts";
@@ -6,7 +7,9 @@ import { readStoreScripts } from "./scripts/load.ts";
 import { ShardSet, type ShardSetDeps } from "./shards/shard-set.ts";
 import { RedisStore } from "./store.ts";
 
-export interface RedisStoreOptions extends Omit<ShardSetDeps, "scripts" | "secrets"> {
+export interface RedisStoreOptions extends Omit<ShardSetDeps, "scripts" | "secrets" | "durable"> {
+  /** Absent = none. */
+  readonly durability?: Durability;
   /** Absent = none. */
   readonly files?: RedisFiles;
   /** Longest wait until all shards have been probed. */
@@ -23,17 +26,24 @@ export interface RedisStoreOptions extends Omit<ShardSetDeps, "scripts" | "secre
  */
 export async function openRedisStore(options: RedisStoreOptions): Promise<IdempotencyStore> {
   const secrets = options.files && secretsFrom(options.files, options.logger);
-  const shards = new ShardSet({ ...options, secrets, scripts: readStoreScripts(options.clockSnippet) });
+  const durable = await durableMode(options.durability);
+  const shards = new ShardSet({ ...options, secrets, durable, scripts: readStoreScripts(options.clockSnippet) });
   await shards.open(options.firstVerifyTimeout);
   const { conflict } = shards;
-  if (conflict === undefined) return new RedisStore(shards, lazyInbox(shards, options));
+  if (conflict === undefined) return new RedisStore(shards, lazyInbox(shards, { ...options, durable }));
   await shards.close();
   const { identity } = conflict.monitor;
   const what = identity.kind === "foreign" ? identity.what : "it carries another stamp";
   throw new StoreOpenError(`shard ${conflict.name}: ${what}`);
 }
 
-function lazyInbox(shards: ShardSet, options: RedisStoreOptions): LazyInbox {
+async function durableMode(durability: Durability | undefined) {
+  if (durability === undefined || durability.kind === "none") return undefined;
+  const { DurableMode } = await import("./shards/durability/mode.ts");
+  return new DurableMode(durability);
+}
+
+function lazyInbox(shards: ShardSet, options: RedisStoreOptions & Pick<ShardSetDeps, "durable">): LazyInbox {
   return new LazyInbox({
     mayExist: () => true,
     load: async () => {

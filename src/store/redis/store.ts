@@ -29,7 +29,6 @@ import * as args from "./scripts/arguments.ts";
 import * as replies from "./scripts/replies.ts";
 import { RedisSequences } from "./sequences.ts";
 import { type Callbacks, settleAll } from "./settle-all.ts";
-import { DURABILITY } from "./shards/server-info.ts";
 import type { Shard } from "./shards/shard.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 
@@ -165,8 +164,8 @@ export class RedisStore implements IdempotencyStore {
 
   /** What an acknowledgement is worth: one text if all shards are alike, else one for each. */
   #durability(): string {
-    const texts = this.#shards.all.map(({ name, monitor: { facts } }) => {
-      return { name, text: facts === undefined ? "not known yet" : DURABILITY[facts.persistence] };
+    const texts = this.#shards.all.map(({ name, monitor: { facts, node } }) => {
+      return { name, text: node.describeDurability(facts) };
     });
     const [first] = texts;
     if (first !== undefined && texts.every(({ text }) => text === first.text)) return first.text;

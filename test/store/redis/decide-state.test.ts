@@ -27,6 +27,8 @@ const FACTS: ServerFacts = {
   runId: "r1",
   version: "7.2.0",
   role: "master",
+  replicas: 0,
+  requiresReplicas: false,
   maxmemoryPolicy: "noeviction",
   persistence: "aof_always",
   history: "h1",

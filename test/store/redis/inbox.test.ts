@@ -7,6 +7,7 @@ import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { HEADER_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { silentLogger } from "../../../src/telemetry/logger.ts";
 import { numbered, TestQueue } from "../../support/inbox-queue.ts";
+import { documentedAcl } from "../../support/redis-acl.ts";
 import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
 import { AOF_ALWAYS, type RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
@@ -33,8 +34,9 @@ async function useEverything(queue: TestQueue): Promise<void> {
 
 describe("permissions", () => {
   const manual = readFileSync(new URL("../../../docs/redis.md", import.meta.url), "utf8");
-  const lines = manual.split("\n").filter((line) => line.startsWith("ACL SETUSER onceward "));
-  const [storeLines, inboxLines] = [lines.slice(0, -1), lines.slice(-1)];
+  const storeLines = manual.split("\n").filter((line) => line.startsWith("ACL SETUSER onceward "));
+  const inboxLines = [`ACL SETUSER onceward ${documentedAcl("inbox")}`];
+  const lines = [...storeLines, ...inboxLines];
   const grant = async (server: RedisServer, granted: readonly string[]) => {
     for (const line of granted) await lab.client(server).call("ACL", ...line.split(" ").slice(1));
     return [{ name: "main", url: `redis+unix://onceward:password@localhost${server.socket}` }];

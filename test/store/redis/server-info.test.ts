@@ -88,7 +88,14 @@ describe("an inspection", () => {
 
 describe("what a server says of itself", () => {
   const facts = (parts: Partial<ServerFacts>): ServerFacts => ({
-    ...{ runId: "r", version: "7.2.4", role: "master", maxmemoryPolicy: "noeviction" },
+    ...{
+      runId: "r",
+      version: "7.2.4",
+      role: "master",
+      replicas: 0,
+      requiresReplicas: false,
+      maxmemoryPolicy: "noeviction",
+    },
     ...{ persistence: "aof_always", history: "h", historyBefore: "" },
     ...{ removed: { expired: 0, evicted: 0 }, ...parts },
   });
@@ -108,7 +115,14 @@ describe("what a server says of itself", () => {
   it("is read from INFO, and from the configuration where that may be read", () => {
     const info = "# Server\r\nrun_id:abc\r\nredis_version:7.2.4\r\nrole:master\r\naof_enabled:1\r\n";
     expect(serverFacts(info, new Map([["appendfsync", "no"]]))).toMatchObject({
-      ...{ runId: "abc", version: "7.2.4", role: "master", persistence: "aof_no" },
+      ...{
+        runId: "abc",
+        version: "7.2.4",
+        role: "master",
+        replicas: 0,
+        requiresReplicas: false,
+        persistence: "aof_no",
+      },
     });
     expect(serverFacts(info, undefined).persistence).toBe("aof_unknown");
     const paused = new Map(Object.entries({ appendfsync: "always", "no-appendfsync-on-rewrite": "yes" }));

@@ -3,6 +3,7 @@ import { runEvery } from "../../../base/wait.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
 import type { InboxHealth } from "../../inbox-access.ts";
 import type { Warning } from "../../port.ts";
+import type { DurableMode } from "../shards/durability/mode.ts";
 import { DURABILITY } from "../shards/server-info.ts";
 import type { InboxShard } from "./shard.ts";
 
@@ -10,16 +11,22 @@ const CHECK_EVERY_MS = 1000;
 const PERMISSION_CODE = "INBOX_PERMISSION";
 const DURABILITY_CODE = "INBOX_NOT_DURABLE";
 
+export interface ChecksDeps {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly durable?: DurableMode | undefined;
+}
+
 /** Checks each second that every shard permits the inbox's commands and keeps acknowledged events. */
 export class InboxChecks {
   readonly #shards: readonly InboxShard[];
-  readonly #deps: { readonly clock: Clock; readonly logger: Logger };
+  readonly #deps: ChecksDeps;
   /** By message. */
   #warnings = new Map<string, Warning>();
   #firstCheck: Promise<void> | undefined;
   #stop = () => {};
 
-  constructor(shards: readonly InboxShard[], deps: { readonly clock: Clock; readonly logger: Logger }) {
+  constructor(shards: readonly InboxShard[], deps: ChecksDeps) {
     this.#shards = shards;
     this.#deps = deps;
   }
@@ -47,7 +54,10 @@ export class InboxChecks {
     const before = this.#warnings;
     this.#warnings = new Map();
     for (const shard of this.#shards) {
-      const found = { [PERMISSION_CODE]: shard.permissionProblem, [DURABILITY_CODE]: durabilityProblem(shard) };
+      const found = {
+        [PERMISSION_CODE]: shard.permissionProblem,
+        [DURABILITY_CODE]: durabilityProblem(shard, this.#deps),
+      };
       for (const [code, message] of Object.entries(found)) {
         if (message === "") continue;
         if (!before.has(message)) this.#deps.logger.warn({ shard: shard.shard.name, code }, message);
@@ -57,9 +67,10 @@ export class InboxChecks {
   }
 }
 
-function durabilityProblem({ shard }: InboxShard): string {
+function durabilityProblem({ shard }: InboxShard, { durable }: ChecksDeps): string {
   const persistence = shard.monitor.facts?.persistence;
   if (persistence === undefined || persistence === "aof_always") return "";
+  if (durable !== undefined && persistence.startsWith("aof")) return ""; // a replica or the disk has each event
   const fix = persistence === "aof_paused" ? "no-appendfsync-on-rewrite no" : "appendonly yes and appendfsync always";
   const risk = "the inbox can lose events that their senders will not send again";
   return `shard ${shard.name}: ${risk} (${DURABILITY[persistence]}); set ${fix}`;

@@ -58,7 +58,8 @@ export class InboxShard {
     state.writeBigUInt64BE(BigInt(monitor.lastServed.nextWrite()), this.#stamp.length);
     const allArgs = [state, monitor.sidecarIndex * TOKEN_BYTES, ...args];
     try {
-      const result = await connection.run(this.#scripts[name], [shardKeys.header, shardKeys.tokens, ...keys], allArgs);
+      const call = [this.#scripts[name], [shardKeys.header, shardKeys.tokens, ...keys], allArgs] as const;
+      const result = await (name === "status" ? connection.run(...call) : this.shard.runDurably(...call));
       if (isWrongStamp(result)) throw monitor.noteWrongStamp(result);
       const [writeNumber, reply] = result as [number, unknown]; // as `finish` returns it
       monitor.lastServed.noteWrite(writeNumber);

@@ -1,9 +1,7 @@
 import { invariant } from "../../../base/assert.ts";
-import type { Clock } from "../../../base/clock.ts";
 import { epochMs, type Slot } from "../../../base/units.ts";
 import { type Entry, eventIdIn, type InboxQueue, type InboxSource } from "../../../domain/inbox/entry.ts";
 import { CHUNK_BYTES, type EventHead, type NewEvent } from "../../../domain/inbox/event.ts";
-import type { Logger } from "../../../telemetry/logger.ts";
 import { unpackHead } from "../../format/event-head.ts";
 import type { LoadedInbox } from "../../inbox-access.ts";
 import { type IndexRange, type IndexRow, readEntryPage, readEventPage } from "../../inbox-page.ts";
@@ -12,7 +10,7 @@ import type { Argument } from "../../redis-client/encoded.ts";
 import { ScriptLoader, scriptOf } from "../../redis-client/script.ts";
 import type { ShardSet } from "../shards/shard-set.ts";
 import { Adder, type Destination } from "./add.ts";
-import { InboxChecks } from "./checks.ts";
+import { type ChecksDeps, InboxChecks } from "./checks.ts";
 import { inboxSlot, SourceKeys } from "./keys.ts";
 import { type InboxScripts, InboxShard } from "./shard.ts";
 import { readSources, trimNamespace } from "./status.ts";
@@ -20,9 +18,7 @@ import { readSources, trimNamespace } from "./status.ts";
 /** What `step.lua` says under Returns. */
 type StepReply = readonly [now: number, claim: number, nextInMs: number, applied: Buffer, claimed: readonly Buffer[]];
 
-interface RedisInboxDeps {
-  readonly clock: Clock;
-  readonly logger: Logger;
+interface RedisInboxDeps extends ChecksDeps {
   /** Replaces `scripts/lib/clock.lua`, for tests that move the clock. */
   readonly clockSnippet?: string;
 }

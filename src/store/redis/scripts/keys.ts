@@ -17,6 +17,7 @@
  * | `onceward:here` | the sidecars that have looked at that run: see last-writes.ts |
  * | `onceward:sidecars` | `<sidecar index>:<highest format>` by when it last registered: a sorted set |
  * | `onceward:leases` | the lease nodes that sidecars of this store have used, if any |
+ * | `onceward:barrier` | nothing: ONCEWARD_DURABILITY writes it before each WAIT |
  * | `onceward:accept-loss` | set by an operator: a strict sidecar may go on without what was lost |
  */
 import { SLOT_COUNT, type Slot, slot } from "../../../base/units.ts";

@@ -24,6 +24,7 @@ const UPKEEP = [
   "record-lease-nodes",
   "time",
   "writable",
+  "barrier",
   "page",
   "census",
   "drop",
@@ -38,6 +39,10 @@ export type StoreScripts = Readonly<Record<StoreScriptName, Script>>;
 /** Transitions that a full Redis has to run all the same: the outcome of an effect that has run must be recorded. */
 const WHEN_FULL: ReadonlySet<StoreScriptName> = new Set(["complete", "renew", "checkpoint", "release"]);
 const variants = new WeakMap<Script, Script>();
+
+export function isAboutRunningAttempt(name: TransitionName): boolean {
+  return WHEN_FULL.has(name);
+}
 
 /**
  * The variant of a transition that a full Redis runs too, from version 7 on; undefined = there is none. It is sent only

@@ -4,7 +4,7 @@ import { dataViewOf } from "../../format/byte-writer.ts";
 import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import type { Script } from "../../redis-client/script.ts";
 import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
-import { allowedWhenFull, type StoreScripts, type TransitionName } from "../scripts/load.ts";
+import { allowedWhenFull, isAboutRunningAttempt, type StoreScripts, type TransitionName } from "../scripts/load.ts";
 import { isWrongStamp, type StoreReply, storeReplyTag } from "../scripts/reply-values.ts";
 import { Batch, type BatchedCall } from "./batch.ts";
 import type { Flushable } from "./flusher.ts";
@@ -65,7 +65,7 @@ export class Batcher implements Flushable {
    */
   add(call: BatchedCall): void {
     const { monitor } = this.#deps;
-    const fault = monitor.isServed ? this.#overloaded(call) : monitor.notServed();
+    const fault = monitor.isServed ? (this.#notDurable(call) ?? this.#overloaded(call)) : monitor.notServed();
     if (fault !== undefined) {
       call.fail(fault);
       return;
@@ -78,6 +78,15 @@ export class Batcher implements Flushable {
 
   flush(): void {
     for (const [name, batch] of this.#open) if (batch.calls.length > 0) this.#send(name, batch);
+  }
+
+  /** While too few replicas confirm writes, only calls about a running attempt are sent. */
+  #notDurable({ script }: BatchedCall): OncewardError | undefined {
+    const { monitor } = this.#deps;
+    const { barrier } = monitor.node.flusher;
+    const error = barrier === undefined || isAboutRunningAttempt(script) ? undefined : barrier.rejection();
+    if (error !== undefined) monitor.noteRefusal(error);
+    return error;
   }
 
   /** The fault of a call that would start an attempt while answers take too long; undefined for all others. */
@@ -100,6 +109,7 @@ export class Batcher implements Flushable {
     const script = (monitor.isFull && allowedWhenFull(name, scripts[name])) || scripts[name];
     const { calls, command } = batch.take(script.sha, { shardState: this.#writeShardState(), sidecarIndex });
     node.flusher.send(
+      this.#deps.keys,
       script,
       command,
       (replies) => {

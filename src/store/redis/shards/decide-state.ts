@@ -29,6 +29,7 @@ import { type EpochMs, epochMs } from "../../../base/units.ts";
 import { ACCEPT_LOSS_KEY } from "../scripts/keys.ts";
 import type { DataLoss } from "./marker.ts";
 import { isTableComplete, type ShardIdentity, type ShardProbe } from "./probe.ts";
+import { ADVISORY_FINDINGS } from "./server-info.ts";
 
 export interface ShardEvidence {
   readonly probe: Pick<ShardProbe, "identity" | "facts" | "findings" | "acceptLoss" | "writes" | "lastRun">;
@@ -86,7 +87,7 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
   const { identity } = probe;
   if (identity.kind === "foreign") return { kind: "refuse", reason: identity.what };
   if (evidence.isReplica) return { kind: "reconnect", reason: "it is a read-only replica" };
-  const blocking = probe.findings.filter(({ code }) => code !== "CLOCK_SKEW");
+  const blocking = probe.findings.filter(({ code }) => !ADVISORY_FINDINGS.includes(code));
   if (strict && blocking.length > 0) {
     return { kind: "refuse", reason: `strict: ${blocking.map(({ message }) => message).join("; ")}` };
   }

@@ -1,6 +1,8 @@
 import { runAfter } from "../../../base/wait.ts";
 import type { Connection } from "../../redis-client/connection.ts";
 import type { Script } from "../../redis-client/script.ts";
+import type { ShardKeys } from "../scripts/keys.ts";
+import type { Barrier } from "./durability/barrier.ts";
 
 /** Longest that a call is held back while Redis has others to answer, ms. Most answers come sooner. */
 const HOLD_MS = 1;
@@ -17,8 +19,11 @@ export interface Flushable {
  * Decides when the batches for one server are sent, and sends those of all its shards or lanes in one write. While
  * Redis has other batches to answer, calls wait for those that come meanwhile, as in Nagle's algorithm (RFC 896): a
  * lone caller never waits, and many callers share what a message to Redis costs both sides.
+ * With a barrier, each flush ends with WAIT, and the calls that arrive meanwhile form the next flush.
  */
 export class Flusher {
+  /** Undefined = ONCEWARD_DURABILITY is none. */
+  readonly barrier: Barrier | undefined;
   readonly #connection: Connection;
   #waiting: Flushable[] = [];
   #unanswered = 0;
@@ -27,7 +32,8 @@ export class Flusher {
   #flushDue = false;
   #stopHolding: (() => void) | undefined;
 
-  constructor(connection: Connection) {
+  constructor(connection: Connection, newBarrier?: (requestFlush: () => void) => Barrier) {
+    this.barrier = newBarrier?.(() => this.#flushSoon());
     this.#connection = connection;
   }
 
@@ -40,18 +46,26 @@ export class Flusher {
   schedule(batcher: Flushable): void {
     if (!this.#waiting.includes(batcher)) this.#waiting.push(batcher);
     if (this.#unanswered >= UNANSWERED_MAX) this.#stopHolding ??= runAfter(HOLD_MS, () => this.#flush());
-    else if (!this.#flushDue) {
-      this.#flushDue = true;
-      setImmediate(() => this.#flush());
-    }
+    else this.#flushSoon();
+  }
+
+  /** Sends an encoded script of the shard or lane with these keys now, and returns its reply once that is durable. */
+  run(keys: ShardKeys, script: Script, command: Buffer): Promise<unknown> {
+    return this.barrier?.run(keys, script, command) ?? this.#connection.runEncoded(script, command);
   }
 
   /** Sends one batch now. Exactly one of the two functions is called. */
-  send(script: Script, command: Buffer, onReply: (reply: unknown) => void, onError: (error: unknown) => void): void {
+  send(
+    keys: ShardKeys,
+    script: Script,
+    command: Buffer,
+    onReply: (reply: unknown) => void,
+    onError: (error: unknown) => void,
+  ): void {
     const connection = this.#connection;
     this.#unanswered += 1;
     const sentAt = connection.ranMs;
-    connection.runEncoded(script, command).then(
+    this.run(keys, script, command).then(
       (reply) => {
         this.#tookMs = connection.ranMs - sentAt;
         this.#answered();
@@ -64,14 +78,22 @@ export class Flusher {
     );
   }
 
+  #flushSoon(): void {
+    if (this.#flushDue) return;
+    this.#flushDue = true;
+    setImmediate(() => this.#flush());
+  }
+
   #flush(): void {
     this.#flushDue = false;
     this.#stopHolding?.();
     this.#stopHolding = undefined;
+    if (this.barrier?.isWaiting) return; // it requests a flush when WAIT returns
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#connection.corked(() => {
       for (const batcher of waiting) batcher.flush();
+      this.barrier?.send();
     });
   }
 

@@ -1,6 +1,7 @@
 import type { Clock } from "../../../base/clock.ts";
 import { type EpochMs, epochMs } from "../../../base/units.ts";
 import type { Connection } from "../../redis-client/connection.ts";
+import type { DurableMode } from "./durability/mode.ts";
 import { type Finding, findingsOf, type ServerFacts, serverFacts } from "./server-info.ts";
 
 /** What a server says about itself. */
@@ -17,8 +18,13 @@ const NOT_INSPECTED: Finding = {
   message: "the Redis user may not run INFO: cannot check eviction, persistence or the server's role",
 };
 
+interface InspectDeps {
+  readonly clock: Clock;
+  readonly durable?: DurableMode | undefined;
+}
+
 /** Reads a server's clock, INFO and CONFIG. */
-export async function inspectNode(connection: Connection, clock: Clock): Promise<NodeReport> {
+export async function inspectNode(connection: Connection, { clock, durable }: InspectDeps): Promise<NodeReport> {
   const optional = (...command: [string, ...string[]]) => connection.send(...command).catch(() => undefined);
   const asked = clock.now();
   const clockRead = connection.send("time").then((time) => ({ time: time as [Buffer, Buffer], answered: clock.now() }));
@@ -35,6 +41,7 @@ export async function inspectNode(connection: Connection, clock: Clock): Promise
   connection.keepAwake((Number(config?.get("timeout")) || 0) * (1000 / 2));
   const facts = info === undefined ? undefined : serverFacts(Buffer.isBuffer(info) ? info.toString() : "", config);
   const findings = facts === undefined ? [NOT_INSPECTED] : findingsOf(facts, skewMs, answered - asked);
+  if (facts !== undefined && durable !== undefined) findings.push(...durable.findingsOf(facts));
   return { facts, findings, now: epochMs(Math.floor(serverMs)) };
 }
 

@@ -265,7 +265,7 @@ export class ShardMonitor implements NodeListener {
     if (this.lastServed.isSettled) this.#stamper.recordRun(probe);
     this.#facts = facts;
     this.#isFull = refusal?.code === "OOM";
-    const replays = refusal?.code === "NOPERM" ? "" : ". Results are still replayed";
+    const replays = refusal?.code === "NOPERM" || this.node.flusher.barrier ? "" : ". Results are still replayed";
     const reason = refusal === undefined ? "" : `it rejects writes: ${refusal.message}${replays}`;
     this.#setState({ kind: "serving", reason, code: refusal?.code });
     // After a restart of the server another sidecar may still find that something is missing.

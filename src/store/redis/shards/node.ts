@@ -6,8 +6,10 @@ import type { DriverDeps } from "../../redis-client/driver.ts";
 import { needlessLogin } from "../../redis-client/login.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
 import type { StoreScripts } from "../scripts/load.ts";
+import type { DurableMode } from "./durability/mode.ts";
 import { Flusher } from "./flusher.ts";
 import { inspectNode, type NodeReport } from "./inspect-node.ts";
+import { DURABILITY, type ServerFacts } from "./server-info.ts";
 import { Subscriber } from "./subscriber.ts";
 
 /** The setting that has the URLs, named in errors and logs. */
@@ -22,6 +24,8 @@ export interface NodeDeps extends Omit<DriverDeps, "onReady" | "onDown" | "onNee
   readonly scripts: StoreScripts;
   readonly logger: Logger;
   readonly clock: Clock;
+  /** Absent = ONCEWARD_DURABILITY is none. */
+  readonly durable?: DurableMode | undefined;
 }
 
 /** A shard or lane on the server. */
@@ -53,10 +57,11 @@ export class RedisNode {
         for (const listener of this.#listeners) listener.connected();
       },
       onDown: (why) => {
+        this.flusher.barrier?.disconnected();
         for (const listener of this.#listeners) listener.disconnected(why);
       },
     });
-    this.flusher = new Flusher(this.connection);
+    this.flusher = new Flusher(this.connection, deps.durable?.barrierFor(deps, this.connection));
     this.subscriber = new Subscriber(deps);
     this.#stopInspecting = runEvery(INSPECT_EVERY_MS, () => {
       for (const listener of this.#listeners) listener.inspect();
@@ -68,6 +73,12 @@ export class RedisNode {
     return this.#deps.endpoint.address;
   }
 
+  /** What an acknowledged write survives on this server, for an operator. */
+  describeDurability(facts: ServerFacts | undefined): string {
+    const persistence = facts === undefined ? "not known yet" : DURABILITY[facts.persistence];
+    return this.#deps.durable?.describe(persistence) ?? persistence;
+  }
+
   attach(listener: NodeListener): void {
     this.#listeners.add(listener);
   }
@@ -75,7 +86,7 @@ export class RedisNode {
   /** Reads the server's clock and settings. Callers that ask while it is being read share the result. */
   inspect(): Promise<NodeReport> {
     if (this.#inspection !== undefined) return this.#inspection;
-    const inspection = inspectNode(this.connection, this.#deps.clock).finally(() => {
+    const inspection = inspectNode(this.connection, this.#deps).finally(() => {
       if (this.#inspection === inspection) this.#inspection = undefined;
     });
     this.#inspection = inspection;

@@ -94,13 +94,16 @@ export async function inspectServer({ node, keys, scripts }: InspectDeps): Promi
     connection.send("get", keys.losses),
     connection.send("exists", keys.acceptLoss),
   ]);
+  // After the other commands, which WAIT would delay.
+  const canWrite = refusal === undefined || refusal.code === "OOM";
+  const unconfirmed = canWrite ? await node.flusher.barrier?.confirm(keys) : undefined;
   return {
     ...server,
     marker: text(marker),
     acceptLoss: acceptLoss === 1,
     losses: bytesOf(losses),
     lastRun: parseServerRun(text(run)),
-    refusal,
+    refusal: unconfirmed ?? refusal,
   };
 }
 

@@ -7,7 +7,12 @@ type FindingCode =
   | "NOT_MASTER"
   | "OLD_VERSION"
   | "CLOCK_SKEW"
-  | "NOT_INSPECTED";
+  | "NOT_INSPECTED"
+  | "NO_SPARE_REPLICA"
+  | "SLOW_SYNC";
+
+/** Findings about availability, with which strict mode still serves. */
+export const ADVISORY_FINDINGS: readonly FindingCode[] = ["CLOCK_SKEW", "NO_SPARE_REPLICA", "SLOW_SYNC"];
 
 export interface Finding {
   readonly code: FindingCode;
@@ -32,6 +37,10 @@ export interface ServerFacts {
   readonly historyBefore: string;
   readonly version: string;
   readonly role: string;
+  /** Replicas that are connected and have finished their first sync. */
+  readonly replicas: number;
+  /** True if `min-replicas-to-write` is in effect. */
+  readonly requiresReplicas: boolean;
   readonly maxmemoryPolicy: string;
   readonly persistence: Persistence;
   /** Keys that the server has removed since it started. */
@@ -104,6 +113,8 @@ export function serverFacts(info: string, config: ReadonlyMap<string, string> | 
     historyBefore: field("master_replid2"),
     version: field("redis_version"),
     role: field("role"),
+    replicas: [...fields].filter(([name, value]) => /^slave\d/.test(name) && value.includes("state=online")).length,
+    requiresReplicas: fields.has("min_slaves_good_slaves"),
     maxmemoryPolicy: field("maxmemory_policy"),
     persistence: persistenceOf(field, config),
     removed: { expired: Number(field("expired_keys")) || 0, evicted: Number(field("evicted_keys")) || 0 },

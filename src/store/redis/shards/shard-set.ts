@@ -6,12 +6,11 @@ import type { AddressMap } from "../../../config/redis/address-map.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
 import type { ShardStatus } from "../../port.ts";
-import type { DriverDeps } from "../../redis-client/driver.ts";
 import { parseRedisUrl } from "../../redis-client/url.ts";
 import { ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
 import type { ShardPeers } from "./decide-state.ts";
-import { RedisNode } from "./node.ts";
+import { type NodeDeps, RedisNode } from "./node.ts";
 import { isTableComplete } from "./probe.ts";
 import { Shard } from "./shard.ts";
 import { type ShardTable, shardTable } from "./shard-table.ts";
@@ -22,7 +21,7 @@ interface ShardAddress {
   readonly url: string;
 }
 
-export interface ShardSetDeps extends Pick<DriverDeps, "secrets"> {
+export interface ShardSetDeps extends Pick<NodeDeps, "secrets" | "durable"> {
   readonly shards: readonly ShardAddress[];
   /** Absent = announced addresses are used as they are. */
   readonly addressMap?: AddressMap;

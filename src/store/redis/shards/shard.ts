@@ -1,6 +1,7 @@
 import type { DurationMs } from "../../../base/units.ts";
 import type { ShardStatus } from "../../port.ts";
-import type { Argument } from "../../redis-client/encoded.ts";
+import { type Argument, encodeScript } from "../../redis-client/encoded.ts";
+import type { Script } from "../../redis-client/script.ts";
 import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
 import type { StoreScriptName } from "../scripts/load.ts";
 import { Batcher } from "./batcher.ts";
@@ -41,6 +42,15 @@ export class Shard {
   async run(script: StoreScriptName, keys: readonly string[], args: readonly Argument[]): Promise<unknown> {
     this.#assertServed();
     return this.monitor.connection.run(this.#deps.scripts[script], keys, args);
+  }
+
+  /** Like {@link run}, for a script whose effect a caller relies on: it also waits for ONCEWARD_DURABILITY. */
+  async runDurably(script: Script, keys: readonly string[], args: readonly Argument[]): Promise<unknown> {
+    this.#assertServed();
+    const { flusher } = this.monitor.node;
+    const rejection = flusher.barrier?.rejection();
+    if (rejection !== undefined) throw rejection;
+    return flusher.run(this.keys, script, encodeScript(script, keys, args));
   }
 
   /** Sends one command. @throws STORE_UNAVAILABLE unless the shard is served. */
