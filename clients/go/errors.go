@@ -58,6 +58,14 @@ const (
 	Differs Outcome = "DIFFERS"
 )
 
+// Outcomes that only [Verdict.Outcome] returns.
+const (
+	// Done means that the effect has succeeded, now or earlier.
+	Done Outcome = "DONE"
+	// RetryableError means that the effect returned a [Retryable] error.
+	RetryableError Outcome = "RETRYABLE"
+)
+
 // NotRun is the error of an effect that did not run, and that has no result to replay.
 type NotRun struct {
 	Outcome Outcome

@@ -3,7 +3,11 @@ package onceward
 import (
 	"context"
 	"errors"
+	"fmt"
+	"math"
 	"time"
+
+	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 )
 
 // An Action is what to do with a message.
@@ -27,22 +31,100 @@ type Verdict struct {
 	Err error
 }
 
-// laterPause is the delay where nothing better is known. The next delivery is told how long the attempt may take.
-const laterPause = time.Second
+// Outcome says what happened to the effect: [Done], [Failed], [RetryableError], the outcome of a [*NotRun] or
+// [*NotStored], or [Unknown] after any other error of the effect.
+func (v Verdict) Outcome() Outcome {
+	var notRun *NotRun
+	var notStored *NotStored
+	switch said := effectEnding(v.Err); {
+	case v.Err == nil:
+		return Done
+	case errors.As(v.Err, &notStored):
+		return notStored.Outcome
+	case said != nil && said.fatal:
+		return Failed
+	case said != nil:
+		return RetryableError
+	case !errors.As(v.Err, &notRun):
+		return Unknown
+	case notRun.Outcome == ResultGone:
+		return Done
+	default:
+		return notRun.Outcome
+	}
+}
+
+// effectEnding returns how the effect classified its own error, which effectError hides from callers.
+func effectEnding(err error) *ending {
+	var own effectError
+	if errors.As(err, &own) {
+		return endingOf(own.error)
+	}
+	return nil
+}
+
+const (
+	// laterPause is the delay where nothing better is known. The next delivery is told how long the attempt may take.
+	laterPause = time.Second
+	// backoffMax limits the delay after repeated errors with an unknown outcome.
+	backoffMax = time.Minute
+)
+
+// Forever is the duration for a [RetryFor] that only the context ends.
+const Forever = time.Duration(math.MaxInt64)
+
+// RetryFor makes [Handle] keep the message and retry in process instead of returning [Later], for this long or until
+// the context ends. A [Gap] is returned immediately, because the missing message may be behind this one.
+//
+// After an error with an unknown outcome, the delay doubles from 1 s to 1 min. Without [Repeatable] or [Ask] no retry
+// can help, so the verdict is [Dead]. Other calls ignore this option.
+func RetryFor(duration time.Duration) Option {
+	return func(s *settings) {
+		if duration < 0 {
+			s.faults = append(s.faults, fmt.Errorf("onceward: RetryFor must not be negative, got %v", duration))
+		}
+		s.retryFor = duration
+	}
+}
 
 // Handle runs the effect of a message once, whatever the queue delivers again. The key is the message's id. Unless an
-// option says otherwise it does not wait for another consumer of the same message.
+// option says otherwise it does not wait for another consumer of the same message: see [RetryFor].
 func Handle(
 	ctx context.Context, client *Client, operation, key string,
 	effect func(ctx context.Context, attempt *Attempt) error, options ...Option,
 ) Verdict {
-	var failed error
-	run := func(ctx context.Context, attempt *Attempt) (Result, error) {
-		failed = effect(ctx, attempt)
-		return Result{}, failed
+	options = append([]Option{Wait(0)}, options...)
+	var last *settings
+	options = append(options, func(s *settings) { last = s })
+	start, backoff := time.Now(), laterPause
+	for {
+		var failed error
+		_, err := client.run(ctx, operation, key, func(ctx context.Context, attempt *Attempt) (Result, error) {
+			failed = effect(ctx, attempt)
+			return Result{}, failed
+		}, options)
+		if endingOf(failed) == nil && effectEnding(err) != nil {
+			err = effectError{err} // The classification belongs to a call inside the effect.
+		}
+		verdict := verdictOf(err, endingOf(failed))
+		if last.retryFor <= 0 || verdict.Action != Later || ctx.Err() != nil || verdict.Outcome() == Gap {
+			return verdict
+		}
+		if failed != nil && verdict.Outcome() == Unknown {
+			if last.begin.LapsePolicy != oncewardv1.BeginRequest_TAKE_OVER && last.ask == nil {
+				return Verdict{Action: Dead, Err: err}
+			}
+			verdict.Delay, backoff = backoff, min(2*backoff, backoffMax)
+		}
+		if verdict.Delay > last.retryFor-time.Since(start) {
+			return verdict
+		}
+		select {
+		case <-ctx.Done():
+			return verdict
+		case <-time.After(verdict.Delay):
+		}
 	}
-	_, err := client.run(ctx, operation, key, run, append([]Option{Wait(0)}, options...))
-	return verdictOf(err, endingOf(failed))
 }
 
 // verdictOf judges the error of a run by what the effect said of its own, if it ran and said anything.

@@ -32,6 +32,7 @@ type settings struct {
 	begin       *oncewardv1.BeginRequest
 	wait        time.Duration
 	tombstone   time.Duration
+	retryFor    time.Duration
 	detached    bool
 	ask         func(context.Context, *Attempt) (Result, bool, error)
 	traceparent func(context.Context) string

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"time"
 
 	"github.com/onceward/onceward/clients/go"
 )
@@ -9,11 +10,16 @@ import (
 type messageCall struct {
 	Operation, Key, Stream string
 	Sequence               uint64
+	Repeatable             bool
+	RetryForMs             int `json:"retry_for_ms"`
 	Effect                 effect
 }
 
 func (c *messageCall) run(client *onceward.Client) result {
-	var options []onceward.Option
+	options := []onceward.Option{onceward.RetryFor(time.Duration(c.RetryForMs) * time.Millisecond)}
+	if c.Repeatable {
+		options = append(options, onceward.Repeatable())
+	}
 	if c.Stream != "" {
 		options = append(options, onceward.InOrder(c.Stream, c.Sequence))
 	}
@@ -25,6 +31,7 @@ func (c *messageCall) run(client *onceward.Client) result {
 	actions := map[onceward.Action]string{onceward.Ack: "ack", onceward.Later: "later", onceward.Dead: "dead"}
 	return result{
 		"action": actions[verdict.Action], "delay_ms": verdict.Delay.Milliseconds(), "effect_runs": c.Effect.runs,
+		"outcome": verdict.Outcome(),
 	}
 }
 

@@ -1,6 +1,9 @@
 package io.github.onceward;
 
+import com.onceward.v1.BeginRequest;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 
 /**
  * What a consumer does with a message of a queue. Unless it is told otherwise it does not wait for
@@ -13,7 +16,10 @@ public final class Handling extends CallOptions<Handling> {
    */
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
+  private static final Duration BACKOFF_MAX = Duration.ofMinutes(1);
+
   private final Calls calls;
+  private Duration retryFor = Duration.ZERO;
 
   Handling(Calls calls, Settings settings) {
     super(settings);
@@ -33,10 +39,60 @@ public final class Handling extends CallOptions<Handling> {
   }
 
   /**
+   * Keeps the message and retries in process instead of returning {@link Verdict.Action#LATER}, for
+   * this long or until the thread is interrupted. {@link Verdict.Outcome#GAP} is returned
+   * immediately, because the missing message may be behind this one.
+   *
+   * <p>After an exception with an unknown outcome, the delay doubles from 1 s to 1 min. Without
+   * {@link #repeatable} no retry can help, so the verdict is {@link Verdict.Action#DEAD}.
+   */
+  public Handling retryFor(Duration duration) {
+    if (duration.isNegative()) {
+      settings.fault("retryFor is " + duration + ", but must not be negative");
+    }
+    retryFor = Settings.capped(duration);
+    return this;
+  }
+
+  /**
    * Runs the effect if nobody has, and says what to do with the message. What goes wrong is in the
    * verdict.
    */
   public Verdict run(MessageEffect effect) {
+    long start = System.nanoTime();
+    Duration backoff = PAUSE;
+    Verdict verdict = runOnce(effect);
+    try {
+      while (!retryFor.isZero()
+          && verdict.action() == Verdict.Action.LATER
+          && verdict.outcome() != Verdict.Outcome.GAP) {
+        Caller caller = new Caller();
+        caller.check();
+        if (isUnclassifiedError(verdict)) {
+          if (settings.begin.getLapsePolicy() != BeginRequest.LapsePolicy.TAKE_OVER) {
+            return new Verdict(Verdict.Action.DEAD, Duration.ZERO, verdict.error());
+          }
+          verdict = later(backoff, verdict.error());
+          backoff = Collections.min(List.of(backoff.multipliedBy(2), BACKOFF_MAX));
+        }
+        if (verdict.delay().compareTo(retryFor.minusNanos(System.nanoTime() - start)) > 0) {
+          break;
+        }
+        caller.sleep(verdict.delay());
+        verdict = runOnce(effect);
+      }
+    } catch (Caller.LeftException cancelled) {
+      // The last verdict applies.
+    }
+    return verdict;
+  }
+
+  private static boolean isUnclassifiedError(Verdict verdict) {
+    return verdict.outcome() == Verdict.Outcome.UNKNOWN
+        && !(verdict.error() instanceof OncewardNotRunException);
+  }
+
+  private Verdict runOnce(MessageEffect effect) {
     Effect<Result, Exception> returning =
         attempt -> {
           effect.run(attempt);

@@ -6,6 +6,7 @@ import com.google.gson.JsonObject;
 import io.github.onceward.Handling;
 import io.github.onceward.Onceward;
 import io.github.onceward.Verdict;
+import java.time.Duration;
 import java.util.Locale;
 
 /** Handles a message of a queue as a scenario asks. */
@@ -17,8 +18,15 @@ final class MessageCall {
     if (call.has("stream")) {
       handling.inOrder(textOf(call, "stream"), call.get("sequence").getAsLong());
     }
+    if (call.has("repeatable")) {
+      handling.repeatable();
+    }
+    if (call.has("retry_for_ms")) {
+      handling.retryFor(Duration.ofMillis(call.get("retry_for_ms").getAsLong()));
+    }
     Verdict verdict = handling.run(new ScriptedEffect(call.getAsJsonObject("effect"), result)::run);
     result.addProperty("action", verdict.action().name().toLowerCase(Locale.ROOT));
+    result.addProperty("outcome", verdict.outcome().name());
     result.addProperty("delay_ms", verdict.delay().toMillis());
   }
 }
