@@ -10,6 +10,8 @@ import { Admission } from "../service/admission.ts";
 import { AnswerMemory } from "../service/answer-memory.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import { InboxHub } from "../service/inbox/hub.ts";
+import { Indexer } from "../service/indexes/indexer.ts";
+import { Overview } from "../service/indexes/overview.ts";
 import { LeaseQueue } from "../service/lease/queue.ts";
 import { Waiters } from "../service/waiters.ts";
 import type { IdempotencyStore, LeaseStore } from "../store/port.ts";
@@ -101,6 +103,7 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
   const { counters, waits } = telemetry;
   const bounds = { total: settings.waiters, perRecord: settings.waiters_per_record };
   const waiting = new Waiters({ store, bounds, waits });
+  const indexer = new Indexer({ store, clock: systemClock, logger, auditRetention: settings.audit_retention });
   return {
     ...others,
     ...telemetry,
@@ -118,6 +121,8 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
       logger,
       namespaces: () => [...new Set([...settings.namespaces.keys(), ...counters.namespaces()])],
     }),
+    indexer,
+    overview: new Overview({ store, indexer, clock: systemClock, logger }),
     inbox: new InboxHub(settings),
     version: readVersion(),
   };

@@ -65,6 +65,8 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     await exported?.pushMetrics(metricsReader(deps));
     deps.census.start();
     opened.push(() => deps.census.close());
+    deps.indexer.start();
+    opened.push(() => deps.indexer.close());
     // The gRPC server starts first, because others may call as soon as the ops server answers.
     const server = await startGrpcServer(deps, settings.listen);
     const callServers: Pick<RpcServer, "stop">[] = [server];

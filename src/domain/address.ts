@@ -75,7 +75,7 @@ export function checksumSeedOf(id: string): number {
 }
 
 /** The slot of a digest, from its first 16 bits: two characters of base64url and four bits of the third. */
-function slotOf(digest: string): Slot {
+export function slotOf(digest: string): Slot {
   const bits = (sextetOf(digest, 0) << 10) | (sextetOf(digest, 1) << 4) | (sextetOf(digest, 2) >> 2);
   return slot(bits % SLOT_COUNT);
 }

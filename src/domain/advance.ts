@@ -1,4 +1,5 @@
 import { type DurationMs, durationMs, type EpochMs, timeLeft } from "../base/units.ts";
+import type { AuditWrite } from "./operator/audit.ts";
 import { isAfter, type OrderingMode, positionOf, type Stream, startEpoch, streamAt, streamNow } from "./stream.ts";
 
 /** Moves a stream by one step without a record. */
@@ -29,6 +30,7 @@ export interface AdvanceOutcome {
 export interface StreamDecision<Outcome> {
   readonly outcome: Outcome;
   readonly stream?: Stream;
+  readonly audit?: AuditWrite | undefined;
 }
 
 /** The first sequence of a stream that was created by Advance. */

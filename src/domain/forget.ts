@@ -1,4 +1,5 @@
 import { addDuration, type DurationMs, type EpochMs, type FencingToken } from "../base/units.ts";
+import type { AuditWrite } from "./operator/audit.ts";
 import {
   type Decision,
   type FinishedRecord,
@@ -29,6 +30,8 @@ export interface ForgetCommand {
   readonly seenUpdatedAt?: EpochMs | undefined;
   /** Adds `wasLive` to the outcome. */
   readonly reportWasLive?: boolean;
+  /** Stored together with the change; with `reportWasLive` only if an attempt was live. */
+  readonly audit?: AuditWrite | undefined;
 }
 
 export type ForgetOutcome =
@@ -76,6 +79,7 @@ export function decideForget(
     outcome: { kind: "forgotten", ...live },
     write,
     lastToken: token,
+    audit: command.reportWasLive && !wasLive ? undefined : command.audit,
     ...(released?.stream && { stream: released.stream }),
   };
 }

@@ -2,6 +2,7 @@ import type { DurationMs, EpochMs, FencingToken } from "../base/units.ts";
 import type { RecordAddress } from "./address.ts";
 import type { Fingerprint } from "./fingerprint.ts";
 import type { RecordExtensions } from "./history.ts";
+import type { AuditWrite } from "./operator/audit.ts";
 import { type StoredResult, withoutBody } from "./result.ts";
 import type { Ordering, Stream } from "./stream.ts";
 
@@ -149,6 +150,7 @@ export interface Decision<Outcome> {
   /** The address's stream after the change; absent if it stays as it is. */
   readonly stream?: Stream;
   readonly lastToken?: FencingToken;
+  readonly audit?: AuditWrite | undefined;
   readonly duplicate?: boolean;
 }
 

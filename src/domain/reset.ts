@@ -1,5 +1,6 @@
 import type { EpochMs } from "../base/units.ts";
 import type { StreamDecision } from "./advance.ts";
+import type { AuditWrite } from "./operator/audit.ts";
 import { revokeReservation, type Stream, streamAt, streamNow } from "./stream.ts";
 
 /** Sets where a stream continues, at an operator's request. */
@@ -11,6 +12,8 @@ export interface ResetCommand {
   readonly epoch: bigint | undefined;
   /** Does nothing if the stream is unknown. Skip sets this. */
   readonly onlyKnown: boolean;
+  /** Stored together with the change, if there is one. */
+  readonly audit?: AuditWrite | undefined;
 }
 
 export interface ResetOutcome {
@@ -22,7 +25,7 @@ export interface ResetOutcome {
 /** Decides one Reset or Skip. An attempt that runs keeps others out, but no longer moves the stream. */
 export function decideReset(
   stream: Stream | undefined,
-  { expectedLast = -1n, to, epoch, onlyKnown }: ResetCommand,
+  { expectedLast = -1n, to, epoch, onlyKnown, audit }: ResetCommand,
   at: EpochMs,
 ): StreamDecision<ResetOutcome> {
   const last = stream?.last ?? -1n;
@@ -33,5 +36,5 @@ export function decideReset(
     ...streamAt(to, epoch ?? stream?.epoch ?? 0n, now),
     reservation: stream && revokeReservation(stream, now),
   };
-  return { outcome: { kind: "reset", last: to }, stream: next };
+  return { outcome: { kind: "reset", last: to }, stream: next, audit };
 }

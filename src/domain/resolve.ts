@@ -1,6 +1,7 @@
 import { addDuration, type EpochMs, type FencingToken } from "../base/units.ts";
 import { advancesStream, endedAttemptFields, finishedFields } from "./complete.ts";
 import { extensionsWhenFinished, withLapse } from "./history.ts";
+import type { AuditWrite } from "./operator/audit.ts";
 import {
   type Decision,
   isFinished,
@@ -26,6 +27,8 @@ export interface ResolveCommand {
   /** The time of the last change that the operator saw; absent for any. */
   readonly seenUpdatedAt?: EpochMs | undefined;
   readonly retention: Retention;
+  /** Stored together with the change, if there is one. */
+  readonly audit?: AuditWrite | undefined;
 }
 
 export type ResolveOutcome =
@@ -55,6 +58,7 @@ export function decideResolve(
   return {
     outcome: { kind: "resolved", record: write, now },
     write,
+    audit: command.audit,
     ...(released?.stream && { stream: released.stream }),
   };
 }

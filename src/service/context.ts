@@ -12,6 +12,8 @@ import type { CensusJob } from "./admin/census.ts";
 import type { Admission } from "./admission.ts";
 import type { AnswerMemory } from "./answer-memory.ts";
 import type { InboxHub } from "./inbox/hub.ts";
+import type { Indexer } from "./indexes/indexer.ts";
+import type { Overview } from "./indexes/overview.ts";
 import type { LeaseQueue } from "./lease/queue.ts";
 import type { Waiters } from "./waiters.ts";
 
@@ -28,6 +30,8 @@ export interface ServiceDeps extends Telemetry {
   readonly admission: Admission;
   readonly answers: AnswerMemory;
   readonly census: CensusJob;
+  readonly indexer: Indexer;
+  readonly overview: Overview;
   readonly inbox: InboxHub;
   readonly clock: Clock;
   readonly version: string;

@@ -35,6 +35,7 @@ export function observedStore(store: IdempotencyStore, observers: Observers): Id
     get: (at, options) => observe("get", at, () => store.get(at, options)),
     sequences: observedSequences(store.sequences, observe),
     inbox: store.inbox,
+    indexes: store.indexes,
     formats: store.formats,
     list: (query) => store.list(query),
     census: (query) => store.census(query),

@@ -19,6 +19,7 @@ import type {
   LeaseRenewCommand,
   LeaseRenewOutcome,
 } from "../domain/lease.ts";
+import type { AuditWrite } from "../domain/operator/audit.ts";
 import type { RecordAsOf, RecordState, UnfinishedRecord } from "../domain/record.ts";
 import type { ReleaseCommand, ReleaseOutcome } from "../domain/release.ts";
 import type { RenewCommand, RenewOutcome } from "../domain/renew.ts";
@@ -27,6 +28,7 @@ import type { ResolveCommand, ResolveOutcome } from "../domain/resolve.ts";
 import type { StreamStanding } from "../domain/standing.ts";
 import type { StoreFormats } from "./format-port.ts";
 import type { InboxAccess } from "./inbox-port.ts";
+import type { IndexStore } from "./indexes/port.ts";
 
 export interface StoreCallOptions {
   /**
@@ -69,6 +71,7 @@ export interface IdempotencyStore {
   /** The streams in which the records of this store have their places. */
   readonly sequences: SequenceStore;
   readonly inbox: InboxAccess;
+  readonly indexes: IndexStore;
   readonly formats: StoreFormats;
   /** Lists unfinished records of one namespace from an index, without scanning all records. */
   list(query: ListQuery): Promise<ListPage>;
@@ -121,9 +124,9 @@ export interface LeaseStore {
   list(query: LeaseQuery): Promise<{ readonly leases: readonly HeldLease[]; readonly next: string }>;
   /**
    * Ends a lease and makes its token stale. With `token`, only the lease that has this token is ended; 0 or absent
-   * means any.
+   * means any. A store of kind `store` writes `audit` in the same step.
    */
-  forceRelease(at: LeaseAddress, token?: FencingToken): Promise<ForceReleaseOutcome>;
+  forceRelease(at: LeaseAddress, token?: FencingToken, audit?: AuditWrite): Promise<ForceReleaseOutcome>;
   /** Checks a token. It rejects with `STORE_UNAVAILABLE` if the token is higher than every known one. */
   checkFence(at: LeaseAddress, token: FencingToken): Promise<CheckFenceOutcome>;
   /** Calls `wake` when a lease may have ended, like {@link IdempotencyStore.watch}. */

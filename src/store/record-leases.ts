@@ -21,6 +21,7 @@ import {
   leaseRecordAddress,
   validityOf,
 } from "../domain/lease.ts";
+import type { AuditWrite } from "../domain/operator/audit.ts";
 import { isLive, type RecordAsOf, type RunningRecord, type StoredRecord } from "../domain/record.ts";
 import type { IdempotencyStore, LeaseQuery, LeaseStore, LeaseStoreStatus, LeaseWatch } from "./port.ts";
 
@@ -141,8 +142,8 @@ export class RecordLeases implements LeaseStore {
   }
 
   /** Checks the lease and takes it away in one step, so that a holder never loses it while the answer is `not_held`. */
-  async forceRelease(at: LeaseAddress, token = ANY_TOKEN): Promise<ForceReleaseOutcome> {
-    const command = { fenceMs: LAST_TOKEN_RETENTION_MS, token, reportWasLive: true };
+  async forceRelease(at: LeaseAddress, token = ANY_TOKEN, audit?: AuditWrite): Promise<ForceReleaseOutcome> {
+    const command = { fenceMs: LAST_TOKEN_RETENTION_MS, token, reportWasLive: true, audit };
     const outcome = await this.#store.forget(leaseRecordAddress(at), command);
     if (outcome.kind === "fenced" && isHeld(outcome)) return { kind: "fenced" };
     return { kind: outcome.kind === "forgotten" && outcome.wasLive ? "released" : "not_held" };

@@ -16,6 +16,8 @@ import { lapseCases } from "./lapse.cases.ts";
 import { lifecycleRowCases } from "./lifecycle-rows.cases.ts";
 import { listCases } from "./list.cases.ts";
 import { lossCases } from "./loss.cases.ts";
+import { indexCases } from "./operator/indexes.cases.ts";
+import { operatorCases } from "./operator/rpcs.cases.ts";
 import { orderingCases } from "./ordering.cases.ts";
 import { orderingAttemptCases } from "./ordering-attempt.cases.ts";
 import { orderingRaceCases } from "./ordering-race.cases.ts";
@@ -70,5 +72,7 @@ export function conformance(name: string, open: OpenHarness): void {
     sequenceCases(on);
     orderingRaceCases(on);
     raceCases(on);
+    indexCases(on);
+    operatorCases(on);
   });
 }

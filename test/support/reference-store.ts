@@ -32,6 +32,7 @@ import type {
   Watch,
 } from "../../src/store/port.ts";
 import type { Harness } from "../conformance/harness.ts";
+import { ReferenceIndexes } from "./reference-indexes.ts";
 
 interface Entry {
   readonly record: StoredRecord;
@@ -55,6 +56,7 @@ class ReferenceStore implements IdempotencyStore {
       this.#format = LATEST_FORMAT;
     },
   };
+  readonly indexes = new ReferenceIndexes(() => this.#nowUs());
   readonly inbox = new LazyInbox({ mayExist: () => false, load: () => Promise.reject(new Error("it has no inbox")) });
 
   constructor(deps: { readonly nowUs: () => EpochUs; readonly format: StoreFormat }) {
@@ -121,6 +123,7 @@ class ReferenceStore implements IdempotencyStore {
         const now = recordNow(record, moment);
         if (id <= query.cursor || record.address.namespace !== query.namespace) return [];
         if (!isPresent(record, now) || isFinished(record) || now - record.updatedAt < query.olderThan) return [];
+        if (query.accepts?.(record) === false) return [];
         const state = recordState(record, now);
         if (query.states.size > 0 && (state === undefined || !query.states.has(state))) return [];
         return [{ id, seen: { record, now } }];
@@ -151,8 +154,9 @@ class ReferenceStore implements IdempotencyStore {
     decide: (stream: Stream | undefined, now: EpochMs) => StreamDecision<Outcome>,
   ): Outcome {
     const { id } = streamLocationOf(at);
-    const { outcome, stream } = decide(this.#streams.get(id), toEpochMs(this.#nowUs()));
+    const { outcome, stream, audit } = decide(this.#streams.get(id), toEpochMs(this.#nowUs()));
     if (stream !== undefined) this.#streams.set(id, stream);
+    if (audit !== undefined) void this.indexes.audit(0, audit);
     return outcome;
   }
 
@@ -194,7 +198,8 @@ class ReferenceStore implements IdempotencyStore {
     const before = this.#entries.get(id);
     const streamContext = streamId && { recordId: id, stream: this.#streams.get(streamId) };
     const moment = { ...this.#moment(), ...(streamContext && { streamContext }) };
-    const { outcome, write, lastToken, stream, duplicate } = decide(before?.record, moment);
+    const { outcome, write, lastToken, stream, duplicate, audit } = decide(before?.record, moment);
+    if (audit !== undefined) void this.indexes.audit(0, audit);
     if (lastToken !== undefined) this.#lastToken = lastToken;
     if (stream !== undefined && streamId !== undefined) this.#streams.set(streamId, stream);
     const left = write ?? before?.record;

@@ -1,5 +1,6 @@
+import { RETENTION_MS_MIN, TOMBSTONE_MS_MAX } from "../../base/limits.ts";
 import { setting } from "../setting.ts";
-import { path } from "../values.ts";
+import { duration, path } from "../values.ts";
 
 export const ACCESS_SETTINGS = {
   tls_certificate: setting(
@@ -19,6 +20,11 @@ export const ACCESS_SETTINGS = {
     "",
     "YAML file of callers with their tokens or certificates, roles and namespaces. If neither this nor " +
       "`tls_client_ca` is set, anyone who can connect has all rights.",
+  ),
+  audit_retention: setting(
+    duration({ min: RETENTION_MS_MIN, max: 10 * TOMBSTONE_MS_MAX }),
+    "90d",
+    "How long the audit log keeps an operator's action. It keeps at most 100 000 entries per namespace.",
   ),
 } as const;
 

@@ -1,8 +1,9 @@
 /** Finds the record of a guarded request, and begins an attempt there. */
-import { hash } from "node:crypto";
+
 import type { IncomingMessage } from "node:http";
 import type { HttpRoute } from "../../config/http-routes.ts";
 import { policiesOf } from "../../config/settings.ts";
+import { HOPS_MAX, hashScope } from "../../domain/operator/scope-hash.ts";
 import { type AttemptRequest, type BeginResult, beginAttempt, getRecord } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
 import type { ServiceDeps } from "../../service/context.ts";
@@ -13,12 +14,6 @@ import { storedRedirect } from "./stored-answer.ts";
 
 /** Longest lease, ms. After a crash of the sidecar, duplicates see "in progress" until the lease lapses. */
 const LEASE_MS_MAX = 10_000;
-/** Bytes of the scope's hash in a record's key, as in the middlewares of the clients. */
-const SCOPE_BYTES = 16;
-/** Never occurs in UTF-8, so a scope with one part cannot have the hash of a scope with several. */
-const PART_SEPARATOR = Buffer.of(0xff);
-/** How many 307 or 308 redirects one key can follow, as in the middlewares. */
-const HOPS_MAX = 5;
 
 interface KeyedRequest {
   readonly request: IncomingMessage;
@@ -61,11 +56,6 @@ export async function beginRequest(deps: ServiceDeps, keyed: KeyedRequest, calle
       begun = await beginAttempt(deps, { ...options, address: addressOf(hop + 1) }, caller);
   }
   return begun;
-}
-
-function hashScope({ first, further }: Pick<RequestScope, "first" | "further">): string {
-  const input = further === "" ? first : Buffer.concat([Buffer.from(first), PART_SEPARATOR, Buffer.from(further)]);
-  return hash("sha256", input).slice(0, 2 * SCOPE_BYTES);
 }
 
 /** Compares path and query. The host is ignored: behind a load balancer the public name is unknown. */

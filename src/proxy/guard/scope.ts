@@ -1,8 +1,10 @@
 /** Finds the client that owns a request's key. Without this, one client could read another's stored response. */
+
 import type { IncomingMessage } from "node:http";
 import { valueAtPointer } from "../../base/json-pointer.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
 import { type ScopePart, showScope } from "../../config/http-scope.ts";
+import { joinScopeParts } from "../../domain/operator/scope-hash.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { parseJsonBody, parseJsonKeepingDigits } from "../http/content.ts";
 import { valuesOf } from "../http/headers.ts";
@@ -68,10 +70,10 @@ export function scopeReader({
     // A long numeric claim is rounded in `first`. Its exact value then differs, and counts as a further part.
     const further = values
       .filter(({ part, value }) => value !== "" && !(value === first && showScope([part]) === showScope([required])))
-      .map(({ part, value }) => JSON.stringify([showScope([part]), value]));
+      .map(({ part, value }) => [showScope([part]), value] as const);
     const shortLived = values.find(({ part, value }) => part.kind !== "jwt" && expiresSoon(value, clock.now() / 1000));
     const unstable = shortLived && scopeExpires(shortLived.part);
-    return { first, further: [...new Set(further)].sort().join(""), unstable };
+    return { first, further: joinScopeParts(further), unstable };
   };
 }
 

@@ -1,3 +1,4 @@
+import type { UnfinishedCount } from "../../api/gen/onceward/v1/UnfinishedCount.ts";
 import { type Clock, monotonicMs } from "../../base/clock.ts";
 import type { EpochMs } from "../../base/units.ts";
 import { sleep } from "../../base/wait.ts";
@@ -5,6 +6,7 @@ import type { RecordState } from "../../domain/record.ts";
 import { CensusTotals } from "../../store/census.ts";
 import type { IdempotencyStore, StateCount } from "../../store/port.ts";
 import type { Logger } from "../../telemetry/logger.ts";
+import { stateName } from "../record-message.ts";
 
 /** Records read in one step, and the rest between steps, ms: a census is background work. */
 const STEP_RECORDS = 200;
@@ -16,6 +18,12 @@ export interface Census {
   readonly counted: ReadonlyMap<RecordState, StateCount>;
   /** When it began: nothing in it is older. */
   readonly at: EpochMs;
+}
+
+export function unfinishedCounts(census: Census | undefined): UnfinishedCount[] {
+  return [...(census?.counted ?? [])].map(([state, { records: count, oldest }]) => {
+    return { state: stateName(state), count, oldestAgeMs: oldest };
+  });
 }
 
 interface Deps {

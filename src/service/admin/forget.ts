@@ -8,6 +8,7 @@ import { auditedCredential } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import { policies, type ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
+import { auditRow } from "../indexes/audit.ts";
 import { observe } from "../observe.ts";
 import { recordMessage } from "../record-message.ts";
 
@@ -16,7 +17,7 @@ const OUTCOME = { forgotten: "FORGOTTEN", fenced: "FENCED", not_found: "NOT_FOUN
   ForgetResponse["outcome"]
 >;
 
-/** An operator lets an effect run anew. One log line keeps who did it and why. */
+/** An operator lets an effect run anew. The audit log keeps who did it and why. */
 export async function forget(
   deps: ServiceDeps,
   request: ForgetRequest__Output,
@@ -33,7 +34,15 @@ export async function forget(
   const fenceMs = longestOf(policy.lease_total, policy.retention);
   const { onlyUnfinished } = request;
   const unlessLive = request.unlessInProgress || seenUpdatedAt !== undefined;
-  const outcome = await deps.store.forget(address, { fenceMs, token, onlyUnfinished, unlessLive, seenUpdatedAt });
+  const audit = auditRow(deps, { ...address, action: "forget", actor, credential: caller.identity.name, reason });
+  const outcome = await deps.store.forget(address, {
+    fenceMs,
+    token,
+    onlyUnfinished,
+    unlessLive,
+    seenUpdatedAt,
+    audit,
+  });
   observe(deps, address, "Forget", outcome.kind);
   deps.logger.info(
     {

@@ -4,7 +4,8 @@ import { monotonicMs } from "../../base/clock.ts";
 import { isGranted } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
-import { stateName, timestamp } from "../record-message.ts";
+import { timestamp } from "../record-message.ts";
+import { unfinishedCounts } from "./census.ts";
 
 /** Most records, and most effects, that are listed as retried. */
 const RETRIED_MAX = 20;
@@ -46,9 +47,7 @@ function namespaces({ counters, census }: ServiceDeps): (NamespaceStats & { read
         outcome: outcome.toUpperCase(),
         count,
       })),
-      unfinished: [...(unfinished?.counted ?? [])].map(([state, { records: count, oldest }]) => {
-        return { state: stateName(state), count, oldestAgeMs: oldest };
-      }),
+      unfinished: unfinishedCounts(unfinished),
       censusAt: unfinished === undefined ? null : timestamp(unfinished.at),
     };
   });

@@ -8,6 +8,8 @@ import { auditedCredential } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import { policies, retentionOf, type ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
+import { auditRow } from "../indexes/audit.ts";
+import { expectFailure } from "../indexes/note-blocked.ts";
 import { observe } from "../observe.ts";
 
 const RESOLUTION = { SUCCEEDED: "succeeded", FAILED: "failed", RETRY: "retry" } as const;
@@ -20,7 +22,7 @@ const OUTCOME = {
   not_found: "NOT_FOUND",
 } as const satisfies Record<ResolveOutcome["kind"], ResolveResponse["outcome"]>;
 
-/** An operator settles what no attempt is going to settle. One log line keeps who did it and why. */
+/** An operator settles what no attempt is going to settle. The audit log keeps who did it and why. */
 export async function resolve(
   deps: ServiceDeps,
   request: ResolveRequest__Output,
@@ -41,13 +43,17 @@ export async function resolve(
   fields.check();
   const policy = policies(deps, address);
   const isTooShort = request.tombstoneAtLeast && (tombstoneMs ?? 0) < policy.tombstone_retention;
+  const noteFailure = resolution === "failed" && address.stream !== "" ? await expectFailure(deps, address) : undefined;
+  const who = { actor, credential: caller.identity.name, reason };
   const outcome = await deps.store.resolve(address, {
     resolution,
     result: result && toStoredResult(result, deps.settings.result_inline),
     token,
     seenUpdatedAt,
+    audit: auditRow(deps, { ...address, action: "resolve", ...who, details: { resolution } }),
     retention: retentionOf(policy, isTooShort ? undefined : tombstoneMs),
   });
+  noteFailure?.(outcome);
   observe(deps, address, "Resolve", outcome.kind);
   deps.logger.info(
     {

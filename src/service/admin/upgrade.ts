@@ -2,19 +2,22 @@ import type { UpgradeRequest__Output } from "../../api/gen/onceward/v1/UpgradeRe
 import type { UpgradeResponse } from "../../api/gen/onceward/v1/UpgradeResponse.ts";
 import { OncewardError } from "../../base/errors.ts";
 import { OWNER_BYTES_MAX } from "../../base/limits.ts";
+import { WHOLE_STORE } from "../../domain/operator/audit.ts";
 import { LATEST_FORMAT } from "../../domain/store-format.ts";
 import { auditedCredential } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
+import { withAuditRows } from "../indexes/audit.ts";
 import { timestamp } from "../record-message.ts";
 
 /** Raises the store's format, unless older sidecars still use the store. */
 export async function upgrade(
-  { store: { formats }, logger }: ServiceDeps,
+  deps: ServiceDeps,
   request: UpgradeRequest__Output,
   { identity }: Caller,
 ): Promise<UpgradeResponse> {
+  const { formats } = deps.store;
   if (identity.namespaces !== "*") {
     const message = `${identity.name} has access to some namespaces only, but an upgrade needs access to all ("*")`;
     throw new OncewardError("PERMISSION_DENIED", message);
@@ -31,7 +34,12 @@ export async function upgrade(
   if (request.check) return { outcome: "READY", ...found };
   const about = { audit: "upgrade", from: format, to: LATEST_FORMAT, force: request.force, actor };
   // Logged first, because a call that fails may still have upgraded some shards.
-  logger.info({ ...about, credential: auditedCredential(identity) }, "an operator is upgrading the store's format");
-  await formats.upgrade();
+  deps.logger.info(
+    { ...about, credential: auditedCredential(identity) },
+    "an operator is upgrading the store's format",
+  );
+  const who = { actor, credential: identity.name, reason: "" };
+  const details = { from: format, to: LATEST_FORMAT, force: String(request.force) };
+  await withAuditRows(deps, { namespace: WHOLE_STORE, action: "upgrade", ...who, details }, () => formats.upgrade());
   return { outcome: "UPGRADED", ...found, storeFormat: LATEST_FORMAT };
 }

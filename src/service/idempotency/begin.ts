@@ -21,6 +21,7 @@ import type { Caller } from "../caller.ts";
 import { policies, retentionOf, type ServiceDeps } from "../context.ts";
 import { type Bounds, FieldChecks } from "../field-checks.ts";
 import { readFingerprint } from "../fingerprint-fields.ts";
+import { noteBlockingBegin } from "../indexes/note-blocked.ts";
 import { observeBegin, observeUnguarded } from "../observe.ts";
 import { readOrdering } from "../ordering-fields.ts";
 import { attemptMessage, recordMessage } from "../record-message.ts";
@@ -113,6 +114,7 @@ export function prepareBegin(
   const lapsePolicy = fields.choice("lapse_policy", request.lapsePolicy, LAPSE_POLICY, "take_over");
   const ordering = readOrdering(fields, request.ordering, request.address?.stream);
   fields.check();
+  deps.indexer.noteOperation(at);
   const policy = policies(deps, at);
   const command: BeginCommand = {
     fingerprints: fingerprint === undefined ? [] : fingerprintsOf(fingerprint, deps.settings.fingerprint_secrets),
@@ -202,10 +204,11 @@ const OUTCOME = {
 } as const satisfies Record<BeginOutcome["kind"], BeginResponse["outcome"]>;
 
 /** Counts, traces and words what the store decided. */
-function answered(deps: ServiceDeps, { at, callerName }: PreparedBegin, outcome: BeginOutcome): BeginResponse {
+function answered(deps: ServiceDeps, { at, command, callerName }: PreparedBegin, outcome: BeginOutcome): BeginResponse {
   const retryAfterMs = retryAfter(deps, outcome);
   observeBegin(deps, at, outcome);
   deps.analytics.begin(at, outcome, callerName, retryAfterMs);
+  if (at.stream !== "") noteBlockingBegin(deps, at, command, outcome);
   return responseOf(outcome, retryAfterMs);
 }
 

@@ -16,6 +16,7 @@ import { toStoredResult } from "../../domain/result.ts";
 import type { Caller } from "../caller.ts";
 import { policies, retentionOf, type ServiceDeps } from "../context.ts";
 import { type Bounds, FieldChecks, resultInput } from "../field-checks.ts";
+import { expectFailure } from "../indexes/note-blocked.ts";
 import { observeComplete } from "../observe.ts";
 import { isBodyOmitted, recordMessage } from "../record-message.ts";
 import { allowsUnguarded, isUnguarded } from "../unguarded.ts";
@@ -41,7 +42,9 @@ export async function complete(
 ): Promise<CompleteResponse> {
   const prepared = prepareComplete(deps, request, caller?.identity.name ?? "");
   const { at, command } = prepared;
+  const noteFailure = mayBlockStream(prepared) ? await expectFailure(deps, at) : undefined;
   const outcome = isUnguarded(command.token) ? NOT_FOUND : await deps.store.complete(at, command);
+  noteFailure?.(outcome);
   return answered(deps, prepared, outcome);
 }
 
@@ -51,13 +54,24 @@ export async function completeMany(
   many: readonly PreparedComplete[],
 ): Promise<PromiseSettledResult<CompleteResponse>[]> {
   const guarded = many.filter(({ command }) => !isUnguarded(command.token));
+  const notes = guarded.some(mayBlockStream)
+    ? await Promise.all(guarded.map((one) => (mayBlockStream(one) ? expectFailure(deps, one.at) : undefined)))
+    : [];
   const outcomes = await deps.store.completeMany(guarded);
+  for (const [n, noteFailure] of notes.entries()) {
+    const outcome = outcomes[n];
+    if (outcome?.status === "fulfilled") noteFailure?.(outcome.value);
+  }
   let next = 0;
   return many.map((prepared) => {
     if (isUnguarded(prepared.command.token)) return { status: "fulfilled", value: answered(deps, prepared, NOT_FOUND) };
     const outcome = outcomes[next++] ?? { status: "rejected", reason: new Error("an item was left out") };
     return outcome.status === "rejected" ? outcome : { ...outcome, value: answered(deps, prepared, outcome.value) };
   });
+}
+
+function mayBlockStream({ at, command }: PreparedComplete): boolean {
+  return command.kind === "failed" && at.stream !== "";
 }
 
 /**

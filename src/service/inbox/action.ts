@@ -1,14 +1,19 @@
 /** What Redrive, Discard and Replay share: their fields, and the audit log. */
+
 import type { RedriveRequest__Output } from "../../api/gen/onceward/v1/RedriveRequest.ts";
-import { ERROR_BYTES_MAX, OWNER_BYTES_MAX } from "../../base/limits.ts";
+import { ERROR_BYTES_MAX, OWNER_BYTES_MAX, STREAM_BYTES_MAX } from "../../base/limits.ts";
+import { truncateUtf8 } from "../../base/text.ts";
 import { type Entry, eventIdIn } from "../../domain/inbox/entry.ts";
 import { auditedCredential } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import type { FieldChecks } from "../field-checks.ts";
+import { withAuditRows } from "../indexes/audit.ts";
 import { readSelection, type Selected } from "./selection.ts";
 
 export interface Action extends Selected {
+  /** The stream as the request names it. */
+  readonly stream: string;
   readonly reason: string;
   readonly actor: string;
   readonly credential: string | undefined;
@@ -21,9 +26,18 @@ const MESSAGES = {
   replay: "an operator replayed events",
 } as const;
 
+interface About {
+  readonly name: keyof typeof MESSAGES;
+  /** How many entries the action may change. Without any it gets no row in the audit log. */
+  readonly selected: number;
+  readonly state?: string;
+  readonly run?: string;
+}
+
 export function readAction(fields: FieldChecks, request: RedriveRequest__Output, { identity }: Caller): Action {
   return {
     ...readSelection(fields, request),
+    stream: truncateUtf8(request.stream, STREAM_BYTES_MAX),
     reason: fields.text("reason", request.reason, { min: 0, max: ERROR_BYTES_MAX }),
     actor: fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX }),
     credential: auditedCredential(identity),
@@ -32,21 +46,29 @@ export function readAction(fields: FieldChecks, request: RedriveRequest__Output,
 }
 
 /**
- * Runs an action and writes its audit line, also if it fails halfway. Like other audit lines it has ids, not keys.
+ * Runs an action and audits it, also if it fails halfway. Like other audit lines in the log, its own has ids, not keys.
  * @param work adds each entry that it changes, or would change in a dry run, to `changed`
  * @returns how many there were
  */
 export async function audited(
   deps: ServiceDeps,
   action: Action,
-  { name, ...about }: { readonly name: keyof typeof MESSAGES; readonly state?: string; readonly run?: string },
+  { name, selected, ...about }: About,
   work: (changed: Entry[]) => Promise<void>,
 ): Promise<number> {
   const { queue, streamId: stream, fromMs, toMs, dryRun, actor, credential, reason } = action;
   const changed: Entry[] = [];
   let outcome = "failed";
   try {
-    await work(changed);
+    if (dryRun || selected === 0) await work(changed);
+    else {
+      const { namespace, source: operation, target } = queue;
+      const subject = { namespace, operation, stream: action.stream, key: action.key ?? "" };
+      const details = { target, ...about, from_ms: fromMs, to_ms: toMs, selected };
+      const row = { ...subject, action: name, actor, credential: credential ?? "", reason, details };
+      const describe = () => ({ details: { count: changed.length } });
+      await withAuditRows(deps, row, () => work(changed), describe);
+    }
     outcome = dryRun ? "dry_run" : "done";
     return changed.length;
   } finally {

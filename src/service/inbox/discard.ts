@@ -23,7 +23,7 @@ export async function discard(
   const inbox = await inboxOf(deps, action);
   if (inbox === undefined) return {};
   const { items, next } = await selectEntries(inbox, state, action);
-  const count = await audited(deps, action, { name: "discard", state }, async (changed) => {
+  const count = await audited(deps, action, { name: "discard", selected: items.length, state }, async (changed) => {
     await forAll(items, async (item) => {
       if (await failRecord(deps, action, item)) changed.push(item.entry);
     });

@@ -22,7 +22,7 @@ export async function redrive(
   const inbox = await inboxOf(deps, action);
   if (inbox === undefined) return {};
   const { items, next } = await selectEntries(inbox, "dead", action);
-  const count = await audited(deps, action, { name: "redrive" }, async (changed) => {
+  const count = await audited(deps, action, { name: "redrive", selected: items.length }, async (changed) => {
     await forAll(items, async (item) => {
       if (await resetRecord(deps, action, item)) changed.push(item.entry);
     });

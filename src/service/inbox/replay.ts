@@ -42,7 +42,7 @@ export async function replay(
   const isWanted = await Promise.all(page.items.map((head) => needsEntry(deps, replaying, head)));
   const wanted = page.items.filter((_, index) => isWanted[index]);
   let nextPageToken = page.next;
-  const count = await audited(deps, action, { name: "replay", run }, async (changed) => {
+  const count = await audited(deps, action, { name: "replay", selected: wanted.length, run }, async (changed) => {
     if (action.dryRun) changed.push(...wanted.map((head) => entryOf(head.position, run)));
     else if (wanted.length > 0) nextPageToken = (await addEntries(replaying, wanted, changed)) ?? page.next;
   });

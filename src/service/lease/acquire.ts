@@ -23,6 +23,7 @@ export async function acquireLease(
   const owner = fields.text("owner", request.owner, { min: 0, max: OWNER_BYTES_MAX });
   const attemptId = fields.text("attempt_id", request.attemptId, { min: 0, max: ATTEMPT_ID_BYTES_MAX });
   fields.check();
+  deps.indexer.noteNamespace(address.namespace);
   const mayResume = attemptId !== "";
   const leaseId = mayResume ? attemptId : uniqueId();
   let outcome = await deps.leaseQueue.acquire(address, { leaseId, owner, ttlMs }, { forMs: waitMs, mayResume }, caller);

@@ -7,6 +7,7 @@ import { auditedCredential } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
+import { auditRow, withAuditRows } from "../indexes/audit.ts";
 import { observe } from "../observe.ts";
 import { readLeaseAddress } from "./fields.ts";
 
@@ -15,7 +16,7 @@ const OUTCOME = { released: "RELEASED", fenced: "FENCED", not_held: "NOT_HELD" }
   ForceReleaseResponse["outcome"]
 >;
 
-/** An operator takes a lease away. One log line keeps who did it and why. */
+/** An operator takes a lease away. The audit log keeps who did it and why. */
 export async function forceReleaseLease(
   deps: ServiceDeps,
   request: ForceReleaseRequest__Output,
@@ -27,7 +28,13 @@ export async function forceReleaseLease(
   const reason = fields.text("reason", request.reason, { min: 1, max: ERROR_BYTES_MAX });
   const actor = fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX });
   fields.check();
-  const outcome = await deps.leases.forceRelease(address, token).finally(() => deps.leaseQueue.ended(address));
+  const who = { actor, credential: caller.identity.name, reason };
+  const action = { ...address, action: "force_release", ...who, details: { token: token || undefined } } as const;
+  const releasing =
+    deps.leases.status().kind === "store"
+      ? deps.leases.forceRelease(address, token, auditRow(deps, action))
+      : withAuditRows(deps, action, () => deps.leases.forceRelease(address, token), describe);
+  const outcome = await releasing.finally(() => deps.leaseQueue.ended(address));
   observe(deps, address, "LeaseForceRelease", outcome.kind);
   deps.logger.info(
     {
@@ -43,4 +50,8 @@ export async function forceReleaseLease(
     "an operator revoked a lease",
   );
   return { outcome: OUTCOME[outcome.kind] };
+}
+
+function describe({ kind }: ForceReleaseOutcome) {
+  return kind === "released" ? {} : { outcome: kind };
 }

@@ -5,6 +5,7 @@ import type { AdvanceOutcome } from "../../domain/advance.ts";
 import { duplicateRetryAfter } from "../../domain/backoff.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
+import { noteGap } from "../indexes/note-blocked.ts";
 import { observe } from "../observe.ts";
 import { ORDERING_MODE } from "../ordering-fields.ts";
 import { lastMessage, readStreamAddress } from "./fields.ts";
@@ -33,6 +34,9 @@ export async function advanceSequence(deps: ServiceDeps, request: AdvanceRequest
   const tiebreak = mode === "last_write_wins" ? BigInt(request.tiebreak) : 0n;
   const command = { mode, sequence, expected, epoch, tiebreak, attemptId };
   const outcome = await deps.store.sequences.advance(address, command);
+  if (outcome.kind === "gap") {
+    noteGap(deps, { ...address, operation: "", key: "" }, { epoch, next: outcome.last + 1n, sequence });
+  }
   observe(deps, address, "SequenceAdvance", outcome.kind);
   return {
     outcome: OUTCOME[outcome.kind],

@@ -1,5 +1,6 @@
 import type { SequenceServiceGetRequest__Output } from "../../api/gen/onceward/v1/SequenceServiceGetRequest.ts";
 import type { SequenceServiceGetResponse } from "../../api/gen/onceward/v1/SequenceServiceGetResponse.ts";
+import type { StreamStanding } from "../../domain/standing.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { observe } from "../observe.ts";
@@ -16,6 +17,10 @@ export async function getSequence(
   fields.check();
   const standing = await deps.store.sequences.read(address);
   observe(deps, address, "SequenceGet", standing === undefined ? "not_found" : "found");
+  return standingMessage(standing);
+}
+
+export function standingMessage(standing: StreamStanding | undefined): SequenceServiceGetResponse {
   if (standing === undefined) return { found: false };
   const { epoch, last, tiebreak, reservation: held, updatedAt } = standing;
   return {

@@ -1,3 +1,29 @@
-export async function listStreams(): Promise<never> {
-  throw new Error("ListStreams is not implemented yet");
+import type { ListStreamsRequest__Output } from "../../api/gen/onceward/v1/ListStreamsRequest.ts";
+import type { ListStreamsResponse } from "../../api/gen/onceward/v1/ListStreamsResponse.ts";
+import type { ServiceDeps } from "../context.ts";
+import { FieldChecks } from "../field-checks.ts";
+import { readBlocked } from "../indexes/blocked.ts";
+import { timestamp } from "../record-message.ts";
+import { standingMessage } from "./get.ts";
+
+const CAUSE = { gap: "GAP", failed: "FAILED" } as const;
+
+/** Lists one page of the blocked streams of a namespace. */
+export async function listStreams(
+  deps: ServiceDeps,
+  request: ListStreamsRequest__Output,
+): Promise<ListStreamsResponse> {
+  const fields = new FieldChecks();
+  const namespace = fields.namespace("namespace", request.namespace);
+  const limit = fields.pageSize(request.pageSize);
+  fields.check();
+  if (request.pageToken === "") await deps.indexer.flush();
+  const { streams, next } = await readBlocked(deps.store, { namespace, limit, cursor: request.pageToken });
+  return {
+    streams: streams.map(({ blockage: { stream, cause, at, next, sequence, operation, key }, standing }) => ({
+      ...{ stream, cause: CAUSE[cause], blockedAt: timestamp(at), position: standingMessage(standing) },
+      ...{ nextSequence: next, sequence, operation, key },
+    })),
+    nextPageToken: next,
+  };
 }

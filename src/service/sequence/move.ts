@@ -6,6 +6,7 @@ import { auditedCredential } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
+import { auditRow } from "../indexes/audit.ts";
 import { observe } from "../observe.ts";
 import { readStreamAddress } from "./fields.ts";
 
@@ -18,8 +19,8 @@ const MOVES = {
 } as const;
 
 /**
- * An operator sets where a stream stands: anywhere by a Reset, ahead by a Skip, which moves a known stream only. One
- * log line keeps who did it and why.
+ * An operator sets where a stream stands: anywhere by a Reset, ahead by a Skip, which moves a known stream only. The
+ * audit log keeps who did it and why.
  */
 export async function moveSequence(
   deps: ServiceDeps,
@@ -37,7 +38,9 @@ export async function moveSequence(
   const actor = fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX });
   fields.check();
   const epoch = request.epoch === undefined ? undefined : BigInt(request.epoch);
-  const outcome = await deps.store.sequences.reset(address, { expectedLast, to, onlyKnown, epoch });
+  const who = { actor, credential: caller.identity.name, reason };
+  const row = auditRow(deps, { ...address, action: kind, ...who, details: { from: expectedLast, to, epoch } });
+  const outcome = await deps.store.sequences.reset(address, { expectedLast, to, onlyKnown, epoch, audit: row });
   const { rpc, audit, message } = MOVES[kind];
   const reported = onlyKnown && outcome.kind === "reset" ? "skipped" : outcome.kind;
   observe(deps, address, rpc, reported);

@@ -141,9 +141,9 @@ export class GroupCommit {
   }
 
   /** Adds writes whose caller keeps track of what is pending. */
-  addWrites(writes: readonly Write[], lastToken: FencingToken): Flush {
+  addWrites(writes: readonly Write[], lastToken?: FencingToken): Flush {
     const flush = this.#enqueue(writes);
-    flush.lastToken = lastToken;
+    if (lastToken !== undefined) flush.lastToken = lastToken;
     return flush;
   }
 

@@ -11,6 +11,7 @@
  * | `e`, second (4), id, token (8) | empty: tells the sweep about such a body | 37 |
  * | `s`, id of a stream | a packed stream | 25 |
  * | `u`, length of namespace (1), namespace, created at in ms (6), id | empty: an unfinished record | 33 and up |
+ * | `i`, name of an index, 0, row | empty: a row of an index for operators, see `store/indexes/port.ts` | |
  *
  * Records and bodies are sorted by expiry, which is roughly the order in which they are written. If they were sorted by
  * their random ids, LevelDB would write them again and again while it merges its files.
@@ -177,6 +178,10 @@ export function indexPositionOf(key: Buffer): Buffer {
 /** The id of the record that an index entry stands for. */
 export function unfinishedIdOf(key: Buffer): string {
   return key.toString("base64url", key.length - ID_BYTES);
+}
+
+export function indexKey(name: string, row: string): Buffer {
+  return Buffer.from(`i${name}\0${row}`);
 }
 
 /** The first possible key after `key`. */

@@ -7,10 +7,12 @@ import { streamStanding } from "../../domain/standing.ts";
 import type { Stream } from "../../domain/stream.ts";
 import type { SequenceStore } from "../port.ts";
 import type { GroupCommit } from "./group-commit.ts";
+import type { EmbeddedIndexes } from "./indexes.ts";
 import { type StreamReader, streamWrite } from "./streams.ts";
 
 interface SequencesDeps {
   readonly streams: StreamReader;
+  readonly indexes: EmbeddedIndexes;
   readonly commit: GroupCommit;
   readonly clock: Clock;
 }
@@ -45,14 +47,15 @@ export class EmbeddedSequences implements SequenceStore {
     decide: (stream: Stream | undefined, now: EpochMs) => StreamDecision<Outcome>,
     overwrites = false,
   ): Promise<Outcome> {
-    const { streams, commit, clock } = this.#deps;
+    const { streams, indexes, commit, clock } = this.#deps;
     const location = streamLocationOf(at);
     const found = overwrites ? streams.readIgnoringDamage(location) : streams.read(location);
-    const { outcome, stream } = decide(found.stream, clock.now());
+    const { outcome, stream, audit } = decide(found.stream, clock.now());
+    const auditWrites = audit === undefined ? [] : [indexes.auditWrite(audit)];
     const flush =
       stream === undefined
         ? found.answerAfter
-        : commit.addStream({ id: location.id, stream }, [streamWrite(location.id, stream)]);
+        : commit.addStream({ id: location.id, stream }, [streamWrite(location.id, stream), ...auditWrites]);
     await flush?.done;
     return outcome;
   }

@@ -32,6 +32,7 @@ import { DuplicateCounter } from "./duplicates.ts";
 import { firstSweepTime, writeChange } from "./entry.ts";
 import { EmbeddedFormats } from "./formats.ts";
 import { type Flush, GroupCommit, WRITE_MS_MAX } from "./group-commit.ts";
+import { EmbeddedIndexes } from "./indexes.ts";
 import type { Database, Write } from "./leveldb/database.ts";
 import { ReopeningDatabase, SHARD } from "./leveldb/reopening-database.ts";
 import { listUnfinished } from "./list.ts";
@@ -76,6 +77,7 @@ export class EmbeddedStore implements IdempotencyStore {
   readonly sequences: SequenceStore;
   readonly inbox: LazyInbox;
   readonly formats: EmbeddedFormats;
+  readonly indexes: EmbeddedIndexes;
   readonly #directory: string;
   readonly #clock: Clock;
   readonly #losses: KnownLosses;
@@ -111,7 +113,8 @@ export class EmbeddedStore implements IdempotencyStore {
     this.#counts = counts;
     this.#records = new RecordReader({ disk, commit, counts, running, logger });
     this.#streams = new StreamReader({ disk, commit });
-    this.sequences = new EmbeddedSequences({ streams: this.#streams, commit, clock });
+    this.indexes = new EmbeddedIndexes({ disk, commit, clock });
+    this.sequences = new EmbeddedSequences({ streams: this.#streams, indexes: this.indexes, commit, clock });
     const write = (writes: readonly Write[]) => commit.addWrites(writes, this.#lastToken).done;
     this.formats = new EmbeddedFormats(deps.format, { clock, write });
     this.#sweep = new Sweep({ disk, commit, counts, running, clock, logger, everyMs: deps.sweepEveryMs });
@@ -258,6 +261,7 @@ export class EmbeddedStore implements IdempotencyStore {
     const slot = streamId !== "" && this.formats.format >= 2 ? streamSlot : undefined;
     const change = { id, slot, before: found.entry, next, sweepAt: sweepAt?.(next) ?? next.expiresAt };
     const entry = writeChange(change, writes);
+    if (decision.audit !== undefined) writes.push(this.indexes.auditWrite(decision.audit));
     if (lastToken !== undefined) this.#lastToken = lastToken;
     this.#counts.clear(id);
     const before = found.entry?.record;

@@ -2,6 +2,7 @@
  * One call about a record, from the store's method to Redis and back: `send` hands it to the batcher of its shard, the
  * batcher writes it, and the reply comes back to `settle`.
  */
+
 import { locationOf, type RecordAddress, type RecordLocation } from "../../domain/address.ts";
 import { type BeginCommand, type BeginOutcome, newAttempt } from "../../domain/begin.ts";
 import type { RunningRecord } from "../../domain/record.ts";
@@ -9,6 +10,7 @@ import { recordTooNew } from "../format/unpack-record.ts";
 import { describeSlot, type StoreCall, type StoreCallOptions } from "../port.ts";
 import type { Argument } from "../redis-client/encoded.ts";
 import type { RespWriter } from "../redis-client/resp-writer.ts";
+import type { AuditCall } from "./indexes.ts";
 import { NO_INSTANT, NO_TOKEN, writeBegin } from "./scripts/arguments.ts";
 import type { ShardKeys } from "./scripts/keys.ts";
 import type { TransitionName } from "./scripts/load.ts";
@@ -26,6 +28,8 @@ export interface ScriptRequest<T> {
   /** `id` is the record's. */
   readonly args: (id: string) => readonly Argument[];
   readonly read: (reply: StoreReply, context: ReplyContext) => T;
+  /** Its arguments follow those of `args`. */
+  readonly audit?: AuditCall;
 }
 
 abstract class RedisCall<T> implements BatchedCall, ReplyContext {
@@ -156,8 +160,14 @@ export class ScriptCall<T> extends RedisCall<T> {
     return this.#request.script;
   }
 
+  override extraKeys(keys: ShardKeys): readonly string[] {
+    return [...super.extraKeys(keys), ...(this.#request.audit?.keys(keys) ?? [])];
+  }
+
   writeArguments(out: RespWriter): number {
-    const args = this.#request.args(this.location.id);
+    const { audit } = this.#request;
+    const own = this.#request.args(this.location.id);
+    const args = audit === undefined ? own : [...own, ...audit.args];
     for (const arg of args) out.argument(arg);
     return args.length;
   }

@@ -7,6 +7,7 @@ import { packOrdering } from "../format/sections.ts";
 import { unpackStream } from "../format/stream.ts";
 import { describeSlot, type SequenceStore } from "../port.ts";
 import type { Argument } from "../redis-client/encoded.ts";
+import { type AuditCall, auditCall } from "./indexes.ts";
 import {
   outcomeIn,
   type ReplySource,
@@ -49,13 +50,17 @@ export class RedisSequences implements SequenceStore {
     return { kind, last: lastIn(answer), streamEpoch, leaseLeftMs: durationMs(Number(reply[3])) };
   }
 
-  async reset(at: StreamAddress, { expectedLast, to, epoch, onlyKnown }: ResetCommand): Promise<ResetOutcome> {
-    const answer = await this.#run("reset", at, [
+  async reset(at: StreamAddress, command: ResetCommand): Promise<ResetOutcome> {
+    const { expectedLast, to, epoch, onlyKnown } = command;
+    const audit = auditCall(command.audit, this.#shards);
+    const args = [
       expectedLast === undefined ? "" : uint64Bytes(expectedLast),
       uint64Bytes(to),
       onlyKnown ? ONLY_KNOWN : RESET,
       epoch === undefined ? "" : uint64Bytes(epoch),
-    ]);
+      ...audit.args,
+    ];
+    const answer = await this.#run("reset", at, args, audit.keys);
     return { ...outcomeIn(answer.reply, answer, ["reset", "conflict", "not_found"]), last: lastIn(answer) };
   }
 
@@ -67,7 +72,12 @@ export class RedisSequences implements SequenceStore {
     return streamStanding(stream, epochMs(Number(reply[1])));
   }
 
-  async #run(script: "advance" | "reset" | "standing", at: StreamAddress, args: Argument[]): Promise<StreamReply> {
+  async #run(
+    script: "advance" | "reset" | "standing",
+    at: StreamAddress,
+    args: Argument[],
+    extraKeys: AuditCall["keys"] = () => [],
+  ): Promise<StreamReply> {
     const location = streamLocationOf(at);
     const shard = this.#shards.shardOf(location.slot);
     const source = describeSlot(shard.name, location.slot);
@@ -77,6 +87,7 @@ export class RedisSequences implements SequenceStore {
       namespace: at.namespace,
       writeKey: (out) => out.text(shard.keys.stream(location)),
       streamKey: undefined,
+      extraKeys,
       writeArguments(out) {
         for (const arg of args) out.argument(arg);
         return args.length;

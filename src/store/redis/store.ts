@@ -23,6 +23,7 @@ import type {
 } from "../port.ts";
 import { readCensus } from "./census.ts";
 import { RedisFormats } from "./formats.ts";
+import { auditCall, RedisIndexes } from "./indexes.ts";
 import { listFromShards } from "./list.ts";
 import { BeginCall, ScriptCall, type ScriptRequest } from "./redis-call.ts";
 import * as args from "./scripts/arguments.ts";
@@ -36,6 +37,7 @@ import type { ShardSet } from "./shards/shard-set.ts";
 export class RedisStore implements IdempotencyStore {
   readonly sequences: SequenceStore;
   readonly inbox: LazyInbox;
+  readonly indexes: RedisIndexes;
   readonly formats: RedisFormats;
   readonly #shards: ShardSet;
 
@@ -43,6 +45,7 @@ export class RedisStore implements IdempotencyStore {
     this.inbox = inbox;
     this.#shards = shards;
     this.formats = new RedisFormats(shards);
+    this.indexes = new RedisIndexes(shards);
     this.sequences = new RedisSequences(shards);
   }
 
@@ -81,13 +84,19 @@ export class RedisStore implements IdempotencyStore {
   resolve(at: RecordAddress, command: ResolveCommand): Promise<ResolveOutcome> {
     return this.#run(at, {
       script: "resolve",
+      audit: auditCall(command.audit, this.#shards),
       args: (id) => args.resolveArguments(command, id),
       read: (reply, context) => replies.resolveOutcome(reply, context, command),
     });
   }
 
   forget(at: RecordAddress, command: ForgetCommand): Promise<ForgetOutcome> {
-    return this.#run(at, { script: "forget", args: () => args.forgetArguments(command), read: replies.forgetOutcome });
+    return this.#run(at, {
+      script: "forget",
+      args: () => args.forgetArguments(command),
+      read: replies.forgetOutcome,
+      audit: auditCall(command.audit, this.#shards),
+    });
   }
 
   get(at: RecordAddress, options: StoreCallOptions = {}): Promise<GetOutcome> {

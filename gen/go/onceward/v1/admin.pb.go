@@ -920,8 +920,8 @@ func (x *FindRecordsRequest) GetPath() string {
 // What was found, and where the server looked.
 type FindRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The records, without the bodies of results (see ReadResult) and without checkpoint data. `fencing_token` is 0 for
-	// a role below `operator`.
+	// The records, without checkpoint data. Of a result only the content type and size are set: use ReadResult for the
+	// rest. Fencing tokens are 0 for a role below `operator`.
 	Records []*Record `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	// The operations that were tried.
 	OperationsTried []string `protobuf:"bytes,2,rep,name=operations_tried,json=operationsTried,proto3" json:"operations_tried,omitempty"`
@@ -1445,7 +1445,8 @@ type AuditEntry struct {
 	// Later versions may add others.
 	Action string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
 	// `done` if the entry was written together with the action. An action that takes several steps has two entries:
-	// `requested` before it starts, then its outcome, such as `done` or `not_held`.
+	// `requested` before it starts, then its outcome, such as `done` or `not_held`. After `failed`, a part of it may
+	// have taken effect.
 	Outcome string `protobuf:"bytes,5,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	// Who acted, as the request claimed.
 	Actor string `protobuf:"bytes,6,opt,name=actor,proto3" json:"actor,omitempty"`

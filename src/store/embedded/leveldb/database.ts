@@ -17,8 +17,8 @@ export interface Database {
   readMany(keys: readonly Buffer[]): Promise<ReadonlyArray<Buffer | undefined>>;
   /** A view of the present state, which is read outside the event loop and has to be closed. */
   snapshot(): Snapshot;
-  /** Reads the first keys of a range outside the event loop. */
-  keys(range: KeyRange, limit: number): Promise<readonly Buffer[]>;
+  /** Reads the first keys of a range, or in reverse its last, outside the event loop. */
+  keys(range: KeyRange & { readonly reverse?: boolean }, limit: number): Promise<readonly Buffer[]>;
   /** Writes all entries or none. They are on disk when it resolves. */
   write(writes: readonly Write[]): Promise<void>;
   /** Moves entries from memory and the log into tables, so that the next start need not do it. */

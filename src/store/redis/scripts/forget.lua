@@ -4,8 +4,11 @@ ARGV[1]  how long older attempts stay fenced, ms
 ARGV[2]  fencing token of the record that the operator saw, decimal string, at most 2^53; 0 = any
 ARGV[3]  the sum of 1 = only an unfinished record, 2 = return whether an attempt was live, 4 = not a live attempt
 ARGV[4]  time of the last change that the operator saw, ms; empty = any
+ARGV[5]  name of the audit index; empty = no audit row
+ARGV[6]  the audit row without its time
+ARGV[7]  most rows of that index
 Returns  {"forgotten", if asked for: was_live} | {"fenced", now_ms, record, body or nil} | {"not_found"}
-Writes   the record's tombstone, the shard's last token, body, index and stream, on "forgotten"; nothing otherwise
+Writes   the record's tombstone, the shard's last token, body, index, stream and audit row, on "forgotten"
 ]]
 -- @include lib/record.lua
 local expected_token, options, seen_at = tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])
@@ -40,4 +43,7 @@ last_token = new_token
 call('DEL', body_key_of(record_key))
 index_removals[#index_removals + 1] = record_key
 -- @include lib/wake.lua
+local audit_name, audit_text, audit_max = ARGV[5], ARGV[6], ARGV[7]
+if band(options, 2) ~= 0 and not was_live then audit_name = '' end
+-- @include indexes/audit.lua
 return { 'forgotten', band(options, 2) ~= 0 and (was_live and 1 or 0) or nil }

@@ -11,6 +11,7 @@
  * | `onceward:header` | 16 bytes of stamp, then the last token given out, 8 bytes, big-endian |
  * | `onceward:tokens` | the number of each sidecar's last write, 8 bytes, by sidecar index: see last-writes.ts |
  * | `onceward:unfinished:<namespace>` | keys of its unfinished records: a sorted set, by when they were created |
+ * | `onceward:index:<name>` | an index for operators, such as `audit:<namespace>`: see `store/indexes/port.ts` |
  * | `onceward:generation` | the marker, which names the data: written when a shard is first stamped or has lost data |
  * | `onceward:losses` | what the shard has lost: a list in JSON, of which scripts read the instants |
  * | `onceward:run` | the run of the server that kept the data last, and how well: see server-info.ts |
@@ -127,6 +128,10 @@ export class ShardKeys {
 
   stream({ slot: at, id }: Location): string {
     return streamKey({ slot: this.tagSlot(at), id });
+  }
+
+  index(name: string): string {
+    return this.fixed(`onceward:index:${name}`);
   }
 
   unfinished(namespace: string): string {

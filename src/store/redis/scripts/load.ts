@@ -1,7 +1,7 @@
 /** Puts the Lua scripts together as Redis gets them. */
 import { type Script, ScriptLoader, scriptOf } from "../../redis-client/script.ts";
 
-/** The transitions, each the twin of a file in `src/domain`. */
+/** The transitions, each the twin of a file in `src/domain`, and the writes of the indexes for operators. */
 const TRANSITIONS = [
   "begin",
   "complete",
@@ -14,6 +14,7 @@ const TRANSITIONS = [
   "advance",
   "reset",
   "standing",
+  "indexes/write",
 ] as const;
 /** Scripts that look after a shard and its index. */
 const UPKEEP = [

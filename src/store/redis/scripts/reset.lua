@@ -4,8 +4,11 @@ ARGV[1]  last sequence that the operator saw, 8 bytes; empty = unknown stream, o
 ARGV[2]  last sequence to set, 8 bytes
 ARGV[3]  1 = an unknown stream becomes known, and a damaged one is replaced if ARGV[1] is empty; 2 = neither
 ARGV[4]  epoch to set, 8 bytes; empty = unchanged
+ARGV[5]  name of the audit index; empty = no audit row
+ARGV[6]  the audit row without its time
+ARGV[7]  most rows of that index
 Returns  {"reset" | "conflict" | "not_found", last}: the stream's last sequence after the call, 8 bytes; empty before 0
-Writes   the stream, on "reset"; nothing otherwise
+Writes   the stream and the audit row, on "reset"; nothing otherwise
 ]]
 stream_key = record_key
 local now = now_ms
@@ -22,4 +25,6 @@ s_tie_h, s_tie_l, advanced_by = HALF_MAX, HALF_MAX, ''
 if ARGV[4] ~= '' then s_epoch_h, s_epoch_l = unpack('>I4I4', ARGV[4]) end
 if live then revoked = true else reserved = false end
 -- @include lib/write-stream.lua
+local audit_name, audit_text, audit_max = ARGV[5], ARGV[6], ARGV[7]
+-- @include indexes/audit.lua
 return { 'reset', ARGV[2] }

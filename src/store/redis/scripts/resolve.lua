@@ -10,9 +10,12 @@ ARGV[7]  retention of an unfinished record, ms
 ARGV[8]  checksum of a finished record, decimal string
 ARGV[9]  its checksum with a small body inline, decimal string
 ARGV[10] time of the last change that the operator saw, ms; empty = any
+ARGV[11] name of the audit index; empty = no audit row
+ARGV[12] the audit row without its time
+ARGV[13] most rows of that index
 Returns  {"resolved", now_ms, record} | {"in_progress" | "finished" | "fenced", now_ms, record, body or nil}
          | {"not_found"}
-Writes   record, body, index and stream on "resolved"; nothing otherwise
+Writes   record, body, index, stream and audit row on "resolved"; nothing otherwise
 ]]
 -- @include lib/record.lua
 if damaged then return { 'damaged' } end
@@ -39,6 +42,7 @@ if n_ordering > 0 then
   local advances = final == SUCCEEDED or (final == FAILED and band(choices, SKIPS) ~= 0)
   -- @include lib/release-reservation.lua
 end
+local audit_name, audit_text, audit_max = ARGV[11], ARGV[12], ARGV[13]
 if final == RETRYABLE then
   local ended = {
     state = RETRYABLE, by = BY_RESOLVED, attempts = 0, flags = 0, deadline = now, expires_at = now + ARGV[7],
@@ -46,6 +50,7 @@ if final == RETRYABLE then
   }
   -- @include lib/store-ended.lua
   -- @include lib/wake.lua
+  -- @include indexes/audit.lua
   return { 'resolved', now, record }
 end
 local maybe, error, result, body = band(flags, MAYBE_EXECUTED), '', ARGV[3], ARGV[4]
@@ -53,4 +58,5 @@ local keep_for, tombstone = retention_for > 0 and retention_for or tonumber(ARGV
 local checksum, inline_checksum = tonumber(ARGV[8]), tonumber(ARGV[9])
 -- @include lib/store-finished.lua
 -- @include lib/wake.lua
+-- @include indexes/audit.lua
 return { 'resolved', now, record }

@@ -299,8 +299,8 @@ class FindRecordsResponse(google.protobuf.message.Message):
     OPERATIONS_INCOMPLETE_FIELD_NUMBER: builtins.int
     @property
     def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
-        """The records, without the bodies of results (see ReadResult) and without checkpoint data. `fencing_token` is 0 for
-        a role below `operator`.
+        """The records, without checkpoint data. Of a result only the content type and size are set: use ReadResult for the
+        rest. Fencing tokens are 0 for a role below `operator`.
         """
     @property
     def operations_tried(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
@@ -562,7 +562,8 @@ class AuditEntry(google.protobuf.message.Message):
     """
     outcome: builtins.str
     """`done` if the entry was written together with the action. An action that takes several steps has two entries:
-    `requested` before it starts, then its outcome, such as `done` or `not_held`.
+    `requested` before it starts, then its outcome, such as `done` or `not_held`. After `failed`, a part of it may
+    have taken effect.
     """
     actor: builtins.str
     """Who acted, as the request claimed."""

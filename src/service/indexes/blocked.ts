@@ -1,0 +1,64 @@
+import { OncewardError } from "../../base/errors.ts";
+import { type Blockage, hasMoved, parseBlockedRow } from "../../domain/operator/blocked.ts";
+import type { StreamStanding } from "../../domain/standing.ts";
+import { readMerged } from "../../store/indexes/merge.ts";
+import type { IdempotencyStore } from "../../store/port.ts";
+
+/** Most rows that one page examines. */
+const ROWS_MAX = 200;
+
+export interface BlockedStream {
+  readonly blockage: Blockage;
+  /** Undefined if the stream is unknown or unreadable. Reset repairs both. */
+  readonly standing: StreamStanding | undefined;
+}
+
+interface BlockedQuery {
+  readonly namespace: string;
+  readonly limit: number;
+  readonly cursor: string;
+}
+
+/** Reads a page of blocked streams, and removes the rows of streams that have moved. */
+export async function readBlocked(
+  { indexes, sequences }: IdempotencyStore,
+  { namespace, limit, cursor }: BlockedQuery,
+): Promise<{ readonly streams: readonly BlockedStream[]; readonly next: string }> {
+  const name = `blocked:${namespace}` as const;
+  const { rows, next } = await readMerged(indexes, [name], { limit: Math.min(limit, ROWS_MAX), cursor });
+  const checked = await Promise.all(
+    rows.map(async ({ part, row }) => {
+      const blockage = parseBlockedRow(row);
+      const standing = blockage && (await sequences.read({ namespace, stream: blockage.stream }).catch(unlessDamaged));
+      return { part, row, blocked: blockage && !hasMoved(blockage, standing) ? { blockage, standing } : undefined };
+    }),
+  );
+  const moved = checked.filter(({ blocked }) => blocked === undefined);
+  await Promise.allSettled(
+    [...Map.groupBy(moved, ({ part }) => part)].map(([part, own]) =>
+      indexes.remove(
+        name,
+        part,
+        own.map(({ row }) => row),
+      ),
+    ),
+  );
+  const streams = checked.flatMap(({ blocked }) => (blocked === undefined || isRunning(blocked) ? [] : [blocked]));
+  return { streams, next };
+}
+
+function isRunning({ standing }: BlockedStream): boolean {
+  return (standing?.reservation?.leaseLeftMs ?? 0) > 0;
+}
+
+function unlessDamaged(error: unknown): undefined {
+  if (error instanceof OncewardError && error.code === "STORE_DAMAGED") return undefined;
+  throw error;
+}
+
+/** Removes the rows of all streams of a namespace that have moved. */
+export async function pruneBlocked(store: IdempotencyStore, namespace: string): Promise<void> {
+  let cursor = "";
+  do cursor = (await readBlocked(store, { namespace, limit: ROWS_MAX, cursor })).next;
+  while (cursor !== "");
+}

@@ -1,0 +1,195 @@
+/**
+ * Writes the indexes of namespaces, operations and blocked streams. Calls only leave a note in memory, and the notes
+ * are written a second later, so an index write neither delays nor fails a call.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { DurationMs } from "../../base/units.ts";
+import { runAfter, runEvery, within } from "../../base/wait.ts";
+import { type RecordAddress, streamLocationOf } from "../../domain/address.ts";
+import { auditTime, WHOLE_STORE } from "../../domain/operator/audit.ts";
+import { type Blockage, blockedRow, hasMoved } from "../../domain/operator/blocked.ts";
+import { FIRST_SLOT, type IndexName, NAMESPACE_INDEX, shareOf } from "../../store/indexes/port.ts";
+import type { IdempotencyStore } from "../../store/port.ts";
+import type { Logger } from "../../telemetry/logger.ts";
+import { pruneBlocked } from "./blocked.ts";
+
+const NAMESPACES_MAX = 1000;
+export const OPERATIONS_MAX = 256;
+/** Most blocked streams of a namespace, and most that wait in memory. */
+const BLOCKED_MAX = 10_000;
+/** Most gaps close sooner than this, and then cost no write, ms. */
+const DELAY_MS = 1000;
+/** After a failed write, ms. */
+const RETRY_MS = 5000;
+/** Names in use are written again this often, in case the store has lost them, ms. */
+const REFRESH_MS = 10 * 60_000;
+/** Expired rows are removed at every sixth refresh. */
+const REFRESHES_PER_SWEEP = 6;
+/** A full index of blocked streams is pruned at most this often, ms. */
+const PRUNE_MS = 60_000;
+const CLOSE_MS = 2000;
+/** Writes in flight, and rows removed at a time. */
+const STEP = 100;
+
+interface IndexerDeps {
+  readonly store: IdempotencyStore;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly auditRetention: DurationMs;
+}
+
+export class Indexer {
+  readonly #deps: IndexerDeps;
+  /** The operations that were noted since the last refresh, by namespace. */
+  readonly #seen = new Map<string, Set<string>>();
+  /** Writes that are due, by what they are about. */
+  readonly #pending = new Map<string, () => Promise<unknown>>();
+  readonly #prunedAt = new Map<string, number>();
+  #lastNamespace: string | undefined;
+  #lastOperation: string | undefined;
+  #cancelTimer: (() => void) | undefined;
+  #stopRefresh: (() => void) | undefined;
+  #flushed: Promise<void> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(deps: IndexerDeps) {
+    this.#deps = deps;
+  }
+
+  start(): void {
+    let refreshes = 0;
+    this.#stopRefresh ??= runEvery(REFRESH_MS, () => {
+      this.#seen.clear();
+      this.#lastNamespace = undefined;
+      if (refreshes++ % REFRESHES_PER_SWEEP === 0) this.sweep().catch((error) => this.#logFailure(error));
+    });
+  }
+
+  /** Every Begin calls this. Mostly it has the operation of the one before. */
+  noteOperation({ namespace, operation }: RecordAddress): void {
+    if (operation === this.#lastOperation && namespace === this.#lastNamespace) return;
+    this.#lastNamespace = namespace;
+    this.#lastOperation = operation;
+    const operations = this.noteNamespace(namespace);
+    if (operations === undefined || operations.has(operation) || operations.size >= OPERATIONS_MAX) return;
+    operations.add(operation);
+    this.#addName(`operations:${namespace}`, operation, OPERATIONS_MAX);
+  }
+
+  /** Returns the namespace's noted operations; undefined if there are too many namespaces. */
+  noteNamespace(namespace: string): Set<string> | undefined {
+    const known = this.#seen.get(namespace);
+    if (known !== undefined || this.#seen.size >= NAMESPACES_MAX) return known;
+    const operations = new Set<string>();
+    this.#seen.set(namespace, operations);
+    this.#addName(NAMESPACE_INDEX, namespace, NAMESPACES_MAX);
+    return operations;
+  }
+
+  noteBlocked(namespace: string, seen: Omit<Blockage, "at">): void {
+    // The first gap at a position is the one to keep.
+    const subject = `${namespace} ${seen.cause} ${seen.epoch} ${seen.next} ${seen.stream}`;
+    if (this.#pending.has(subject) || this.#pending.size >= BLOCKED_MAX) return;
+    const blockage = { ...seen, at: this.#deps.clock.now() };
+    this.noteNamespace(namespace);
+    this.#schedule(subject, () => this.#addBlocked(namespace, blockage));
+  }
+
+  /** The namespaces that this process has used lately. */
+  get usedNamespaces(): string[] {
+    return [...this.#seen.keys()];
+  }
+
+  storedNamespaces(): Promise<string[]> {
+    return this.#readNames(NAMESPACE_INDEX, NAMESPACES_MAX);
+  }
+
+  /** The operations that any sidecar has noted, sorted. */
+  async operations(namespace: string): Promise<string[]> {
+    const stored = await this.#readNames(`operations:${namespace}`, OPERATIONS_MAX);
+    return [...new Set([...stored, ...(this.#seen.get(namespace) ?? [])])].slice(0, OPERATIONS_MAX).sort();
+  }
+
+  /** Writes the notes now. It never rejects: failed writes are tried again later. */
+  flush(): Promise<void> {
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
+    this.#flushed = this.#flushed.then(() => this.#writePending());
+    return this.#flushed;
+  }
+
+  /** Removes expired audit rows, and the rows of streams that have moved. */
+  async sweep(): Promise<void> {
+    const { store, clock, auditRetention } = this.#deps;
+    const before = auditTime((clock.now() - auditRetention) * 1000);
+    for (const namespace of [WHOLE_STORE, ...(await this.storedNamespaces())]) {
+      for (let part = 0; part < store.indexes.parts; part++) {
+        let rows: readonly string[];
+        do {
+          rows = await store.indexes.read(`audit:${namespace}`, part, { before, limit: STEP });
+          if (rows.length > 0) await store.indexes.remove(`audit:${namespace}`, part, rows);
+        } while (rows.length === STEP);
+      }
+      if (namespace !== WHOLE_STORE) await pruneBlocked(store, namespace);
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#stopRefresh?.();
+    await within(this.flush(), CLOSE_MS);
+  }
+
+  /** A name is stored in JSON, so that no row is a prefix of another. */
+  #addName(name: IndexName, text: string, rowsMax: number): void {
+    const { indexes } = this.#deps.store;
+    const row = JSON.stringify(text);
+    this.#schedule(name + row, () =>
+      indexes.add(name, indexes.partOf(FIRST_SLOT), { row, rowsMax, replaces: row, same: row }),
+    );
+  }
+
+  async #readNames(name: IndexName, limit: number): Promise<string[]> {
+    const { indexes } = this.#deps.store;
+    return (await indexes.read(name, indexes.partOf(FIRST_SLOT), { limit })).map((row) => String(JSON.parse(row)));
+  }
+
+  async #addBlocked(namespace: string, blockage: Blockage): Promise<void> {
+    const { store, clock } = this.#deps;
+    const { indexes } = store;
+    const at = { namespace, stream: blockage.stream };
+    if (hasMoved(blockage, await store.sequences.read(at))) return;
+    const { id, slot } = streamLocationOf(at);
+    const row = { ...blockedRow(id, blockage), replaces: id, rowsMax: shareOf(BLOCKED_MAX, indexes.parts) };
+    const add = () => indexes.add(`blocked:${namespace}`, indexes.partOf(slot), row);
+    if ((await add()) || clock.now() - (this.#prunedAt.get(namespace) ?? 0) < PRUNE_MS) return;
+    this.#prunedAt.set(namespace, clock.now());
+    await pruneBlocked(store, namespace);
+    await add();
+  }
+
+  #schedule(subject: string, write: () => Promise<unknown>, delayMs = DELAY_MS): void {
+    this.#pending.set(subject, write);
+    if (!this.#isClosed) this.#cancelTimer ??= runAfter(delayMs, () => void this.flush());
+  }
+
+  async #writePending(): Promise<void> {
+    const due = [...this.#pending];
+    for (let start = 0; start < due.length; start += STEP) {
+      const step = due.slice(start, start + STEP).map(async ([subject, write]) => {
+        try {
+          await write();
+          this.#pending.delete(subject);
+        } catch (error) {
+          this.#logFailure(error);
+          this.#schedule(subject, write, RETRY_MS);
+        }
+      });
+      await Promise.all(step);
+    }
+  }
+
+  #logFailure(error: unknown): void {
+    this.#deps.logger.debug({ err: error }, "writing an index for operators failed");
+  }
+}

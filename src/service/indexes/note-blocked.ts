@@ -1,0 +1,46 @@
+/** Finds the outcomes that show a blocked stream, and tells the indexer. */
+import type { RecordAddress } from "../../domain/address.ts";
+import type { BeginCommand, BeginOutcome } from "../../domain/begin.ts";
+import type { StoredRecord } from "../../domain/record.ts";
+import type { Ordering } from "../../domain/stream.ts";
+import type { ServiceDeps } from "../context.ts";
+
+type Deps = Pick<ServiceDeps, "store" | "indexer">;
+
+interface Gap {
+  readonly epoch: bigint;
+  readonly next: bigint;
+  readonly sequence: bigint;
+}
+
+export function noteGap(deps: Deps, at: RecordAddress, gap: Gap, cause: "gap" | "failed" = "gap"): void {
+  const { namespace, stream, operation, key } = at;
+  const numbers = { epoch: String(gap.epoch), next: String(gap.next), sequence: String(gap.sequence) };
+  deps.indexer.noteBlocked(namespace, { stream, cause, ...numbers, operation, key });
+}
+
+export function noteBlockingBegin(deps: Deps, at: RecordAddress, command: BeginCommand, outcome: BeginOutcome): void {
+  if (outcome.kind === "gap" && command.ordering !== undefined) {
+    const { streamEpoch: epoch, expectedSequence: next } = outcome;
+    noteGap(deps, at, { epoch, next, sequence: command.ordering.sequence });
+  } else if (outcome.kind === "unresolved" && outcome.record.state === "dead_lettered") {
+    noteFailure(deps, at, outcome.record.ordering);
+  }
+}
+
+/** Receives the outcome of the call that was to fail a record. */
+export type FailureNote = (outcome: { readonly kind: string; readonly record?: StoredRecord }) => void;
+
+/** Call it before a record of a stream fails: a finished record no longer has its ordering. It never rejects. */
+export async function expectFailure(deps: Deps, at: RecordAddress): Promise<FailureNote> {
+  const found = await deps.store.get(at).catch(() => undefined);
+  const ordering = found?.kind === "found" && "ordering" in found.record ? found.record.ordering : undefined;
+  return ({ record }) => {
+    if (record?.state === "failed") noteFailure(deps, at, ordering);
+  };
+}
+
+function noteFailure(deps: Deps, at: RecordAddress, ordering: Ordering | undefined): void {
+  if (ordering?.mode !== "strict_next" || ordering.onTerminalFailure !== "block") return;
+  noteGap(deps, at, { ...ordering, next: ordering.sequence }, "failed");
+}

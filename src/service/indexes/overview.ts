@@ -1,0 +1,112 @@
+/** Summarizes namespaces on demand, and reuses each summary for so long that polling costs about 1 % of a core. */
+import type { Clock } from "../../base/clock.ts";
+import type { EpochMs } from "../../base/units.ts";
+import { CensusTotals } from "../../store/census.ts";
+import type { IdempotencyStore } from "../../store/port.ts";
+import type { Logger } from "../../telemetry/logger.ts";
+import type { Census } from "../admin/census.ts";
+import { readBlocked } from "./blocked.ts";
+import type { Indexer } from "./indexer.ts";
+
+const STEP_RECORDS = 500;
+/** A caller waits for a count until it has passed this many records. */
+const AWAITED_RECORDS = 2000;
+const BLOCKED_MAX = 1000;
+/** Estimated CPU time of a store call and of a record, ms. Measured time would include waiting. */
+const CALL_COST_MS = 0.2;
+const RECORD_COST_MS = 0.02;
+/** A summary is reused for this multiple of its cost, within these bounds. */
+const REUSE_FACTOR = 100;
+const REUSE_MS_MIN = 1000;
+const REUSE_MS_MAX = 300_000;
+
+export interface Summary {
+  /** Undefined until the first count has ended. */
+  census: Census | undefined;
+  operations: readonly string[];
+  blocked: number;
+}
+
+interface Tracked extends Summary {
+  costMs: number;
+  endedAt: EpochMs | undefined;
+  /** Set during a count. It resolves when the count ends or turns out to be long. */
+  awaited: Promise<void> | undefined;
+  isOutdated: boolean;
+}
+
+interface OverviewDeps {
+  readonly store: IdempotencyStore;
+  readonly indexer: Indexer;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class Overview {
+  readonly #deps: OverviewDeps;
+  readonly #tracked = new Map<string, Tracked>();
+
+  constructor(deps: OverviewDeps) {
+    this.#deps = deps;
+  }
+
+  /** Returns the summary, which a count in the background updates, and a promise that is worth waiting for. */
+  summarize(namespace: string, recount: boolean): { readonly summary: Summary; readonly ready: Promise<void> } {
+    const tracked = this.#tracked.get(namespace) ?? {
+      ...{ census: undefined, operations: [], blocked: 0 },
+      ...{ costMs: 0, endedAt: undefined, awaited: undefined, isOutdated: false },
+    };
+    this.#tracked.set(namespace, tracked);
+    const reuseMs = Math.min(Math.max(tracked.costMs * REUSE_FACTOR * this.#tracked.size, REUSE_MS_MIN), REUSE_MS_MAX);
+    tracked.isOutdated ||= recount;
+    const isDue = tracked.isOutdated || Math.abs(this.#deps.clock.now() - (tracked.endedAt ?? 0)) >= reuseMs;
+    if (isDue && tracked.awaited === undefined) void this.#refresh(namespace, tracked);
+    return { summary: tracked, ready: tracked.awaited ?? Promise.resolve() };
+  }
+
+  async #refresh(namespace: string, tracked: Tracked): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    Object.assign(tracked, { awaited: promise, isOutdated: false, costMs: 0 });
+    try {
+      tracked.operations = await this.#deps.indexer.operations(namespace);
+      tracked.blocked = await this.#countBlocked(namespace, tracked);
+      tracked.census = await this.#countUnfinished(namespace, tracked, resolve);
+    } catch (error) {
+      this.#deps.logger.debug({ err: error, namespace }, "summarizing a namespace failed");
+    }
+    tracked.endedAt = this.#deps.clock.now();
+    tracked.awaited = undefined;
+    resolve();
+  }
+
+  async #countBlocked(namespace: string, tracked: Tracked): Promise<number> {
+    const { store } = this.#deps;
+    let [blocked, cursor] = [0, ""];
+    do {
+      const { streams, next } = await readBlocked(store, { namespace, limit: BLOCKED_MAX, cursor });
+      tracked.costMs += store.indexes.parts * CALL_COST_MS + streams.length * RECORD_COST_MS;
+      blocked += streams.length;
+      cursor = next;
+    } while (cursor !== "" && blocked < BLOCKED_MAX);
+    return Math.min(blocked, BLOCKED_MAX);
+  }
+
+  async #countUnfinished(namespace: string, tracked: Tracked, onLong: () => void): Promise<Census> {
+    const { store, clock } = this.#deps;
+    const at = clock.now();
+    const totals = new CensusTotals();
+    let [records, cursor] = [0, ""];
+    do {
+      const { counted, next } = await store.census({ namespace, limit: STEP_RECORDS, cursor });
+      for (const [state, count] of counted) {
+        totals.add(state, count);
+        records += count.records;
+      }
+      tracked.costMs += CALL_COST_MS;
+      if (records > AWAITED_RECORDS) onLong();
+      cursor = next;
+    } while (cursor !== "");
+    tracked.costMs += records * RECORD_COST_MS;
+    return { counted: totals.byState, at };
+  }
+}

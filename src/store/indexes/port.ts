@@ -1,0 +1,59 @@
+/** The indexes for operators: named, sorted sets of text rows. Each shard or lane has its own part of a set. */
+import { type Slot, slot } from "../../base/units.ts";
+import { ID_LENGTH, slotOf, streamLocationOf } from "../../domain/address.ts";
+import type { AuditWrite } from "../../domain/operator/audit.ts";
+
+export type IndexName = `${"audit" | "blocked" | "operations" | "namespaces"}:${string}`;
+
+export const NAMESPACE_INDEX: IndexName = "namespaces:";
+/** The slot of all namespaces and operations. */
+export const FIRST_SLOT = slot(0);
+/** Length of the prefix that identifies an audit row or a blocked stream. It consists of [A-Za-z0-9_-]. */
+export const ROW_ID_LENGTH = ID_LENGTH;
+/** Sorts after every row that starts with the text before it. */
+export const AFTER_ALL = "\u{10FFFF}";
+
+/** Rows between two bounds, which are excluded. An absent bound is open. */
+export interface RowRange {
+  readonly after?: string | undefined;
+  readonly before?: string | undefined;
+  readonly reverse?: boolean | undefined;
+  readonly limit: number;
+}
+
+export interface NewRow {
+  readonly row: string;
+  /** Most rows that the part may have. */
+  readonly rowsMax: number;
+  /** Removes the rows with this prefix. */
+  readonly replaces: string;
+  /** Changes nothing if one of those rows has this prefix. */
+  readonly same: string;
+}
+
+/** Calls settle and reject like those of `IdempotencyStore`. */
+export interface IndexStore {
+  /** Number of shards or lanes. */
+  readonly parts: number;
+  partOf(at: Slot): number;
+  /** Adds a row in one atomic step. False if the part is full. */
+  add(name: IndexName, part: number, row: NewRow): Promise<boolean>;
+  /** Adds an audit row by itself. Resolve, Forget and Reset take theirs as part of the command. */
+  audit(part: number, write: AuditWrite): Promise<void>;
+  /** Reads rows in the order of their UTF-8 bytes. */
+  read(name: IndexName, part: number, range: RowRange): Promise<readonly string[]>;
+  /** Removes at most 200 rows. */
+  remove(name: IndexName, part: number, rows: readonly string[]): Promise<void>;
+}
+
+/** The number of rows that one part may have. */
+export function shareOf(rowsMax: number, parts: number): number {
+  return Math.max(1, Math.floor(rowsMax / parts));
+}
+
+/** The slot whose shard gets a row that is copied to another store. Audit rows may be on any shard. */
+export function slotOfRow(name: IndexName, row: string): Slot {
+  if (name.startsWith("blocked:")) return slotOf(row);
+  if (!name.startsWith("audit:")) return FIRST_SLOT;
+  return streamLocationOf({ namespace: "", stream: row.slice(0, ROW_ID_LENGTH) }).slot;
+}

@@ -1,0 +1,109 @@
+import { describe, expect, it } from "vitest";
+import { epochMs } from "../../../src/base/units.ts";
+import { type AuditWrite, auditWrite, parseAuditRow } from "../../../src/domain/operator/audit.ts";
+import { readMerged } from "../../../src/store/indexes/merge.ts";
+import type { IndexName } from "../../../src/store/indexes/port.ts";
+import { freshNamespace, LEASE } from "../../support/commands.ts";
+import { subjectOf } from "../../support/subject.ts";
+import type { Harness } from "../harness.ts";
+
+/** The indexes for operators, and the conditions that bulk actions rely on. */
+export function indexCases(on: () => Harness): void {
+  describe("an index", () => rows(on));
+  describe("the audit index", () => auditRows(on));
+  describe("an action on a record that was seen earlier", () => conditions(on));
+}
+
+function rows(on: () => Harness): void {
+  const fresh = (): IndexName => `blocked:${freshNamespace()}`;
+  const add = (name: IndexName, row: string, same = row, rowsMax = 3) =>
+    on().store.indexes.add(name, 0, { row, replaces: row.slice(0, 1), same, rowsMax });
+
+  it("returns rows in the order of their bytes, between bounds, in both directions", async () => {
+    const [name, { indexes }] = [fresh(), on().store];
+    for (const row of ["é😀", "b\0x", "a"]) await add(name, row);
+    await add(`${name}x`, "c");
+    expect(await indexes.read(name, 0, { limit: 9 })).toEqual(["a", "b\0x", "é😀"]);
+    expect(await indexes.read(name, 0, { after: "a", limit: 1 })).toEqual(["b\0x"]);
+    expect(await indexes.read(name, 0, { before: "é😀", reverse: true, limit: 9 })).toEqual(["b\0x", "a"]);
+  });
+
+  it("replaces rows by their prefix, unless one says the same", async () => {
+    const name = fresh();
+    await add(name, "a1 first", "a1");
+    await add(name, "a1 second", "a1");
+    await add(name, "b1", "b1");
+    await add(name, "b2", "b2");
+    expect(await on().store.indexes.read(name, 0, { limit: 9 })).toEqual(["a1 first", "b2"]);
+  });
+
+  it("rejects a new row when it is full, and has room again after a removal", async () => {
+    const name = fresh();
+    const added = await Promise.all(["a", "b", "c", "d"].map((row) => add(name, row)));
+    expect(added).toEqual([true, true, true, false]);
+    expect(await add(name, "a2")).toBe(true);
+    await on().store.indexes.remove(name, 0, ["b", "missing"]);
+    expect([await add(name, "d"), await add(name, "e")]).toEqual([true, false]);
+  });
+}
+
+function row(namespace: string, n: number): AuditWrite {
+  const action = { namespace, action: "forget", outcome: "done", actor: "", credential: "", reason: `${n}` } as const;
+  return auditWrite(n.toString(16).padStart(16, "0"), action);
+}
+
+function auditRows(on: () => Harness): void {
+  async function readAll(namespace: string, limit: number) {
+    const entries = [];
+    let cursor = "";
+    do {
+      const page = await readMerged(on().store.indexes, [`audit:${namespace}`], { cursor, reverse: true, limit });
+      entries.push(...page.rows.map((one) => parseAuditRow(one.row)));
+      cursor = page.next;
+    } while (cursor !== "");
+    return entries;
+  }
+
+  it("stamps a row with the store's time", async () => {
+    const namespace = freshNamespace();
+    await on().store.indexes.audit(0, row(namespace, 1));
+    expect(await readAll(namespace, 10)).toMatchObject([{ at: Math.floor(on().nowUs() / 1000), reason: "1" }]);
+  });
+
+  it.each([7, 60, 200])("merges unevenly filled shards in pages of %i, the newest first", async (limit) => {
+    const [namespace, { indexes }] = [freshNamespace(), on().store];
+    const numbers = Array.from({ length: 120 }, (_, n) => n);
+    await Promise.all(numbers.map((n) => indexes.audit(n % 5 === 0 ? n % indexes.parts : 0, row(namespace, n))));
+    expect((await readAll(namespace, limit)).map((entry) => Number(entry?.reason))).toEqual(numbers.reverse());
+  });
+
+  it("drops the oldest rows over a shard's share of the limit", async () => {
+    const [namespace, { indexes }] = [freshNamespace(), on().store];
+    for (let n = 0; n < 6; n++) await indexes.audit(0, { ...row(namespace, n), rowsMax: 3 * indexes.parts });
+    const reasons = async () => (await readAll(namespace, 10)).map((entry) => entry?.reason);
+    await expect.poll(reasons, { timeout: 30_000 }).toEqual(["5", "4", "3"]);
+  });
+}
+
+function conditions(on: () => Harness): void {
+  it("spares an attempt that renewed its lapsed lease", async () => {
+    const one = subjectOf(on());
+    const { token } = (await one.start()).record;
+    await on().advance(LEASE);
+    await one.renew(token);
+    expect(await one.forget({ token, unlessLive: true })).toMatchObject({ kind: "fenced" });
+    await on().advance(LEASE);
+    expect(await one.forget({ token, unlessLive: true })).toEqual({ kind: "forgotten" });
+  });
+
+  it.each(["resolve", "forget"] as const)("%s spares a record that changed under the same token", async (action) => {
+    const one = subjectOf(on());
+    const { token, updatedAt } = (await one.start()).record;
+    await on().advance(LEASE);
+    const { record } = await one.fail(token);
+    expect(await one[action]({ token, seenUpdatedAt: updatedAt })).toMatchObject({ kind: "fenced" });
+    expect(await one.state()).toBe("retryable");
+    const { kind } = await one[action]({ token, seenUpdatedAt: epochMs(record.updatedAt) });
+    expect(kind).toBe(action === "resolve" ? "resolved" : "forgotten");
+  });
+}

@@ -1,0 +1,123 @@
+import { describe, expect, it } from "vitest";
+import { LEASE } from "../../support/commands.ts";
+import { inOrder, operatorOver, WHO } from "../../support/operator.ts";
+import type { Harness } from "../harness.ts";
+
+type On = () => Pick<Harness, "store" | "advance">;
+
+/** The operator's RPCs, from the client to the store. */
+export function operatorCases(on: On): void {
+  describe("ListAudit", () => audit(on));
+  describe("ListStreams", () => streams(on));
+  describe("FindRecords, GroupRecords and ListNamespaces", () => records(on));
+}
+
+function audit(on: On): void {
+  it("has every action that took effect, the newest first, and none that was rejected", async () => {
+    const { namespace, call, at, fail, audit } = await operatorOver(on().store);
+    const [address, stream] = [at({ key: "k" }), { namespace, stream: "s" }];
+    const lease = { namespace, resource: "job" };
+    const resolve = { address, resolution: "SUCCEEDED", result: { body: "ch_1" }, ...WHO } as const;
+    const twice = async (act: () => Promise<unknown>) => [await act(), await act()];
+    await fail(address);
+    await call("AdminService/Resolve", { address, resolution: "RETRY", ...WHO });
+    await twice(() => call("AdminService/Resolve", resolve));
+    expect((await call("AdminService/ReadResult", { address, ...WHO })).record?.result?.body).toBe("ch_1");
+    await twice(() => call("AdminService/Forget", { address, ...WHO }));
+    expect((await call("AdminService/ReadResult", { address, ...WHO })).record).toBeUndefined();
+    await twice(() => call("SequenceService/Reset", { ...stream, to: 4, ...WHO }));
+    await twice(() => call("SequenceService/Skip", { ...stream, expectedLast: 4, to: 6, ...WHO }));
+    await call("LeaseService/Acquire", lease);
+    await twice(() => call("LeaseService/ForceRelease", { ...lease, ...WHO }));
+    const { leaseId, fencingToken } = await call("LeaseService/Acquire", lease);
+    await call("LeaseService/Release", { ...lease, leaseId, fencingToken });
+    await call("LeaseService/ForceRelease", { ...lease, ...WHO });
+    const record = { operation: "charge", key: "k" };
+    const expected = [
+      { action: "force_release", resource: "job" },
+      { action: "skip", stream: "s", details: { from: "4", to: "6" } },
+      { action: "reset", stream: "s", details: { to: "4" } },
+      { action: "forget", ...record },
+      { action: "read_result", ...record },
+      { action: "resolve", ...record, details: { resolution: "succeeded" } },
+      { action: "resolve", ...record, details: { resolution: "retry" } },
+    ];
+    const entries = (await audit()).filter((entry) => entry.namespace !== "*");
+    expect(entries).toMatchObject(expected.map((one) => ({ ...one, ...WHO, namespace, outcome: "done" })));
+  });
+}
+
+function streams(on: On): void {
+  it("lists a stream from its first gap until it moves", async () => {
+    const { begin, run, streams } = await operatorOver(on().store);
+    await run({ stream: "s", key: "1" }, {}, inOrder(1));
+    await begin({ stream: "s", key: "4" }, inOrder(4));
+    await begin({ stream: "s", key: "3" }, inOrder(3));
+    const blocked = { stream: "s", cause: "GAP", nextSequence: "2", sequence: "4", operation: "charge", key: "4" };
+    expect(await streams()).toMatchObject([{ ...blocked, position: { found: true, last: "1" } }]);
+    await begin({ stream: "s", key: "5" }, inOrder(5));
+    expect(await streams()).toMatchObject([blocked]);
+    await begin({ stream: "s", key: "2" }, inOrder(2));
+    expect(await streams()).toEqual([]);
+    await on().advance(LEASE);
+    expect(await streams()).toMatchObject([blocked]);
+    await run({ stream: "s", key: "2" }, {}, inOrder(2));
+    expect(await streams()).toEqual([]);
+  });
+
+  it("lists a stream that a failure blocks, and removes its row after a skip", async () => {
+    const { namespace, call, begin, run, streams } = await operatorOver(on().store);
+    await run({ stream: "blocks", key: "1" }, { kind: "FAILED" }, inOrder(1));
+    await run({ stream: "skips", key: "1" }, { kind: "FAILED" }, inOrder(1, { onTerminalFailure: "SKIP" }));
+    await run({ stream: "newest", key: "1" }, { kind: "FAILED" }, inOrder(1, { mode: "MONOTONIC" }));
+    await begin({ stream: "blocks", key: "2" }, inOrder(2));
+    expect(await streams()).toMatchObject([{ stream: "blocks", cause: "FAILED", sequence: "1", key: "1" }]);
+    await call("SequenceService/Skip", { namespace, stream: "blocks", expectedLast: 0, to: 1, ...WHO });
+    expect(await streams()).toEqual([]);
+    const { indexes } = on().store;
+    const parts = Array.from({ length: indexes.parts }, (_, n) =>
+      indexes.read(`blocked:${namespace}`, n, { limit: 1 }),
+    );
+    expect((await Promise.all(parts)).flat()).toEqual([]);
+  });
+}
+
+function records(on: On): void {
+  it("show on one sidecar what another one has seen", async () => {
+    const [first, second] = [await operatorOver(on().store), await operatorOver(on().store)];
+    const { namespace } = first;
+    await first.run({ operation: "refund", key: "order-7" }, { result: { body: "secret" } });
+    await first.fail({ key: "order-7" }, "timeout after 30s for ch_3Nx1");
+    await first.fail({ key: "order-8" }, "timeout after 5s for ch_9Qa7");
+    await first.begin({ key: "order-9" });
+    await first.begin({ stream: "s", key: "2" }, inOrder(2));
+    await first.deps.indexer.flush();
+    await on().advance(LEASE);
+
+    const found = await second.call("AdminService/FindRecords", { namespace, key: "order-7" });
+    expect(found).toMatchObject({ operationsTried: ["", "charge", "refund"], streamsTried: [""] });
+    expect(found.records).toMatchObject([
+      { address: { operation: "charge" }, state: "RETRYABLE" },
+      { address: { operation: "refund" }, state: "SUCCEEDED", result: { body: "", bodySize: "6" } },
+    ]);
+
+    const { groups } = await second.call("AdminService/GroupRecords", { namespace });
+    expect(groups).toMatchObject([
+      { errorPattern: "timeout after * for ch_*", count: "2", states: [{ state: "RETRYABLE", count: "2" }] },
+      { errorPattern: "", count: "1", states: [{ state: "UNKNOWN" }], examples: [{ key: "order-9" }] },
+    ]);
+    const listed = await second.call("AdminService/ListRecords", { namespace, group: groups[0]?.id });
+    expect(listed.records.map(({ address }) => address?.key).sort()).toEqual(["order-7", "order-8"]);
+
+    const summary = async () =>
+      (await second.call("AdminService/ListNamespaces", {})).namespaces.find((one) => one.namespace === namespace);
+    await expect.poll(summary, { timeout: 60_000 }).toMatchObject({
+      operations: ["charge", "refund"],
+      blockedStreams: 1,
+      unfinished: expect.arrayContaining([
+        { state: "UNKNOWN", count: "1", oldestAgeMs: `${LEASE}` },
+        { state: "RETRYABLE", count: "2", oldestAgeMs: `${LEASE}` },
+      ]),
+    });
+  });
+}
