@@ -237,6 +237,8 @@ export interface ShardStatus {
   /** Why the shard does not serve, for an operator; empty while it does. */
   readonly reason: string;
   readonly slots: number;
+  /** For a master of a Redis Cluster, the lanes that it holds, such as `0-20,43`. */
+  readonly lanes?: string;
   /** Numbers of removed records; absent if they are unknown. */
   readonly removed?: RemovalCounts;
 }

@@ -1,18 +1,16 @@
 /** Opens either store's inbox under a clock that only the test moves. */
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Redis } from "ioredis";
 import { type InboxSource, sourceIdOf } from "../../src/domain/inbox/entry.ts";
 import { CHUNK_BYTES, chunkCount, type EventHead } from "../../src/domain/inbox/event.ts";
 import { chunkKey, headKey, rangeOf, toKey } from "../../src/store/embedded/inbox/keys.ts";
 import { type Database, openDatabase, type Write } from "../../src/store/embedded/leveldb/database.ts";
 import type { InboxStore } from "../../src/store/inbox-port.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
-import { SourceKeys } from "../../src/store/redis/inbox/keys.ts";
-import { ShardKeys } from "../../src/store/redis/scripts/keys.ts";
+import { inboxSlot, SourceKeys } from "../../src/store/redis/inbox/keys.ts";
 import { type EmbeddedParts, openEmbedded } from "./embedded-harness.ts";
 import type { TestQueue } from "./inbox-queue.ts";
-import { openRedis } from "./redis-harness.ts";
+import { openRedis, type RedisHarness } from "./redis-harness.ts";
 
 export interface InboxHarness {
   readonly store: IdempotencyStore;
@@ -82,23 +80,24 @@ export async function openEmbeddedInbox(parts: EmbeddedParts = {}) {
 }
 
 export async function openRedisInbox(shards = 1): Promise<InboxHarness> {
-  const { store, servers, nowUs, advance, close } = await openRedis(shards);
-  const clients = servers.map((server) => new Redis({ path: server.socket }));
+  return inboxOf(await openRedis(shards));
+}
+
+export async function inboxOf({ store, places, placeOf, nowUs, advance, close }: RedisHarness): Promise<InboxHarness> {
+  const clients = [...new Set(places.map(({ client }) => client))];
   return {
     store,
     inbox: await store.inbox.open(),
     nowUs,
     advance,
     overwrite: async (at, { position, uploadId }, part, value) => {
-      const keys = new SourceKeys(at, new ShardKeys());
+      const { client, keys: shardKeys } = placeOf(inboxSlot(at.namespace));
+      const keys = new SourceKeys(at, shardKeys);
       const key = part === "head" ? keys.head(position.eventId) : keys.chunk(uploadId, part);
-      for (const client of clients) await (value === undefined ? client.del(key) : client.set(key, value, "XX"));
+      await (value === undefined ? client.del(key) : client.set(key, value, "XX"));
     },
     chunkCount: async () => (await Promise.all(clients.map((client) => client.keys("{ow????}i*:p*")))).flat().length,
-    close: async () => {
-      for (const client of clients) client.disconnect();
-      await close();
-    },
+    close,
   };
 }
 

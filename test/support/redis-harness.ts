@@ -1,14 +1,14 @@
 import { Redis } from "ioredis";
 import { systemClock } from "../../src/base/clock.ts";
 import { systemRandom } from "../../src/base/random.ts";
-import { durationMs, epochUs } from "../../src/base/units.ts";
+import { durationMs, epochUs, type Slot } from "../../src/base/units.ts";
 import { type Location, locationOf, streamLocationOf } from "../../src/domain/address.ts";
 import { withLoss } from "../../src/domain/loss.ts";
 import { packStream } from "../../src/store/format/stream.ts";
 import { readLosses, writeLosses } from "../../src/store/losses.ts";
 import { openRedisStore, type RedisStoreOptions } from "../../src/store/redis/open.ts";
-import { HEADER_KEY, LOSSES_KEY, recordKey, streamKey } from "../../src/store/redis/scripts/keys.ts";
-import { shardTable } from "../../src/store/redis/shards/shard-table.ts";
+import { recordKey, ShardKeys } from "../../src/store/redis/scripts/keys.ts";
+import { type ShardTable, shardTable } from "../../src/store/redis/shards/shard-table.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
 import type { Harness } from "../conformance/harness.ts";
 import { HOUR } from "./commands.ts";
@@ -53,7 +53,15 @@ export function shardsOn(servers: readonly RedisServer[], db = 0): { name: strin
   return servers.map((server, n) => ({ name: name(n), url: server.url(db) }));
 }
 
+/** Where one shard or lane is stored. */
+export interface ShardPlace {
+  readonly client: Redis;
+  readonly keys: ShardKeys;
+}
+
 export interface RedisHarness extends Harness {
+  readonly places: readonly ShardPlace[];
+  placeOf(slot: Slot): ShardPlace;
   readonly servers: readonly RedisServer[];
   /** Sends the first server a command, past the store; what it answers is bytes. */
   call(command: string, ...args: ReadonlyArray<string | Buffer>): Promise<unknown>;
@@ -62,43 +70,61 @@ export interface RedisHarness extends Harness {
 /** A store on so many Redis of its own, under a clock that only the test moves. */
 export async function openRedis(count: number, parts: Partial<RedisStoreOptions> = {}): Promise<RedisHarness> {
   const servers = await Promise.all(Array.from({ length: count }, () => RedisServer.start()));
-  const clients = servers.map((server) => new Redis({ path: server.socket }));
-  let nowUs = Date.now() * 1000;
-  const setClocks = () => Promise.all(clients.map((client) => client.set(CLOCK_KEY, String(nowUs))));
-  await setClocks();
   const shards = shardsOn(servers);
+  const places = servers.map((server) => ({ client: new Redis({ path: server.socket }), keys: new ShardKeys() }));
   const table = shardTable(shards.map(({ name }) => name));
-  const store = await openRedisStore(storeOptions(shards, { ...parts, clockSnippet: CLOCK_SNIPPET }));
+  const options = storeOptions(shards, { ...parts, clockSnippet: CLOCK_SNIPPET });
+  const harness = await openHarness(options, table, places, async () => {
+    for (const { client } of places) client.disconnect();
+    for (const server of servers) await server.remove();
+  });
+  return { ...harness, servers };
+}
+
+/** Opens a store whose shards or lanes are `places`, in the table's order. `remove` stops their servers. */
+export async function openHarness(
+  options: RedisStoreOptions,
+  table: ShardTable,
+  places: readonly ShardPlace[],
+  remove: () => Promise<void>,
+): Promise<Omit<RedisHarness, "servers">> {
+  let nowUs = Date.now() * 1000;
+  const setClocks = () =>
+    Promise.all(places.map(({ client, keys }) => client.set(keys.fixed(CLOCK_KEY), String(nowUs))));
+  await setClocks();
+  const store = await openRedisStore(options);
+  const placeOf = (at: Slot) => places[table.ownerOf(at)] as ShardPlace; // one place per shard
   return {
     store,
-    servers,
-    call: async (command, ...args) => clients[0]?.callBuffer(command, ...args),
+    places,
+    placeOf,
+    call: async (command, ...args) => places[0]?.client.callBuffer(command, ...args),
     nowUs: () => nowUs,
     advance: async (ms) => {
       nowUs += ms * 1000;
       await setClocks();
     },
     lose: async (address) => {
-      const place = locationOf(address);
-      await clients[table.ownerOf(place.slot)]?.del(recordKey(place), bodyKey(place));
+      const location = locationOf(address);
+      const { client, keys } = placeOf(location.slot);
+      await client.del(keys.record(location), keys.body(location));
     },
     noticeLoss: async (from) => {
-      for (const client of clients) {
-        const last = Number((await client.getrangeBuffer(HEADER_KEY, 16, 23)).readBigUInt64BE());
+      for (const { client, keys } of places) {
+        const last = Number((await client.getrangeBuffer(keys.header, 16, 23)).readBigUInt64BE());
         const loss = { from: epochUs(from * 1000), to: epochUs(Math.max(nowUs, last)), what: "a test took it" };
-        await client.set(LOSSES_KEY, writeLosses(withLoss(readLosses((await client.get(LOSSES_KEY)) ?? ""), loss)));
+        await client.set(keys.losses, writeLosses(withLoss(readLosses((await client.get(keys.losses)) ?? ""), loss)));
       }
     },
     putStream: async (at, stream) => {
-      const place = streamLocationOf(at);
-      const client = clients[table.ownerOf(place.slot)];
-      if (stream === undefined) await client?.del(streamKey(place));
-      else await client?.set(streamKey(place), packStream(stream));
+      const location = streamLocationOf(at);
+      const { client, keys } = placeOf(location.slot);
+      if (stream === undefined) await client.del(keys.stream(location));
+      else await client.set(keys.stream(location), packStream(stream));
     },
     close: async () => {
       await store.close();
-      for (const client of clients) client.disconnect();
-      for (const server of servers) await server.remove();
+      await remove();
     },
   };
 }

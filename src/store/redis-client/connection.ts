@@ -12,6 +12,8 @@ export interface ConnectionDeps extends Omit<DriverDeps, "onDown">, ServerRef {
   readonly name: string;
   /** Called when the connection, or an attempt at one, has ended. */
   readonly onDown: (why: Refusal) => void;
+  /** Called with the server's or the driver's own error for each command that fails. Only cluster nodes have it. */
+  readonly onError?: (error: unknown) => void;
 }
 
 /** Returns the refusal behind a fault; undefined if the server gave no answer at all. */
@@ -33,6 +35,7 @@ export const RETRY_AFTER_MS = 250;
 export class Connection {
   readonly #name: string;
   readonly #server: ServerRef;
+  readonly #onError: ConnectionDeps["onError"];
   readonly #redis: Redis;
   readonly #timer: ReplyTimer;
   readonly #loading = new Map<string, Promise<unknown>>();
@@ -44,7 +47,8 @@ export class Connection {
 
   constructor(deps: ConnectionDeps) {
     this.#name = deps.name;
-    this.#server = deps;
+    this.#server = { ...deps, isClusterNode: deps.onError !== undefined };
+    this.#onError = deps.onError;
     this.#timer = new ReplyTimer({ timeout: deps.commandTimeout, onSilent: () => this.reconnect() });
     this.#redis = newDriver({
       ...deps,
@@ -168,6 +172,7 @@ export class Connection {
 
   #unavailable(fault: unknown): OncewardError {
     if (fault instanceof OncewardError) return fault;
+    this.#onError?.(fault);
     if (fault instanceof Error && fault.name === "ReplyError") return this.refused(fault.message);
     const cause = fault instanceof Error && !(fault instanceof ReplyTimeout) ? withoutArguments(fault) : fault;
     const details = { cause, shard: this.#name, retryAfterMs: RETRY_AFTER_MS };

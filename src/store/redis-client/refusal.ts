@@ -8,6 +8,8 @@ export interface ServerRef {
   readonly endpoint: RedisEndpoint;
   /** Name of the setting that has its URL. */
   readonly setting: string;
+  /** True if it is used as a node of a Redis Cluster. */
+  readonly isClusterNode?: boolean;
 }
 
 /** Codes of a connection that the other side has ended, for whatever reason. */
@@ -49,7 +51,15 @@ const ANSWERS: Readonly<Record<string, Sentence>> = {
   NOAUTH: ({ setting }) => `Redis requires a password (NOAUTH): add it to ${setting}`,
   NOPERM: () => "the Redis user lacks a permission (NOPERM): run ACL LOG to see which",
   DENIED: () => "Redis is in protected mode (DENIED): give it a password, or set protected-mode no",
-  MOVED: ({ setting }) => `it is a node of a Redis Cluster (MOVED): write redis-cluster:// in ${setting}`,
+  MOVED: (server) =>
+    server.isClusterNode ? "the lane has moved to another master (MOVED): try again" : notStandalone("MOVED", server),
+  CROSSSLOT: (server) => notStandalone("CROSSSLOT", server),
+  ASK: () => "the lane is being moved to another master (ASK): try again",
+  TRYAGAIN: () => "the lane is being moved to another master (TRYAGAIN): try again",
+  CLUSTERDOWN: (server) =>
+    server.isClusterNode
+      ? "the cluster is down (CLUSTERDOWN): wait for the failover, or run redis-cli --cluster check"
+      : notStandalone("CLUSTERDOWN", server),
 };
 
 /** Sentences by the system's code for a failed connection. */
@@ -72,6 +82,12 @@ const CERTIFICATE_WANTED = /CERTIFICATE_REQUIRED|ALERT_(HANDSHAKE_FAILURE|UNKNOW
 const STRANGE_ANSWER = /^Unknown RESP type (\d+)/;
 /** The first byte with which a TLS server answers a client that does not speak TLS. */
 const TLS_ALERT = "21";
+
+function notStandalone(code: string, { setting, endpoint }: ServerRef): string {
+  const scheme = endpoint.options.tls === undefined ? "redis-cluster://" : "rediss-cluster://";
+  const fix = setting === "ONCEWARD_STORE" ? `write ${scheme} in ${setting}` : `set ${setting} to a standalone Redis`;
+  return `it is a node of a Redis Cluster (${code}): ${fix}`;
+}
 
 function nobodyListens(code: string): Sentence {
   return ({ endpoint, setting }) =>
@@ -108,6 +124,7 @@ export function refusalOf(message: string, server: ServerRef): Refusal {
 export function whyDown(fault: unknown, server: ServerRef): Refusal {
   const { endpoint, setting } = server;
   if (fault instanceof DatabaseRefusal) {
+    if (fault.message.includes("cluster mode")) return new Refusal("ERR", notStandalone("ERR", server));
     const { db } = endpoint.options;
     return new Refusal(
       "ERR",

@@ -45,7 +45,7 @@ async function readRecords(
   clocks: Map<Shard, Promise<EpochMs>>,
 ): Promise<RecordAsOf<UnfinishedRecord>[]> {
   if (keys.length === 0) return [];
-  const clock = clocks.get(shard) ?? shard.run("time", [], []).then(instantIn);
+  const clock = clocks.get(shard) ?? shard.run("time", [shard.keys.header], []).then(instantIn);
   clocks.set(shard, clock);
   const [values, shardNow] = await Promise.all([shard.send("mget", ...keys), clock]);
   return keys.flatMap((key, n) => {

@@ -1,5 +1,6 @@
 import type { DurationMs } from "../../base/units.ts";
 import type { Durability } from "../../config/redis/durability.ts";
+import { isSeedUrl, parseSeedUrl } from "../../config/redis/seed-url.ts";
 import { LazyInbox } from "../inbox-access.ts";
 import { type IdempotencyStore, StoreOpenError } from "../port.ts";
 import { type RedisFiles, secretsFrom } from "../redis-client/files.ts";
@@ -27,7 +28,7 @@ export interface RedisStoreOptions extends Omit<ShardSetDeps, "scripts" | "secre
 export async function openRedisStore(options: RedisStoreOptions): Promise<IdempotencyStore> {
   const secrets = options.files && secretsFrom(options.files, options.logger);
   const durable = await durableMode(options.durability);
-  const shards = new ShardSet({ ...options, secrets, durable, scripts: readStoreScripts(options.clockSnippet) });
+  const shards = await newShardSet({ ...options, secrets, durable, scripts: readStoreScripts(options.clockSnippet) });
   await shards.open(options.firstVerifyTimeout);
   const { conflict } = shards;
   if (conflict === undefined) return new RedisStore(shards, lazyInbox(shards, { ...options, durable }));
@@ -35,6 +36,15 @@ export async function openRedisStore(options: RedisStoreOptions): Promise<Idempo
   const { identity } = conflict.monitor;
   const what = identity.kind === "foreign" ? identity.what : "it carries another stamp";
   throw new StoreOpenError(`shard ${conflict.name}: ${what}`);
+}
+
+/** Returns the shards that the settings name, or the lanes of a cluster. They are not connected yet. */
+export async function newShardSet(deps: ShardSetDeps): Promise<ShardSet> {
+  const [{ url: text } = { url: "" }] = deps.shards;
+  const url = isSeedUrl(text) ? parseSeedUrl(text) : undefined;
+  if (url?.family !== "cluster") return new ShardSet(deps);
+  const { RedisCluster } = await import("./cluster/cluster.ts");
+  return new ShardSet(deps, (peers) => new RedisCluster(url, deps, peers));
 }
 
 async function durableMode(durability: Durability | undefined) {

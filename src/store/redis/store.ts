@@ -127,12 +127,11 @@ export class RedisStore implements IdempotencyStore {
   }
 
   status(): StoreStatus {
-    const shards = this.#shards.statuses();
-    const serving = shards.some(({ state }) => state === "serving");
+    const { shards, warnings, gaps } = this.#shards.report();
+    const serving = this.#shards.isServing;
     const reasons = shards
       .filter(({ state }) => state !== "serving")
       .map(({ name, reason }) => `shard ${name}: ${reason}`);
-    const monitors = this.#shards.all.map(({ monitor }) => monitor);
     return this.inbox.addHealth({
       kind: "redis",
       serving,
@@ -140,8 +139,8 @@ export class RedisStore implements IdempotencyStore {
       wrongTable: this.#shards.conflict !== undefined,
       shards,
       durability: this.#durability(),
-      warnings: monitors.flatMap(({ warnings }) => warnings),
-      gaps: monitors.flatMap(({ gaps }) => gaps),
+      warnings,
+      gaps,
     });
   }
 
@@ -173,11 +172,11 @@ export class RedisStore implements IdempotencyStore {
 
   /** What an acknowledgement is worth: one text if all shards are alike, else one for each. */
   #durability(): string {
-    const texts = this.#shards.all.map(({ name, monitor: { facts, node } }) => {
-      return { name, text: node.describeDurability(facts) };
+    const texts = this.#shards.all.map(({ name, keys, monitor: { facts, node } }) => {
+      return { name: keys.isLane ? node.address : name, text: node.describeDurability(facts) };
     });
     const [first] = texts;
     if (first !== undefined && texts.every(({ text }) => text === first.text)) return first.text;
-    return texts.map(({ name, text }) => `shard ${name}: ${text}`).join("; ");
+    return [...new Set(texts.map(({ name, text }) => `shard ${name}: ${text}`))].join("; ");
   }
 }

@@ -52,20 +52,24 @@ export class InboxShard {
   /** Runs a script that begins with `start.lua`, and returns its reply. */
   async run(name: keyof InboxScripts, keys: readonly string[], args: readonly Argument[]) {
     const { monitor, keys: shardKeys } = this.shard;
-    const connection = this.#connection();
     if (this.#permissionProblem !== "") throw this.unavailable(this.permissionProblem);
     const state = Buffer.concat([this.#stamp], this.#stamp.length + TOKEN_BYTES);
     state.writeBigUInt64BE(BigInt(monitor.lastServed.nextWrite()), this.#stamp.length);
     const allArgs = [state, monitor.sidecarIndex * TOKEN_BYTES, ...args];
+    // With a key that never exists, a cluster rejects the whole script while the lane is being moved.
+    const allKeys = [shardKeys.header, shardKeys.tokens, ...keys, ...(shardKeys.isLane ? [shardKeys.unused] : [])];
     try {
-      const call = [this.#scripts[name], [shardKeys.header, shardKeys.tokens, ...keys], allArgs] as const;
-      const result = await (name === "status" ? connection.run(...call) : this.shard.runDurably(...call));
+      const call = [this.#scripts[name], allKeys, allArgs] as const;
+      const result = await (name === "status"
+        ? this.shard.use(({ connection }) => connection.run(...call))
+        : this.shard.runDurably(...call));
       if (isWrongStamp(result)) throw monitor.noteWrongStamp(result);
       const [writeNumber, reply] = result as [number, unknown]; // as `finish` returns it
       monitor.lastServed.noteWrite(writeNumber);
       return reply;
     } catch (error) {
-      if (error instanceof OncewardError && error.refusal !== undefined) monitor.noteRefusal(error);
+      if (!shardKeys.isLane && error instanceof OncewardError && error.refusal !== undefined)
+        monitor.noteRefusal(error);
       throw error;
     }
   }

@@ -43,6 +43,9 @@ export const TOKEN_BYTES = 8;
 /** Channel for the ids of records whose attempt has ended while a call waited. `lib/wake.lua` names it too. */
 export const ENDED_CHANNEL = "onceward:ended";
 
+/** The number in the hash tag of a cluster's first lane. `cluster/lanes.ts` has the others. */
+export const FIRST_LANE_TAG = slot(311);
+
 const TAGS = new Array<string | undefined>(SLOT_COUNT);
 
 /** Returns the first characters of all keys of a slot. */
@@ -101,6 +104,10 @@ export class ShardKeys {
 
   get isLane(): boolean {
     return this.#lane !== undefined;
+  }
+
+  get isFirstLane(): boolean {
+    return this.#lane === FIRST_LANE_TAG;
   }
 
   /** Returns this shard's name for a key that starts with `onceward:`. */

@@ -10,6 +10,8 @@ import { Batch, type BatchedCall } from "./batch.ts";
 import type { Flushable } from "./flusher.ts";
 import type { ShardMonitor } from "./monitor.ts";
 import type { RedisNode } from "./node.ts";
+import type { LaneRoute } from "./shard-deps.ts";
+import { laneMoved } from "./state.ts";
 
 /**
  * Share of the time-out that an answer may take before new calls of `begin` are turned away. Later ones would be told
@@ -26,6 +28,7 @@ export interface BatcherDeps {
   /** Stamp of the shard table. */
   readonly stamp: Buffer;
   readonly keys: ShardKeys;
+  readonly lane?: LaneRoute;
   readonly monitor: Pick<
     ShardMonitor,
     | "connection"
@@ -52,6 +55,8 @@ export class Batcher implements Flushable {
    * First argument of `lib/batch.lua`: stamp, highest token, whether records may be lost, lowest number of the write.
    */
   readonly #shardState: Buffer;
+  /** The calls that were sent again after a redirect. That happens once per call. */
+  readonly #redirected = new WeakSet<BatchedCall>();
 
   constructor(deps: BatcherDeps) {
     this.#deps = deps;
@@ -64,7 +69,8 @@ export class Batcher implements Flushable {
    * @throws what the call throws while it is written; then it is not sent.
    */
   add(call: BatchedCall): void {
-    const { monitor } = this.#deps;
+    const { monitor, lane } = this.#deps;
+    if (!monitor.isServed && lane?.hold(() => this.#addAgain([call]))) return;
     const fault = monitor.isServed ? (this.#notDurable(call) ?? this.#overloaded(call)) : monitor.notServed();
     if (fault !== undefined) {
       call.fail(fault);
@@ -104,24 +110,51 @@ export class Batcher implements Flushable {
   }
 
   #send(name: TransitionName, batch: Batch): void {
-    const { scripts, monitor } = this.#deps;
+    const { scripts, monitor, lane } = this.#deps;
     const { node, sidecarIndex } = monitor;
     const script = (monitor.isFull && allowedWhenFull(name, scripts[name])) || scripts[name];
     const { calls, command } = batch.take(script.sha, { shardState: this.#writeShardState(), sidecarIndex });
+    if (lane !== undefined && !monitor.isServed) {
+      this.#addAgain(calls); // the lane may be on a new server that is not checked yet
+      return;
+    }
+    const moves = lane?.moves ?? 0;
     node.flusher.send(
       this.#deps.keys,
       script,
       command,
       (replies) => {
-        if (isWrongStamp(replies)) this.#failAll(calls, monitor.noteWrongStamp(replies));
+        if (lane !== undefined && lane.moves !== moves) this.#failAll(calls, laneMoved(this.#deps.name));
+        else if (isWrongStamp(replies)) this.#failAll(calls, monitor.noteWrongStamp(replies));
         else if (Buffer.isBuffer(replies)) this.#settleJoined(calls, replies);
         else this.#settleEach(calls, replies as readonly StoreReply[], script); // what batch.lua says under Returns
       },
       (fault) => {
-        this.#failAll(calls, fault);
-        if (fault instanceof OncewardError && fault.refusal !== undefined) monitor.noteRefusal(fault);
+        if (lane?.noteError(fault, moves)) this.#redirect(calls, fault);
+        else this.#failAll(calls, fault);
+        if (lane === undefined && fault instanceof OncewardError && fault.refusal !== undefined) {
+          monitor.noteRefusal(fault);
+        }
       },
     );
+  }
+
+  #redirect(calls: readonly BatchedCall[], fault: unknown): void {
+    for (const call of calls) {
+      if (this.#redirected.has(call)) call.fail(fault);
+      else this.#addAgain([call]);
+      this.#redirected.add(call);
+    }
+  }
+
+  #addAgain(calls: readonly BatchedCall[]): void {
+    for (const call of calls) {
+      try {
+        this.add(call);
+      } catch (error) {
+        call.fail(error);
+      }
+    }
   }
 
   #writeShardState(): Buffer {
@@ -168,9 +201,10 @@ export class Batcher implements Flushable {
 
   /** Sends a call once more that a full Redis has refused, if there is a variant of its script that a full one runs. */
   #refused(call: BatchedCall, message: string, script: Script): void {
-    const { scripts, monitor } = this.#deps;
+    const { scripts, monitor, lane } = this.#deps;
     const fault = monitor.connection.refused(message);
-    monitor.noteRefusal(fault);
+    if (lane === undefined) monitor.noteRefusal(fault);
+    else lane.noteError(fault, lane.moves);
     const wasPlain = script === scripts[call.script];
     const canRepeat = monitor.isFull && wasPlain && allowedWhenFull(call.script, script) !== undefined;
     if (fault.refusal === "OOM" && canRepeat) this.add(call);

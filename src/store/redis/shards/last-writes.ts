@@ -46,7 +46,7 @@ export function readLastWrites(numbers: Buffer, present: Buffer, options: LastWr
   let latest = 0;
   let absent = 0;
   for (let index = 0; index < count; index++) {
-    const number = Number(BigInt.asUintN(NUMBER_BITS, numbers.readBigUInt64BE(index * TOKEN_BYTES)));
+    const number = numberAt(numbers, index);
     latest = Math.max(latest, number);
     if (index === ownIndex) own = number;
     else if (flags?.[index] !== IS_PRESENT && numbers[index * TOKEN_BYTES] === 0) absent = Math.max(absent, number);
@@ -61,6 +61,15 @@ export function activeWriters(numbers: Buffer): { readonly index: number; readon
     const hasEnded = numbers[index * TOKEN_BYTES] !== 0;
     return { index, number: hasEnded ? 0 : Number(numbers.readBigUInt64BE(index * TOKEN_BYTES)) };
   }).filter(({ number }) => number > 0);
+}
+
+/** Reads one sidecar's number from its own bytes, which are absent until it has written. */
+export function ownLastWrite(bytes: Buffer): number {
+  return bytes.length < TOKEN_BYTES ? 0 : numberAt(bytes, 0);
+}
+
+function numberAt(numbers: Buffer, index: number): number {
+  return Number(BigInt.asUintN(NUMBER_BITS, numbers.readBigUInt64BE(index * TOKEN_BYTES)));
 }
 
 /** Draws until the index is free: two sidecars with one index would not notice that their own writes are lost. */

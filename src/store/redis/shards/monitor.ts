@@ -1,50 +1,34 @@
 import { assertNever } from "../../../base/assert.ts";
 import { monotonicMs } from "../../../base/clock.ts";
 import type { OncewardError } from "../../../base/errors.ts";
-import type { Random } from "../../../base/random.ts";
 import type { GapWindow, Warning } from "../../port.ts";
 import type { Connection } from "../../redis-client/connection.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
-import type { ShardKeys } from "../scripts/keys.ts";
-import type { StoreScripts } from "../scripts/load.ts";
 import { OTHER_STAMP, type WrongStamp } from "../scripts/reply-values.ts";
-import { decideShardState, type ShardDecision, type ShardPeers } from "./decide-state.ts";
-import { ShardFormat, type ShardFormatDeps } from "./format/shard-format.ts";
+import { decideShardState, type ShardDecision } from "./decide-state.ts";
+import { ShardFormat } from "./format/shard-format.ts";
 import { LastServed } from "./last-served.ts";
 import { changeMarker, newShardMarker } from "./marker.ts";
 import type { NodeListener, RedisNode } from "./node.ts";
 import { inspectServer, isReplica, probeFailure, probeShard, type ShardIdentity, type ShardProbe } from "./probe.ts";
 import { PROBE_AGAIN_MS, PROBE_SOON_MS, ProbeTimer } from "./probe-timer.ts";
 import { evicts, type ServerFacts } from "./server-info.ts";
-import type { ShardTable } from "./shard-table.ts";
+import type { ShardDeps } from "./shard-deps.ts";
 import { BEGINNING, Stamper, type StampOptions } from "./stamper.ts";
-import { PROBING, type ShardState, StateTracker, type StateTrackerDeps, tableChanged } from "./state.ts";
-import { ShardWarnings, type ShardWarningsDeps } from "./warnings.ts";
-
-export interface ShardMonitorDeps
-  extends Omit<StateTrackerDeps, "address">,
-    ShardWarningsDeps,
-    Pick<ShardFormatDeps, "format"> {
-  readonly node: RedisNode;
-  readonly keys: ShardKeys;
-  readonly random: Random;
-  readonly table: ShardTable;
-  readonly scripts: StoreScripts;
-  readonly strict: boolean;
-  readonly peers: ShardPeers;
-}
+import { PROBING, type ShardState, StateTracker, tableChanged } from "./state.ts";
+import { ShardWarnings } from "./warnings.ts";
 
 /**
  * Decides whether a shard or lane is served. It probes the shard at every connection of its server, stamps it, and
  * remembers what it takes to notice a loss.
  */
 export class ShardMonitor implements NodeListener {
-  readonly node: RedisNode;
+  node: RedisNode;
   /** Index of this process's last write in `onceward:tokens`; -1 = before the first probe. */
   sidecarIndex = -1;
   readonly lastServed = new LastServed();
   readonly format: ShardFormat;
-  readonly #deps: ShardMonitorDeps;
+  readonly #deps: ShardDeps;
   readonly #tracker: StateTracker;
   readonly #warnings: ShardWarnings;
   readonly #stamper: Stamper;
@@ -59,7 +43,7 @@ export class ShardMonitor implements NodeListener {
   #isProbing = false;
   #probeAgain = false;
 
-  constructor(deps: ShardMonitorDeps) {
+  constructor(deps: ShardDeps) {
     this.#deps = deps;
     this.node = deps.node;
     this.#tracker = new StateTracker({ ...deps, address: () => this.node.address });
@@ -119,10 +103,12 @@ export class ShardMonitor implements NodeListener {
     this.#isFull ||= code === "OOM";
     // ERR and WRONGTYPE are about what the call found under its key, not about the server.
     if (!this.isServed || ["ERR", "WRONGTYPE"].includes(code) || this.state.code === code) return;
-    if (code === "READONLY") this.#setState(PROBING);
+    if (code === "READONLY" || code === "MOVED") this.#setState(PROBING);
     else if (monotonicMs() < this.#refusedAt + PROBE_AGAIN_MS) return;
     this.#refusedAt = monotonicMs();
-    this.probe();
+    // After MOVED, the lane normally finds its new master before this timer ends.
+    if (code === "MOVED") this.#timer.retryAfter(code);
+    else this.probe();
   }
 
   /** Stops serving a shard that has another stamp, or none. Returns the fault of the calls that met it. */
@@ -157,6 +143,15 @@ export class ShardMonitor implements NodeListener {
     this.#deps.peers.shardChanged();
   }
 
+  /** Continues on another server, where the shard is probed before it is served. */
+  moveTo(node: RedisNode): void {
+    this.node.detach(this);
+    this.node = node;
+    this.#forgetConnection();
+    this.#setState(PROBING);
+    node.attach(this);
+  }
+
   connected(): void {
     this.#setState(PROBING);
     this.probe();
@@ -183,7 +178,8 @@ export class ShardMonitor implements NodeListener {
     // Read before the probe: writes that are acknowledged meanwhile may be missing in what it sees.
     const { lastWrite } = this.lastServed;
     try {
-      const probe = await probeShard({ ...this.#deps, node: this.node, sidecarIndex: this.sidecarIndex });
+      const deps = { ...this.#deps, node: this.node, sidecarIndex: this.sidecarIndex };
+      const probe = await (deps.lane?.probe(deps, lastWrite) ?? probeShard(deps));
       if (epoch === this.#epoch) await this.#decide(probe, lastWrite, epoch);
     } catch (fault) {
       if (epoch === this.#epoch) this.#probeFailed(fault);
@@ -196,8 +192,7 @@ export class ShardMonitor implements NodeListener {
   #probeFailed(fault: unknown): void {
     const { reason, code } = probeFailure(fault);
     if (reason !== "") this.#setState({ kind: "waiting", reason, code });
-    if (code === "MASTERDOWN") this.#timer.reconnect();
-    else this.#timer.probeIn(code === "LOADING" ? PROBE_SOON_MS : PROBE_AGAIN_MS);
+    this.#timer.retryAfter(code);
   }
 
   async #decide(probe: ShardProbe, lastWrite: number, epoch: number): Promise<void> {
@@ -232,7 +227,8 @@ export class ShardMonitor implements NodeListener {
         const marker = newShardMarker(this.#deps, probe, { tableWon, isFirst, format });
         if (!(await this.#stamp(probe, { marker: JSON.stringify(marker), format, loss }, epoch))) return;
         if (!isFirst) this.#setIdentity({ kind: "ours", ...marker, format });
-        return tableWon ? this.#serve(probe, marker.generation, format) : this.probe(); // sees who has stamped the table
+        // Another probe sees who has stamped the table.
+        return tableWon ? this.#serve(probe, marker.generation, format) : this.probe();
       }
       case "wait":
         if (decision.soon) this.lastServed.noteEmpty();
@@ -278,7 +274,7 @@ export class ShardMonitor implements NodeListener {
     const isIdle = () => this.isServed && !this.#isProbing;
     if (!isIdle()) return;
     try {
-      const server = await inspectServer({ ...this.#deps, node: this.node });
+      const server = await (this.#deps.lane?.inspect() ?? inspectServer(this.#deps));
       if (!isIdle()) return;
       this.#warnings.update(server);
       this.#facts = server.facts;

@@ -1,7 +1,7 @@
 import type { Clock } from "../../../base/clock.ts";
 import { runEvery } from "../../../base/wait.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
-import { Connection } from "../../redis-client/connection.ts";
+import { Connection, type ConnectionDeps } from "../../redis-client/connection.ts";
 import type { DriverDeps } from "../../redis-client/driver.ts";
 import { needlessLogin } from "../../redis-client/login.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
@@ -13,12 +13,14 @@ import { DURABILITY, type ServerFacts } from "./server-info.ts";
 import { Subscriber } from "./subscriber.ts";
 
 /** The setting that has the URLs, named in errors and logs. */
-const SETTING = "ONCEWARD_STORE";
+export const STORE_SETTING = "ONCEWARD_STORE";
 
 /** How often the server's settings and the markers of its shards are read again, ms. */
 const INSPECT_EVERY_MS = 60_000;
 
-export interface NodeDeps extends Omit<DriverDeps, "onReady" | "onDown" | "onNeedlessLogin"> {
+export interface NodeDeps
+  extends Omit<DriverDeps, "onReady" | "onDown" | "onNeedlessLogin">,
+    Pick<ConnectionDeps, "onError"> {
   /** For errors and logs: the name of the server's only shard, or the address of a cluster node. */
   readonly name: string;
   readonly scripts: StoreScripts;
@@ -26,6 +28,8 @@ export interface NodeDeps extends Omit<DriverDeps, "onReady" | "onDown" | "onNee
   readonly clock: Clock;
   /** Absent = ONCEWARD_DURABILITY is none. */
   readonly durable?: DurableMode | undefined;
+  /** Absent = the server has its own. */
+  readonly subscriber?: Subscriber;
 }
 
 /** A shard or lane on the server. */
@@ -44,25 +48,29 @@ export class RedisNode {
   readonly #deps: NodeDeps;
   readonly #listeners = new Set<NodeListener>();
   readonly #stopInspecting: () => void;
+  /** Why it is not connected; true = it is; undefined = the first attempt has not ended. */
+  #link: Refusal | true | undefined;
   #inspection: Promise<NodeReport> | undefined;
 
   constructor(deps: NodeDeps) {
     this.#deps = deps;
     this.connection = new Connection({
       ...deps,
-      setting: SETTING,
-      onNeedlessLogin: needlessLogin(deps.logger, { shard: deps.name, setting: SETTING }),
+      setting: STORE_SETTING,
+      onNeedlessLogin: needlessLogin(deps.logger, { shard: deps.name, setting: STORE_SETTING }),
       onReady: () => {
+        this.#link = true;
         this.#inspection = undefined;
         for (const listener of this.#listeners) listener.connected();
       },
       onDown: (why) => {
+        this.#link = why;
         this.flusher.barrier?.disconnected();
         for (const listener of this.#listeners) listener.disconnected(why);
       },
     });
     this.flusher = new Flusher(this.connection, deps.durable?.barrierFor(deps, this.connection));
-    this.subscriber = new Subscriber(deps);
+    this.subscriber = deps.subscriber ?? new Subscriber(deps);
     this.#stopInspecting = runEvery(INSPECT_EVERY_MS, () => {
       for (const listener of this.#listeners) listener.inspect();
     });
@@ -79,8 +87,19 @@ export class RedisNode {
     return this.#deps.durable?.describe(persistence) ?? persistence;
   }
 
+  get isConnected(): boolean {
+    return this.#link === true;
+  }
+
+  /** Tells the listener at once whether the server is connected, if that is known. */
   attach(listener: NodeListener): void {
     this.#listeners.add(listener);
+    if (this.#link === true) listener.connected();
+    else if (this.#link !== undefined) listener.disconnected(this.#link);
+  }
+
+  detach(listener: NodeListener): void {
+    this.#listeners.delete(listener);
   }
 
   /** Reads the server's clock and settings. Callers that ask while it is being read share the result. */
@@ -100,7 +119,7 @@ export class RedisNode {
 
   close(): void {
     this.#stopInspecting();
-    this.subscriber.close();
+    if (this.#deps.subscriber === undefined) this.subscriber.close();
     this.connection.close();
   }
 }

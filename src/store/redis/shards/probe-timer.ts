@@ -8,6 +8,9 @@ export const PROBE_SOON_MS = 500;
 /** Shortest time between two connections that are given up for another server, ms: an address may lead to a replica. */
 const RECONNECT_EVERY_MS = 5000;
 
+/** Errors that usually end within moments. */
+const PASSING: readonly string[] = ["LOADING", "MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN"];
+
 export interface ProbeTimerDeps {
   readonly probe: () => void;
   readonly reconnect: () => void;
@@ -26,6 +29,12 @@ export class ProbeTimer {
 
   cancel(): void {
     this.#cancel();
+  }
+
+  /** Schedules what follows a probe that failed with this error code. */
+  retryAfter(code: string): void {
+    if (code === "MASTERDOWN") this.reconnect();
+    else this.probeIn(PASSING.includes(code) ? PROBE_SOON_MS : PROBE_AGAIN_MS);
   }
 
   probeIn(ms: number): void {

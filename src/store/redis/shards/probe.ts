@@ -3,10 +3,10 @@ import { OncewardError } from "../../../base/errors.ts";
 import type { Random } from "../../../base/random.ts";
 import { epochMs } from "../../../base/units.ts";
 import { LATEST_FORMAT, type StoreFormat } from "../../../domain/store-format.ts";
-import { isTimeout, refusalIn } from "../../redis-client/connection.ts";
+import { type Connection, isTimeout, refusalIn } from "../../redis-client/connection.ts";
 import { checkPermissions, type Permission } from "../../redis-client/permissions.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
-import type { ShardKeys } from "../scripts/keys.ts";
+import { FIRST_LANE_TAG, ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
 import { formatOfStamp } from "./format/stamps.ts";
 import type { NodeReport } from "./inspect-node.ts";
@@ -20,7 +20,7 @@ import type { ShardTable } from "./shard-table.ts";
 const HEADER_BYTES = 24;
 
 /** What the scripts need. PUBLISH and SUBSCRIBE are optional: without them, waiting calls poll. */
-function storePermissions(keys: ShardKeys): readonly Permission[] {
+export function storePermissions(keys: ShardKeys): readonly Permission[] {
   const pattern = keys.isLane ? "~{ow*" : "~onceward:*";
   return [
     { pattern: "~{ow*", key: keys.unusedRecord, commands: ["get", "mget", "set", "setrange", "pexpireat", "del"] },
@@ -35,7 +35,7 @@ interface InspectDeps {
   readonly scripts: StoreScripts;
 }
 
-interface ProbeDeps extends InspectDeps {
+export interface ProbeDeps extends InspectDeps {
   readonly table: ShardTable;
   /** Name of the shard. */
   readonly name: string;
@@ -88,15 +88,13 @@ export async function inspectServer({ node, keys, scripts }: InspectDeps): Promi
   const text = (reply: unknown) => (Buffer.isBuffer(reply) ? reply.toString() : "");
   const [server, refusal, marker, run, losses, acceptLoss] = await Promise.all([
     node.inspect(),
-    connection.run(scripts.writable, [keys.header], []).then(() => undefined, requireRefusal),
+    writeRefusal({ node, keys, scripts }),
     connection.send("get", keys.generation),
     connection.send("get", keys.run),
     connection.send("get", keys.losses),
     connection.send("exists", keys.acceptLoss),
   ]);
-  // After the other commands, which WAIT would delay.
-  const canWrite = refusal === undefined || refusal.code === "OOM";
-  const unconfirmed = canWrite ? await node.flusher.barrier?.confirm(keys) : undefined;
+  const unconfirmed = await unconfirmedWrite(node, keys, refusal); // after the other commands, which WAIT would delay
   return {
     ...server,
     marker: text(marker),
@@ -105,6 +103,21 @@ export async function inspectServer({ node, keys, scripts }: InspectDeps): Promi
     lastRun: parseServerRun(text(run)),
     refusal: unconfirmed ?? refusal,
   };
+}
+
+/** Why the server rejects writes; undefined = it accepts them. */
+export function writeRefusal({ node, keys, scripts }: InspectDeps): Promise<Refusal | undefined> {
+  return node.connection.run(scripts.writable, [keys.header], []).then(() => undefined, requireRefusal);
+}
+
+/** Why a write does not reach ONCEWARD_DURABILITY; undefined if it does, or if `refusal` already rules it out. */
+export async function unconfirmedWrite(node: RedisNode, keys: ShardKeys, refusal: Refusal | undefined) {
+  return refusal === undefined || refusal.code === "OOM" ? node.flusher.barrier?.confirm(keys) : undefined;
+}
+
+/** False also if the server does not allow the question, or the key belongs to another node. */
+export async function hasKey(connection: Connection, key: string): Promise<boolean> {
+  return (await connection.send("exists", key).catch(requireRefusal)) === 1;
 }
 
 /** @throws any fault that is not a refusal by the server. */
@@ -147,8 +160,15 @@ async function readShard(deps: ProbeDeps): Promise<ShardProbe> {
     random,
     runId: server.facts?.runId ?? "",
   });
+  if (identity.kind === "empty" && (await hasKey(connection, new ShardKeys(FIRST_LANE_TAG).generation))) {
+    return { ...server, identity: { kind: "foreign", what: CLUSTER_DATA }, writes };
+  }
   return { ...server, identity, writes };
 }
+
+const CLUSTER_DATA =
+  "the database has the data of a cluster store: write redis-cluster:// in ONCEWARD_STORE, or move the data with " +
+  "onceward copy";
 
 /** `header` is undefined if there is none, and `markerText` empty. */
 export function identifyShard(

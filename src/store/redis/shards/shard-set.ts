@@ -5,7 +5,7 @@ import { sleep } from "../../../base/wait.ts";
 import type { AddressMap } from "../../../config/redis/address-map.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
-import type { ShardStatus } from "../../port.ts";
+import type { ShardStatus, StoreStatus } from "../../port.ts";
 import { parseRedisUrl } from "../../redis-client/url.ts";
 import { ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
@@ -38,22 +38,39 @@ export interface ShardSetDeps extends Pick<NodeDeps, "secrets" | "durable"> {
   readonly scripts: StoreScripts;
 }
 
+export type ShardsReport = Pick<StoreStatus, "shards" | "warnings" | "gaps">;
+
+/** A Redis Cluster, whose lanes take the place of the shards that the settings name. */
+export interface Cluster {
+  readonly table: ShardTable;
+  readonly shards: readonly Shard[];
+  open(): void;
+  /** Merges the reports of the lanes by master and by problem. */
+  merge(report: ShardsReport): ShardsReport;
+  close(): void;
+}
+
 /** All shards of one table. Each serves by itself, but none serves while any carries another table's stamp. */
 export class ShardSet implements ShardPeers {
   readonly table: ShardTable;
   /** In the table's order. */
   readonly all: readonly Shard[];
-  /** Kinds of all identities at the last change. */
-  #identities = "";
+  readonly #cluster: Cluster | undefined;
+  /** What the waiting shards knew of the others when they were last probed. */
+  #progress = "";
+  #conflict: Shard | undefined;
   readonly #opened = new AbortController();
 
-  constructor(deps: ShardSetDeps) {
-    this.table = shardTable(deps.shards.map(({ name }) => name));
+  constructor(deps: ShardSetDeps, newCluster?: (peers: ShardPeers) => Cluster) {
+    this.#cluster = newCluster?.(this);
+    this.table = this.#cluster?.table ?? shardTable(deps.shards.map(({ name }) => name));
     const urls = new Map(deps.shards.map(({ name, url }) => [name, url]));
-    this.all = this.table.names.map((name): Shard => {
-      const node = new RedisNode({ ...deps, name, endpoint: parseRedisUrl(urls.get(name) ?? "") });
-      return new Shard({ ...deps, name, node, keys: new ShardKeys(), table: this.table, peers: this });
-    });
+    this.all =
+      this.#cluster?.shards ??
+      this.table.names.map((name): Shard => {
+        const node = new RedisNode({ ...deps, name, endpoint: parseRedisUrl(urls.get(name) ?? "") });
+        return new Shard({ ...deps, name, node, keys: new ShardKeys(), table: this.table, peers: this });
+      });
   }
 
   /** The shard that holds a slot. @throws as {@link shardAt} does. */
@@ -72,16 +89,29 @@ export class ShardSet implements ShardPeers {
 
   /** A shard that carries another stamp; undefined = none does. */
   get conflict(): Shard | undefined {
-    return this.all.find(({ monitor }) => monitor.identity.kind === "foreign");
+    return this.#conflict;
   }
 
   /** Connects, and waits until every shard is served or refused, but no longer than `limit`. */
   async open(limit: DurationMs): Promise<void> {
-    for (const { monitor } of this.all) monitor.connection.open();
+    if (this.#cluster !== undefined) this.#cluster.open();
+    else for (const { monitor } of this.all) monitor.connection.open();
     await sleep(limit, this.#opened.signal);
   }
 
-  statuses(): readonly ShardStatus[] {
+  /** True if any shard is served and accepts writes. */
+  get isServing(): boolean {
+    return this.#statuses().some(({ state }) => state === "serving");
+  }
+
+  report(): ShardsReport {
+    const monitors = this.all.map(({ monitor }) => monitor);
+    const warnings = monitors.flatMap((monitor) => monitor.warnings);
+    const report = { shards: this.#statuses(), warnings, gaps: monitors.flatMap(({ gaps }) => gaps) };
+    return this.#cluster?.merge(report) ?? report;
+  }
+
+  #statuses(): readonly ShardStatus[] {
     const { conflict } = this;
     return this.all.map((shard) => {
       const status = shard.status();
@@ -92,21 +122,26 @@ export class ShardSet implements ShardPeers {
 
   async close(): Promise<void> {
     await Promise.all(this.all.map((shard) => shard.close()));
-    for (const { monitor } of this.all) monitor.node.close();
+    if (this.#cluster !== undefined) this.#cluster.close();
+    else for (const { monitor } of this.all) monitor.node.close();
   }
 
   identitiesBeside(name: string) {
     const identities = (shards: readonly Shard[]) => shards.map(({ monitor }) => monitor.identity);
     const at = this.table.names.indexOf(name);
     const [before, after] = [identities(this.all.slice(0, at)), identities(this.all.slice(at + 1))];
-    return { others: [...before, ...after], before };
+    // Lanes belong to one table only, so all can be claimed at once after the first.
+    return { others: [...before, ...after], before: this.#cluster === undefined ? before : before.slice(0, 1) };
   }
 
-  /** Probes the shards that wait for others, if any shard's identity has changed. */
+  /** Probes the shards that wait for others, if a change of identity may end their wait. */
   shardChanged(): void {
-    const kinds = this.all.map(({ monitor: { identity } }) => `${identity.kind} ${isTableComplete(identity)}`).join();
-    if (kinds !== this.#identities) {
-      this.#identities = kinds;
+    this.#conflict = this.all.find(({ monitor }) => monitor.identity.kind === "foreign");
+    const kinds = this.all.map(({ monitor: { identity } }) => `${identity.kind} ${isTableComplete(identity)}`);
+    // A lane waits for the first lane, for any lane or for all. Probing at every change would be quadratic.
+    const progress = (this.#cluster === undefined ? kinds : [kinds[0], ...new Set(kinds.toSorted())]).join();
+    if (progress !== this.#progress) {
+      this.#progress = progress;
       for (const { monitor } of this.all) if (monitor.state.kind === "waiting") monitor.probe();
     }
     const isDecided = ({ monitor: { state } }: Shard) => state.kind === "serving" || state.kind === "refused";

@@ -1,4 +1,3 @@
-import type { DurationMs } from "../../../base/units.ts";
 import type { ShardStatus } from "../../port.ts";
 import { type Argument, encodeScript } from "../../redis-client/encoded.ts";
 import type { Script } from "../../redis-client/script.ts";
@@ -6,9 +5,10 @@ import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
 import type { StoreScriptName } from "../scripts/load.ts";
 import { Batcher } from "./batcher.ts";
 import { HAS_ENDED } from "./last-writes.ts";
-import { ShardMonitor, type ShardMonitorDeps } from "./monitor.ts";
-
-export type ShardDeps = ShardMonitorDeps & { readonly commandTimeout: DurationMs };
+import { ShardMonitor } from "./monitor.ts";
+import type { RedisNode } from "./node.ts";
+import type { ShardDeps } from "./shard-deps.ts";
+import { laneMoved } from "./state.ts";
 
 /** One Redis of the table, or one lane of a cluster. It answers calls while its monitor says that it is served. */
 export class Shard {
@@ -39,24 +39,44 @@ export class Shard {
   }
 
   /** Runs a script by itself. @throws STORE_UNAVAILABLE unless the shard is served. */
-  async run(script: StoreScriptName, keys: readonly string[], args: readonly Argument[]): Promise<unknown> {
-    this.#assertServed();
-    return this.monitor.connection.run(this.#deps.scripts[script], keys, args);
+  run(script: StoreScriptName, keys: readonly string[], args: readonly Argument[]): Promise<unknown> {
+    return this.use(({ connection }) => connection.run(this.#deps.scripts[script], keys, args));
   }
 
   /** Like {@link run}, for a script whose effect a caller relies on: it also waits for ONCEWARD_DURABILITY. */
-  async runDurably(script: Script, keys: readonly string[], args: readonly Argument[]): Promise<unknown> {
-    this.#assertServed();
-    const { flusher } = this.monitor.node;
-    const rejection = flusher.barrier?.rejection();
-    if (rejection !== undefined) throw rejection;
-    return flusher.run(this.keys, script, encodeScript(script, keys, args));
+  runDurably(script: Script, keys: readonly string[], args: readonly Argument[]): Promise<unknown> {
+    return this.use(({ flusher }) => {
+      const rejection = flusher.barrier?.rejection();
+      if (rejection !== undefined) throw rejection;
+      return flusher.run(this.keys, script, encodeScript(script, keys, args));
+    });
   }
 
   /** Sends one command. @throws STORE_UNAVAILABLE unless the shard is served. */
-  async send(command: string, ...args: readonly Argument[]): Promise<unknown> {
-    this.#assertServed();
-    return this.monitor.connection.send(command, ...args);
+  send(command: string, ...args: readonly Argument[]): Promise<unknown> {
+    return this.use(({ connection }) => connection.send(command, ...args));
+  }
+
+  /**
+   * Lets `request` send one command to the shard's server. If a lane is redirected, it is called once more with the new
+   * server. @throws STORE_UNAVAILABLE unless the shard is served.
+   */
+  async use<T>(request: (node: RedisNode) => Promise<T>): Promise<T> {
+    const { monitor } = this;
+    const { lane } = this.#deps;
+    for (let isFirst = true; ; isFirst = false) {
+      if (lane !== undefined && !monitor.isServed) await new Promise<void>((resume) => lane.hold(resume) || resume());
+      if (!monitor.isServed) throw monitor.notServed();
+      if (lane === undefined) return request(monitor.node);
+      const { moves } = lane;
+      try {
+        const reply = await request(monitor.node);
+        if (lane.moves !== moves) throw laneMoved(this.name);
+        return reply;
+      } catch (error) {
+        if (!lane.noteError(error, moves) || !isFirst) throw error;
+      }
+    }
   }
 
   /**
@@ -68,9 +88,5 @@ export class Shard {
     if (hasWritten)
       await this.send("setrange", this.keys.tokens, sidecarIndex * TOKEN_BYTES, HAS_ENDED).catch(() => {});
     this.monitor.close();
-  }
-
-  #assertServed(): void {
-    if (!this.monitor.isServed) throw this.monitor.notServed();
   }
 }

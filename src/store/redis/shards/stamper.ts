@@ -106,7 +106,7 @@ export class Stamper {
   async #write(probe: ShardProbe, { marker, loss, highestToken, format }: StampOptions): Promise<Buffer | undefined> {
     const { connection, keys, scripts, table, warnings } = this.#deps;
     // Read after the probe: between a loss of the header and the next stamping no token is given out.
-    const now = Number(await connection().run(scripts.time, [], []));
+    const now = Number(await connection().run(scripts.time, [keys.header], []));
     const last = epochUs(Math.max(now, highestToken));
     const losses = loss === undefined || loss.known ? probe.losses : warnings.withLoss(probe.losses, loss, last);
     const scriptKeys = [keys.generation, keys.acceptLoss, keys.header, keys.losses];

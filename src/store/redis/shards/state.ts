@@ -23,6 +23,12 @@ export function tableChanged(shard: string): OncewardError {
   return new OncewardError("SHARD_TABLE_CHANGED", message, { shard, retryAfterMs: RETRY_AFTER_MS });
 }
 
+/** The error of a call that was answered by a server that no longer holds its lane. It may have run. */
+export function laneMoved(shard: string): OncewardError {
+  const message = `shard ${shard} moved to another master during the call`;
+  return new OncewardError("STORE_UNAVAILABLE", message, { shard, retryAfterMs: RETRY_AFTER_MS });
+}
+
 export interface StateTrackerDeps {
   /** Name of the shard. */
   readonly name: string;

@@ -20,7 +20,7 @@ export interface SubscriberDeps extends Omit<DriverDeps, "onReady" | "onDown" | 
  * watchers, which makes up for what was missed.
  */
 export class Subscriber {
-  readonly #deps: SubscriberDeps;
+  #deps: SubscriberDeps;
   readonly #watchers = new Map<string, Set<() => void>>();
   #redis: Redis | undefined;
   #closed = false;
@@ -42,6 +42,15 @@ export class Subscriber {
         if (watching.size === 0 && this.#watchers.get(id) === watching) this.#watchers.delete(id);
       },
     };
+  }
+
+  /** Listens on another node of the cluster from now on. */
+  moveTo(endpoint: SubscriberDeps["endpoint"]): void {
+    if (endpoint === this.#deps.endpoint) return;
+    this.#deps = { ...this.#deps, endpoint };
+    this.#redis?.disconnect();
+    this.#redis = undefined;
+    if (this.#watchers.size > 0) this.#connect();
   }
 
   close(): void {

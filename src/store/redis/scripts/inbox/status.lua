@@ -15,7 +15,7 @@ for at = 3, first_queue - 1, 2 do
   local oldest = tonumber(call('ZRANGE', KEYS[at + 1], '0', '0', 'WITHSCORES')[2]) or -1
   sources[#sources + 1] = { c.backlog_bytes, c.backlog_entries, c.kept_bytes, c.keep_ms, c.keep_bytes, oldest }
 end
-for at = first_queue, #KEYS, 4 do
+for at = first_queue, #KEYS - 3, 4 do
   local first = call('ZRANGE', KEYS[at + 2], '0', '0', 'WITHSCORES')
   local line, dead, parked = call('ZCARD', KEYS[at]), call('ZCARD', KEYS[at + 1]), call('ZCARD', KEYS[at + 3])
   queues[#queues + 1] = { line, dead, parked, tonumber(first[2]), first[1] }

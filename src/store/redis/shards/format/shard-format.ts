@@ -17,7 +17,6 @@ const REGISTRATION_MS = 3 * 60_000;
 const UPGRADE_TRIES = 5;
 
 export interface ShardFormatDeps {
-  readonly name: string;
   readonly connection: () => Connection;
   readonly keys: ShardKeys;
   readonly scripts: StoreScripts;
@@ -61,8 +60,8 @@ export class ShardFormat {
 
   /** Records the highest format that this sidecar supports. Best effort: without it an upgrade needs `--force`. */
   #register(sidecarIndex: number, now: EpochMs): void {
-    const { connection, keys, name, table } = this.#deps;
-    if (keys.isLane && name !== table.names[0]) return;
+    const { connection, keys } = this.#deps;
+    if (keys.isLane && !keys.isFirstLane) return;
     connection()
       .send("zadd", keys.sidecars, now, `${sidecarIndex}:${LATEST_FORMAT}`)
       .catch(() => {});
@@ -81,7 +80,7 @@ export class ShardFormat {
   async oldSidecars(): Promise<EpochMs[]> {
     const { connection, keys, scripts } = this.#deps;
     const [nowUs, numbers, registrations] = await Promise.all([
-      connection().run(scripts.time, [], []),
+      connection().run(scripts.time, [keys.header], []),
       connection().send("getrange", keys.tokens, 0, -1),
       connection().send("zrange", keys.sidecars, 0, -1, "WITHSCORES"),
     ]);
