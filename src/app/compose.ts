@@ -39,6 +39,7 @@ export async function openStore(settings: Settings, logger: Logger): Promise<Ide
   return openRedisStore({
     shards: store.shards,
     durability: settings.durability,
+    sentinelUsername: settings.redis_sentinel_username,
     addressMap: settings.redis_address_map,
     commandTimeout: settings.redis_command_timeout,
     connectTimeout: settings.redis_connect_timeout,
@@ -55,7 +56,8 @@ export async function openStore(settings: Settings, logger: Logger): Promise<Ide
 
 function redisFiles(settings: Settings): RedisFiles {
   const { redis_ca: ca, redis_certificate: certificate, redis_private_key: privateKey } = settings;
-  return { ca, certificate, privateKey, password: settings.redis_password_file };
+  const { redis_password_file: password, redis_sentinel_password_file: sentinelPassword } = settings;
+  return { ca, certificate, privateKey, password, sentinelPassword };
 }
 
 /** The longest time for which any namespace keeps a result. */

@@ -10,15 +10,13 @@ import {
   WAIT_MS_MAX,
 } from "../base/limits.ts";
 import { LOG_FORMATS } from "../base/log-level.ts";
-import { showSecretPath } from "../base/pasted-secret.ts";
 import { ACCESS_SETTINGS } from "./access/settings.ts";
 import type { HttpSettings } from "./http-routes.ts";
 import { HTTP_SETTINGS } from "./http-settings.ts";
 import type { InboxSettings } from "./inbox.ts";
 import { inputSchema } from "./input-schema.ts";
 import { describeLeaseNodes, parseLeaseNodes } from "./lease-nodes-setting.ts";
-import { describeAddressMap, parseAddressMap } from "./redis/address-map.ts";
-import { parseDurability } from "./redis/durability.ts";
+import { REDIS_SETTINGS } from "./redis/settings.ts";
 import { type Setting, setting } from "./setting.ts";
 import { describeStore, parseStore } from "./store-setting.ts";
 import {
@@ -33,7 +31,6 @@ import {
   names,
   oneOf,
   optionalListenAddress,
-  path,
   size,
 } from "./values.ts";
 import type { WebhookSettings } from "./webhooks.ts";
@@ -202,38 +199,7 @@ export const SETTINGS = {
     "HMAC secrets for fingerprints: id=base64,id=base64. The first signs new records; the others still match old ones.",
     (secrets) => secrets.map(({ id }) => `${id}=***`).join(","),
   ),
-  durability: setting(
-    inputSchema(parseDurability),
-    "none",
-    "What Redis must confirm before a response: `none`, `replicas:N` (N replicas have the write) or `synced:N` " +
-      "(it is on the disks of the master and N replicas).",
-  ),
-  redis_command_timeout: setting(
-    duration({ min: 10, max: MINUTE }),
-    "1s",
-    "Redis command timeout. A call that exceeds it fails with UNAVAILABLE.",
-  ),
-  redis_connect_timeout: setting(duration({ min: 10, max: MINUTE }), "1s", "Redis connection timeout."),
-  redis_address_map: setting(
-    inputSchema(parseAddressMap, { list: true }),
-    "",
-    "Where to reach the addresses that cluster nodes or sentinels announce, behind NAT: `announced=reachable,…`.",
-    describeAddressMap,
-  ),
-  redis_ca: setting(
-    path,
-    "",
-    "PEM file of the CAs trusted for rediss:// servers, including lease nodes. If unset, Node's default CAs apply. " +
-      "This file and the next three are reloaded for each connection.",
-  ),
-  redis_certificate: setting(path, "", "PEM file of the client certificate, for a Redis that requires mutual TLS."),
-  redis_private_key: setting(path, "", "PEM file of the client certificate's private key."),
-  redis_password_file: setting(
-    path,
-    "",
-    "Password file for every Redis whose URL has none, including lease nodes. Keeps the password out of process lists.",
-    showSecretPath,
-  ),
+  ...REDIS_SETTINGS,
   strict: setting(
     flag,
     "false",

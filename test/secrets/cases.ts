@@ -127,6 +127,13 @@ export const CASES: Readonly<Record<string, Cases>> = {
       starting(variable("ONCEWARD_REDIS_PASSWORD_FILE", onRedis(place, "redis"))),
     ),
   }),
+  redis_sentinel_password_file: (place) =>
+    each(
+      { "the password instead of its path": PASSWORD, "a wrong password": place.file(PASSWORD) },
+      starting(
+        variable("ONCEWARD_REDIS_SENTINEL_PASSWORD_FILE", { ONCEWARD_STORE: `redis-sentinel://${place.redis}/a` }),
+      ),
+    ),
   redis_ca: (place) => pemCases(place, variable("ONCEWARD_REDIS_CA", onRedis(place))),
   redis_certificate: (place) => pemCases(place, variable("ONCEWARD_REDIS_CERTIFICATE", withRedisTls(place))),
   redis_private_key: (place) => pemCases(place, variable("ONCEWARD_REDIS_PRIVATE_KEY", withRedisTls(place))),
@@ -168,7 +175,7 @@ export const CASES: Readonly<Record<string, Cases>> = {
 /** Settings that take free text, but no secret. Numbers, durations, sizes, flags and choices need no entry. */
 export const NOT_SECRET: readonly string[] = [
   ...["listen", "ops_listen", "web_listen", "web_hosts", "http_listen", "http_scope", "http_namespace"],
-  ...["http_observations", "log_redact", "durability", "http.issuer", "http.audience"],
+  ...["http_observations", "log_redact", "durability", "redis_sentinel_username", "http.issuer", "http.audience"],
   ...["path", "upstream", "namespace", "stream", "sequence", "events", "endpoint_id", "targets", "wait"].map(
     (name) => `webhooks.${name}`,
   ),

@@ -15,3 +15,8 @@ export function documentedAcl(...features: readonly string[]): string {
   });
   return [...basic, ...added].join(" ");
 }
+
+/** The rules for the sidecar's user on a sentinel, without the login. */
+export function documentedSentinelAcl(): string {
+  return /^ACL SETUSER watcher on >password (.*)/m.exec(PAGE)?.[1] ?? "";
+}

@@ -12,6 +12,7 @@ import { type ShardTable, shardTable } from "../../src/store/redis/shards/shard-
 import { silentLogger } from "../../src/telemetry/logger.ts";
 import type { Harness } from "../conformance/harness.ts";
 import { HOUR } from "./commands.ts";
+import type { RedisSentinel } from "./redis-sentinel.ts";
 import { RedisServer } from "./redis-server.ts";
 
 export const CLOCK_KEY = "test:clock";
@@ -79,6 +80,15 @@ export async function openRedis(count: number, parts: Partial<RedisStoreOptions>
     for (const server of servers) await server.remove();
   });
   return { ...harness, servers };
+}
+
+/** A store in one database of the master behind these sentinels, under a clock that only the test moves. */
+export async function openSentinel(sentinel: RedisSentinel, db: number, parts: Partial<RedisStoreOptions> = {}) {
+  const client = new Redis({ path: (await sentinel.master()).socket, db });
+  const options = storeOptions([{ name: "main", url: sentinel.url(db) }], { ...parts, clockSnippet: CLOCK_SNIPPET });
+  const places = [{ client, keys: new ShardKeys() }];
+  const harness = await openHarness(options, shardTable(["main"]), places, async () => client.disconnect());
+  return { ...harness, servers: sentinel.nodes };
 }
 
 /** Opens a store whose shards or lanes are `places`, in the table's order. `remove` stops their servers. */

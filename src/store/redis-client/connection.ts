@@ -138,6 +138,7 @@ export class Connection {
   close(): void {
     this.#stopKeepingAwake();
     this.#redis.disconnect();
+    this.#server.endpoint.discovery?.close();
   }
 
   /** Closes the connection, and connects to the server that its address leads to by then. */

@@ -12,6 +12,7 @@ interface Secrets {
   readonly secureContext: SecureContext | undefined;
   /** Used if the URL has no password. */
   readonly password: string | undefined;
+  readonly sentinelPassword?: string | undefined;
 }
 
 export interface DriverDeps {
@@ -61,6 +62,7 @@ export function newDriver(deps: DriverDeps): Redis {
   const redis = new Redis({
     ...where,
     ...(tls && { tls }),
+    ...(deps.endpoint.discovery && { Connector: deps.endpoint.discovery.Connector }),
     protocol: 2,
     lazyConnect: true,
     disableClientInfo: true, // it would be sent before the login

@@ -18,6 +18,8 @@ export interface RedisFiles {
   readonly privateKey: string;
   /** File with the password for every URL that has none. */
   readonly password: string;
+  /** File with the password of the sentinels. */
+  readonly sentinelPassword?: string;
 }
 
 const SETTINGS = {
@@ -25,6 +27,7 @@ const SETTINGS = {
   certificate: "ONCEWARD_REDIS_CERTIFICATE",
   privateKey: "ONCEWARD_REDIS_PRIVATE_KEY",
   password: "ONCEWARD_REDIS_PASSWORD_FILE",
+  sentinelPassword: "ONCEWARD_REDIS_SENTINEL_PASSWORD_FILE",
 } as const satisfies Record<keyof RedisFiles, string>;
 
 /**
@@ -53,7 +56,7 @@ export function secretsFrom(files: RedisFiles, log: Log): () => ReturnType<typeo
 }
 
 /** Contents of the files; undefined = not set. */
-type Texts = readonly [ca: Text, certificate: Text, privateKey: Text, password: Text];
+type Texts = readonly [ca: Text, certificate: Text, privateKey: Text, password: Text, sentinelPassword: Text];
 type Text = string | undefined;
 
 function textsOf(files: RedisFiles): Texts {
@@ -61,14 +64,14 @@ function textsOf(files: RedisFiles): Texts {
     throw new StoreOpenError(`${SETTINGS.certificate} and ${SETTINGS.privateKey} must be set together`);
   }
   const read = (which: keyof RedisFiles) => {
-    const path = files[which];
+    const path = files[which] ?? "";
     if (path === "") return undefined;
     const text = decodeText(bytesOf(path, SETTINGS[which]));
     if (text === undefined)
       throw new StoreOpenError(`${SETTINGS[which]}: ${path} is not a text file: save it as UTF-8`);
     return text;
   };
-  return [read("ca"), read("certificate"), read("privateKey"), read("password")];
+  return [read("ca"), read("certificate"), read("privateKey"), read("password"), read("sentinelPassword")];
 }
 
 function bytesOf(path: string, setting: string): Uint8Array {
@@ -80,12 +83,18 @@ function bytesOf(path: string, setting: string): Uint8Array {
   }
 }
 
-function secretsOf([ca, certificate, privateKey, password]: Texts) {
+function secretsOf([ca, certificate, privateKey, password, sentinelPassword]: Texts) {
   const usesTls = ca !== undefined || certificate !== undefined;
   return {
     secureContext: usesTls ? contextOf([ca, certificate, privateKey]) : undefined,
-    password: password?.replace(/\r?\n$/, ""), // editors add a line end
+    password: withoutLineEnd(password),
+    sentinelPassword: withoutLineEnd(sentinelPassword),
   };
+}
+
+/** Editors add a line end. */
+function withoutLineEnd(text: Text): Text {
+  return text?.replace(/\r?\n$/, "");
 }
 
 function contextOf([ca, cert, key]: readonly Text[]): SecureContext {

@@ -30,6 +30,10 @@ export class Refusal extends Error {
   get saysNothing(): boolean {
     return this.code === "" || HUNG_UP.includes(this.code);
   }
+
+  get isUnreachable(): boolean {
+    return this.saysNothing || UNREACHABLE.test(this.code);
+  }
 }
 
 /** Longest part of a server's error text that is repeated, characters. */
@@ -70,8 +74,9 @@ const CONNECTING: Readonly<Record<string, Sentence>> = {
   ERR_TLS_CERT_ALTNAME_INVALID: ({ setting }) =>
     `its certificate is for another host name (ERR_TLS_CERT_ALTNAME_INVALID): use that name in ${setting}`,
   CERT_HAS_EXPIRED: () => "its certificate has expired (CERT_HAS_EXPIRED): renew it",
-  ERR_SSL_WRONG_VERSION_NUMBER: ({ setting }) =>
-    `the port does not speak TLS (ERR_SSL_WRONG_VERSION_NUMBER): write redis:// instead of rediss:// in ${setting}`,
+  ERR_SSL_WRONG_VERSION_NUMBER: ({ endpoint, setting }) =>
+    "the port does not speak TLS (ERR_SSL_WRONG_VERSION_NUMBER): " +
+    `write redis${suffixOf(endpoint)} instead of rediss${suffixOf(endpoint)} in ${setting}`,
 };
 
 /** Codes for a certificate whose issuer is not trusted. */
@@ -102,6 +107,8 @@ function unknownHost(code: string): Sentence {
 const DENIED_COMMAND = /no permissions to run the '([a-z|]+)' command/;
 /** Inside a script, Redis reports a missing permission with the code ERR. The wording changed in 7.2. */
 const DENIED_IN_SCRIPT = /The user executing the script can't|ACL failure in script/;
+/** A sentinel knows none of the commands that a connection and its first probe send. */
+const NO_DATA_COMMANDS = /^ERR unknown command .(select|time|evalsha|get|mget|getrange|exists)\b/i;
 
 /** `rules` are in the notation of ACL SETUSER. */
 export function lackingPermission(rules: string): Refusal {
@@ -112,6 +119,10 @@ export function lackingPermission(rules: string): Refusal {
 export function refusalOf(message: string, server: ServerRef): Refusal {
   const [, command] = DENIED_COMMAND.exec(message) ?? [];
   if (command) return lackingPermission(`+${command}`);
+  if (NO_DATA_COMMANDS.test(message)) {
+    const fix = `if it is a sentinel, write redis-sentinel://host:port/master-name in ${server.setting}`;
+    return new Refusal("ERR", `the server lacks the commands of Redis (${withoutArguments(message)}): ${fix}`);
+  }
   const code = DENIED_IN_SCRIPT.test(message) ? "NOPERM" : codeIn(message);
   const known = Object.hasOwn(ANSWERS, code) ? ANSWERS[code] : undefined;
   if (known !== undefined) return new Refusal(code, known(server));
@@ -123,8 +134,10 @@ export function refusalOf(message: string, server: ServerRef): Refusal {
 /** `fault` is what has ended a connection, or an attempt at one. */
 export function whyDown(fault: unknown, server: ServerRef): Refusal {
   const { endpoint, setting } = server;
+  if (fault instanceof Refusal) return fault;
   if (fault instanceof DatabaseRefusal) {
     if (fault.message.includes("cluster mode")) return new Refusal("ERR", notStandalone("ERR", server));
+    if (NO_DATA_COMMANDS.test(fault.message)) return refusalOf(fault.message, server);
     const { db } = endpoint.options;
     return new Refusal(
       "ERR",
@@ -140,7 +153,8 @@ export function whyDown(fault: unknown, server: ServerRef): Refusal {
   if (byte === TLS_ALERT) {
     return new Refusal(
       "TLS",
-      `${endpoint.address} seems to require TLS: write rediss:// instead of redis:// in ${setting}`,
+      `${endpoint.address} seems to require TLS: ` +
+        `write rediss${suffixOf(endpoint)} instead of redis${suffixOf(endpoint)} in ${setting}`,
     );
   }
   if (byte !== undefined) {
@@ -174,7 +188,8 @@ function connectingFailed(code: string, server: ServerRef): string {
     return `Redis requires a client certificate (${code}): set ONCEWARD_REDIS_CERTIFICATE to one that it trusts`;
   }
   if (code === "ETIMEDOUT" && options.tls !== undefined) {
-    return `${address} does not respond over TLS (${code}): check that it is running; without TLS, use redis://`;
+    const fix = `check that it is running; without TLS, use redis${suffixOf(server.endpoint)}`;
+    return `${address} does not respond over TLS (${code}): ${fix}`;
   }
   if (options.tls !== undefined && code !== "" && !(code in constants.errno)) {
     return `TLS with ${address} failed (${code}): check its certificate, its protocols and ONCEWARD_REDIS_CA`;
@@ -187,8 +202,13 @@ function connectingFailed(code: string, server: ServerRef): string {
 function hungUp(how: string, { endpoint, setting }: ServerRef): string {
   const { path, tls } = endpoint.options;
   const mayWantTls = path === undefined && tls === undefined;
-  const otherwise = mayWantTls ? `, and write rediss:// in ${setting} if it requires TLS` : "";
+  const otherwise = mayWantTls ? `, and write rediss${suffixOf(endpoint)} in ${setting} if it requires TLS` : "";
   return `${endpoint.address} has closed the connection${how}: see its log${otherwise}`;
+}
+
+/** The end of the URL's scheme, after `redis` or `rediss`. */
+function suffixOf({ family }: RedisEndpoint): string {
+  return family === undefined ? "://" : `-${family}://`;
 }
 
 function codeOf(fault: Error): string {

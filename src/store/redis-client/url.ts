@@ -16,7 +16,19 @@ export interface RedisEndpoint {
   /** For people: host and port, or the socket's path; never a credential. */
   readonly address: string;
   /** The address as a cluster node or a sentinel announced it; absent if it was configured. */
-  readonly announced?: string;
+  readonly announced?: string | undefined;
+  /** Absent for the URL of a single Redis. */
+  readonly family?: SeedUrl["family"];
+  /** Present if the address changes with each failover. */
+  readonly discovery?: Discovery;
+}
+
+/** Finds the master through sentinels. */
+export interface Discovery {
+  readonly Connector: NonNullable<RedisOptions["Connector"]>;
+  /** What is wrong with a sentinel; undefined = nothing. */
+  readonly problem: { readonly message: string } | undefined;
+  close(): void;
 }
 
 /** @throws unless it has one of the forms above, which the configuration has checked before. */
@@ -45,17 +57,22 @@ export function parseRedisUrl(text: string): RedisEndpoint {
   }
 }
 
-/** The endpoint of a cluster node that the URL names. */
+/** The endpoint of a cluster node or a sentinel that the URL names. */
 export function seedEndpoint(url: SeedUrl, seed: HostPort): RedisEndpoint {
   const tls = url.tls && { tls: tlsOptionsFor(url, seed.host) };
-  return { options: { ...url.login, ...tls, ...seed, db: url.db }, address: formatHostPort(seed) };
+  return { options: { ...url.login, ...tls, ...seed, db: url.db }, address: formatHostPort(seed), family: url.family };
 }
 
 /** The endpoint of a master that was discovered. The address map changes where it is reached, but not its TLS name. */
 export function announcedEndpoint(url: SeedUrl, announced: HostPort, map: AddressMap = []): RedisEndpoint {
   const reachable = reachableAddress(map, announced);
   const { options, address } = seedEndpoint(url, announced);
-  return { options: { ...options, ...reachable }, address: formatHostPort(reachable), announced: address };
+  return {
+    family: url.family,
+    options: { ...options, ...reachable },
+    address: formatHostPort(reachable),
+    announced: address,
+  };
 }
 
 /** A certificate must be for the host's name. For an IP address, it may also be for the name of a seed. */

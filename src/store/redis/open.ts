@@ -3,6 +3,7 @@ import type { Durability } from "../../config/redis/durability.ts";
 import { isSeedUrl, parseSeedUrl } from "../../config/redis/seed-url.ts";
 import { LazyInbox } from "../inbox-access.ts";
 import { type IdempotencyStore, StoreOpenError } from "../port.ts";
+import { resolveEndpoint } from "../redis-client/endpoint.ts";
 import { type RedisFiles, secretsFrom } from "../redis-client/files.ts";
 import { readStoreScripts } from "./scripts/load.ts";
 import { ShardSet, type ShardSetDeps } from "./shards/shard-set.ts";
@@ -40,9 +41,12 @@ export async function openRedisStore(options: RedisStoreOptions): Promise<Idempo
 
 /** Returns the shards that the settings name, or the lanes of a cluster. They are not connected yet. */
 export async function newShardSet(deps: ShardSetDeps): Promise<ShardSet> {
-  const [{ url: text } = { url: "" }] = deps.shards;
+  const [{ name, url: text } = { name: "", url: "" }] = deps.shards;
   const url = isSeedUrl(text) ? parseSeedUrl(text) : undefined;
-  if (url?.family !== "cluster") return new ShardSet(deps);
+  if (url === undefined) return new ShardSet(deps);
+  if (url.family === "sentinel") {
+    return new ShardSet({ ...deps, shards: [{ name, url: text, endpoint: await resolveEndpoint(text, deps) }] });
+  }
   const { RedisCluster } = await import("./cluster/cluster.ts");
   return new ShardSet(deps, (peers) => new RedisCluster(url, deps, peers));
 }

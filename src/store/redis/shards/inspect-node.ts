@@ -1,6 +1,7 @@
 import type { Clock } from "../../../base/clock.ts";
 import { type EpochMs, epochMs } from "../../../base/units.ts";
 import type { Connection } from "../../redis-client/connection.ts";
+import type { RedisEndpoint } from "../../redis-client/url.ts";
 import type { DurableMode } from "./durability/mode.ts";
 import { type Finding, findingsOf, type ServerFacts, serverFacts } from "./server-info.ts";
 
@@ -18,13 +19,22 @@ const NOT_INSPECTED: Finding = {
   message: "the Redis user may not run INFO: cannot check eviction, persistence or the server's role",
 };
 
+const UNSAFE_FAILOVER: Finding = {
+  code: "UNSAFE_FAILOVER",
+  message:
+    "a master that is cut off keeps acknowledging writes, which a failover then loses: set " +
+    "ONCEWARD_DURABILITY=replicas:1, or limit the loss with min-replicas-to-write",
+};
+
 interface InspectDeps {
   readonly clock: Clock;
+  readonly endpoint: RedisEndpoint;
   readonly durable?: DurableMode | undefined;
 }
 
 /** Reads a server's clock, INFO and CONFIG. */
-export async function inspectNode(connection: Connection, { clock, durable }: InspectDeps): Promise<NodeReport> {
+export async function inspectNode(connection: Connection, deps: InspectDeps): Promise<NodeReport> {
+  const { clock, durable } = deps;
   const optional = (...command: [string, ...string[]]) => connection.send(...command).catch(() => undefined);
   const asked = clock.now();
   const clockRead = connection.send("time").then((time) => ({ time: time as [Buffer, Buffer], answered: clock.now() }));
@@ -42,7 +52,21 @@ export async function inspectNode(connection: Connection, { clock, durable }: In
   const facts = info === undefined ? undefined : serverFacts(Buffer.isBuffer(info) ? info.toString() : "", config);
   const findings = facts === undefined ? [NOT_INSPECTED] : findingsOf(facts, skewMs, answered - asked);
   if (facts !== undefined && durable !== undefined) findings.push(...durable.findingsOf(facts));
+  findings.push(...sentinelFindings(facts, deps));
   return { facts, findings, now: epochMs(Math.floor(serverMs)) };
+}
+
+function sentinelFindings(
+  facts: ServerFacts | undefined,
+  { endpoint: { discovery }, durable }: InspectDeps,
+): Finding[] {
+  if (discovery === undefined) return [];
+  const { problem } = discovery;
+  const isUnsafe = !durable?.waitsForReplicas && facts?.requiresReplicas === false;
+  return [
+    ...(isUnsafe ? [UNSAFE_FAILOVER] : []),
+    ...(problem === undefined ? [] : [{ code: "SENTINEL_UNAVAILABLE", message: problem.message } as const]),
+  ];
 }
 
 function configOf(replies: readonly unknown[]): ReadonlyMap<string, string> | undefined {

@@ -9,10 +9,18 @@ type FindingCode =
   | "CLOCK_SKEW"
   | "NOT_INSPECTED"
   | "NO_SPARE_REPLICA"
-  | "SLOW_SYNC";
+  | "SLOW_SYNC"
+  | "UNSAFE_FAILOVER"
+  | "SENTINEL_UNAVAILABLE";
 
-/** Findings about availability, with which strict mode still serves. */
-export const ADVISORY_FINDINGS: readonly FindingCode[] = ["CLOCK_SKEW", "NO_SPARE_REPLICA", "SLOW_SYNC"];
+/** Findings with which strict mode still serves. */
+export const ADVISORY_FINDINGS: readonly FindingCode[] = [
+  "CLOCK_SKEW",
+  "NO_SPARE_REPLICA",
+  "SLOW_SYNC",
+  "UNSAFE_FAILOVER",
+  "SENTINEL_UNAVAILABLE",
+];
 
 export interface Finding {
   readonly code: FindingCode;

@@ -6,7 +6,7 @@ import type { AddressMap } from "../../../config/redis/address-map.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
 import type { ShardStatus, StoreStatus } from "../../port.ts";
-import { parseRedisUrl } from "../../redis-client/url.ts";
+import { parseRedisUrl, type RedisEndpoint } from "../../redis-client/url.ts";
 import { ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
 import type { ShardPeers } from "./decide-state.ts";
@@ -19,12 +19,15 @@ import { tableChanged } from "./state.ts";
 interface ShardAddress {
   readonly name: string;
   readonly url: string;
+  /** Replaces the URL. */
+  readonly endpoint?: RedisEndpoint;
 }
 
 export interface ShardSetDeps extends Pick<NodeDeps, "secrets" | "durable"> {
   readonly shards: readonly ShardAddress[];
   /** Absent = announced addresses are used as they are. */
   readonly addressMap?: AddressMap;
+  readonly sentinelUsername?: string;
   readonly commandTimeout: DurationMs;
   readonly connectTimeout: DurationMs;
   readonly strict: boolean;
@@ -64,11 +67,11 @@ export class ShardSet implements ShardPeers {
   constructor(deps: ShardSetDeps, newCluster?: (peers: ShardPeers) => Cluster) {
     this.#cluster = newCluster?.(this);
     this.table = this.#cluster?.table ?? shardTable(deps.shards.map(({ name }) => name));
-    const urls = new Map(deps.shards.map(({ name, url }) => [name, url]));
     this.all =
       this.#cluster?.shards ??
       this.table.names.map((name): Shard => {
-        const node = new RedisNode({ ...deps, name, endpoint: parseRedisUrl(urls.get(name) ?? "") });
+        const { url = "", endpoint = parseRedisUrl(url) } = deps.shards.find((shard) => shard.name === name) ?? {};
+        const node = new RedisNode({ ...deps, name, endpoint });
         return new Shard({ ...deps, name, node, keys: new ShardKeys(), table: this.table, peers: this });
       });
   }

@@ -11,6 +11,10 @@ export class DurableMode {
     this.#durability = durability;
   }
 
+  get waitsForReplicas(): boolean {
+    return this.#durability.replicas > 0;
+  }
+
   /** Returns the function with which a server's flusher creates its barrier. */
   barrierFor(node: Pick<BarrierDeps, "name" | "commandTimeout" | "scripts">, connection: Connection) {
     return (requestFlush: () => void) =>

@@ -1,0 +1,127 @@
+import type { Redis } from "ioredis";
+import type { HostPort } from "../../../config/redis/seed-url.ts";
+import { Connection, isTimeout, refusalIn } from "../connection.ts";
+import { type DriverDeps, newDriver } from "../driver.ts";
+import { Refusal } from "../refusal.ts";
+import type { RedisEndpoint } from "../url.ts";
+
+const SETTING = "ONCEWARD_STORE";
+const LOGIN_SETTINGS = "ONCEWARD_REDIS_SENTINEL_PASSWORD_FILE and, for an ACL user, ONCEWARD_REDIS_SENTINEL_USERNAME";
+const SWITCH_CHANNEL = "+switch-master";
+
+export interface SentinelDeps extends Pick<DriverDeps, "commandTimeout" | "connectTimeout" | "random" | "secrets"> {
+  readonly endpoint: RedisEndpoint;
+  readonly masterName: string;
+  /** Called when the sentinel may know of a new master. */
+  readonly onNews: () => void;
+}
+
+/** The master according to one sentinel. Each failover raises the epoch. */
+export interface MasterView extends HostPort {
+  readonly epoch: number;
+}
+
+/** One sentinel: a connection for queries, and one that listens for failovers. */
+export class Sentinel {
+  /** The result of the last query; undefined before the first. */
+  latest: MasterView | Refusal | undefined;
+  /** Why failover messages cannot be received; undefined if they can. */
+  subscriptionProblem: Refusal | undefined;
+  readonly #deps: SentinelDeps;
+  readonly #connection: Connection;
+  readonly #subscriber: Redis;
+  readonly #firstAttempt = Promise.withResolvers<void>();
+  #down: Refusal | undefined;
+
+  constructor(deps: SentinelDeps) {
+    this.#deps = deps;
+    this.#connection = new Connection({
+      ...deps,
+      name: deps.endpoint.address,
+      setting: SETTING,
+      onReady: () => {
+        this.#down = undefined;
+        this.#firstAttempt.resolve();
+        deps.onNews();
+      },
+      onDown: (why) => {
+        this.#down = why;
+        this.#firstAttempt.resolve();
+      },
+    });
+    this.#subscriber = newDriver({ ...deps, onReady: () => void this.#subscribe(), onDown: () => {} });
+    this.#subscriber.on("message", (_channel: string, message: string) => {
+      if (message.startsWith(`${deps.masterName} `)) deps.onNews();
+    });
+    this.#connection.open();
+    this.#subscriber.connect().catch(() => {}); // the driver retries, and the other connection reports the reason
+  }
+
+  get address(): string {
+    return this.#deps.endpoint.address;
+  }
+
+  /** Asks for the master, and updates {@link latest}. Never rejects. */
+  async query(): Promise<void> {
+    await this.#firstAttempt.promise;
+    if (this.subscriptionProblem !== undefined) void this.#subscribe();
+    this.latest = await this.#readMaster().catch((error: unknown) => this.#explain(error));
+  }
+
+  close(): void {
+    this.#firstAttempt.resolve();
+    this.#connection.close();
+    this.#subscriber.disconnect();
+  }
+
+  async #readMaster(): Promise<MasterView | Refusal> {
+    const { masterName } = this.#deps;
+    // The epoch is read first, so that an old address never comes with a new epoch.
+    const [state, address] = await Promise.allSettled([
+      this.#connection.send("sentinel", "master", masterName),
+      this.#connection.send("sentinel", "get-master-addr-by-name", masterName),
+    ]);
+    if (address.status === "rejected") throw address.reason;
+    if (!Array.isArray(address.value)) return this.#unknownMaster();
+    if (state.status === "rejected") throw state.reason;
+    const epoch = Number(fieldOf(state.value, "config-epoch"));
+    return { host: String(address.value[0]).toLowerCase(), port: Number(address.value[1]), epoch };
+  }
+
+  async #unknownMaster(): Promise<Refusal> {
+    const masters = await this.#connection.send("sentinel", "masters").catch(() => []);
+    const names = (Array.isArray(masters) ? masters : []).map((master) => fieldOf(master, "name"));
+    const known = names.length === 0 ? "" : ` (it monitors ${names.join(", ")})`;
+    const problem = `it has no master named ${this.#deps.masterName}${known}`;
+    return new Refusal("UNKNOWN_MASTER", `${problem}: correct the master name in ${SETTING}`);
+  }
+
+  #explain(error: unknown): Refusal {
+    const refusal = refusalIn(error) ?? (isTimeout(error) ? undefined : this.#down);
+    if (refusal === undefined) return new Refusal("ETIMEDOUT", "it does not respond: check whether it hangs");
+    const { code, message } = refusal;
+    if (code === "NOAUTH") return new Refusal(code, `it requires a password (${code}): set ${LOGIN_SETTINGS}`);
+    if (code === "WRONGPASS") return new Refusal(code, `authentication failed (${code}): check ${LOGIN_SETTINGS}`);
+    if (!/unknown command .sentinel/i.test(message)) return refusal;
+    const fix = `use the sentinels' ports (usually 26379) in ${SETTING}, or write redis:// for a single Redis`;
+    return new Refusal("NOT_SENTINEL", `it is not a sentinel: ${fix}`);
+  }
+
+  async #subscribe(): Promise<void> {
+    try {
+      await this.#subscriber.subscribe(SWITCH_CHANNEL);
+      this.subscriptionProblem = undefined;
+      this.#deps.onNews(); // a message may have been missed
+    } catch (error) {
+      if (!(error instanceof Error && error.message.startsWith("NOPERM"))) return;
+      const fix = `grant +subscribe &${SWITCH_CHANNEL}`;
+      this.subscriptionProblem = new Refusal("NOPERM", `failovers are noticed late (NOPERM): ${fix}`);
+    }
+  }
+}
+
+/** Reads a field of a reply that alternates names and values. */
+function fieldOf(reply: unknown, name: string): string {
+  const texts = Array.isArray(reply) ? reply.map(String) : [];
+  return texts[texts.findIndex((text, at) => at % 2 === 0 && text === name) + 1] ?? "";
+}
