@@ -105,10 +105,28 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./commands/protos.ts")).protosCommand,
   },
   {
+    name: "namespaces",
+    group: OPERATORS,
+    summary: "show what is unfinished or blocked in each namespace",
+    load: async () => (await import("./commands/namespaces.ts")).namespacesCommand,
+  },
+  {
     name: "list",
     group: OPERATORS,
-    summary: "list the unfinished records of a namespace",
-    load: async () => (await import("./commands/list.ts")).listCommand,
+    summary: "list or group the unfinished records of a namespace",
+    load: async () => (await import("./commands/list/command.ts")).listCommand,
+  },
+  {
+    name: "find",
+    group: OPERATORS,
+    summary: "find the records that have a key",
+    load: async () => (await import("./commands/find.ts")).findCommand,
+  },
+  {
+    name: "result",
+    group: OPERATORS,
+    summary: "read a record's result, with an audit entry",
+    load: async () => (await import("./commands/result.ts")).resultCommand,
   },
   {
     name: "resolve",
@@ -125,7 +143,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: "sequence",
     group: OPERATORS,
-    summary: "show, skip or reset a stream's position",
+    summary: "list blocked streams; show, skip or reset a position",
     load: async () => (await import("./commands/sequence/command.ts")).sequenceCommand,
   },
   {
@@ -139,6 +157,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     group: OPERATORS,
     summary: "remove a record, so that its effect may run again",
     load: async () => (await import("./commands/forget.ts")).forgetCommand,
+  },
+  {
+    name: "audit",
+    group: OPERATORS,
+    summary: "list who resolved, forgot or skipped what, and why",
+    load: async () => (await import("./commands/audit.ts")).auditCommand,
   },
   {
     name: "info",

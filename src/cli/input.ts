@@ -54,7 +54,7 @@ export function withResult(command: Command, without: string): Command {
     .addOption(option("--result <text>", "result body replayed to later callers").conflicts("resultFile"))
     .addOption(option("--result-file <path>", "read the result from a file, - for stdin"))
     .addOption(option("--content-type <type>", "media type of the result"))
-    .addOption(option("--metadata <name=value>", "metadata stored with the result; repeatable").argParser(pair))
+    .addOption(option("--metadata <name=value>", "metadata stored with the result; repeatable").argParser(parsePair))
     .addOption(option("--reference <url>", "location of a result that is too large to store"));
 }
 
@@ -64,7 +64,7 @@ export async function resultOf(options: ResultOptions): Promise<RpcRequest<"Admi
   return { body, contentType, metadata: { ...metadata }, reference };
 }
 
-function pair(text: string, before: Readonly<Record<string, string>> = {}): Record<string, string> {
+export function parsePair(text: string, before: Readonly<Record<string, string>> = {}): Record<string, string> {
   const equals = text.indexOf("=");
   if (equals < 1) throw new InvalidArgumentError("It must be name=value.");
   return { ...before, [text.slice(0, equals)]: text.slice(equals + 1) };

@@ -38,9 +38,10 @@ export function addressFields(address: Messages["RecordAddress"] | undefined): O
 
 /**
  * Describes a record. Instants are shown in full and relative to `now`, ms, by the local clock.
- * @param isRedacted true if the sidecar left out the result and checkpoint data because of the caller's role
+ * @param hidden what to say if the sidecar left out the result and checkpoint data
  */
-export function recordFields(record: Messages["Record"], now: number, isRedacted = false): OutputField[] {
+export function recordFields(record: Messages["Record"], now: number, hidden?: string): OutputField[] {
+  const isRedacted = hidden !== undefined && (record.result ?? record.checkpoint) !== undefined;
   const at = (label: string, instant: string | undefined): OutputField =>
     instant === undefined
       ? undefined
@@ -61,7 +62,7 @@ export function recordFields(record: Messages["Record"], now: number, isRedacted
     textField("last error", record.lastError),
     ...checkpointFields(record.checkpoint, now),
     ...(record.result === undefined ? [] : resultFields(record.result, record.resultOmitted, isRedacted)),
-    isRedacted ? ["hidden", "results and checkpoint data need the role caller"] : undefined,
+    isRedacted ? ["hidden", hidden] : undefined,
   ];
 }
 

@@ -1,17 +1,49 @@
 import type { Address, CallOptions, ResultInput } from "./arguments.ts";
+import { OncewardError } from "./errors.ts";
+import { readGroups } from "./groups.ts";
 import { type ListedRecord, listedRecord } from "./listed-record.ts";
 import { type KindOf, kindOf, nameOf, type Plain, toPlain } from "./native-values.ts";
 import { partsOf } from "./result.ts";
 import { type CallRpc, type RpcRequest, type RpcResponse, splitOptions } from "./rpc.ts";
 
-export interface ListOptions extends CallOptions {
+export interface GroupOptions extends CallOptions {
   /** Left out or empty = `default`. */
   readonly namespace?: string | undefined;
   /** Only records in one of these states; left out = all four. */
   readonly states?: readonly ("inProgress" | "unknown" | "retryable" | "deadLettered")[] | undefined;
   /** Only records that have not changed for so long, ms. */
   readonly olderThanMs?: number | undefined;
+  /** Only records of exactly this operation. */
+  readonly operation?: string | undefined;
+  /** Only records whose last error contains this text, ignoring case. */
+  readonly errorContains?: string | undefined;
 }
+
+export interface ListOptions extends GroupOptions {
+  /** Only records of the group with this id. */
+  readonly group?: string | undefined;
+}
+
+/** The fields of FindRecordsRequest in `admin.proto`, such as `namespace`, `stream` and `scope`. */
+export type FindOptions = CallOptions & Omit<RpcRequest<"AdminService/FindRecords">, "key">;
+
+export interface FoundRecords extends Omit<RpcResponse<"AdminService/FindRecords">, "records"> {
+  /** Without results and checkpoint data. Empty does not prove that the effect did not run. */
+  readonly records: readonly ListedRecord[];
+}
+
+export interface ReadResultOptions extends CallOptions {
+  /** Why, for the audit log. */
+  readonly reason: string;
+  readonly actor?: string | undefined;
+}
+
+/** The filters of ListAuditRequest in `admin.proto`. */
+export type AuditOptions = CallOptions & Omit<RpcRequest<"AdminService/ListAudit">, "pageSize" | "pageToken">;
+export type AuditEntry = Plain<RpcResponse<"AdminService/ListAudit">["entries"][number]>;
+/** Unfinished records with the same operation and a similar last error. */
+export type RecordGroup = Plain<RpcResponse<"AdminService/GroupRecords">["groups"][number]>;
+export type NamespaceSummary = Plain<RpcResponse<"AdminService/ListNamespaces">["namespaces"][number]>;
 
 /** What an operator says of a decision, for the audit log, and what it is about. */
 interface DecisionOptions extends CallOptions {
@@ -52,6 +84,16 @@ export type ServerStats = Plain<RpcResponse<"AdminService/GetStats">>;
 export interface Admin {
   /** All unfinished records of a namespace, page by page, in no order. Read a finished one with `get`. */
   list(options?: ListOptions): AsyncGenerator<ListedRecord, void>;
+  /** Groups the unfinished records of a namespace by operation and error, the largest group first. */
+  groups(options?: GroupOptions): Promise<RecordGroup[]>;
+  /** Finds the records that have a key, under every known operation. */
+  find(key: string, options?: FindOptions): Promise<FoundRecords>;
+  /** Reads a record with its result, and notes that in the audit log. Undefined = there is no record. */
+  readResult(address: Address, options: ReadResultOptions): Promise<ListedRecord | undefined>;
+  /** The namespaces of the store, with counts of their unfinished records. */
+  namespaces(options?: CallOptions & { readonly recount?: boolean }): Promise<readonly NamespaceSummary[]>;
+  /** The operator actions of a namespace, the newest first. */
+  audit(options?: AuditOptions): AsyncGenerator<AuditEntry, void>;
   /** Settles a record that no attempt is going to settle, by what was found out about its effect. */
   resolve(
     address: Address,
@@ -64,6 +106,12 @@ export interface Admin {
 }
 
 export function adminOver(call: CallRpc): Admin {
+  return { ...listsOver(call), ...actionsOver(call) };
+}
+
+type Lists = Pick<Admin, "list" | "groups" | "find" | "namespaces" | "audit">;
+
+function listsOver(call: CallRpc): Lists {
   return {
     async *list(options = {}) {
       const { limits, fields } = splitOptions(options);
@@ -71,9 +119,49 @@ export function adminOver(call: CallRpc): Admin {
       let pageToken = "";
       do {
         const page = await call("AdminService/ListRecords", { ...fields, states, pageToken }, limits);
+        const needsFilters = options.operation !== undefined || options.errorContains || options.group;
+        if (needsFilters && !page.supportsFilters) throw tooOld();
         yield* page.records.map(listedRecord);
         pageToken = page.nextPageToken;
       } while (pageToken !== "");
+    },
+    async groups(options = {}) {
+      const { limits, fields } = splitOptions(options);
+      const states: RpcRequest<"AdminService/GroupRecords">["states"] = options.states?.map((state) => nameOf(state));
+      const page = (pageToken: string) => call("AdminService/GroupRecords", { ...fields, states, pageToken }, limits);
+      return (await readGroups(page)).map((group) => toPlain("RecordGroup", group));
+    },
+    async find(key, options = {}) {
+      const { limits, fields } = splitOptions(options);
+      const response = await call("AdminService/FindRecords", { ...fields, key }, limits);
+      return { ...response, records: response.records.map(listedRecord) };
+    },
+    async namespaces(options = {}) {
+      const { limits, fields } = splitOptions(options);
+      return toPlain("ListNamespacesResponse", await call("AdminService/ListNamespaces", fields, limits)).namespaces;
+    },
+    async *audit(options = {}) {
+      const { limits, fields } = splitOptions(options);
+      let pageToken = "";
+      do {
+        const page = await call("AdminService/ListAudit", { ...fields, pageToken }, limits);
+        yield* page.entries.map((entry) => toPlain("AuditEntry", entry));
+        pageToken = page.nextPageToken;
+      } while (pageToken !== "");
+    },
+  };
+}
+
+function tooOld(): OncewardError {
+  return new OncewardError("UNIMPLEMENTED", "the sidecar is too old for these filters: update it");
+}
+
+function actionsOver(call: CallRpc): Omit<Admin, keyof Lists> {
+  return {
+    async readResult(address, options) {
+      const { limits, fields } = splitOptions(options);
+      const { record } = await call("AdminService/ReadResult", { ...fields, address }, limits);
+      return record && listedRecord(record);
     },
     async resolve(address, { token, result, ...options }) {
       const { limits, fields } = splitOptions(options);

@@ -2,9 +2,17 @@
 export type { AcquireOptions, AcquireOutcome } from "./acquire.ts";
 export type {
   Admin,
+  AuditEntry,
+  AuditOptions,
+  FindOptions,
   ForgetOptions,
   ForgetOutcome,
+  FoundRecords,
+  GroupOptions,
   ListOptions,
+  NamespaceSummary,
+  ReadResultOptions,
+  RecordGroup,
   ResolveOptions,
   ServerInfo,
   ServerStats,
@@ -60,6 +68,7 @@ export { type Effect, type EffectContext, RunError, type RunOptions, type RunRes
 export type {
   AdvanceOptions,
   AdvanceOutcome,
+  BlockedStream,
   MoveOutcome,
   ResetOptions,
   Sequences,

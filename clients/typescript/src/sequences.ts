@@ -66,12 +66,30 @@ export interface MoveOutcome<Kind extends string> {
   readonly last: bigint | undefined;
 }
 
+/** A stream that a missing or failed event blocks. */
+export interface BlockedStream {
+  readonly stream: string;
+  readonly cause: KindOf<RpcResponse<"SequenceService/ListStreams">["streams"][number]["cause"]>;
+  /** When it was first seen blocked, ms since 1970. */
+  readonly blockedAt: number | undefined;
+  /** Pass it as `expectedLast` to `skip` or `reset`. */
+  readonly last: bigint | undefined;
+  /** The sequence that it waits for. */
+  readonly nextSequence: bigint;
+  /** The sequence, operation and key of the event that failed, or of the first one that came too early. */
+  readonly sequence: bigint;
+  readonly operation: string;
+  readonly key: string;
+}
+
 /** Where streams stand: the same streams that ordered effects move. */
 export interface Sequences {
   /** Moves a stream if it is that place's turn. For "drop what is old", where losing the effect does no harm. */
   advance(stream: StreamName, options: AdvanceOptions): Promise<AdvanceOutcome>;
   /** Where does the stream stand? Undefined = nothing was ever begun in it. */
   get(stream: StreamName, options?: CallOptions): Promise<StreamPosition | undefined>;
+  /** The blocked streams of a namespace, in no order. */
+  blocked(options?: CallOptions & { readonly namespace?: string | undefined }): AsyncGenerator<BlockedStream, void>;
   /** Sets where a stream stands, forward or back. Back, places may run again. */
   reset(
     stream: StreamName,
@@ -113,6 +131,7 @@ export function sequencesOver(call: CallRpc): Sequences {
         updatedAt: toEpochMs(updatedAt),
       };
     },
+    blocked: (options) => blockedStreams(call, options),
     async reset(stream, options) {
       const { limits, fields } = splitOptions(options);
       const { outcome, last } = await call("SequenceService/Reset", { ...stream, ...fields }, limits);
@@ -124,4 +143,21 @@ export function sequencesOver(call: CallRpc): Sequences {
       return { kind: kindOf(outcome), last: toBigint(last) };
     },
   };
+}
+
+async function* blockedStreams(call: CallRpc, options: Parameters<Sequences["blocked"]>[0] = {}) {
+  const { limits, fields } = splitOptions(options);
+  let pageToken = "";
+  do {
+    const page = await call("SequenceService/ListStreams", { ...fields, pageToken }, limits);
+    for (const { position, cause, blockedAt, nextSequence, sequence, ...names } of page.streams) {
+      const numbers = {
+        last: toBigint(position?.last),
+        nextSequence: BigInt(nextSequence),
+        sequence: BigInt(sequence),
+      };
+      yield { ...names, ...numbers, cause: kindOf(cause), blockedAt: toEpochMs(blockedAt) };
+    }
+    pageToken = page.nextPageToken;
+  } while (pageToken !== "");
 }

@@ -35,7 +35,7 @@ export function fromRecord({ state, result, resultOmitted }: Messages["Record"])
   return { status, output: resultOmitted || isCut ? undefined : bytesOf(result) };
 }
 
-function bytesOf(result: Messages["Result"] | undefined): Uint8Array {
+export function bytesOf(result: Messages["Result"] | undefined): Uint8Array {
   const { body = "", bodyBase64 } = result ?? {};
   return bodyBase64 === undefined ? Buffer.from(body) : Buffer.from(bodyBase64, "base64");
 }

@@ -44,8 +44,9 @@ async function get(key: string, options: GetOptions) {
   };
   const { response, isRedacted } = await withClient(options, read, { waitMs: options.wait });
   const { record } = response;
+  const hidden = isRedacted ? "results and checkpoint data need the role caller" : undefined;
   printAnswer(response, options, () => {
-    if (record !== undefined) return formatFields(recordFields(record, systemClock.now(), isRedacted));
+    if (record !== undefined) return formatFields(recordFields(record, systemClock.now(), hidden));
     return `${headline("NOT_FOUND", ABSENT)}\n${formatFields(addressFields(request.address))}`;
   });
   return isWanted(response, options) ? EXIT_CODE.done : EXIT_CODE.no;

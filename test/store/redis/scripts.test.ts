@@ -7,10 +7,18 @@ import { sources } from "../../support/tree.ts";
 const scripts = readStoreScripts();
 
 const names = Object.keys(scripts) as StoreScriptName[]; // the keys of a record of them
-const pieces = sources("src/store/redis/scripts/lib/*.lua", "src/store/redis/scripts/record/*.lua");
+const pieces = sources(
+  "src/store/redis/scripts/lib/*.lua",
+  "src/store/redis/scripts/record/*.lua",
+  "src/store/redis/scripts/indexes/audit.lua",
+);
 /** The piece that every transition is put into. */
 const BATCH = "batch.lua";
-const whole = sources("src/store/redis/scripts/*.lua", "src/store/redis/scripts/upkeep/*.lua");
+const whole = sources(
+  "src/store/redis/scripts/*.lua",
+  "src/store/redis/scripts/upkeep/*.lua",
+  "src/store/redis/scripts/indexes/write.lua",
+);
 
 describe("the Lua scripts", () => {
   const lab = redisLab();

@@ -1,12 +1,14 @@
 import { Command } from "commander";
 import { withExample } from "../../options.ts";
 import { sequenceGetCommand } from "./get.ts";
+import { sequenceListCommand } from "./list.ts";
 import { resetCommand } from "./reset.ts";
 import { skipCommand } from "./skip.ts";
 
 export function sequenceCommand(): Command {
   const command = new Command("sequence")
-    .description("Shows a stream's position, or moves it to unblock the stream.")
+    .description("Lists blocked streams, shows a stream's position, or moves it to unblock the stream.")
+    .addCommand(sequenceListCommand().summary("list the blocked streams"))
     .addCommand(sequenceGetCommand().summary("show a stream's position"))
     .addCommand(skipCommand().summary("skip sequence numbers that will never be committed"))
     .addCommand(resetCommand().summary("move a stream's position forward or back"));

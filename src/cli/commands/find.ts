@@ -1,0 +1,86 @@
+import { Command, Option } from "commander";
+import type { Messages } from "../../../clients/typescript/src/index.ts";
+import { systemClock } from "../../base/clock.ts";
+import { EXIT_CODE } from "../../base/exit-code.ts";
+import { decodeText } from "../../base/file-text.ts";
+import { printError, usageError, withExitCode } from "../exit.ts";
+import { printable } from "../format.ts";
+import { parsePair, readInput } from "../input.ts";
+import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../options.ts";
+import { failure, headline } from "../outcome-text.ts";
+import { formatFields, printAnswer } from "../output.ts";
+import { recordFields } from "../record.ts";
+import { withClient } from "../sidecar.ts";
+
+interface FindOptions extends ConnectionOptions {
+  readonly namespace: string;
+  readonly operation?: string;
+  readonly stream?: string;
+  readonly scope?: string;
+  readonly scopeFile?: string;
+  readonly scopePart?: Readonly<Record<string, string>>;
+  readonly path?: string;
+}
+
+const ABSENT = failure("no record was found, which does not prove that the effect did not run");
+const HIDDEN = "results and checkpoint data: read them with onceward result";
+const TYPED = { stream: "--stream", scope: "--scope", scope_parts: "--scope-part", path: "--path" };
+
+export function findCommand(): Command {
+  const command = withNamespace(new Command("find"))
+    .description("Finds the records that have a key, under every known operation. Never changes anything.")
+    .argument("<key>", "a record's key, a webhook's event id, or with --scope an Idempotency-Key")
+    .option("-o, --operation <name>", "try only this operation")
+    .option("-s, --stream <name>", "the stream; a record in a stream is found only with it")
+    .option("--scope <value>", "the value that identifies the HTTP client, such as its user id")
+    .addOption(new Option("--scope-file <path>", "read a secret scope from a file, - for stdin").conflicts("scope"))
+    .option(
+      "--scope-part <name=value>",
+      "a further part of the scope, such as header:x-tenant=7; repeatable",
+      parsePair,
+    )
+    .option("--path <path>", "the request's path, for a route with the preset acp");
+  withConnection(command).addHelpText("after", "\nExit status: 0 if a record was found, 1 otherwise.");
+  return withExample(
+    command,
+    "onceward find order-17 --namespace payments",
+    "onceward find 8e03978e-40d5-43e8-bc93-6894a57f9324 --scope user-42",
+  ).action(withExitCode(find));
+}
+
+async function find(key: string, options: FindOptions) {
+  const { namespace, operation, stream, scopePart: scopeParts, path } = options;
+  const request = { namespace, key, operation, stream, scope: await scopeOf(options), scopeParts, path };
+  const response = await withClient(options, (call) => call("AdminService/FindRecords", request), { typed: TYPED });
+  const { records } = response;
+  const describe = (record: Messages["Record"]) => formatFields(recordFields(record, systemClock.now(), HIDDEN));
+  printAnswer(response, options, () => records.map(describe).join("\n\n") || notFound(response, request));
+  if (response.operationsIncomplete) printError("the namespace has too many operations to try all: pass --operation");
+  return records.length > 0 ? EXIT_CODE.done : EXIT_CODE.no;
+}
+
+async function scopeOf({ scope, scopeFile }: FindOptions): Promise<string | undefined> {
+  if (scopeFile === undefined) return scope;
+  const text = decodeText(await readInput(scopeFile))?.trim();
+  if (text) return text;
+  throw usageError(`${printable(scopeFile)} is empty or not UTF-8 text: it must hold the scope's value`);
+}
+
+function notFound(
+  { operationsTried, streamsTried }: Messages["FindRecordsResponse"],
+  { namespace, stream, scope }: Readonly<Record<"namespace" | "stream" | "scope", string | undefined>>,
+): string {
+  const names = (all: readonly string[]) => all.map((name) => printable(name) || "(none)").join(", ");
+  const hints = [
+    ...(stream ? [] : ["a record in a stream needs --stream"]),
+    ...(scope ? [] : ["an HTTP request's Idempotency-Key needs --scope"]),
+    "a record may have expired or been forgotten: see onceward audit --subject",
+  ];
+  const fields = formatFields([
+    ["namespace", printable(namespace ?? "")],
+    ["operations tried", names(operationsTried)],
+    ["streams tried", names(streamsTried)],
+    ["hints", hints.join("\n")],
+  ]);
+  return `${headline("NOT_FOUND", ABSENT)}\n${fields}`;
+}

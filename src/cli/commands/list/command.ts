@@ -1,0 +1,84 @@
+import { Command } from "commander";
+import type { Messages } from "../../../../clients/typescript/src/index.ts";
+import { EXIT_CODE } from "../../../base/exit-code.ts";
+import { type FilterOptions, filterOptions, filtersOf } from "../../bulk/filters.ts";
+import { CommandFailed, printError, usageError, withExitCode } from "../../exit.ts";
+import { printable } from "../../format.ts";
+import { shortText, when } from "../../lists/cells.ts";
+import { type Layout, printPages, type RowOptions, withCsv } from "../../lists/rows.ts";
+import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../../options.ts";
+import { stateOf } from "../../record.ts";
+import { type CallSidecar, withClient } from "../../sidecar.ts";
+import { printGroups } from "./groups.ts";
+
+interface ListOptions extends ConnectionOptions, FilterOptions, RowOptions {
+  readonly group?: true;
+}
+
+const LAYOUT: Layout<Messages["Record"]> = {
+  table: {
+    KEY: ({ address }) => printable(address?.key ?? ""),
+    OPERATION: ({ address }) => printable(address?.operation ?? ""),
+    STREAM: ({ address }) => printable(address?.stream ?? ""),
+    STATE: stateOf,
+    ATTEMPTS: ({ attempts }) => String(attempts),
+    UPDATED: ({ updatedAt }) => when(updatedAt),
+    LEASE: ({ leaseUntil }) => when(leaseUntil),
+    // Only an operator gets the token.
+    TOKEN: ({ fencingToken }) => (fencingToken === "0" ? "" : fencingToken),
+    OWNER: ({ owner }) => shortText(owner),
+    "LAST ERROR": ({ lastError }) => shortText(lastError),
+  },
+  csv: {
+    namespace: ({ address }) => address?.namespace ?? "",
+    operation: ({ address }) => address?.operation ?? "",
+    stream: ({ address }) => address?.stream ?? "",
+    key: ({ address }) => address?.key ?? "",
+    state: ({ state }) => String(state),
+    attempts: ({ attempts }) => String(attempts),
+    created_at: ({ createdAt }) => createdAt ?? "",
+    updated_at: ({ updatedAt }) => updatedAt ?? "",
+    lease_until: ({ leaseUntil }) => leaseUntil ?? "",
+    owner: ({ owner }) => owner,
+    last_error: ({ lastError }) => lastError,
+    traceparent: ({ traceparent }) => traceparent,
+  },
+};
+
+export function listCommand(): Command {
+  const command = withNamespace(new Command("list"))
+    .description("Lists the unfinished records of a namespace. Use find or get to read a finished record.")
+    .option("-o, --operation <name>", "only records of this operation");
+  for (const option of filterOptions()) command.addOption(option);
+  command.option("--group", "print one line per operation and error pattern; --limit then counts groups");
+  withConnection(withCsv(command)).addHelpText("after", "\nWith --json, prints one object per line for each record.");
+  return withExample(
+    command,
+    "onceward list --namespace payments --state unknown --older-than 5m",
+    "onceward list --namespace payments --group",
+    "onceward list --namespace payments --error timeout --csv > timeouts.csv",
+  ).action(withExitCode(list));
+}
+
+async function list(options: ListOptions) {
+  if (options.group && options.groupId !== undefined) {
+    throw usageError("--group lists the groups and --group-id the records of one: pass only one of them");
+  }
+  const printAll = options.group ? printGroups : printRecords;
+  const typed = { group: "--group-id", error_contains: "--error" };
+  const count = await withClient(options, (call) => printAll(call, options), { typed });
+  if (count === 0) printError(`no matching unfinished records in namespace ${printable(options.namespace)}`);
+  return EXIT_CODE.done;
+}
+
+function printRecords(call: CallSidecar, options: ListOptions): Promise<number> {
+  const needsFilters = (options.operation ?? options.error ?? options.groupId) !== undefined;
+  return printPages(options, LAYOUT, async (page) => {
+    const response = await call("AdminService/ListRecords", { ...filtersOf(options), ...page });
+    if (needsFilters && !response.supportsFilters) {
+      const line = "this sidecar is too old for --operation, --error and --group-id: update it first";
+      throw new CommandFailed(EXIT_CODE.unavailable, [line]);
+    }
+    return [response.records, response.nextPageToken];
+  });
+}
