@@ -2,7 +2,7 @@ import { systemClock } from "../base/clock.ts";
 import { systemRandom } from "../base/random.ts";
 import { type DurationMs, durationMs, longestOf } from "../base/units.ts";
 import { readVersion } from "../base/version.ts";
-import type { Settings } from "../config/settings.ts";
+import { hasCompactTombstones, type Settings } from "../config/settings.ts";
 import { Access } from "../service/access/access.ts";
 import type { AccessFiles } from "../service/access/files.ts";
 import { CensusJob } from "../service/admin/census.ts";
@@ -47,6 +47,7 @@ export async function openStore(settings: Settings, logger: Logger): Promise<Ide
     files: redisFiles(settings),
     strict: settings.strict,
     format,
+    compacts: hasCompactTombstones(settings),
     retentionMax,
     logger,
     clock: systemClock,

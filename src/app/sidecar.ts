@@ -9,6 +9,7 @@ import { startOpsServer } from "../server/http/ops.ts";
 import type { RpcServer } from "../server/http/rpc.ts";
 import { setSocketMode } from "../server/listen-address.ts";
 import { AccessFiles } from "../service/access/files.ts";
+import { formatWarnings } from "../service/admin/upgrade.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import { observedStore } from "../store/observed.ts";
 import type { Logger } from "../telemetry/logger.ts";
@@ -61,7 +62,8 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     const leases = await openLeases(settings, { store, logger });
     opened.push(() => leases.close());
     const deps = compose(settings, { store, leases, logger, telemetry, accessFiles, stopping: stopping.signal });
-    for (const { code, message } of deps.access.warnings()) logger.warn({ code }, message);
+    for (const { code, message } of [...formatWarnings(deps), ...deps.access.warnings()])
+      logger.warn({ code }, message);
     await exported?.pushMetrics(metricsReader(deps));
     deps.census.start();
     opened.push(() => deps.census.close());

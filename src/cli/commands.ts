@@ -171,6 +171,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./commands/info.ts")).infoCommand,
   },
   {
+    name: "upgrade",
+    group: OPERATORS,
+    summary: "raise the store to the latest format",
+    load: async () => (await import("./commands/upgrade.ts")).upgradeCommand,
+  },
+  {
     name: "whoami",
     group: OPERATORS,
     summary: "show the name, role and namespaces of your credential",

@@ -1,6 +1,7 @@
 /** A record for people: labelled lines, and the cells of a table. */
 
 import type { Messages } from "../../clients/typescript/src/index.ts";
+import { showDuration } from "../config/values.ts";
 import { cutToWidth } from "./columns.ts";
 import { localTime, printable, relative, timestampToMs } from "./format.ts";
 import { type OutputField, paint, type Tone } from "./output.ts";
@@ -54,16 +55,36 @@ export function recordFields(record: Messages["Record"], now: number, hidden?: s
     record.fencingToken === "0" ? undefined : ["token", record.fencingToken],
     at("created", record.createdAt),
     at("updated", record.updatedAt),
+    record.attempts > 1 ? at("attempt began", record.startedAt) : undefined,
     at("lease until", record.leaseUntil),
     at("finished", record.finishedAt),
     at("expires", record.expiresAt),
     record.duplicates === "0" ? undefined : ["duplicates", record.duplicates],
     textField("trace", record.traceparent),
+    record.attemptTraceparent === record.traceparent ? undefined : textField("last trace", record.attemptTraceparent),
     textField("last error", record.lastError),
+    ...record.history.map(endedAttemptField),
     ...checkpointFields(record.checkpoint, now),
     ...(record.result === undefined ? [] : resultFields(record.result, record.resultOmitted, isRedacted)),
     isRedacted ? ["hidden", hidden] : undefined,
   ];
+}
+
+function endedAttemptField(attempt: Messages["EndedAttempt"]): OutputField {
+  const { number, ending, startedAt = "", endedAt = "", owner, fencingToken, error, traceparent } = attempt;
+  const [from, to] = [timestampToMs(startedAt), timestampToMs(endedAt)];
+  const parts = [
+    `${String(ending).toLowerCase()} after ${showDuration(to - from)}`,
+    `began ${localTime(from)}`,
+    owner !== "" && `owner ${printable(owner)}`,
+    fencingToken !== "0" && `token ${fencingToken}`,
+  ];
+  const lines = [
+    parts.filter(Boolean).join(", "),
+    error && printable(error),
+    traceparent && `trace ${printable(traceparent)}`,
+  ];
+  return [`attempt ${number}`, lines.filter(Boolean).join("\n")];
 }
 
 export function checkpointFields(checkpoint: Messages["Checkpoint"] | undefined, now: number): OutputField[] {
@@ -87,7 +108,7 @@ function resultFields(result: Messages["Result"], omitted: boolean, isRedacted: 
     missing.length > 0 && bodySize === "0" ? undefined : summary,
     textField("kept at", reference),
     pairs.length === 0 ? undefined : ["metadata", pairs.join("\n")],
-    missing.length === 0 ? undefined : ["left out", `${missing.join(", ")}: too large to store`],
+    missing.length === 0 ? undefined : ["left out", `${missing.join(", ")}: too large or expired`],
     omitted ? ["body", "omitted: too large or expired"] : bodyField("body", body),
   ];
 }

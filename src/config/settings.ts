@@ -57,6 +57,12 @@ export const POLICIES = {
     "7d",
     "How long a record prevents a second execution after it finishes. The result body expires with `retention`.",
   ),
+  tombstones: setting(
+    oneOf(["full", "compact"]),
+    "full",
+    "What a succeeded record keeps after `retention`: `full` is everything but the body; `compact` is only what " +
+      "prevents a second execution, in far less memory. `compact` needs store format 2.",
+  ),
   unfinished_retention: setting(
     duration({ min: RETENTION_MS_MIN, max: TOMBSTONE_MS_MAX }),
     "30d",
@@ -244,6 +250,11 @@ export function isNamespace(name: string): boolean {
 export function policiesOf(settings: Settings, namespace: string): Policies {
   const own = settings.namespaces.get(namespace);
   return own === undefined ? settings : { ...settings, ...own };
+}
+
+/** True if any namespace may have compact tombstones. */
+export function hasCompactTombstones(settings: Settings): boolean {
+  return [settings, ...settings.namespaces.values()].some(({ tombstones }) => tombstones === "compact");
 }
 
 /** Shortest secret in bytes. With fewer, the key of HMAC-SHA-256 can be guessed. */

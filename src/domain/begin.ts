@@ -18,6 +18,7 @@ import {
   type UnfinishedRecord,
 } from "./record.ts";
 import { catchUp, checkTurn, type Ordering, type OutOfTurn, releaseReservation, reserve, streamNow } from "./stream.ts";
+import { isCompact } from "./tombstone.ts";
 import { mintToken, recordNow, requireStream, type TransitionContext } from "./transition-context.ts";
 
 export interface BeginCommand {
@@ -234,5 +235,5 @@ function keptFields(before: RunningRecord | RetryableRecord, command: BeginComma
 type DuplicateOutcome = Exclude<BeginOutcome, { kind: "started" | OutOfTurn["kind"] }>;
 
 function duplicate(outcome: DuplicateOutcome): Decision<BeginOutcome> {
-  return { outcome, duplicate: true };
+  return { outcome, duplicate: !isCompact(outcome.record) };
 }

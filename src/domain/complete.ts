@@ -16,7 +16,9 @@ import {
   type UnfinishedRecord,
 } from "./record.ts";
 import { type StoredResult, sameResult, withSmallBodyInline } from "./result.ts";
+import type { StoreFormat } from "./store-format.ts";
 import { type Ordering, releaseReservation } from "./stream.ts";
+import { isCompact } from "./tombstone.ts";
 import { recordNow, requireStream, type TransitionContext } from "./transition-context.ts";
 
 type CompletionKind = "succeeded" | "failed" | "retryable";
@@ -66,8 +68,7 @@ export function decideComplete(
   // The token of a forgotten record is never sent to a caller, so it cannot be this caller's own.
   if (record.state === "forgotten") return { outcome: { kind: "fenced", record, now } };
   if (isFinished(record)) {
-    const differs = record.state !== command.kind || !sameResult(record.result, command.result);
-    return { outcome: { kind: "already_stored", differs, record, now } };
+    return { outcome: { kind: "already_stored", differs: resultDiffers(record, command), record, now } };
   }
   if (record.state !== "in_progress" && command.kind === "retryable") {
     return { outcome: { kind: "already_stored", differs: record.endedBy !== "retryable", record, now } };
@@ -76,7 +77,7 @@ export function decideComplete(
   const next =
     command.kind === "retryable"
       ? toRetryable(withFailure(record, command.error, now, at), command, now)
-      : toFinished(record, command, now);
+      : toFinished(record, command, at, now);
   const stored = { outcome: { kind: "stored", late, restored: false, record: next, now }, write: next } as const;
   if (record.ordering === undefined) return stored;
   const released = releaseReservation(
@@ -89,6 +90,11 @@ export function decideComplete(
     ? { outcome: { kind: "superseded", record: next, now }, write: next }
     : stored;
   return released.stream === undefined ? decision : { ...decision, stream: released.stream };
+}
+
+/** True if a repeated completion has another result than the stored one. A compact tombstone only knows its state. */
+export function resultDiffers(record: FinishedRecord, { kind, result }: CompleteCommand): boolean {
+  return record.state !== kind || (!isCompact(record) && !sameResult(record.result, result));
 }
 
 /** True if a record that ends in this state moves its stream forward. */
@@ -119,7 +125,7 @@ function restore(
   now: EpochMs,
 ): Decision<CompleteOutcome> {
   const record: FinishedRecord = {
-    ...completionFields(command, durationMs(0), now),
+    ...completionFields(command, durationMs(0), at, now),
     address,
     token: command.token,
     attempts: 1,
@@ -136,11 +142,16 @@ function restore(
   return command.token > at.lastToken ? { ...decision, lastToken: command.token } : decision;
 }
 
-function toFinished(before: UnfinishedRecord, command: CompleteCommand, now: EpochMs): FinishedRecord {
+function toFinished(
+  before: UnfinishedRecord,
+  command: CompleteCommand,
+  at: TransitionContext,
+  now: EpochMs,
+): FinishedRecord {
   const { address, token, attempts, maybeExecuted, createdAt, duplicates } = before;
   const { fingerprint, traceparent, owner, retentionMs } = before;
   return {
-    ...completionFields(command, retentionMs, now),
+    ...completionFields(command, retentionMs, at, now),
     ...{ address, token, attempts, maybeExecuted, createdAt, duplicates },
     ...{ fingerprint, traceparent, owner, retentionMs },
     lastError: command.error === "" ? before.lastError : command.error,
@@ -148,13 +159,13 @@ function toFinished(before: UnfinishedRecord, command: CompleteCommand, now: Epo
   };
 }
 
-function completionFields(command: CompleteCommand, beginRetentionMs: DurationMs, now: EpochMs) {
+function completionFields(command: CompleteCommand, beginRetentionMs: DurationMs, at: TransitionContext, now: EpochMs) {
   return finishedFields(
     command.kind === "failed" ? "failed" : "succeeded",
     command.result,
     command.retentionMs || beginRetentionMs || command.retention.result,
     command.retention,
-    now,
+    { now, format: at.format },
   );
 }
 
@@ -167,12 +178,15 @@ export function finishedFields(
   result: StoredResult | undefined,
   retentionMs: number,
   retention: Retention,
-  now: EpochMs,
+  { now, format = 1 }: { readonly now: EpochMs; readonly format: StoreFormat | undefined },
 ) {
   const bodyRetention = durationMs(retentionMs);
+  const outlastsResult = bodyRetention < retention.tombstone;
+  const compacts = retention.compact === true && format >= 2 && state === "succeeded" && outlastsResult;
   return {
     state,
-    result: result !== undefined && bodyRetention >= retention.tombstone ? withSmallBodyInline(result) : result,
+    result: result !== undefined && (compacts || !outlastsResult) ? withSmallBodyInline(result) : result,
+    compaction: compacts ? "pending" : undefined,
     updatedAt: now,
     finishedAt: now,
     resultUntil: addDuration(now, bodyRetention),

@@ -1,4 +1,4 @@
-import { createHmac } from "node:crypto";
+import { createHmac, hash } from "node:crypto";
 import { sha256 } from "../base/sha256.ts";
 
 /** Identifies a payload without storing it. Two fingerprints are comparable only under the same algorithm. */
@@ -23,7 +23,27 @@ export type FingerprintInput =
 /** True if a record created with `kept` matches a Begin with any of `given`. If either side is absent, they match. */
 export function sameFingerprint(kept: Fingerprint | undefined, given: readonly Fingerprint[]): boolean {
   if (kept === undefined || given.length === 0) return true;
-  return given.some((one) => one.algorithm === kept.algorithm && Buffer.compare(one.digest, kept.digest) === 0);
+  const comparable = kept.algorithm === HASHED_ALGORITHM ? given.map(hashedFingerprint) : given;
+  return comparable.some((one) => one.algorithm === kept.algorithm && Buffer.compare(one.digest, kept.digest) === 0);
+}
+
+/** Marks the hash of a fingerprint, which is all that a compact tombstone keeps. Callers cannot use an empty name. */
+export const HASHED_ALGORITHM = "";
+const HASH_BYTES = 16;
+
+/** Algorithms that nearly every fingerprint uses. They are stored as one byte: {@link FREQUENT} plus their position. */
+export const FREQUENT_ALGORITHMS = ["sha256", "jcs-sha256"];
+export const FREQUENT = 0x80;
+
+/**
+ * Hashes a fingerprint as it is stored, with the only hash function that Redis scripts have. A prefix of the digest
+ * would not do, because the digests that callers make may share one.
+ */
+export function hashedFingerprint({ algorithm, digest }: Fingerprint): Fingerprint {
+  const frequent = FREQUENT_ALGORITHMS.indexOf(algorithm);
+  const name = Buffer.from(frequent < 0 ? algorithm : "");
+  const stored = Buffer.concat([Buffer.of(frequent < 0 ? name.length : FREQUENT + frequent), name, digest]);
+  return { algorithm: HASHED_ALGORITHM, digest: hash("sha1", stored, "buffer").subarray(0, HASH_BYTES) };
 }
 
 /**

@@ -86,6 +86,8 @@ export interface FinishedRecord extends RecordBase {
   readonly finishedAt: EpochMs;
   readonly resultUntil: EpochMs;
   readonly result: StoredResult | undefined;
+  /** Whether it becomes a compact tombstone at `resultUntil`, or is one: see tombstone.ts. */
+  readonly compaction?: "pending" | "done" | undefined;
 }
 
 /** The record that Forget leaves. It counts as absent, but fences attempts of the forgotten record. */
@@ -107,6 +109,8 @@ export interface Retention {
   readonly tombstone: DurationMs;
   /** Time that an unfinished record is kept, from the end of its lease or back-off. */
   readonly unfinished: DurationMs;
+  /** True if a succeeded record is reduced to a compact tombstone when its result expires. Ignored in format 1. */
+  readonly compact?: boolean;
 }
 
 export function isLive(record: RunningRecord, now: EpochMs): boolean {

@@ -51,7 +51,7 @@ export function decideResolve(
   const hasChanged = (command.token !== 0n && command.token !== record.token) || seenUpdatedAt !== record.updatedAt;
   if (hasChanged) return { outcome: { kind: "fenced", record, now } };
   if (record.state === "in_progress" && isLive(record, now)) return { outcome: { kind: "in_progress", record, now } };
-  const write = settle(withLapse(record, at), command, now);
+  const write = settle(withLapse(record, at), command, at, now);
   const { ordering, token } = record;
   const released =
     ordering && releaseReservation(requireStream(at), { ordering, token }, advancesStream(write, ordering), now);
@@ -63,7 +63,12 @@ export function decideResolve(
   };
 }
 
-function settle(before: UnfinishedRecord, command: ResolveCommand, now: RecordAsOf["now"]): StoredRecord {
+function settle(
+  before: UnfinishedRecord,
+  command: ResolveCommand,
+  { format }: TransitionContext,
+  now: RecordAsOf["now"],
+): StoredRecord {
   const ended = endedAttemptFields(before);
   if (command.resolution === "retry") {
     const expiresAt = addDuration(now, command.retention.unfinished);
@@ -81,7 +86,7 @@ function settle(before: UnfinishedRecord, command: ResolveCommand, now: RecordAs
   const retentionMs = before.retentionMs || command.retention.result;
   return {
     ...kept,
-    ...finishedFields(command.resolution, command.result, retentionMs, command.retention, now),
+    ...finishedFields(command.resolution, command.result, retentionMs, command.retention, { now, format }),
     lastError: before.lastError,
     extensions: extensionsWhenFinished(before),
   };

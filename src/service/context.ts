@@ -51,6 +51,6 @@ export function retentionOf(policy: Policies, tombstoneMs?: DurationMs): Retenti
   if (tombstoneMs) return { ...retentionOf(policy), tombstone: tombstoneMs };
   if (made?.of === policy) return made.retention;
   const { retention: result, tombstone_retention: tombstone, unfinished_retention: unfinished } = policy;
-  made = { of: policy, retention: { result, tombstone, unfinished } };
+  made = { of: policy, retention: { result, tombstone, unfinished, compact: policy.tombstones === "compact" } };
   return made.retention;
 }

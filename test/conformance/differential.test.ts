@@ -1,19 +1,20 @@
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { StoreFormat } from "../../src/domain/store-format.ts";
 import { openEmbedded } from "../support/embedded-harness.ts";
 import { histories } from "../support/history.ts";
 import { align, play } from "../support/player.ts";
 import { openRedis } from "../support/redis-harness.ts";
 import { openReference, type ReferenceHarness } from "../support/reference-store.ts";
-import type { Harness, OpenHarness } from "./harness.ts";
+import type { Harness } from "./harness.ts";
 
 /** How often the embedded store sweeps while histories are played, ms: what is swept must make no difference. */
 const SWEEP_EVERY_MS = 20;
 
 /** The stores that must answer as the reference does. */
-const STORES: Readonly<Record<string, OpenHarness>> = {
-  embedded: () => openEmbedded({ sweepEveryMs: SWEEP_EVERY_MS }),
-  redis: () => openRedis(1),
+const STORES: Readonly<Record<string, (format: StoreFormat) => Promise<Harness>>> = {
+  embedded: (format) => openEmbedded({ format, sweepEveryMs: SWEEP_EVERY_MS }),
+  redis: (format) => openRedis(1, { format }),
 };
 
 /** How many histories: ONCEWARD_RUNS. */
@@ -26,13 +27,19 @@ const HISTORY_MS_MAX = 2_000;
 /** Longest the histories may take in all, looking for the shortest one that fails included, ms. */
 const PLAY_MS_MAX = 60_000 + RUNS * HISTORY_MS_MAX;
 
-describe("every store", () => {
+/** Format 2 runs all the code of format 1 and more, so it gets most of the histories. */
+const FORMATS = [
+  { format: 1, share: 0.3 },
+  { format: 2, share: 0.7 },
+] as const;
+
+describe.each(FORMATS)("every store in format $format", ({ format, share }) => {
   let reference: ReferenceHarness | undefined;
   const harnesses: Harness[] = [];
 
   beforeAll(async () => {
-    reference = await openReference();
-    for (const open of Object.values(STORES)) harnesses.push(await open());
+    reference = await openReference(undefined, format);
+    for (const open of Object.values(STORES)) harnesses.push(await open(format));
     await align([reference, ...harnesses]);
   });
   afterAll(async () => {
@@ -50,6 +57,6 @@ describe("every store", () => {
       }
     });
     const limits = { interruptAfterTimeLimit: PLAY_MS_MAX, markInterruptAsFailure: true };
-    await fc.assert(property, { numRuns: RUNS, seed: SEED, ...limits });
+    await fc.assert(property, { numRuns: Math.ceil(RUNS * share), seed: SEED, ...limits });
   });
 });

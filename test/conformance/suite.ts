@@ -27,6 +27,7 @@ import { raceCases } from "./race.cases.ts";
 import { resolveCases } from "./resolve.cases.ts";
 import { retentionCases } from "./retention.cases.ts";
 import { sequenceCases } from "./sequence.cases.ts";
+import { tombstoneCases } from "./tombstone.cases.ts";
 import { watchCases } from "./watch.cases.ts";
 
 /**
@@ -72,6 +73,7 @@ export function conformance(name: string, open: OpenHarness): void {
     sequenceCases(on);
     orderingRaceCases(on);
     raceCases(on);
+    tombstoneCases(on);
     indexCases(on);
     operatorCases(on);
   });

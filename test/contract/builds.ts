@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { Redis } from "ioredis";
+import { LATEST_FORMAT, type StoreFormat } from "../../src/domain/store-format.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { SIDECAR_INDEX_COUNT } from "../../src/store/redis/scripts/keys.ts";
 import type { Client } from "../support/grpc.ts";
@@ -44,14 +45,15 @@ export async function buildIn(folder: string) {
     return { ...clock, client: served.client, stop };
   }
 
+  // `format` is that of a new store. The first releases ignore it and write format 1.
   return {
     /** Serves the embedded store of a directory, its clock first at `fromUs`. */
-    async embedded(directory: string, fromUs: number): Promise<Serving> {
-      const { store, advance: pass, nowUs, close } = await openEmbedded({ directory, fromUs });
+    async embedded(directory: string, fromUs: number, format: StoreFormat = LATEST_FORMAT): Promise<Serving> {
+      const { store, advance: pass, nowUs, close } = await openEmbedded({ directory, fromUs, format });
       return serve(store, { pass, nowUs }, close);
     },
     /** Serves the store of one Redis, whose clock is set to `fromUs`. */
-    async redis(server: RedisServer, fromUs: number): Promise<Serving> {
+    async redis(server: RedisServer, fromUs: number, format: StoreFormat = LATEST_FORMAT): Promise<Serving> {
       let nowUs = fromUs;
       const pass = (ms: number) => {
         nowUs += ms * 1000;
@@ -59,7 +61,7 @@ export async function buildIn(folder: string) {
       };
       await pass(0);
       const seat = seats++;
-      const options = { clockSnippet: CLOCK_SNIPPET, random: () => seat / SIDECAR_INDEX_COUNT };
+      const options = { format, clockSnippet: CLOCK_SNIPPET, random: () => seat / SIDECAR_INDEX_COUNT };
       const store = await openRedisStore(storeOptions([{ name: "main", url: server.url() }], options));
       return serve(store, { pass, nowUs: () => nowUs }, () => store.close());
     },

@@ -35,7 +35,7 @@ for (const release of RELEASES) {
     it("serves a directory with an inbox", async () => {
       const { path: directory, remove } = freshFolder();
       onTestFinished(remove);
-      const before = await openEmbeddedInbox({ directory });
+      const before = await openEmbeddedInbox({ directory, format: 1 });
       await fill(new TestQueue(before.inbox, { namespace: "default" }));
       await before.close();
       await useAndStop(await (await buildIn(tree?.path ?? ROOT)).embedded(directory, Date.now() * 1000));
@@ -46,7 +46,7 @@ for (const release of RELEASES) {
 
     it("serves a Redis with an inbox", async () => {
       const server = await lab.server({ args: AOF_ALWAYS });
-      const queue = new TestQueue(await (await lab.open(main(server))).inbox.open());
+      const queue = new TestQueue(await (await lab.open(main(server), { format: 1 })).inbox.open());
       await fill(queue);
       await useAndStop(await (await buildIn(tree?.path ?? ROOT)).redis(server, Date.now() * 1000));
       await expectIntact(queue);

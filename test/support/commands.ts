@@ -29,7 +29,7 @@ export const HIGHEST_TOKEN = 2n ** 64n - 1n;
 /** Longest body kept in a record where a test does not say, bytes. */
 const INLINE_BYTES_MAX = 256 * 1024;
 
-type RetentionParts = Partial<Record<keyof Retention, number>>;
+type RetentionParts = Partial<Record<Exclude<keyof Retention, "compact">, number>> & Pick<Retention, "compact">;
 type Durations = "leaseMs" | "leaseTotalMs" | "retentionMs" | "retryAfterMs" | "retention";
 type Plain<Command> = Partial<Omit<Command, Durations | "token">> & {
   readonly [name in Extract<keyof Command, Exclude<Durations, "retention">>]?: number;
@@ -146,5 +146,6 @@ function retention(parts: RetentionParts = {}): Retention {
     result: durationMs(all.result),
     tombstone: durationMs(all.tombstone),
     unfinished: durationMs(all.unfinished),
+    compact: all.compact ?? false,
   };
 }

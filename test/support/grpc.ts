@@ -70,6 +70,7 @@ export function openClient(address: string, credentials = grpc.credentials.creat
     listRecords: unary(admin, admin.listRecords),
     resolve: unary(admin, admin.resolve),
     forget: unary(admin, admin.forget),
+    upgrade: unary(admin, admin.upgrade),
     getServerInfo: unary(admin, admin.getServerInfo),
     getStats: unary(admin, admin.getStats),
     /** Sends bytes of the test's own as one unary call, so that they may be wrong in any way. */

@@ -66,6 +66,7 @@ const LENGTHS_MS = [1, SECOND, 5 * SECOND, 30 * SECOND, MINUTE, HOUR] as const;
 const retention = fc.record({
   result: fc.constantFrom(5 * SECOND, MINUTE, HOUR),
   tombstone: fc.constantFrom(HOUR + SECOND, DAY),
+  compact: fc.boolean(),
   unfinished: fc.constantFrom(10 * SECOND, HOUR, 2 * DAY),
 });
 const length = fc.constantFrom(...LENGTHS_MS);

@@ -118,6 +118,7 @@ export async function openHarness(
       const location = locationOf(address);
       const { client, keys } = placeOf(location.slot);
       await client.del(keys.record(location), keys.body(location));
+      await client.hdel(keys.bucket(location), Buffer.from(location.id, "base64url"));
     },
     noticeLoss: async (from) => {
       for (const { client, keys } of places) {

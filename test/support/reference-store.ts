@@ -15,6 +15,7 @@ import { decideResolve, type ResolveCommand } from "../../src/domain/resolve.ts"
 import { streamStanding } from "../../src/domain/standing.ts";
 import { LATEST_FORMAT, type StoreFormat } from "../../src/domain/store-format.ts";
 import type { Stream } from "../../src/domain/stream.ts";
+import { reducedIfDue } from "../../src/domain/tombstone.ts";
 import { recordNow, type TransitionContext } from "../../src/domain/transition-context.ts";
 import { censusByList } from "../../src/store/census.ts";
 import type { StoreFormats } from "../../src/store/format-port.ts";
@@ -110,7 +111,7 @@ class ReferenceStore implements IdempotencyStore {
   }
 
   async get(at: RecordAddress, options: StoreCallOptions = {}): Promise<GetOutcome> {
-    const outcome = decideGet(this.recordAt(at), this.#moment());
+    const outcome = decideGet(reducedIfDue(this.recordAt(at), toEpochMs(this.#nowUs())), this.#moment());
     if (outcome.kind === "found" && options.notifyWhenEnded) this.#mark(at);
     return outcome;
   }
@@ -198,7 +199,10 @@ class ReferenceStore implements IdempotencyStore {
     const before = this.#entries.get(id);
     const streamContext = streamId && { recordId: id, stream: this.#streams.get(streamId) };
     const moment = { ...this.#moment(), ...(streamContext && { streamContext }) };
-    const { outcome, write, lastToken, stream, duplicate, audit } = decide(before?.record, moment);
+    const { outcome, write, lastToken, stream, duplicate, audit } = decide(
+      reducedIfDue(before?.record, toEpochMs(moment.nowUs)),
+      moment,
+    );
     if (audit !== undefined) void this.indexes.audit(0, audit);
     if (lastToken !== undefined) this.#lastToken = lastToken;
     if (stream !== undefined && streamId !== undefined) this.#streams.set(streamId, stream);

@@ -28,6 +28,7 @@ function fieldsOf(response: Messages["GetServerInfoResponse"]): OutputField[] {
   return [
     ["version", printable(version)],
     ["store", printable(storeKind)],
+    formatField(response),
     ["durability", printable(durability)],
     ["slots", String(topology?.slots ?? 0)],
     ...(topology?.shards ?? []).map(({ name, state, address, reason }): OutputField => {
@@ -46,6 +47,13 @@ function fieldsOf(response: Messages["GetServerInfoResponse"]): OutputField[] {
     ...quantities("default", defaults),
     ...quantities("limit", limits),
   ];
+}
+
+/** An older sidecar does not report the format, and a new one only after it has reached the store. */
+function formatField({ storeFormat, storeFormatMax }: Messages["GetServerInfoResponse"]): OutputField {
+  if (storeFormat === 0) return undefined;
+  const hint = storeFormat < storeFormatMax ? ` (onceward upgrade raises it to ${storeFormatMax})` : "";
+  return ["format", `${storeFormat}${hint}`];
 }
 
 /** What is not served; or that nothing is wrong, where no warning and no gap follows either. */

@@ -13,6 +13,7 @@ import type { Identity } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { timestamp } from "../record-message.ts";
+import { formatWarnings } from "./upgrade.ts";
 
 /** What serves here, with which limits and defaults, and what does an operator have to know? */
 export async function getServerInfo(
@@ -31,10 +32,12 @@ export async function getServerInfo(
     limits: limitsMessage(deps),
     defaults: defaultsMessage(deps),
     durability: status.durability,
-    warnings: [...status.warnings, ...leases.warnings, ...deps.access.warnings(identity)].map((warning) => ({
-      ...warning,
-      since: timestamp(warning.since),
-    })),
+    warnings: [...status.warnings, ...formatWarnings(deps), ...leases.warnings, ...deps.access.warnings(identity)].map(
+      (warning) => ({
+        ...warning,
+        since: timestamp(warning.since),
+      }),
+    ),
     gapWindows: status.gaps.map(({ shard, from, to }) => ({
       shard,
       beganAt: from === 0 ? null : timestamp(from),

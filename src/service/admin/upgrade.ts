@@ -1,15 +1,30 @@
 import type { UpgradeRequest__Output } from "../../api/gen/onceward/v1/UpgradeRequest.ts";
 import type { UpgradeResponse } from "../../api/gen/onceward/v1/UpgradeResponse.ts";
+import { monotonicMs } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
 import { OWNER_BYTES_MAX } from "../../base/limits.ts";
+import { epochMs } from "../../base/units.ts";
+import { hasCompactTombstones } from "../../config/settings.ts";
 import { WHOLE_STORE } from "../../domain/operator/audit.ts";
 import { LATEST_FORMAT } from "../../domain/store-format.ts";
+import type { Warning } from "../../store/port.ts";
 import { auditedCredential } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { withAuditRows } from "../indexes/audit.ts";
 import { timestamp } from "../record-message.ts";
+
+/** Warns of settings that have no effect until the store is upgraded. */
+export function formatWarnings({
+  store,
+  settings,
+  clock,
+}: Pick<ServiceDeps, "store" | "settings" | "clock">): Warning[] {
+  if (store.formats.current() !== 1 || !hasCompactTombstones(settings)) return [];
+  const message = "compact tombstones need store format 2, so full ones are stored: run onceward upgrade";
+  return [{ code: "UPGRADE_NEEDED", message, since: epochMs(Math.round(clock.now() - monotonicMs())) }];
+}
 
 /** Raises the store's format, unless older sidecars still use the store. */
 export async function upgrade(

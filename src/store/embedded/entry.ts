@@ -14,8 +14,18 @@ import {
   type Slot,
 } from "../../base/units.ts";
 import type { RecordAddress } from "../../domain/address.ts";
-import { isFinished, type Retention, type StoredRecord, type UnfinishedRecord } from "../../domain/record.ts";
+import {
+  type FinishedRecord,
+  isFinished,
+  type Retention,
+  type StoredRecord,
+  type UnfinishedRecord,
+} from "../../domain/record.ts";
+import type { StoreFormat } from "../../domain/store-format.ts";
+import { reduced } from "../../domain/tombstone.ts";
+import { packBody } from "../format/body.ts";
 import { DUPLICATES_OFFSET, packRecord } from "../format/record.ts";
+import { storedSlot } from "../format/record-slot.ts";
 import { type RecordSource, unpackRecord } from "../format/unpack-record.ts";
 import * as keys from "./keys.ts";
 import type { Write } from "./leveldb/database.ts";
@@ -95,14 +105,15 @@ export interface EntryChange {
   readonly next: StoredRecord;
   /** The best time for the sweep to look at the record. If the record expires earlier, that time is used. */
   readonly sweepAt: EpochMs;
-  /** The slot to store in the record: that of its stream, in format 2. */
-  readonly slot?: Slot | undefined;
+  readonly format: StoreFormat;
+  /** The slot of the record's stream; undefined if it has none. */
+  readonly slot: Slot | undefined;
 }
 
 /** Adds to `writes` what makes `next` the record of `id`, and returns the new entry. */
-export function writeChange({ id, before, next, sweepAt, slot }: EntryChange, writes: Write[]): StoredEntry {
-  const { record, body } = packRecord(next, id, slot);
-  const sweepAtS = chooseSecond(before, earliestOf(sweepAt, next.expiresAt));
+export function writeChange({ id, before, next, sweepAt, format, slot }: EntryChange, writes: Write[]): StoredEntry {
+  const { record, body } = packRecord(next, id, format < 2 ? undefined : slot);
+  const sweepAtS = chooseSecond(before, earliestOf(sweepAt, dueTime(next)));
   const moves = before !== undefined && before.sweepAtS !== sweepAtS;
   if (moves) writes.push({ key: keys.recordKey(before.sweepAtS, id), value: undefined });
   if (moves || before === undefined) writes.push({ key: keys.sweepSecondKey(id), value: keys.encodeSecond(sweepAtS) });
@@ -115,7 +126,10 @@ export function writeChange({ id, before, next, sweepAt, slot }: EntryChange, wr
   removeBody(id, before, writes);
   if (body !== undefined) {
     const at = bodyLocationOf(next, id);
-    writes.push({ key: keys.bodyKey(...at), value: body }, { key: keys.bodyExpiryKey(...at), value: NO_BYTES });
+    writes.push(
+      { key: keys.bodyKey(...at), value: packBody(body, format) },
+      { key: keys.bodyExpiryKey(...at), value: NO_BYTES },
+    );
   }
   return { record: next, sweepAtS, bodyIsSeparate: body !== undefined };
 }
@@ -150,7 +164,22 @@ export function writeRemoval(id: string, before: StoredEntry, writes: Write[]): 
  */
 export function firstSweepTime(record: StoredRecord, retention: Retention): EpochMs {
   if (record.state !== "in_progress") return record.expiresAt;
-  return addDuration(record.leaseUntil, longestOf(retention.tombstone, record.retentionMs || retention.result));
+  const resultMs = record.retentionMs || retention.result;
+  return addDuration(record.leaseUntil, retention.compact ? resultMs : longestOf(retention.tombstone, resultMs));
+}
+
+/** When the sweep has work to do on a record: reducing it to a compact tombstone, or else deleting it. */
+export function dueTime(record: StoredRecord): EpochMs {
+  return isFinished(record) && record.compaction === "pending" ? record.resultUntil : record.expiresAt;
+}
+
+/** Adds to `writes` what reduces a record to its compact tombstone, and returns the new entry. */
+export function writeCompaction(id: string, found: DiskEntry, record: FinishedRecord, writes: Write[]): StoredEntry {
+  const tombstone = reduced(record);
+  const sweepAtS = keys.sweepSecondOf(record.expiresAt);
+  const { record: bytes } = packRecord(tombstone, id, storedSlot(found.bytes));
+  writeMove(id, { second: found.second, bytes }, sweepAtS, writes);
+  return { record: tombstone, sweepAtS, bodyIsSeparate: false }; // a separate body has a sweep entry of its own
 }
 
 /**

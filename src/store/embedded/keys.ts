@@ -4,7 +4,7 @@
  *
  * | key | value | bytes of key |
  * |---|---|---|
- * | `m`, name | about the store: `layout`, its version; `upgraded`; `token`, the last token minted; `losses`, in JSON | |
+ * | `m`, name | about the store: `layout`; `upgraded`; `token`, the last token minted; `losses`, in JSON | |
  * | `e`, second (4), id | a packed record, which the sweep looks at in that second | 29 |
  * | `r`, id | that second (4), which leads to the record | 25 |
  * | `b`, second (4), id, token (8) | the separate body of a result, kept until that second | 37 |

@@ -4,6 +4,7 @@ import type { RecordAddress, RecordLocation } from "../../domain/address.ts";
 import { type FinishedRecord, isFinished, type RecordAsOf } from "../../domain/record.ts";
 import { matchesBody, SMALL_BODY_BYTES_MAX } from "../../domain/result.ts";
 import type { Logger } from "../../telemetry/logger.ts";
+import { unpackBody } from "../format/body.ts";
 import { damagedRecord } from "../format/unpack-record.ts";
 import { describeSlot } from "../port.ts";
 import type { DuplicateCounter } from "./duplicates.ts";
@@ -84,14 +85,14 @@ export class RecordReader {
     const { record } = outcome as unknown as RecordAsOf<FinishedRecord>; // `needsBody` has checked that
     const { result } = record;
     if (result === undefined) return outcome;
-    const body = await this.#readBody(bodyKey(...bodyLocationOf(record, id)), result.bodySize);
-    if (body !== undefined && !matchesBody(result, body)) {
-      throw this.#logDamage(
-        damagedRecord(describeSlot(SHARD, slot), new Error("the body does not match the record")),
-        slot,
-      );
+    const stored = await this.#readBody(bodyKey(...bodyLocationOf(record, id)), result.bodySize);
+    try {
+      const body = stored && unpackBody(stored, result.bodySize);
+      if (body !== undefined && !matchesBody(result, body)) throw new Error("the body does not match the record");
+      return { ...outcome, record: { ...record, result: { ...result, body } } };
+    } catch (cause) {
+      throw this.#logDamage(damagedRecord(describeSlot(SHARD, slot), cause), slot);
     }
-    return { ...outcome, record: { ...record, result: { ...result, body } } };
   }
 
   /** Reads a small body on the event loop, like its record, because a trip to the thread pool would cost more. */

@@ -1,6 +1,6 @@
 import type { Clock } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
-import { type EpochMs, type FencingToken, SLOT_COUNT } from "../../base/units.ts";
+import { type EpochMs, type FencingToken, SLOT_COUNT, toEpochMs } from "../../base/units.ts";
 import { locationOf, type RecordAddress, type RecordLocation } from "../../domain/address.ts";
 import { type BeginCommand, decideBegin } from "../../domain/begin.ts";
 import { type CheckpointCommand, decideCheckpoint } from "../../domain/checkpoint.ts";
@@ -11,6 +11,7 @@ import type { Decision, StoredRecord } from "../../domain/record.ts";
 import { decideRelease, type ReleaseCommand } from "../../domain/release.ts";
 import { decideRenew, type RenewCommand } from "../../domain/renew.ts";
 import { decideResolve, type ResolveCommand } from "../../domain/resolve.ts";
+import { reducedIfDue } from "../../domain/tombstone.ts";
 import type { TransitionContext } from "../../domain/transition-context.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { censusByList } from "../census.ts";
@@ -232,7 +233,7 @@ export class EmbeddedStore implements IdempotencyStore {
       format: this.formats.format,
       ...(streamContext && { streamContext }),
     };
-    const decision = transition.decide(found.entry?.record, context);
+    const decision = transition.decide(reducedIfDue(found.entry?.record, toEpochMs(context.nowUs)), context);
     const flush = this.#store(location, found, decision, transition.sweepAt);
     if (flush !== undefined) await flush.done;
     else {
@@ -245,7 +246,7 @@ export class EmbeddedStore implements IdempotencyStore {
 
   /** Hands a decision to the next flush. Returns undefined if there is nothing to write. */
   #store(
-    { id, slot: streamSlot, streamId = "" }: RecordLocation,
+    { id, slot, streamId = "" }: RecordLocation,
     found: CurrentRecord,
     decision: Decision<unknown>,
     sweepAt: Transition<unknown>["sweepAt"],
@@ -258,9 +259,9 @@ export class EmbeddedStore implements IdempotencyStore {
       return stream && this.#commit.addStream(stream, writes);
     }
     const next = duplicate ? { ...write, duplicates: write.duplicates + 1 } : write;
-    const slot = streamId !== "" && this.formats.format >= 2 ? streamSlot : undefined;
-    const change = { id, slot, before: found.entry, next, sweepAt: sweepAt?.(next) ?? next.expiresAt };
-    const entry = writeChange(change, writes);
+    const [{ format }, streamSlot] = [this.formats, streamId === "" ? undefined : slot];
+    const at = sweepAt?.(next) ?? next.expiresAt;
+    const entry = writeChange({ id, before: found.entry, next, sweepAt: at, format, slot: streamSlot }, writes);
     if (decision.audit !== undefined) writes.push(this.indexes.auditWrite(decision.audit));
     if (lastToken !== undefined) this.#lastToken = lastToken;
     this.#counts.clear(id);

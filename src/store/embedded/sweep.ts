@@ -2,10 +2,11 @@ import { type Clock, monotonicMs } from "../../base/clock.ts";
 import { type EpochMs, latestOf } from "../../base/units.ts";
 import { runEvery, sleep } from "../../base/wait.ts";
 import { isFencing } from "../../domain/record.ts";
+import { isDueForCompaction } from "../../domain/tombstone.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import type { RemovalCounts } from "../port.ts";
 import type { DuplicateCounter } from "./duplicates.ts";
-import { tryUnpack, writeMove, writeRemoval } from "./entry.ts";
+import { dueTime, tryUnpack, writeCompaction, writeMove, writeRemoval } from "./entry.ts";
 import type { GroupCommit } from "./group-commit.ts";
 import {
   bodyExpiryKey,
@@ -196,18 +197,22 @@ export class Sweep {
     return true;
   }
 
-  /** Deletes a record that has expired, or moves it to the second in which it will. */
+  /** Deletes a record that has expired, reduces one whose result has, or moves it to the second in which it is due. */
   #handleRecord(id: string, found: DiskEntry): void {
     const { commit, clock, counts, running, logger } = this.#deps;
     const entry = tryUnpack(found, id);
     const writes: Write[] = [];
+    const now = clock.now();
     if (entry === undefined) {
       logger.error({ shard: SHARD }, "the sweep skipped an unreadable record");
-      writeMove(id, found, sweepSecondOf(clock.now()) + UNREADABLE_RETRY_S, writes);
+      writeMove(id, found, sweepSecondOf(now) + UNREADABLE_RETRY_S, writes);
       running.forget(id); // the cached entry has the old second
       commit.cleanUp(writes);
-    } else if (isFencing(entry.record, latestOf(entry.record.updatedAt, clock.now()))) {
-      const sweepAtS = sweepSecondOf(entry.record.expiresAt);
+    } else if (isDueForCompaction(entry.record, now) && now < entry.record.expiresAt) {
+      counts.clear(id);
+      commit.add({ id, entry: writeCompaction(id, found, entry.record, writes), writes, housekeeping: true });
+    } else if (isFencing(entry.record, latestOf(entry.record.updatedAt, now))) {
+      const sweepAtS = sweepSecondOf(dueTime(entry.record));
       writeMove(id, found, sweepAtS, writes);
       commit.add({ id, entry: { ...entry, sweepAtS }, writes, housekeeping: true });
     } else {

@@ -8,7 +8,7 @@
  * | 0 | 1 | version, 1 or 2 | | 40 | 6 | start of the attempt, or finish, ms |
  * | 1 | 1 | state, see STATES | | 46 | 4 | lease length, ms; for a finished record its checksum |
  * | 2 | 1 | flags, see FLAG | | 50 | 6 | retention asked for at Begin, ms |
- * | 3 | 1 | how the last attempt ended | | 56 | 4 | duplicates |
+ * | 3 | 1 | how the attempt ended, or compaction.ts | | 56 | 4 | duplicates |
  * | 4 | 4 | attempts | | 60 | 1 | length of fingerprint |
  * | 8 | 8 | token | | 61 | 1 | length of trace |
  * | 16 | 6 | lease end, back-off end, or body's end, ms | | 62 | 2 | length of address |
@@ -28,6 +28,7 @@ import { checksumSeedOf } from "../../domain/address.ts";
 import { type FinishedRecord, isFinished, type StoredRecord } from "../../domain/record.ts";
 import type { StoredResult } from "../../domain/result.ts";
 import { ByteWriter } from "./byte-writer.ts";
+import { compactionByte } from "./compaction.ts";
 import { writeExtensions } from "./extensions.ts";
 import { omittedFlags } from "./omitted-fields.ts";
 import * as section from "./sections.ts";
@@ -120,9 +121,10 @@ export function packInPlace(record: StoredRecord, id: string, slot?: Slot): Byte
   const checkpointAt = out.end;
   if ("checkpoint" in record) section.writeCheckpoint(out, record.checkpoint);
   const resultAt = out.end;
-  section.writeResult(out, result);
+  const hasChecksum = isFinished(record) && record.compaction !== "done";
+  if (hasChecksum) section.writeResult(out, result);
   packHeader(record, (hasSeparateBody(result) ? FLAG.bodyIsSeparate : 0) | omittedFlags(result), out.end > resultAt);
-  if (isFinished(record)) {
+  if (hasChecksum) {
     const checksum = checksumOf(id, record.state, hasSeparateBody(result), out.buffer.subarray(resultAt, out.end));
     out.uint32At(CHECKSUM_OFFSET, checksum);
   }
@@ -145,7 +147,10 @@ function packHeader(record: StoredRecord, resultFlags: number, hasResult: boolea
   const recordFlags = (record.maybeExecuted ? FLAG.maybeExecuted : 0) | (hold ? FLAG.hold : 0);
   out.uint8At(1, STATES.indexOf(record.state) + 1);
   out.uint8At(2, recordFlags | resultFlags | (hasResult ? FLAG.result : 0));
-  out.uint8At(3, "endedBy" in record ? ENDED_BY.indexOf(record.endedBy) : 0);
+  out.uint8At(
+    3,
+    "endedBy" in record ? ENDED_BY.indexOf(record.endedBy) : isFinished(record) ? compactionByte(record) : 0,
+  );
   out.uint32At(4, record.attempts);
   out.uint64At(TOKEN_OFFSET, record.token);
   out.uint48At(16, deadlineOf(record));

@@ -1,10 +1,11 @@
 /** The sections of a packed record. Each is canonical: equal values are equal bytes, and an absent value is empty. */
 import { epochMs } from "../../base/units.ts";
 import type { RecordAddress } from "../../domain/address.ts";
-import type { Fingerprint } from "../../domain/fingerprint.ts";
+import { type Fingerprint, FREQUENT, FREQUENT_ALGORITHMS } from "../../domain/fingerprint.ts";
 import type { Checkpoint } from "../../domain/record.ts";
 import type { StoredResult } from "../../domain/result.ts";
 import type { Ordering, OrderingMode } from "../../domain/stream.ts";
+import { unpackBody } from "./body.ts";
 import { ByteWriter } from "./byte-writer.ts";
 
 export const EMPTY_SECTION = Buffer.alloc(0);
@@ -77,13 +78,7 @@ export function packFingerprint(fingerprint: Fingerprint | undefined): Buffer {
   return section((out) => writeFingerprint(out, fingerprint));
 }
 
-/**
- * Algorithms that nearly every fingerprint uses. They take one byte: FREQUENT plus the position here. Others are
- * written as text after their length.
- */
-const FREQUENT_ALGORITHMS = ["sha256", "jcs-sha256"];
-const FREQUENT = 0x80;
-
+/** An algorithm that is not a frequent one is written as text after its length. */
 export function writeFingerprint(out: ByteWriter, fingerprint: Fingerprint | undefined): void {
   if (fingerprint === undefined) return;
   const frequent = FREQUENT_ALGORITHMS.indexOf(fingerprint.algorithm);
@@ -242,7 +237,8 @@ export function unpackResult(
     metadata.push([parts.text(parts.number(2)), parts.text(parts.number(2))]);
   const inline = parts.rest();
   if (bodySha256 !== undefined && inline.length > 0) throw new Error(`${inline.length} bytes behind the result`);
-  const body = bodySha256 === undefined ? inline : bodyIsSeparate ? separateBody : undefined;
+  const body =
+    bodySha256 === undefined ? inline : bodyIsSeparate ? separateBody && unpackBody(separateBody, bodySize) : undefined;
   if (body !== undefined && body.length !== bodySize)
     throw new Error(`a body of ${body.length}, not ${bodySize} bytes`);
   const present = { metadata: metadata.length > 0, reference: reference !== "", content_type: contentType !== "" };

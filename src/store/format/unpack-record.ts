@@ -2,6 +2,9 @@ import { OncewardError } from "../../base/errors.ts";
 import { durationMs, type EpochMs, epochMs, fencingToken } from "../../base/units.ts";
 import type { RecordAddress } from "../../domain/address.ts";
 import type { EndedBy, StoredRecord } from "../../domain/record.ts";
+import type { StoredResult } from "../../domain/result.ts";
+import { reducedResult } from "../../domain/tombstone.ts";
+import { COMPACTION, COMPACTION_OFFSET, compactionOf } from "./compaction.ts";
 import { NO_BLOCK, RequiredExtensionError, readExtensions } from "./extensions.ts";
 import { omittedIn } from "./omitted-fields.ts";
 import {
@@ -89,15 +92,7 @@ function unpack(bytes: Buffer, { address: requestedAddress, id, body }: RecordSo
   checkSections(state, bytes, result.length > 0);
   const deadline = instant(bytes, 16);
   const changedAt = instant(bytes, 40);
-  const base = {
-    address,
-    fingerprint,
-    traceparent,
-    owner,
-    lastError,
-    ...unpackNumbers(bytes),
-    ...(extensions && { extensions }),
-  };
+  const base = { address, fingerprint, traceparent, owner, lastError, extensions, ...unpackNumbers(bytes) };
   const found = (record: StoredRecord) => ({ record, bodyIsSeparate, hasWaiters: (flags & FLAG.hasWaiters) !== 0 });
   switch (state) {
     case "in_progress": {
@@ -107,10 +102,14 @@ function unpack(bytes: Buffer, { address: requestedAddress, id, body }: RecordSo
     }
     case "succeeded":
     case "failed": {
-      if (bytes.readUInt32BE(CHECKSUM_OFFSET) !== checksumOf(id, state, bodyIsSeparate, result))
+      const compaction = compactionOf(bytes);
+      const isCompact = compaction === "done";
+      if (!isCompact && bytes.readUInt32BE(CHECKSUM_OFFSET) !== checksumOf(id, state, bodyIsSeparate, result))
         throw new Error("the result does not match the record");
-      const unpacked = section.unpackResult(result, { bodyIsSeparate, body, omitted: omittedIn(flags) });
-      return found({ ...base, state, finishedAt: changedAt, resultUntil: deadline, result: unpacked });
+      const unpacked = isCompact
+        ? compactResult(bytes)
+        : section.unpackResult(result, { bodyIsSeparate, body, omitted: omittedIn(flags) });
+      return found({ ...base, state, finishedAt: changedAt, resultUntil: deadline, result: unpacked, compaction });
     }
     case "retryable": {
       const endedBy = endedByOf(bytes);
@@ -124,6 +123,15 @@ function unpack(bytes: Buffer, { address: requestedAddress, id, body }: RecordSo
     default:
       throw new Error(`state ${bytes.readUInt8(1)}`);
   }
+}
+
+function compactResult(bytes: Buffer): StoredResult | undefined {
+  const [flags, had] = [bytes.readUInt8(2), bytes.readUInt8(COMPACTION_OFFSET)];
+  const hasResult = (flags & FLAG.result) !== 0 || bytes.readUInt32BE(CHECKSUM_OFFSET) !== 0;
+  if (hasResult) throw new Error("a compact tombstone has a result");
+  return (had & COMPACTION.hadResult) === 0
+    ? undefined
+    : reducedResult((had & COMPACTION.hadBody) !== 0, omittedIn(flags));
 }
 
 /**

@@ -16,6 +16,8 @@ const HARMLESS_ARGUMENTS = {
   persist: [],
   pttl: [],
   hget: [""],
+  hdel: [""],
+  hrandfield: [],
   hgetall: [],
   hmget: [""],
   // HSET always writes, so this has a field without a value, which Redis rejects.

@@ -24,7 +24,10 @@ export class RedisFormats implements StoreFormats {
   }
 
   async upgrade(): Promise<void> {
-    for (const shard of this.#served()) if (!(await shard.monitor.format.upgrade())) throw changedMeanwhile(shard);
+    for (const shard of this.#served()) {
+      const upgraded = await shard.monitor.format.upgrade((...call) => shard.runDurably(...call));
+      if (!upgraded) throw changedMeanwhile(shard);
+    }
   }
 
   /** @throws unless every shard is served, so that an upgrade does not start when it cannot finish. */

@@ -6,6 +6,7 @@
 import { locationOf, type RecordAddress, type RecordLocation } from "../../domain/address.ts";
 import { type BeginCommand, type BeginOutcome, newAttempt } from "../../domain/begin.ts";
 import type { RunningRecord } from "../../domain/record.ts";
+import type { StoreFormat } from "../../domain/store-format.ts";
 import { recordTooNew } from "../format/unpack-record.ts";
 import { describeSlot, type StoreCall, type StoreCallOptions } from "../port.ts";
 import type { Argument } from "../redis-client/encoded.ts";
@@ -26,7 +27,7 @@ import type { ShardSet } from "./shards/shard-set.ts";
 export interface ScriptRequest<T> {
   readonly script: TransitionName;
   /** `id` is the record's. */
-  readonly args: (id: string) => readonly Argument[];
+  readonly args: (id: string, format: StoreFormat) => readonly Argument[];
   readonly read: (reply: StoreReply, context: ReplyContext) => T;
   /** Its arguments follow those of `args`. */
   readonly audit?: AuditCall;
@@ -63,8 +64,8 @@ abstract class RedisCall<T> implements BatchedCall, ReplyContext {
   }
 
   extraKeys(keys: ShardKeys): readonly string[] {
-    const body = keys.body(this.location);
-    return this.script === "complete" ? [body, keys.losses] : [body];
+    const own = [keys.body(this.location), keys.bucket(this.location)];
+    return this.script === "complete" ? [...own, keys.losses] : own;
   }
 
   get streamKey(): string | undefined {
@@ -166,7 +167,7 @@ export class ScriptCall<T> extends RedisCall<T> {
 
   writeArguments(out: RespWriter): number {
     const { audit } = this.#request;
-    const own = this.#request.args(this.location.id);
+    const own = this.#request.args(this.location.id, this.shard.monitor.format.served ?? 1);
     const args = audit === undefined ? own : [...own, ...audit.args];
     for (const arg of args) out.argument(arg);
     return args.length;

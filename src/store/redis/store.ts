@@ -85,7 +85,7 @@ export class RedisStore implements IdempotencyStore {
     return this.#run(at, {
       script: "resolve",
       audit: auditCall(command.audit, this.#shards),
-      args: (id) => args.resolveArguments(command, id),
+      args: (id, format) => args.resolveArguments(command, id, format),
       read: (reply, context) => replies.resolveOutcome(reply, context, command),
     });
   }
@@ -161,7 +161,7 @@ export class RedisStore implements IdempotencyStore {
   #complete({ at, command }: StoreCall<CompleteCommand>, callbacks: Callbacks<CompleteOutcome>): void {
     new ScriptCall(at, this.#shards, callbacks, {
       script: "complete",
-      args: (id) => args.completeArguments(command, id),
+      args: (id, format) => args.completeArguments(command, id, format),
       read: (reply, context) => replies.completeOutcome(reply, context, command),
     }).send();
   }

@@ -9,6 +9,8 @@ import type { ReleaseCommand } from "../../../domain/release.ts";
 import type { RenewCommand } from "../../../domain/renew.ts";
 import type { ResolveCommand } from "../../../domain/resolve.ts";
 import { type StoredResult, withSmallBodyInline } from "../../../domain/result.ts";
+import type { StoreFormat } from "../../../domain/store-format.ts";
+import { packBody } from "../../format/body.ts";
 import { omittedFlags } from "../../format/omitted-fields.ts";
 import { checksumOf, hasSeparateBody, packInPlace, STATES } from "../../format/record.ts";
 import { EMPTY_SECTION, packCheckpoint, packFingerprint, packResult } from "../../format/sections.ts";
@@ -51,12 +53,12 @@ export function writeBegin(
 const COMPLETE_BYTES = 38;
 const CHECKSUM_OFFSET = 30;
 
-export function completeArguments(command: CompleteCommand, id: string): Argument[] {
+export function completeArguments(command: CompleteCommand, id: string, format: StoreFormat): Argument[] {
   const { kind, retention } = command;
   const numbers = Buffer.allocUnsafe(COMPLETE_BYTES);
   numbers.writeBigUInt64BE(command.token, 0);
   numbers.writeUInt8(STATES.indexOf(kind) + 1, 8);
-  numbers.writeUInt8(omittedFlags(command.result), 9);
+  numbers.writeUInt8(omittedFlags(command.result) + (retention.compact ? 1 : 0), 9);
   writeDurations(numbers, 10, [command.retentionMs, retention.result, retention.tombstone]);
   const error = command.error === "" ? EMPTY_SECTION : Buffer.from(command.error);
   numbers.writeUInt16BE(error.length, 28);
@@ -64,7 +66,7 @@ export function completeArguments(command: CompleteCommand, id: string): Argumen
     numbers.fill(0, CHECKSUM_OFFSET);
     return [Buffer.concat([numbers, error, packRetry(command)])];
   }
-  const { section, body, checksum, inlineChecksum } = resultArguments(id, kind, command.result);
+  const { section, body, checksum, inlineChecksum } = resultArguments(id, kind, command.result, format);
   numbers.writeUInt32BE(inlineChecksum, numbers.writeUInt32BE(checksum, CHECKSUM_OFFSET));
   const all = Buffer.concat([numbers, error, section]);
   return body.length === 0 ? [all] : [all, body];
@@ -98,13 +100,13 @@ export function releaseArguments(command: ReleaseCommand): Argument[] {
   return [token(command.token), command.retention.unfinished];
 }
 
-export function resolveArguments(command: ResolveCommand, id: string): Argument[] {
+export function resolveArguments(command: ResolveCommand, id: string, format: StoreFormat): Argument[] {
   const { resolution, retention } = command;
   const { section, body, checksum, inlineChecksum } =
-    resolution === "retry" ? NO_RESULT : resultArguments(id, resolution, command.result);
+    resolution === "retry" ? NO_RESULT : resultArguments(id, resolution, command.result, format);
   return [
     token(command.token),
-    STATES.indexOf(resolution === "retry" ? "retryable" : resolution) + 1,
+    STATES.indexOf(resolution === "retry" ? "retryable" : resolution) + 1 + (retention.compact ? 8 : 0),
     section,
     body,
     retention.result,
@@ -153,12 +155,14 @@ function resultArguments(
   id: string,
   state: FinishedRecord["state"],
   result: StoredResult | undefined,
+  format: StoreFormat,
 ): ResultArguments {
   const section = packResult(result);
   const separate = hasSeparateBody(result) ? result?.body : undefined;
   const checksum = checksumOf(id, state, separate !== undefined, section);
   if (result === undefined || separate === undefined) return { ...NO_RESULT, section, checksum };
-  const body = Buffer.from(separate.buffer, separate.byteOffset, separate.length);
+  const stored = packBody(separate, format);
+  const body = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
   const inline = withSmallBodyInline(result);
   const inlineChecksum = hasSeparateBody(inline) ? 0 : checksumOf(id, state, false, packResult(inline));
   return { section, body, checksum, inlineChecksum };

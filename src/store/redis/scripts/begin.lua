@@ -37,11 +37,19 @@ if present then
     place, new_owner, new_attempt = unpack(HEADER, first)
   at_new_owner = AT_SECTIONS + new_fingerprint + new_trace + address + place
   at_new_attempt = at_new_owner + new_owner
+  local is_compact = state == SUCCEEDED and band(ended_by, COMPACT) ~= 0
   local fits = n_fingerprint == 0 or new_fingerprint == 0
   if not fits then
     local kept = sub(bytes, at_fingerprint, at_fingerprint + n_fingerprint - 1)
-    fits = sub(first, AT_SECTIONS, AT_SECTIONS + new_fingerprint - 1) == kept
-    for i = 2, #ARGV do fits = fits or ARGV[i] == kept end
+    local given = sub(first, AT_SECTIONS, AT_SECTIONS + new_fingerprint - 1)
+    if is_compact then
+      -- @include record/hash-fingerprint.lua
+      fits = '\0' .. hash_of(given) == kept
+      for i = 2, #ARGV do fits = fits or '\0' .. hash_of(ARGV[i]) == kept end
+    else
+      fits = given == kept
+      for i = 2, #ARGV do fits = fits or ARGV[i] == kept end
+    end
   end
   -- Every attempt was given up, and none has lapsed: the next Begin may correct the request.
   never_executed = state == RETRYABLE and ended_by == BY_RELEASED and attempts == 0 and band(flags, MAYBE_EXECUTED) == 0
@@ -100,7 +108,7 @@ if present then
   if kind then
     -- Counted in place, so that the record keeps its time to live. The reply has the count before. A Redis that is full
     -- still answers, since the count is for people only.
-    if count_duplicate and duplicates < 4294967295 then
+    if count_duplicate and duplicates < 4294967295 and not is_compact then
       redis.pcall('SETRANGE', record_key, '56', pack('>I4', duplicates + 1))
     end
     -- @include lib/read-body.lua

@@ -1,22 +1,22 @@
 --[[
 complete: ends an attempt with a result, or with a failure that may be tried again. The first final one wins.
 ARGV[1]  packed as >I8BBI6I6I6I2I4I4: fencing token held by the caller; state that the record takes, as the layout
-         numbers it: succeeded, failed or retryable; the layout's flags of what the result lacks; in ms, the retention
-         asked for (0 = Begin's, else the namespace's), the namespace's of a result, and that of a tombstone; the length
-         of the error; the checksum of a finished record, and its checksum with a small body inline. Then the error,
-         then the result section, or nothing; for retryable, instead, packed as >I6I6I6I6d: in ms, the wait before the
-         next attempt (0 = by the back-off), the base and the cap of the back-off, the retention of an unfinished
-         record; the jitter, in [0, 1)
+         numbers it: succeeded, failed or retryable; the layout's flags of what the result lacks, plus 1 for a
+         compact tombstone; in ms, the retention asked for (0 = Begin's, else the namespace's), the namespace's of a
+         result, and that of a tombstone; the length of the error; the checksum of a finished record, and its checksum
+         with a small body inline. Then the error, then the result section, or nothing; for retryable, instead, packed
+         as >I6I6I6I6d: in ms, the wait before the next attempt (0 = by the back-off), the base and the cap of the
+         back-off, the retention of an unfinished record; the jitter, in [0, 1)
 ARGV[2]  separate body; left out if there is none
 Returns  for a final completion that is stored in time and has no extension but its slot, the parts of the record that
-         the caller does not know, packed as
-         >I6I6I6I6I6I4I4BBBI2: the instant, the ends of the body's retention and of the record's, when it was created
-         and the retention that Begin asked for, all in ms; attempts; duplicates; 1 = an earlier attempt may have been
-         executed; the lengths of fingerprint, trace and owner. Then these three, then the error
+         the caller does not know, packed as >I6I6I6I6I6I4I4BBBI2: the instant, the ends of the body's retention and of
+         the record's, when it was created and the retention that Begin asked for, all in ms; attempts; duplicates; the
+         sum of 1 = an earlier attempt may have been executed, 2 = the record will be compacted; the lengths of
+         fingerprint, trace and owner. Then these three, then the error
          | {"stored" | "superseded", now_ms, late, restored, record}
          | {"already_stored" | "fenced", now_ms, record, body or nil} | {"not_found"}
-Writes   record, body, index and stream on "stored", and the shard's last token when that of a restored record is
-         higher; all but the stream on "superseded"
+Writes   record, body, bucket, index and stream on "stored", and the shard's last token when that of a restored record
+         is higher; all but the stream on "superseded"
 ]]
 -- @include lib/record.lua
 if damaged then return { 'damaged' } end
@@ -88,13 +88,14 @@ end
 local keep_for = asked > 0 and asked or retention_for > 0 and retention_for or retention
 local result, body = sub(ARGV[1], at_new_result), #ARGV > 1 and ARGV[2] or ''
 local executed = maybe
-maybe = maybe + omitted
+local compact = omitted % 2 == 1
+maybe = maybe + omitted - omitted % 2
 -- @include lib/store-finished.lua
 if stream_write then call(spread(stream_write)) end
 if token > last_token then last_token = token end
 -- @include lib/wake.lua
 if answer == 'stored' and late + restored == 0 and history == '' and not attempt_trace and unknown == '' then
   return pack('>I6I6I6I6I6I4I4BBBI2', now, kept_until, record_until, created_at, retention_for, attempts, duplicates,
-    executed, n_fingerprint, n_trace, n_owner) .. of_first .. owner .. error
+    executed + (compacts and 2 or 0), n_fingerprint, n_trace, n_owner) .. of_first .. owner .. error
 end
 return { answer, now, late, restored, record }

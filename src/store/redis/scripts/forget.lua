@@ -8,7 +8,7 @@ ARGV[5]  name of the audit index; empty = no audit row
 ARGV[6]  the audit row without its time
 ARGV[7]  most rows of that index
 Returns  {"forgotten", if asked for: was_live} | {"fenced", now_ms, record, body or nil} | {"not_found"}
-Writes   the record's tombstone, the shard's last token, body, index, stream and audit row, on "forgotten"
+Writes   the record's tombstone, the shard's last token, body, bucket, index, stream and audit row, on "forgotten"
 ]]
 -- @include lib/record.lua
 local expected_token, options, seen_at = tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])
@@ -38,6 +38,11 @@ history, attempt_trace, unknown = '', nil, ''
 -- @include record/pack-extensions.lua
 local tombstone = pack(HEADER, new_version, FORGOTTEN, 0, 0, 0, new_token, 0, now, fenced_until, created_at, 0, 0,
   retention_for, 0, 0, 0, 0, 0, 0, 0, 0, 0) .. block
+-- The compact tombstone goes first: if a torn log kept it, it would return when the fence expires.
+if has_tombstones then
+  -- @include record/bucket.lua
+  call('HDEL', bucket, field)
+end
 call('SET', record_key, tombstone, 'PXAT', text_of(fenced_until + sweep_after))
 last_token = new_token
 call('DEL', body_key_of(record_key))

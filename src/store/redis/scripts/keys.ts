@@ -7,6 +7,7 @@
  * |---|---|
  * | `{owNNNN}r<id>` | a record, packed |
  * | `{owNNNN}b<id>` | the body of its result, if that is stored separately |
+ * | `{owNNNN}t<slot><3 digits>` | a bucket: a hash of compact tombstones, see format/tombstone.ts |
  * | `{owNNNN}s<id>` | a stream, packed |
  * | `onceward:header` | 16 bytes of stamp, then the last token given out, 8 bytes, big-endian |
  * | `onceward:tokens` | the number of each sidecar's last write, 8 bytes, by sidecar index: see last-writes.ts |
@@ -17,6 +18,7 @@
  * | `onceward:run` | the run of the server that kept the data last, and how well: see server-info.ts |
  * | `onceward:here` | the sidecars that have looked at that run: see last-writes.ts |
  * | `onceward:sidecars` | `<sidecar index>:<highest format>` by when it last registered: a sorted set |
+ * | `onceward:compact` | exists once the shard has had a compact tombstone |
  * | `onceward:leases` | the lease nodes that sidecars of this store have used, if any |
  * | `onceward:barrier` | nothing: ONCEWARD_DURABILITY writes it before each WAIT |
  * | `onceward:accept-loss` | set by an operator: a strict sidecar may go on without what was lost |
@@ -55,7 +57,7 @@ function slotTag(slot: Slot): string {
 }
 
 /** The letter between tag and id. `lib/batch.lua` makes the key of a body from that of its record. */
-const MARK = { record: "r", body: "b", stream: "s" } as const;
+const MARK = { record: "r", body: "b", bucket: "t", stream: "s" } as const;
 
 export function recordKey(location: Location): string {
   return `${slotTag(location.slot)}${MARK.record}${location.id}`;
@@ -70,6 +72,9 @@ export function unfinishedKey(namespace: string): string {
   return `onceward:unfinished:${namespace}`;
 }
 
+/** 2²¹ buckets in all. They stay within the 128 entries of a listpack up to about 200 million tombstones. */
+const BUCKETS_PER_SLOT = 512;
+
 /** The keys of one shard or lane. */
 export class ShardKeys {
   readonly header: string;
@@ -78,6 +83,7 @@ export class ShardKeys {
   readonly losses: string;
   readonly run: string;
   readonly here: string;
+  readonly compact: string;
   readonly sidecars: string;
   readonly leases: string;
   readonly acceptLoss: string;
@@ -95,6 +101,7 @@ export class ShardKeys {
     this.losses = this.fixed(LOSSES_KEY);
     this.run = this.fixed(RUN_KEY);
     this.here = this.fixed(HERE_KEY);
+    this.compact = this.fixed("onceward:compact");
     this.sidecars = this.fixed("onceward:sidecars");
     this.leases = this.fixed("onceward:leases");
     this.acceptLoss = this.fixed(ACCEPT_LOSS_KEY);
@@ -133,6 +140,12 @@ export class ShardKeys {
     return `${this.tag(at)}${MARK.body}${id}`;
   }
 
+  /** The hash with a record's compact tombstone: one of 512 for its slot, by the last 9 bits of its id. */
+  bucket({ slot: at, id }: Location): string {
+    const number = Buffer.from(id.slice(-4), "base64url").readUInt16BE(1) % BUCKETS_PER_SLOT;
+    return `${this.tag(at)}${MARK.bucket}${String(at).padStart(4, "0")}${String(number).padStart(3, "0")}`;
+  }
+
   stream({ slot: at, id }: Location): string {
     return streamKey({ slot: this.tagSlot(at), id });
   }
@@ -144,6 +157,11 @@ export class ShardKeys {
   unfinished(namespace: string): string {
     return this.fixed(unfinishedKey(namespace));
   }
+}
+
+/** Returns the slot of the tombstones in a bucket, given its key. */
+export function slotOfBucket(key: string): Slot {
+  return slot(Number(key.slice(-7, -3)));
 }
 
 /** Returns the id of a record, given its key. */

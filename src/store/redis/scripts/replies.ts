@@ -4,7 +4,7 @@
 import { addDuration, type DurationMs, durationMs, epochMs, fencingToken } from "../../../base/units.ts";
 import type { BeginCommand, BeginOutcome } from "../../../domain/begin.ts";
 import type { CheckpointOutcome } from "../../../domain/checkpoint.ts";
-import type { CompleteCommand, CompleteOutcome } from "../../../domain/complete.ts";
+import { type CompleteCommand, type CompleteOutcome, resultDiffers } from "../../../domain/complete.ts";
 import type { ForgetOutcome } from "../../../domain/forget.ts";
 import type { GetOutcome } from "../../../domain/get.ts";
 import {
@@ -17,7 +17,7 @@ import {
 import type { ReleaseOutcome } from "../../../domain/release.ts";
 import type { RenewOutcome } from "../../../domain/renew.ts";
 import type { ResolveCommand, ResolveOutcome } from "../../../domain/resolve.ts";
-import { sameResult, withSmallBodyInline } from "../../../domain/result.ts";
+import { withSmallBodyInline } from "../../../domain/result.ts";
 import type { OutOfTurn } from "../../../domain/stream.ts";
 import { dataViewOf } from "../../format/byte-writer.ts";
 import { ByteReader, unpackFingerprint, unpackTrace } from "../../format/sections.ts";
@@ -156,6 +156,9 @@ export function completeOutcome(reply: StoreReply, context: ReplyContext, comman
   }
 }
 
+/** Flags in the packed reply to a Complete. */
+const [MAYBE_EXECUTED, COMPACTS] = [1, 2];
+
 /**
  * Puts a finished record together from the command and from a packed reply, which has what the caller does not know.
  */
@@ -175,7 +178,8 @@ function readFinishedRecord(
     const retentionMs = durationMs(parts.number(6));
     const attempts = parts.number(4);
     const duplicates = parts.number(4);
-    const maybeExecuted = parts.number(1) !== 0;
+    const marks = parts.number(1);
+    const compaction = (marks & COMPACTS) === 0 ? undefined : "pending";
     const fingerprintBytes = parts.number(1);
     const traceBytes = parts.number(1);
     const ownerBytes = parts.number(2);
@@ -188,7 +192,7 @@ function readFinishedRecord(
       address,
       token,
       attempts,
-      maybeExecuted,
+      maybeExecuted: (marks & MAYBE_EXECUTED) !== 0,
       createdAt,
       updatedAt: now,
       expiresAt,
@@ -200,7 +204,8 @@ function readFinishedRecord(
       lastError,
       finishedAt: now,
       resultUntil,
-      result: result !== undefined && resultUntil === expiresAt ? withSmallBodyInline(result) : result,
+      result: result && (compaction || resultUntil === expiresAt) ? withSmallBodyInline(result) : result,
+      compaction,
     };
   } catch (cause) {
     throw damagedRecord(source, cause);
@@ -219,7 +224,7 @@ function readEndedRecord(packed: TaggedReply[number] | undefined, context: Reply
  * results can differ byte by byte if they were packed with different inline limits.
  */
 function differs(record: Exclude<StoredRecord, { state: "forgotten" }>, command: CompleteCommand): boolean {
-  if (isFinished(record)) return record.state !== command.kind || !sameResult(record.result, command.result);
+  if (isFinished(record)) return resultDiffers(record, command);
   return record.state === "in_progress" || record.endedBy !== "retryable";
 }
 

@@ -48,7 +48,7 @@ export function readRecord(reply: TaggedReply, context: ReplyContext, at = 2): R
   const body = Buffer.isBuffer(value) ? value : undefined;
   const record = recordIn(reply[at], body, context);
   const result = isFinished(record) ? record.result : undefined;
-  if (body !== undefined && (result === undefined || !matchesBody(result, body))) {
+  if (body !== undefined && (result?.body === undefined || !matchesBody(result, result.body))) {
     throw damagedReply(context, "the body does not match the record");
   }
   return { record, now: nowIn(reply) };

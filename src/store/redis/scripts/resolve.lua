@@ -1,7 +1,8 @@
 --[[
 resolve: an operator decides the outcome of a record; never that of a live attempt or of a finished record.
 ARGV[1]  fencing token of the record that the operator saw, decimal string, at most 2^53; 0 = any
-ARGV[2]  state that the record takes, as the layout numbers it: succeeded, failed, or retryable for another try
+ARGV[2]  state that the record takes, as the layout numbers it: succeeded, failed, or retryable for another try;
+         plus 8 for a compact tombstone
 ARGV[3]  result section, or empty
 ARGV[4]  separate body, or empty
 ARGV[5]  retention of a result, ms, used if Begin asked for none
@@ -15,11 +16,11 @@ ARGV[12] the audit row without its time
 ARGV[13] most rows of that index
 Returns  {"resolved", now_ms, record} | {"in_progress" | "finished" | "fenced", now_ms, record, body or nil}
          | {"not_found"}
-Writes   record, body, index, stream and audit row on "resolved"; nothing otherwise
+Writes   record, body, bucket, index, stream and audit row on "resolved"; nothing otherwise
 ]]
 -- @include lib/record.lua
 if damaged then return { 'damaged' } end
-local expected_token, final = tonumber(ARGV[1]), tonumber(ARGV[2])
+local expected_token, final = tonumber(ARGV[1]), ARGV[2] % 8
 if not present then return { 'not_found' } end
 local kind
 if state == SUCCEEDED or state == FAILED then
@@ -56,6 +57,7 @@ end
 local maybe, error, result, body = band(flags, MAYBE_EXECUTED), '', ARGV[3], ARGV[4]
 local keep_for, tombstone = retention_for > 0 and retention_for or tonumber(ARGV[5]), tonumber(ARGV[6])
 local checksum, inline_checksum = tonumber(ARGV[8]), tonumber(ARGV[9])
+local compact = tonumber(ARGV[2]) >= 8
 -- @include lib/store-finished.lua
 -- @include lib/wake.lua
 -- @include indexes/audit.lua

@@ -126,7 +126,7 @@ export class Batch {
  * instead of failing in the middle of it at a key that the script has deleted.
  */
 function extraKeysOf(calls: readonly BatchedCall[], keys: ShardKeys): ReadonlySet<string> {
-  const extra = new Set([keys.unused]);
+  const extra = new Set([keys.unused, keys.compact]);
   for (const call of calls) for (const key of call.extraKeys?.(keys) ?? []) extra.add(key);
   return extra;
 }

@@ -29,6 +29,11 @@ export function storePermissions(keys: ShardKeys): readonly Permission[] {
   ];
 }
 
+/** What every sidecar needs once a shard has compact tombstones. With GET, an error names commands, not the keys. */
+function tombstonePermissions({ unusedRecord: key }: ShardKeys): Permission {
+  return { pattern: "~{ow*", key, commands: ["hget", "hset", "hdel", "hrandfield", "pttl", "get"] };
+}
+
 interface InspectDeps {
   readonly node: RedisNode;
   readonly keys: ShardKeys;
@@ -42,6 +47,8 @@ export interface ProbeDeps extends InspectDeps {
   /** Index of this process; negative = it has none yet, and the probe picks one. */
   readonly sidecarIndex: number;
   readonly random: Random;
+  /** True if any namespace is configured for compact tombstones. */
+  readonly compacts?: boolean;
 }
 
 /** Whose data a shard holds, as far as this process has seen. */
@@ -139,7 +146,12 @@ function bytesOf(reply: unknown): Buffer {
  * a marker is truly gone; a marker that comes after it was read is noticed when the shard is stamped.
  */
 export async function probeShard(deps: ProbeDeps): Promise<ShardProbe> {
-  const { probe, denied } = await checkPermissions(deps.node.connection, storePermissions(deps.keys), readShard(deps));
+  const { keys, node } = deps;
+  let checked = await checkPermissions(node.connection, storePermissions(keys), readShard(deps));
+  if (checked.denied === undefined && (deps.compacts || (await hasKey(node.connection, keys.compact)))) {
+    checked = await checkPermissions(node.connection, [tombstonePermissions(keys)], Promise.resolve(checked.probe));
+  }
+  const { probe, denied } = checked;
   // A shard that is already in use keeps serving the calls that the ACL allows, but the sidecar is not ready.
   if (denied !== undefined && probe.identity.kind !== "ours") throw denied;
   return { ...probe, refusal: refusalIn(denied) ?? probe.refusal };

@@ -33,6 +33,8 @@ export interface ShardSetDeps extends Pick<NodeDeps, "secrets" | "durable"> {
   readonly strict: boolean;
   /** The format of a new store; by default the latest. */
   readonly format?: StoreFormat;
+  /** True if any namespace is configured for compact tombstones. */
+  readonly compacts?: boolean;
   /** Longest that any namespace keeps a result. */
   readonly retentionMax: DurationMs;
   readonly logger: Logger;

@@ -1,5 +1,5 @@
 -- Reads a record: the layout of store/format/record.ts again. Sections are copied whole, never parsed.
--- Needs bytes, now_ms, store_format, record_key, stream_key
+-- Needs bytes, now_ms, store_format, has_tombstones, record_key, stream_key
 -- Sets  one local a field; nil without a record. lease_for of a finished record is its checksum, which no script checks
 --       at_…         where a section begins, counted from 1
 --       now          the instant the record is judged by, ms: never before its own last change
@@ -11,6 +11,7 @@
 local RUNNING, SUCCEEDED, FAILED, RETRYABLE, DEAD_LETTERED, FORGOTTEN = 1, 2, 3, 4, 5, 6
 local BY_RETRYABLE, BY_RELEASED, BY_RESOLVED, BY_LAPSED = 1, 2, 3, 4
 local MAYBE_EXECUTED, HOLD, WAITED, BODY_APART, RESULT = 1, 2, 4, 8, 16
+local COMPACTION_PENDING, COMPACT = 1, 2 -- in ended_by of a succeeded record: store/format/compaction.ts
 local HEADER, HEADER_BYTES = '>BBBBI4I8I6I6I6I6I6I4I6I4BBI2BI2BI2I4', 74
 
 local version, state, flags, ended_by, attempts, token, deadline, updated_at, expires_at, created_at, mark, lease_for,
@@ -18,6 +19,10 @@ local version, state, flags, ended_by, attempts, token, deadline, updated_at, ex
 local at_fingerprint, at_address, at_ordering, at_owner, at_attempt, at_error, at_checkpoint, at_result
 local now, fences, present = now_ms, false, false
 local history, attempt_trace, slot_entry, unknown, unknown_if_finished = '', nil, '', '', ''
+local bucket, field
+if has_tombstones then
+  -- @include record/read-tombstone.lua
+end
 local damaged = bytes and #bytes < HEADER_BYTES
 if bytes and not damaged then
   version, state, flags, ended_by, attempts, token, deadline, updated_at, expires_at, created_at, mark, lease_for,

@@ -93,14 +93,14 @@ export class ShardFormat {
   }
 
   /** Raises the shard to the latest format. False if it has lost its stamp or its marker, or has foreign ones. */
-  async upgrade(): Promise<boolean> {
+  async upgrade(run: Connection["run"] = (...call) => this.#deps.connection().run(...call)): Promise<boolean> {
     const { connection, keys, scripts, table } = this.#deps;
     const stamps = [stampOfFormat(table, 1), stampOfFormat(table, LATEST_FORMAT)];
     for (let tried = 0; tried < UPGRADE_TRIES; tried++) {
       const marker = String((await connection().send("get", keys.generation)) ?? "");
       if (parseShardMarker(marker) === undefined) return false;
       const args = [...stamps, marker, changeMarker(marker, formatMembers(table, LATEST_FORMAT))];
-      if (String(await connection().run(scripts.upgrade, [keys.header, keys.generation], args)) === "upgraded") {
+      if (String(await run(scripts.upgrade, [keys.header, keys.generation], args)) === "upgraded") {
         this.#served = LATEST_FORMAT;
         return true;
       }

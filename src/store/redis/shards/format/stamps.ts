@@ -1,6 +1,6 @@
 /**
  * The stamp of each store format. That of format 1 is the table's own, which the first releases compare. Each later
- * format adds 1 to its last byte, so a script needs only the table's stamp to tell the format: `record/store-format.lua`.
+ * format adds 1 to its last byte, so a script tells the format from the table's stamp: `record/store-format.lua`.
  */
 import { LATEST_FORMAT, type StoreFormat } from "../../../../domain/store-format.ts";
 import type { ShardTable } from "../shard-table.ts";

@@ -1,0 +1,49 @@
+/**
+ * Compact tombstones: once its result has expired, a succeeded record is reduced to what decides an outcome.
+ * `redis/scripts/record/store-tombstone.lua` and `read-tombstone.lua` do the same on Redis.
+ */
+import { durationMs, type EpochMs } from "../base/units.ts";
+import { hashedFingerprint } from "./fingerprint.ts";
+import type { FinishedRecord, StoredRecord } from "./record.ts";
+import { OMITTABLE, type Omittable, type StoredResult, unsentBody } from "./result.ts";
+
+export function isCompact(record: StoredRecord): boolean {
+  return record.state === "succeeded" && record.compaction === "done";
+}
+
+/** True if the record is to be reduced by now. It then counts as reduced, whether or not the store has done that. */
+export function isDueForCompaction(
+  record: StoredRecord,
+  now: EpochMs,
+): record is FinishedRecord & { readonly compaction: "pending" } {
+  return record.state === "succeeded" && record.compaction === "pending" && now >= record.resultUntil;
+}
+
+/** The record as transitions see it at `now`. */
+export function reducedIfDue(record: StoredRecord | undefined, now: EpochMs): StoredRecord | undefined {
+  return record !== undefined && isDueForCompaction(record, now) ? reduced(record) : record;
+}
+
+export function reduced(record: FinishedRecord): FinishedRecord {
+  const { address, token, attempts, maybeExecuted, finishedAt, expiresAt, fingerprint, result } = record;
+  return {
+    ...{ address, token, attempts, maybeExecuted, finishedAt, expiresAt },
+    ...{ createdAt: finishedAt, updatedAt: finishedAt, resultUntil: finishedAt },
+    ...{ duplicates: 0, traceparent: "", owner: "", retentionMs: durationMs(0), lastError: "" },
+    state: "succeeded",
+    compaction: "done",
+    fingerprint: fingerprint && hashedFingerprint(fingerprint),
+    result: result && reducedResult(result.bodySize > 0, fieldsOf(result)),
+  };
+}
+
+function fieldsOf({ metadata, reference, contentType, omitted }: StoredResult): Omittable[] {
+  const present = { metadata: metadata.length > 0, reference: reference !== "", content_type: contentType !== "" };
+  return OMITTABLE.filter((field) => present[field] || omitted.includes(field));
+}
+
+/** A result that only says which fields it had. A body reads as one byte that was not kept, an empty one as empty. */
+export function reducedResult(hadBody: boolean, omitted: readonly Omittable[]): StoredResult {
+  const { size: bodySize, sha256: bodySha256 } = unsentBody(hadBody ? 1 : 0, new Uint8Array());
+  return { body: undefined, contentType: "", metadata: [], reference: "", bodySize, bodySha256, omitted };
+}
