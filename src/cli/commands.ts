@@ -177,6 +177,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./commands/upgrade.ts")).upgradeCommand,
   },
   {
+    name: "accept-loss",
+    group: OPERATORS,
+    summary: "let strict sidecars use a Redis that is empty or has lost writes",
+    load: async () => (await import("./commands/accept-loss.ts")).acceptLossCommand,
+  },
+  {
     name: "whoami",
     group: OPERATORS,
     summary: "show the name, role and namespaces of your credential",

@@ -1,6 +1,7 @@
 /** Every RPC of `proto/`, by service and name: its priority under load, who may call it, and what it does. */
 import type { Role } from "../config/access/grant.ts";
 import { byAddress, byNamespace, inHandler } from "./access/scope.ts";
+import { acceptLoss } from "./admin/accept-loss.ts";
 import { findRecords } from "./admin/find-records.ts";
 import { forget } from "./admin/forget.ts";
 import { getRetryStats } from "./admin/get-retry-stats.ts";
@@ -97,6 +98,7 @@ export const RPCS = {
     Resolve: { priority: "normal", role: "operator", scope: byAddress, run: resolve },
     Forget: { priority: "normal", role: "operator", scope: byAddress, run: forget },
     Upgrade: { priority: "normal", role: "operator", scope: inHandler, run: upgrade },
+    AcceptLoss: { priority: "normal", role: "operator", scope: inHandler, run: acceptLoss },
     GetServerInfo: { priority: "normal", role: "observer", scope: inHandler, run: getServerInfo },
     GetRetryStats: { priority: "normal", role: "observer", scope: inHandler, run: getRetryStats },
     GetStats: { priority: "normal", role: "observer", scope: inHandler, run: getStats },

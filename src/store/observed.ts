@@ -42,6 +42,7 @@ export function observedStore(store: IdempotencyStore, observers: Observers): Id
     watch: (at, wake) => store.watch(at, wake),
     shardOf: (at) => store.shardOf(at),
     ...(store.firstLeases && { firstLeases: store.firstLeases.bind(store) }),
+    ...(store.lossConfirmation && { lossConfirmation: store.lossConfirmation }),
     status: () => store.status(),
     close: () => store.close(),
   };

@@ -29,6 +29,7 @@ import type { StreamStanding } from "../domain/standing.ts";
 import type { StoreFormats } from "./format-port.ts";
 import type { InboxAccess } from "./inbox-port.ts";
 import type { IndexStore } from "./indexes/port.ts";
+import type { LossConfirmation } from "./loss-port.ts";
 
 export interface StoreCallOptions {
   /**
@@ -86,6 +87,8 @@ export interface IdempotencyStore {
    * before. Absent if the store has no other sidecars.
    */
   firstLeases?(nodes: string): Promise<boolean>;
+  /** Absent if the store does not start at all after a loss. */
+  readonly lossConfirmation?: LossConfirmation;
   /** Says whether calls can be answered now, and what an operator should know. It reads no disk and no network. */
   status(): StoreStatus;
   close(): Promise<void>;

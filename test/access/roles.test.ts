@@ -45,7 +45,7 @@ const SPECIFIED: Readonly<Record<Role, Readonly<Record<string, readonly string[]
   operator: {
     SequenceService: ["Reset", "Skip"],
     LeaseService: ["ForceRelease"],
-    AdminService: ["Resolve", "Forget", "ReadResult", "ListAudit", "Upgrade"],
+    AdminService: ["Resolve", "Forget", "ReadResult", "ListAudit", "Upgrade", "AcceptLoss"],
     InboxService: ["GetEvent", "Redrive", "Discard", "Replay"],
   },
 };
@@ -132,9 +132,9 @@ describe("the table of RPCs", () => {
 });
 
 describe.each(UNARY)("$method needs $role", ({ method, role, request }) => {
-  // An upgrade affects every namespace, so it needs access to all of them.
+  // An upgrade or a loss affects every namespace, so these need access to all of them.
   const verdictOf = (one: Case) =>
-    method === "AdminService/Upgrade"
+    ["AdminService/Upgrade", "AdminService/AcceptLoss"].includes(method)
       ? expected({ ...one, namespace: "foreign" }, role)
       : expected(one, role, !WITHOUT_NAMESPACE.includes(method));
 

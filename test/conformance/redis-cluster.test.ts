@@ -1,8 +1,10 @@
 import { afterAll, beforeAll } from "vitest";
+import { RecordLeases } from "../../src/store/record-leases.ts";
 import { openCluster } from "../support/cluster-harness.ts";
 import { inboxOf } from "../support/inbox-harness.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { inboxConformance } from "./inbox/suite.ts";
+import { leaseConformance } from "./lease.cases.ts";
 import { conformance } from "./suite.ts";
 
 let cluster: RedisCluster;
@@ -13,3 +15,7 @@ afterAll(() => cluster.remove());
 
 conformance("Redis Cluster", () => openCluster(cluster));
 inboxConformance("Redis Cluster", async () => inboxOf(await openCluster(cluster)));
+leaseConformance("Redis Cluster", async () => {
+  const { store, advance, close } = await openCluster(cluster);
+  return { leases: new RecordLeases(store), pass: advance, close };
+});

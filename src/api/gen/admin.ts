@@ -2,6 +2,8 @@ import type * as grpc from '@grpc/grpc-js';
 import type { MessageTypeDefinition } from '@grpc/proto-loader';
 
 import type { Timestamp as _google_protobuf_Timestamp, Timestamp__Output as _google_protobuf_Timestamp__Output } from './google/protobuf/Timestamp.ts';
+import type { AcceptLossRequest as _onceward_v1_AcceptLossRequest, AcceptLossRequest__Output as _onceward_v1_AcceptLossRequest__Output } from './onceward/v1/AcceptLossRequest.ts';
+import type { AcceptLossResponse as _onceward_v1_AcceptLossResponse, AcceptLossResponse__Output as _onceward_v1_AcceptLossResponse__Output } from './onceward/v1/AcceptLossResponse.ts';
 import type { AdminServiceClient as _onceward_v1_AdminServiceClient, AdminServiceDefinition as _onceward_v1_AdminServiceDefinition } from './onceward/v1/AdminService.ts';
 import type { Attempt as _onceward_v1_Attempt, Attempt__Output as _onceward_v1_Attempt__Output } from './onceward/v1/Attempt.ts';
 import type { AuditEntry as _onceward_v1_AuditEntry, AuditEntry__Output as _onceward_v1_AuditEntry__Output } from './onceward/v1/AuditEntry.ts';
@@ -54,6 +56,7 @@ import type { Topology as _onceward_v1_Topology, Topology__Output as _onceward_v
 import type { UnfinishedCount as _onceward_v1_UnfinishedCount, UnfinishedCount__Output as _onceward_v1_UnfinishedCount__Output } from './onceward/v1/UnfinishedCount.ts';
 import type { UpgradeRequest as _onceward_v1_UpgradeRequest, UpgradeRequest__Output as _onceward_v1_UpgradeRequest__Output } from './onceward/v1/UpgradeRequest.ts';
 import type { UpgradeResponse as _onceward_v1_UpgradeResponse, UpgradeResponse__Output as _onceward_v1_UpgradeResponse__Output } from './onceward/v1/UpgradeResponse.ts';
+import type { WaitingShard as _onceward_v1_WaitingShard, WaitingShard__Output as _onceward_v1_WaitingShard__Output } from './onceward/v1/WaitingShard.ts';
 import type { Warning as _onceward_v1_Warning, Warning__Output as _onceward_v1_Warning__Output } from './onceward/v1/Warning.ts';
 
 type SubtypeConstructor<Constructor extends new (...args: any) => any, Subtype> = {
@@ -68,6 +71,8 @@ export interface ProtoGrpcType {
   }
   onceward: {
     v1: {
+      AcceptLossRequest: MessageTypeDefinition<_onceward_v1_AcceptLossRequest, _onceward_v1_AcceptLossRequest__Output>
+      AcceptLossResponse: MessageTypeDefinition<_onceward_v1_AcceptLossResponse, _onceward_v1_AcceptLossResponse__Output>
       AdminService: SubtypeConstructor<typeof grpc.Client, _onceward_v1_AdminServiceClient> & { service: _onceward_v1_AdminServiceDefinition }
       Attempt: MessageTypeDefinition<_onceward_v1_Attempt, _onceward_v1_Attempt__Output>
       AuditEntry: MessageTypeDefinition<_onceward_v1_AuditEntry, _onceward_v1_AuditEntry__Output>
@@ -120,6 +125,7 @@ export interface ProtoGrpcType {
       UnfinishedCount: MessageTypeDefinition<_onceward_v1_UnfinishedCount, _onceward_v1_UnfinishedCount__Output>
       UpgradeRequest: MessageTypeDefinition<_onceward_v1_UpgradeRequest, _onceward_v1_UpgradeRequest__Output>
       UpgradeResponse: MessageTypeDefinition<_onceward_v1_UpgradeResponse, _onceward_v1_UpgradeResponse__Output>
+      WaitingShard: MessageTypeDefinition<_onceward_v1_WaitingShard, _onceward_v1_WaitingShard__Output>
       Warning: MessageTypeDefinition<_onceward_v1_Warning, _onceward_v1_Warning__Output>
     }
   }

@@ -13,6 +13,7 @@ export const METHODS: Readonly<Record<string, Method>> = {
   "onceward.v1.AdminService/Resolve": {"request":"onceward.v1.ResolveRequest","response":"onceward.v1.ResolveResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/Forget": {"request":"onceward.v1.ForgetRequest","response":"onceward.v1.ForgetResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/Upgrade": {"request":"onceward.v1.UpgradeRequest","response":"onceward.v1.UpgradeResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/AcceptLoss": {"request":"onceward.v1.AcceptLossRequest","response":"onceward.v1.AcceptLossResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetServerInfo": {"request":"onceward.v1.GetServerInfoRequest","response":"onceward.v1.GetServerInfoResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetStats": {"request":"onceward.v1.GetStatsRequest","response":"onceward.v1.GetStatsResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetRetryStats": {"request":"onceward.v1.GetRetryStatsRequest","response":"onceward.v1.GetRetryStatsResponse","requestStream":false,"responseStream":false},
@@ -101,6 +102,14 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
   "grpc.health.v1.HealthListResponse.StatusesEntry": [
     {"number":1,"name":"key","type":"string"},
     {"number":2,"name":"value","type":"grpc.health.v1.HealthCheckResponse"},
+  ],
+  "onceward.v1.AcceptLossRequest": [
+    {"number":1,"name":"check","type":"bool"},
+    {"number":2,"name":"shards","type":"string","is":"repeated"},
+    {"number":3,"name":"actor","type":"string"},
+  ],
+  "onceward.v1.AcceptLossResponse": [
+    {"number":1,"name":"shards","type":"onceward.v1.WaitingShard","is":"repeated"},
   ],
   "onceward.v1.AcquireRequest": [
     {"number":1,"name":"namespace","type":"string"},
@@ -905,6 +914,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":2,"name":"state","type":["STATE_UNSPECIFIED","SERVING","UNAVAILABLE","REFUSED"]},
     {"number":3,"name":"address","type":"string"},
     {"number":4,"name":"reason","type":"string"},
+    {"number":5,"name":"lanes","type":"string"},
   ],
   "onceward.v1.SkipRequest": [
     {"number":1,"name":"namespace","type":"string"},
@@ -963,6 +973,10 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":2,"name":"storeFormat","type":"uint32"},
     {"number":3,"name":"storeFormatMax","type":"uint32"},
     {"number":4,"name":"oldSidecars","type":"onceward.v1.OldSidecar","is":"repeated"},
+  ],
+  "onceward.v1.WaitingShard": [
+    {"number":1,"name":"name","type":"string"},
+    {"number":2,"name":"reason","type":"string"},
   ],
   "onceward.v1.Warning": [
     {"number":1,"name":"code","type":"string"},

@@ -31,8 +31,10 @@ function fieldsOf(response: Messages["GetServerInfoResponse"]): OutputField[] {
     formatField(response),
     ["durability", printable(durability)],
     ["slots", String(topology?.slots ?? 0)],
-    ...(topology?.shards ?? []).map(({ name, state, address, reason }): OutputField => {
+    ...(topology?.shards ?? []).map(({ name, state, address, reason, lanes }): OutputField => {
       const shown = paint(state === "SERVING" ? "good" : "bad", state);
+      if (lanes !== "")
+        return [`master ${printable(name)}`, `${shown} lanes ${printable(lanes)} ${printable(reason)}`.trimEnd()];
       return [`shard ${printable(name)}`, `${shown} ${printable(address)} ${printable(reason)}`.trimEnd()];
     }),
     ...leaseFields(leases),
@@ -42,7 +44,8 @@ function fieldsOf(response: Messages["GetServerInfoResponse"]): OutputField[] {
     }),
     ...gapWindows.map(({ shard, beganAt, noticedAt }): OutputField => {
       const from = beganAt === undefined ? "an unknown time" : ago(beganAt);
-      return ["gap", paint("bad", `writes to shard ${printable(shard)} from ${from} to ${ago(noticedAt)} may be lost`)];
+      const where = /^lanes? /.test(shard) ? shard : `shard ${shard}`;
+      return ["gap", paint("bad", `writes to ${printable(where)} from ${from} to ${ago(noticedAt)} may be lost`)];
     }),
     ...quantities("default", defaults),
     ...quantities("limit", limits),
@@ -61,7 +64,11 @@ function troubleFields({ topology, leases, warnings, gapWindows }: Messages["Get
   const shards = (topology?.shards ?? []).filter(({ state }) => state !== "SERVING");
   const nodes = (leases?.nodes ?? []).filter(({ state }) => state !== "VOTING");
   const found = [
-    ...shards.map(({ name, state }) => `shard ${name} is not served: ${WHY_NOT_SERVED[state] ?? "no reason given"}`),
+    ...shards.map(({ name, state, lanes, reason }) =>
+      lanes === ""
+        ? `shard ${name} is not served: ${WHY_NOT_SERVED[state] ?? "no reason given"}`
+        : `master ${name} does not serve all its lanes: ${reason}`,
+    ),
     ...(leases?.serving === false ? [`leases are not served: ${leases.reason}`] : []),
     ...nodes.map(({ address, reason }) => `lease node ${address} does not vote: ${reason}`),
   ];

@@ -10,7 +10,7 @@ export const AUDIT_ROWS_MAX = 100_000;
 export const WHOLE_STORE = "*";
 export const AUDIT_ACTIONS = [
   ...["resolve", "forget", "read_result", "skip", "reset", "force_release"],
-  ...["redrive", "discard", "replay", "upgrade"],
+  ...["redrive", "discard", "replay", "upgrade", "accept_loss"],
 ] as const;
 
 const TIME_LENGTH = 16;

@@ -13,6 +13,8 @@ const STEP_RECORDS = 200;
 const STEP_PAUSE_MS = 200;
 /** Least time from the start of one census to the start of the next, ms. */
 const ROUND_MS = 15_000;
+/** The same on a Redis Cluster, where a census costs at least one command for each of 64 lanes. */
+const CLUSTER_ROUND_MS = 60_000;
 
 export interface Census {
   readonly counted: ReadonlyMap<RecordState, StateCount>;
@@ -68,7 +70,8 @@ export class CensusJob {
     while (!signal.aborted) {
       const began = monotonicMs();
       for (const namespace of this.#deps.namespaces()) await this.#count(namespace);
-      await sleep(Math.max(STEP_PAUSE_MS, ROUND_MS - (monotonicMs() - began)), signal);
+      const isCluster = this.#deps.store.status().shards.some(({ lanes }) => lanes !== undefined);
+      await sleep(Math.max(STEP_PAUSE_MS, (isCluster ? CLUSTER_ROUND_MS : ROUND_MS) - (monotonicMs() - began)), signal);
     }
   }
 

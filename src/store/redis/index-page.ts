@@ -36,6 +36,13 @@ export async function readIndexPage(
   limit: number,
 ): Promise<IndexPage> {
   const shard = shards.shardAt(from.shard);
+  // Most of a cluster's 64 lanes have no unfinished record, and a caller would pause after each empty page.
+  if (shard.keys.isLane && from.key === "" && (await isEmpty(shard, namespace))) {
+    const isLast = from.shard + 1 === shards.all.length;
+    return isLast
+      ? { shard, keys: [], next: undefined }
+      : readIndexPage(shards, namespace, startOf(from.shard + 1), limit);
+  }
   const reply = await shard.run("page", [shard.keys.unfinished(namespace)], [from.score, from.key, limit]);
   const flat = (reply as readonly Buffer[]).map(String); // what page.lua says under Returns
   const keys = flat.filter((_, n) => n % 2 === 0);
@@ -51,6 +58,10 @@ export async function readIndexPage(
  */
 export function dropFromIndex(shard: Shard, key: string, namespace: string): void {
   shard.run("drop", [key, shard.keys.unfinished(namespace)], []).catch(() => {});
+}
+
+async function isEmpty(shard: Shard, namespace: string): Promise<boolean> {
+  return ((await shard.send("zrange", shard.keys.unfinished(namespace), 0, 0)) as readonly Buffer[]).length === 0;
 }
 
 function startOf(shard: number): IndexPosition {

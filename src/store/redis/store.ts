@@ -9,6 +9,7 @@ import type { ReleaseCommand, ReleaseOutcome } from "../../domain/release.ts";
 import type { RenewCommand, RenewOutcome } from "../../domain/renew.ts";
 import type { ResolveCommand, ResolveOutcome } from "../../domain/resolve.ts";
 import type { LazyInbox } from "../inbox-access.ts";
+import type { LossConfirmation } from "../loss-port.ts";
 import type {
   CensusPage,
   CensusQuery,
@@ -21,6 +22,7 @@ import type {
   StoreStatus,
   Watch,
 } from "../port.ts";
+import { lossConfirmationOf } from "./accept-loss.ts";
 import { readCensus } from "./census.ts";
 import { RedisFormats } from "./formats.ts";
 import { auditCall, RedisIndexes } from "./indexes.ts";
@@ -37,12 +39,14 @@ import type { ShardSet } from "./shards/shard-set.ts";
 export class RedisStore implements IdempotencyStore {
   readonly sequences: SequenceStore;
   readonly inbox: LazyInbox;
+  readonly lossConfirmation: LossConfirmation;
   readonly indexes: RedisIndexes;
   readonly formats: RedisFormats;
   readonly #shards: ShardSet;
 
   constructor(shards: ShardSet, inbox: LazyInbox) {
     this.inbox = inbox;
+    this.lossConfirmation = lossConfirmationOf(shards);
     this.#shards = shards;
     this.formats = new RedisFormats(shards);
     this.indexes = new RedisIndexes(shards);

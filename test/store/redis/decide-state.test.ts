@@ -208,7 +208,7 @@ describe("a strict sidecar", () => {
     expect(decide({ servedGeneration: "one", missingSince: SINCE, strict: true })).toMatchObject({
       ...{
         kind: "block",
-        reason: expect.stringMatching(/has lost .+; to accept the loss, run SET onceward:accept-loss yes/),
+        reason: expect.stringMatching(/has lost .+; to accept the loss, run .+ SET onceward:accept-loss yes/),
       },
       loss: lossOf(/has lost/, SINCE),
     });

@@ -10,7 +10,8 @@ import { subjectOf } from "../../support/subject.ts";
 const lab = redisLab();
 const AOF = { args: AOF_ALWAYS };
 const STRICT = { strict: true };
-const EMPTY = `strict: it is empty. If it is new, or you accept the loss, run SET ${ACCEPT_LOSS_KEY} yes on it`;
+const CONFIRM = `run onceward accept-loss, or SET ${ACCEPT_LOSS_KEY} yes on it`;
+const EMPTY = `strict: it is empty. If it is new, or you accept the loss, ${CONFIRM}`;
 
 const on = (store: IdempotencyStore) => subjectOf(live(store));
 

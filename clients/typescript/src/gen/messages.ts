@@ -29,6 +29,7 @@ export const RPCS = {
   "AdminService/Resolve": ["/onceward.v1.AdminService/Resolve", "ResolveRequest", "ResolveResponse"],
   "AdminService/Forget": ["/onceward.v1.AdminService/Forget", "ForgetRequest", "ForgetResponse"],
   "AdminService/Upgrade": ["/onceward.v1.AdminService/Upgrade", "UpgradeRequest", "UpgradeResponse"],
+  "AdminService/AcceptLoss": ["/onceward.v1.AdminService/AcceptLoss", "AcceptLossRequest", "AcceptLossResponse"],
   "AdminService/GetServerInfo": ["/onceward.v1.AdminService/GetServerInfo", "GetServerInfoRequest", "GetServerInfoResponse"],
   "AdminService/GetStats": ["/onceward.v1.AdminService/GetStats", "GetStatsRequest", "GetStatsResponse"],
   "AdminService/GetRetryStats": ["/onceward.v1.AdminService/GetRetryStats", "GetRetryStatsRequest", "GetRetryStatsResponse"],
@@ -79,6 +80,14 @@ export interface Messages {
   };
   HealthCheckResponse: {
     readonly status: "UNKNOWN" | "SERVING" | "NOT_SERVING" | "SERVICE_UNKNOWN";
+  };
+  AcceptLossRequest: {
+    readonly shards: readonly string[];
+    readonly check: boolean;
+    readonly actor: string;
+  };
+  AcceptLossResponse: {
+    readonly shards: readonly Messages["WaitingShard"][];
   };
   AcquireRequest: {
     readonly namespace: string;
@@ -867,6 +876,7 @@ export interface Messages {
     readonly state: "STATE_UNSPECIFIED" | "SERVING" | "UNAVAILABLE" | "REFUSED";
     readonly address: string;
     readonly reason: string;
+    readonly lanes: string;
   };
   SkipRequest: {
     readonly namespace: string;
@@ -930,6 +940,10 @@ export interface Messages {
     readonly storeFormat: number;
     readonly storeFormatMax: number;
   };
+  WaitingShard: {
+    readonly name: string;
+    readonly reason: string;
+  };
   Warning: {
     readonly code: string;
     readonly message: string;
@@ -943,6 +957,8 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   Status: [[3,"details","Any","repeated"], [1,"code","int32"], [2,"message","string"]],
   HealthCheckRequest: [[1,"service","string"]],
   HealthCheckResponse: [[1,"status",["UNKNOWN","SERVING","NOT_SERVING","SERVICE_UNKNOWN"]]],
+  AcceptLossRequest: [[2,"shards","string","repeated"], [1,"check","bool"], [3,"actor","string"]],
+  AcceptLossResponse: [[1,"shards","WaitingShard","repeated"]],
   AcquireRequest: [[1,"namespace","string"], [2,"resource","string"], [3,"ttlMs","uint64"], [4,"waitMs","uint64"], [5,"owner","string"], [6,"attemptId","string"]],
   AcquireResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","ACQUIRED","BUSY"]], [2,"leaseId","string"], [3,"fencingToken","uint64"], [4,"validityMs","uint64"], [5,"owner","string"], [6,"retryAfterMs","uint64"]],
   AdvanceRequest: [[1,"namespace","string"], [2,"stream","string"], [3,"mode",["MODE_UNSPECIFIED","STRICT_NEXT","MONOTONIC","LAST_WRITE_WINS","EXACT"]], [4,"sequence","uint64"], [5,"expected","uint64"], [6,"epoch","uint64"], [7,"tiebreak","uint64"], [8,"attemptId","string"]],
@@ -1053,7 +1069,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   SequenceRange: [[1,"from","uint64"], [2,"to","uint64"]],
   SequenceServiceGetRequest: [[1,"namespace","string"], [2,"stream","string"]],
   SequenceServiceGetResponse: [[1,"found","bool"], [3,"epoch","uint64"], [4,"tiebreak","uint64"], [5,"reservation","Reservation"], [6,"updatedAt","instant"], [2,"last","uint64","optional","_last"]],
-  Shard: [[1,"name","string"], [2,"state",["STATE_UNSPECIFIED","SERVING","UNAVAILABLE","REFUSED"]], [3,"address","string"], [4,"reason","string"]],
+  Shard: [[1,"name","string"], [2,"state",["STATE_UNSPECIFIED","SERVING","UNAVAILABLE","REFUSED"]], [3,"address","string"], [4,"reason","string"], [5,"lanes","string"]],
   SkipRequest: [[1,"namespace","string"], [2,"stream","string"], [4,"to","uint64"], [5,"reason","string"], [6,"actor","string"], [3,"expectedLast","uint64","optional","_expectedLast"]],
   SkipResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","SKIPPED","CONFLICT","NOT_FOUND"]], [2,"last","uint64","optional","_last"]],
   StoredEvent: [[8,"headers","EventHeader","repeated"], [1,"eventId","string"], [2,"key","string"], [3,"stream","string"], [5,"subscription","string"], [6,"acceptedAt","instant"], [7,"method","string"], [9,"bodySize","uint64"], [10,"bodyChunks","uint32"], [11,"openDeliveries","uint32"], [12,"traceparent","string"], [13,"payloadError","string"], [4,"sequence","uint64","optional","_sequence"]],
@@ -1063,5 +1079,6 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   UnfinishedCount: [[1,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [2,"count","uint64"], [3,"oldestAgeMs","uint64"]],
   UpgradeRequest: [[1,"check","bool"], [2,"force","bool"], [3,"actor","string"]],
   UpgradeResponse: [[4,"oldSidecars","OldSidecar","repeated"], [1,"outcome",["OUTCOME_UNSPECIFIED","UPGRADED","CURRENT","READY","BLOCKED"]], [2,"storeFormat","uint32"], [3,"storeFormatMax","uint32"]],
+  WaitingShard: [[1,"name","string"], [2,"reason","string"]],
   Warning: [[1,"code","string"], [2,"message","string"], [3,"since","instant"]],
 };

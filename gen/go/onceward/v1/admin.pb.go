@@ -1441,7 +1441,8 @@ type AuditEntry struct {
 	At *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
 	// The namespace, or `*` for an action that affects the whole store.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// `resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay` or `upgrade`.
+	// `resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay`, `upgrade`
+	// or `accept_loss`.
 	// Later versions may add others.
 	Action string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
 	// `done` if the entry was written together with the action. An action that takes several steps has two entries:
@@ -2378,7 +2379,10 @@ type Shard struct {
 	// contains credentials.
 	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
 	// Why it is not served, or takes no writes, and what mends it, for people. Empty while nothing is wrong.
-	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// For a master of a Redis Cluster, which is named by its address: the lanes that it holds, such as `0-20,43`.
+	// Its state is SERVING only if all of them are served. Empty for other stores.
+	Lanes         string `protobuf:"bytes,5,opt,name=lanes,proto3" json:"lanes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2437,6 +2441,13 @@ func (x *Shard) GetAddress() string {
 func (x *Shard) GetReason() string {
 	if x != nil {
 		return x.Reason
+	}
+	return ""
+}
+
+func (x *Shard) GetLanes() string {
+	if x != nil {
+		return x.Lanes
 	}
 	return ""
 }
@@ -4006,6 +4017,171 @@ func (x *UpgradeResponse) GetOldSidecars() []*OldSidecar {
 	return nil
 }
 
+// Says which shards to confirm.
+type AcceptLossRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only list the shards that wait for a confirmation.
+	Check bool `protobuf:"varint,1,opt,name=check,proto3" json:"check,omitempty"`
+	// Names from an earlier check, so that a loss since then is not confirmed unseen. Empty = all that wait.
+	Shards []string `protobuf:"bytes,2,rep,name=shards,proto3" json:"shards,omitempty"`
+	// Who confirms, for the log and the audit log. At most 256 bytes.
+	Actor         string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcceptLossRequest) Reset() {
+	*x = AcceptLossRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcceptLossRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcceptLossRequest) ProtoMessage() {}
+
+func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcceptLossRequest.ProtoReflect.Descriptor instead.
+func (*AcceptLossRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *AcceptLossRequest) GetCheck() bool {
+	if x != nil {
+		return x.Check
+	}
+	return false
+}
+
+func (x *AcceptLossRequest) GetShards() []string {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
+func (x *AcceptLossRequest) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+// The result of AcceptLoss.
+type AcceptLossResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The shards that were confirmed; with `check`, those that would be. Empty if none waits.
+	Shards        []*WaitingShard `protobuf:"bytes,1,rep,name=shards,proto3" json:"shards,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcceptLossResponse) Reset() {
+	*x = AcceptLossResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcceptLossResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcceptLossResponse) ProtoMessage() {}
+
+func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcceptLossResponse.ProtoReflect.Descriptor instead.
+func (*AcceptLossResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *AcceptLossResponse) GetShards() []*WaitingShard {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
+// A Redis shard, or a lane of a Redis Cluster, that waits for an operator's confirmation.
+type WaitingShard struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its name, such as `main` or `lane-07`.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// What is missing, for people.
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WaitingShard) Reset() {
+	*x = WaitingShard{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WaitingShard) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WaitingShard) ProtoMessage() {}
+
+func (x *WaitingShard) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WaitingShard.ProtoReflect.Descriptor instead.
+func (*WaitingShard) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *WaitingShard) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *WaitingShard) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // A sidecar of an older version. The store knows only its last write.
 type OldSidecar struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4019,7 +4195,7 @@ type OldSidecar struct {
 
 func (x *OldSidecar) Reset() {
 	*x = OldSidecar{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	mi := &file_onceward_v1_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4031,7 +4207,7 @@ func (x *OldSidecar) String() string {
 func (*OldSidecar) ProtoMessage() {}
 
 func (x *OldSidecar) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	mi := &file_onceward_v1_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4044,7 +4220,7 @@ func (x *OldSidecar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldSidecar.ProtoReflect.Descriptor instead.
 func (*OldSidecar) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{43}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *OldSidecar) GetShard() string {
@@ -4269,12 +4445,13 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\aJOINING\x10\x03\"L\n" +
 	"\bTopology\x12*\n" +
 	"\x06shards\x18\x01 \x03(\v2\x12.onceward.v1.ShardR\x06shards\x12\x14\n" +
-	"\x05slots\x18\x02 \x01(\rR\x05slots\"\xc8\x01\n" +
+	"\x05slots\x18\x02 \x01(\rR\x05slots\"\xde\x01\n" +
 	"\x05Shard\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x18.onceward.v1.Shard.StateR\x05state\x12\x18\n" +
 	"\aaddress\x18\x03 \x01(\tR\aaddress\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"I\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05lanes\x18\x05 \x01(\tR\x05lanes\"I\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aSERVING\x10\x01\x12\x0f\n" +
@@ -4424,11 +4601,20 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\bUPGRADED\x10\x01\x12\v\n" +
 	"\aCURRENT\x10\x02\x12\t\n" +
 	"\x05READY\x10\x03\x12\v\n" +
-	"\aBLOCKED\x10\x04\"b\n" +
+	"\aBLOCKED\x10\x04\"W\n" +
+	"\x11AcceptLossRequest\x12\x14\n" +
+	"\x05check\x18\x01 \x01(\bR\x05check\x12\x16\n" +
+	"\x06shards\x18\x02 \x03(\tR\x06shards\x12\x14\n" +
+	"\x05actor\x18\x03 \x01(\tR\x05actor\"G\n" +
+	"\x12AcceptLossResponse\x121\n" +
+	"\x06shards\x18\x01 \x03(\v2\x19.onceward.v1.WaitingShardR\x06shards\":\n" +
+	"\fWaitingShard\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"b\n" +
 	"\n" +
 	"OldSidecar\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12>\n" +
-	"\rlast_write_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vlastWriteAt2\xc5\a\n" +
+	"\rlast_write_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vlastWriteAt2\x94\b\n" +
 	"\fAdminService\x12P\n" +
 	"\vListRecords\x12\x1f.onceward.v1.ListRecordsRequest\x1a .onceward.v1.ListRecordsResponse\x12S\n" +
 	"\fGroupRecords\x12 .onceward.v1.GroupRecordsRequest\x1a!.onceward.v1.GroupRecordsResponse\x12P\n" +
@@ -4439,7 +4625,9 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\tListAudit\x12\x1d.onceward.v1.ListAuditRequest\x1a\x1e.onceward.v1.ListAuditResponse\x12D\n" +
 	"\aResolve\x12\x1b.onceward.v1.ResolveRequest\x1a\x1c.onceward.v1.ResolveResponse\x12A\n" +
 	"\x06Forget\x12\x1a.onceward.v1.ForgetRequest\x1a\x1b.onceward.v1.ForgetResponse\x12D\n" +
-	"\aUpgrade\x12\x1b.onceward.v1.UpgradeRequest\x1a\x1c.onceward.v1.UpgradeResponse\x12V\n" +
+	"\aUpgrade\x12\x1b.onceward.v1.UpgradeRequest\x1a\x1c.onceward.v1.UpgradeResponse\x12M\n" +
+	"\n" +
+	"AcceptLoss\x12\x1e.onceward.v1.AcceptLossRequest\x1a\x1f.onceward.v1.AcceptLossResponse\x12V\n" +
 	"\rGetServerInfo\x12!.onceward.v1.GetServerInfoRequest\x1a\".onceward.v1.GetServerInfoResponse\x12G\n" +
 	"\bGetStats\x12\x1c.onceward.v1.GetStatsRequest\x1a\x1d.onceward.v1.GetStatsResponse\x12V\n" +
 	"\rGetRetryStats\x12!.onceward.v1.GetRetryStatsRequest\x1a\".onceward.v1.GetRetryStatsResponseBO\n" +
@@ -4458,7 +4646,7 @@ func file_onceward_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_onceward_v1_admin_proto_goTypes = []any{
 	(ResolveRequest_Resolution)(0), // 0: onceward.v1.ResolveRequest.Resolution
 	(ResolveResponse_Outcome)(0),   // 1: onceward.v1.ResolveResponse.Outcome
@@ -4509,41 +4697,44 @@ var file_onceward_v1_admin_proto_goTypes = []any{
 	(*UnfinishedCount)(nil),        // 46: onceward.v1.UnfinishedCount
 	(*UpgradeRequest)(nil),         // 47: onceward.v1.UpgradeRequest
 	(*UpgradeResponse)(nil),        // 48: onceward.v1.UpgradeResponse
-	(*OldSidecar)(nil),             // 49: onceward.v1.OldSidecar
-	nil,                            // 50: onceward.v1.FindRecordsRequest.ScopePartsEntry
-	nil,                            // 51: onceward.v1.AuditEntry.DetailsEntry
-	(Record_State)(0),              // 52: onceward.v1.Record.State
-	(*Record)(nil),                 // 53: onceward.v1.Record
-	(*timestamppb.Timestamp)(nil),  // 54: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 55: onceward.v1.RecordAddress
-	(*Result)(nil),                 // 56: onceward.v1.Result
+	(*AcceptLossRequest)(nil),      // 49: onceward.v1.AcceptLossRequest
+	(*AcceptLossResponse)(nil),     // 50: onceward.v1.AcceptLossResponse
+	(*WaitingShard)(nil),           // 51: onceward.v1.WaitingShard
+	(*OldSidecar)(nil),             // 52: onceward.v1.OldSidecar
+	nil,                            // 53: onceward.v1.FindRecordsRequest.ScopePartsEntry
+	nil,                            // 54: onceward.v1.AuditEntry.DetailsEntry
+	(Record_State)(0),              // 55: onceward.v1.Record.State
+	(*Record)(nil),                 // 56: onceward.v1.Record
+	(*timestamppb.Timestamp)(nil),  // 57: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 58: onceward.v1.RecordAddress
+	(*Result)(nil),                 // 59: onceward.v1.Result
 }
 var file_onceward_v1_admin_proto_depIdxs = []int32{
-	52, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
-	53, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
-	52, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
+	55, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
+	56, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
+	55, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
 	10, // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
 	46, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
-	54, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
-	54, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
-	55, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
-	50, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
-	53, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
-	55, // 10: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
-	53, // 11: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
+	57, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
+	57, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
+	58, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
+	53, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
+	56, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
+	58, // 10: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
+	56, // 11: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
 	17, // 12: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
 	46, // 13: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
-	54, // 14: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
+	57, // 14: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
 	20, // 15: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
-	54, // 16: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	51, // 17: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
-	55, // 18: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
+	57, // 16: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	54, // 17: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
+	58, // 18: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
 	0,  // 19: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
-	56, // 20: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
+	59, // 20: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
 	1,  // 21: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
-	55, // 22: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
+	58, // 22: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
 	2,  // 23: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
-	53, // 24: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
+	56, // 24: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
 	30, // 25: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
 	32, // 26: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
 	33, // 27: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
@@ -4555,54 +4746,57 @@ var file_onceward_v1_admin_proto_depIdxs = []int32{
 	3,  // 33: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
 	31, // 34: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
 	4,  // 35: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
-	54, // 36: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
-	54, // 37: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
-	54, // 38: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
+	57, // 36: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
+	57, // 37: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
+	57, // 38: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
 	44, // 39: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
 	42, // 40: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
 	43, // 41: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
-	54, // 42: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
+	57, // 42: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
 	40, // 43: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
 	41, // 44: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
-	54, // 45: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
-	54, // 46: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
-	55, // 47: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
+	57, // 45: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
+	57, // 46: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
+	58, // 47: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
 	45, // 48: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
 	46, // 49: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
-	54, // 50: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
-	52, // 51: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
+	57, // 50: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
+	55, // 51: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
 	5,  // 52: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
-	49, // 53: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
-	54, // 54: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
-	6,  // 55: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
-	8,  // 56: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
-	11, // 57: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
-	13, // 58: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
-	15, // 59: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
-	18, // 60: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
-	21, // 61: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
-	23, // 62: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
-	47, // 63: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
-	25, // 64: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
-	36, // 65: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
-	38, // 66: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
-	7,  // 67: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
-	9,  // 68: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
-	12, // 69: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
-	14, // 70: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
-	16, // 71: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
-	19, // 72: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
-	22, // 73: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
-	24, // 74: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
-	48, // 75: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
-	26, // 76: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
-	37, // 77: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
-	39, // 78: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
-	67, // [67:79] is the sub-list for method output_type
-	55, // [55:67] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	52, // 53: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
+	51, // 54: onceward.v1.AcceptLossResponse.shards:type_name -> onceward.v1.WaitingShard
+	57, // 55: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
+	6,  // 56: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
+	8,  // 57: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
+	11, // 58: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
+	13, // 59: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
+	15, // 60: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
+	18, // 61: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
+	21, // 62: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
+	23, // 63: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
+	47, // 64: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
+	49, // 65: onceward.v1.AdminService.AcceptLoss:input_type -> onceward.v1.AcceptLossRequest
+	25, // 66: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
+	36, // 67: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
+	38, // 68: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
+	7,  // 69: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
+	9,  // 70: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
+	12, // 71: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
+	14, // 72: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
+	16, // 73: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
+	19, // 74: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
+	22, // 75: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
+	24, // 76: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
+	48, // 77: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
+	50, // 78: onceward.v1.AdminService.AcceptLoss:output_type -> onceward.v1.AcceptLossResponse
+	26, // 79: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
+	37, // 80: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
+	39, // 81: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
+	69, // [69:82] is the sub-list for method output_type
+	56, // [56:69] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_admin_proto_init() }
@@ -4620,7 +4814,7 @@ func file_onceward_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_admin_proto_rawDesc), len(file_onceward_v1_admin_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   46,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -28,6 +28,7 @@ const (
 	AdminService_Resolve_FullMethodName        = "/onceward.v1.AdminService/Resolve"
 	AdminService_Forget_FullMethodName         = "/onceward.v1.AdminService/Forget"
 	AdminService_Upgrade_FullMethodName        = "/onceward.v1.AdminService/Upgrade"
+	AdminService_AcceptLoss_FullMethodName     = "/onceward.v1.AdminService/AcceptLoss"
 	AdminService_GetServerInfo_FullMethodName  = "/onceward.v1.AdminService/GetServerInfo"
 	AdminService_GetStats_FullMethodName       = "/onceward.v1.AdminService/GetStats"
 	AdminService_GetRetryStats_FullMethodName  = "/onceward.v1.AdminService/GetRetryStats"
@@ -71,6 +72,10 @@ type AdminServiceClient interface {
 	// fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
 	// for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error)
+	// Confirms the Redis shards or lanes that this server does not use in strict mode because they are empty or have
+	// lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
+	// Logged, and audited if the store is served again within 5 seconds.
+	AcceptLoss(ctx context.Context, in *AcceptLossRequest, opts ...grpc.CallOption) (*AcceptLossResponse, error)
 	// Tells version, store, limits, defaults and known trouble of the process that answers.
 	GetServerInfo(ctx context.Context, in *GetServerInfoRequest, opts ...grpc.CallOption) (*GetServerInfoResponse, error)
 	// Counts what the process that answers has decided since it started, and how many records are unfinished.
@@ -178,6 +183,16 @@ func (c *adminServiceClient) Upgrade(ctx context.Context, in *UpgradeRequest, op
 	return out, nil
 }
 
+func (c *adminServiceClient) AcceptLoss(ctx context.Context, in *AcceptLossRequest, opts ...grpc.CallOption) (*AcceptLossResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AcceptLossResponse)
+	err := c.cc.Invoke(ctx, AdminService_AcceptLoss_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminServiceClient) GetServerInfo(ctx context.Context, in *GetServerInfoRequest, opts ...grpc.CallOption) (*GetServerInfoResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetServerInfoResponse)
@@ -246,6 +261,10 @@ type AdminServiceServer interface {
 	// fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
 	// for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error)
+	// Confirms the Redis shards or lanes that this server does not use in strict mode because they are empty or have
+	// lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
+	// Logged, and audited if the store is served again within 5 seconds.
+	AcceptLoss(context.Context, *AcceptLossRequest) (*AcceptLossResponse, error)
 	// Tells version, store, limits, defaults and known trouble of the process that answers.
 	GetServerInfo(context.Context, *GetServerInfoRequest) (*GetServerInfoResponse, error)
 	// Counts what the process that answers has decided since it started, and how many records are unfinished.
@@ -289,6 +308,9 @@ func (UnimplementedAdminServiceServer) Forget(context.Context, *ForgetRequest) (
 }
 func (UnimplementedAdminServiceServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
+}
+func (UnimplementedAdminServiceServer) AcceptLoss(context.Context, *AcceptLossRequest) (*AcceptLossResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AcceptLoss not implemented")
 }
 func (UnimplementedAdminServiceServer) GetServerInfo(context.Context, *GetServerInfoRequest) (*GetServerInfoResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetServerInfo not implemented")
@@ -482,6 +504,24 @@ func _AdminService_Upgrade_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_AcceptLoss_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AcceptLossRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).AcceptLoss(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_AcceptLoss_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).AcceptLoss(ctx, req.(*AcceptLossRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_GetServerInfo_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetServerInfoRequest)
 	if err := dec(in); err != nil {
@@ -578,6 +618,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Upgrade",
 			Handler:    _AdminService_Upgrade_Handler,
+		},
+		{
+			MethodName: "AcceptLoss",
+			Handler:    _AdminService_AcceptLoss_Handler,
 		},
 		{
 			MethodName: "GetServerInfo",

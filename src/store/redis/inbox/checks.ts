@@ -50,28 +50,31 @@ export class InboxChecks {
 
   async #check(): Promise<void> {
     // A shard that does not respond reports that itself.
-    await Promise.allSettled(this.#shards.map((shard) => shard.checkPermissions()));
+    const servers = [...Map.groupBy(this.#shards, ({ shard }) => shard.monitor.node).values()].flatMap(
+      (lanes) => lanes.find(({ shard }) => shard.monitor.isServed) ?? lanes.slice(0, 1),
+    );
+    await Promise.allSettled(servers.map((shard) => shard.checkPermissions()));
     const before = this.#warnings;
     this.#warnings = new Map();
-    for (const shard of this.#shards) {
+    for (const shard of servers) {
       const found = {
         [PERMISSION_CODE]: shard.permissionProblem,
         [DURABILITY_CODE]: durabilityProblem(shard, this.#deps),
       };
       for (const [code, message] of Object.entries(found)) {
         if (message === "") continue;
-        if (!before.has(message)) this.#deps.logger.warn({ shard: shard.shard.name, code }, message);
+        if (!before.has(message)) this.#deps.logger.warn({ shard: shard.serverName, code }, message);
         this.#warnings.set(message, before.get(message) ?? { code, message, since: this.#deps.clock.now() });
       }
     }
   }
 }
 
-function durabilityProblem({ shard }: InboxShard, { durable }: ChecksDeps): string {
+function durabilityProblem({ shard, serverName }: InboxShard, { durable }: ChecksDeps): string {
   const persistence = shard.monitor.facts?.persistence;
   if (persistence === undefined || persistence === "aof_always") return "";
   if (durable !== undefined && persistence.startsWith("aof")) return ""; // a replica or the disk has each event
   const fix = persistence === "aof_paused" ? "no-appendfsync-on-rewrite no" : "appendonly yes and appendfsync always";
   const risk = "the inbox can lose events that their senders will not send again";
-  return `shard ${shard.name}: ${risk} (${DURABILITY[persistence]}); set ${fix}`;
+  return `shard ${serverName}: ${risk} (${DURABILITY[persistence]}); set ${fix}`;
 }

@@ -9,6 +9,7 @@ import { checkPermissions, type Permission } from "../../redis-client/permission
 import type { Script } from "../../redis-client/script.ts";
 import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
 import { isWrongStamp } from "../scripts/reply-values.ts";
+import type { RedisNode } from "../shards/node.ts";
 import type { Shard } from "../shards/shard.ts";
 import { TurnBatches } from "./batches.ts";
 import type { SourceKeys } from "./keys.ts";
@@ -23,15 +24,21 @@ function permissions(keys: ShardKeys): readonly Permission[] {
 
 export type InboxScripts = Readonly<Record<"add" | "step" | "status" | "trim", Script>>;
 
+/** What the inbox knows about a server. The lanes of a cluster node share it. */
+interface ServerState {
+  permissionProblem: string;
+  memory?: Promise<{ roomBytes: number }>;
+  memoryReadAt: number;
+}
+
+const SERVERS = new WeakMap<RedisNode, ServerState>();
+
 /** The inbox's access to one shard. Every call rejects with STORE_UNAVAILABLE while the shard is not served. */
 export class InboxShard {
   readonly shard: Shard;
   readonly #scripts: InboxScripts;
   readonly #stamp: Buffer;
   readonly #reads = new TurnBatches<string, Buffer | null>((keys) => this.#getMany(keys));
-  #permissionProblem = "";
-  #memory: Promise<{ roomBytes: number }> | undefined;
-  #memoryReadAt = 0;
 
   constructor(shard: Shard, { scripts, stamp }: { readonly scripts: InboxScripts; readonly stamp: Buffer }) {
     this.shard = shard;
@@ -39,20 +46,26 @@ export class InboxShard {
     this.#stamp = stamp;
   }
 
+  /** For messages about the whole server: the shard's name, or the address of a lane's master. */
+  get serverName(): string {
+    return this.shard.keys.isLane ? this.shard.monitor.node.address : this.shard.name;
+  }
+
   /** Names the permissions that the last check found missing; empty if there are none. */
   get permissionProblem(): string {
-    return this.#permissionProblem;
+    return this.#server().permissionProblem;
   }
 
   async checkPermissions(): Promise<void> {
+    const server = this.#server();
     const { denied } = await checkPermissions(this.#connection(), permissions(this.shard.keys), Promise.resolve());
-    this.#permissionProblem = denied ? `shard ${this.shard.name}: the inbox cannot be used: ${denied.message}` : "";
+    server.permissionProblem = denied ? `shard ${this.serverName}: the inbox cannot be used: ${denied.message}` : "";
   }
 
   /** Runs a script that begins with `start.lua`, and returns its reply. */
   async run(name: keyof InboxScripts, keys: readonly string[], args: readonly Argument[]) {
     const { monitor, keys: shardKeys } = this.shard;
-    if (this.#permissionProblem !== "") throw this.unavailable(this.permissionProblem);
+    if (this.#server().permissionProblem !== "") throw this.unavailable(this.permissionProblem);
     const state = Buffer.concat([this.#stamp], this.#stamp.length + TOKEN_BYTES);
     state.writeBigUInt64BE(BigInt(monitor.lastServed.nextWrite()), this.#stamp.length);
     const allArgs = [state, monitor.sidecarIndex * TOKEN_BYTES, ...args];
@@ -92,13 +105,14 @@ export class InboxShard {
 
   /** The memory that the inbox may still use. Callers subtract what they store until it is read again. */
   memory(): Promise<{ roomBytes: number }> {
-    if (this.#memory === undefined || monotonicMs() - this.#memoryReadAt >= MEMORY_READ_EVERY_MS) {
-      this.#memoryReadAt = monotonicMs();
+    const server = this.#server();
+    if (server.memory === undefined || monotonicMs() - server.memoryReadAt >= MEMORY_READ_EVERY_MS) {
+      server.memoryReadAt = monotonicMs();
       // Some servers do not allow INFO. If the shard is down, the next command says so.
       const info = this.shard.send("info", "memory").catch(() => "");
-      this.#memory = info.then((text) => ({ roomBytes: roomBytesIn(String(text)) }));
+      server.memory = info.then((text) => ({ roomBytes: roomBytesIn(String(text)) }));
     }
-    return this.#memory;
+    return server.memory;
   }
 
   unavailable(message: string): OncewardError {
@@ -107,6 +121,13 @@ export class InboxShard {
 
   async #getMany(keys: readonly string[]) {
     return (await this.shard.send("mget", ...keys)) as ReadonlyArray<Buffer | null>; // one value per key
+  }
+
+  #server(): ServerState {
+    const { node } = this.shard.monitor;
+    const state = SERVERS.get(node) ?? { permissionProblem: "", memoryReadAt: 0 };
+    SERVERS.set(node, state);
+    return state;
   }
 
   #connection() {

@@ -47,6 +47,7 @@ export interface ShardEvidence {
   readonly strict: boolean;
   /** True of a replica: it takes no writes, and what it answers may be old. */
   readonly isReplica: boolean;
+  readonly isLane?: boolean;
 }
 
 /** The other shards of the table. */
@@ -74,7 +75,16 @@ export type ShardDecision =
 /** A sidecar that wrote no longer than this before the last write that is there may have written after it too, ms. */
 const ACTIVE_MS = { log: 60_000, snapshots: 3_600_000 };
 
-const STRICT_EMPTY = `strict: it is empty. If it is new, or you accept the loss, run SET ${ACCEPT_LOSS_KEY} yes on it`;
+const CONFIRM = "run onceward accept-loss";
+
+/** True if a shard that is refused for this reason only waits for an operator's confirmation. */
+export function awaitsConfirmation(reason: string): boolean {
+  return reason.includes(CONFIRM);
+}
+
+function howToConfirm({ isLane }: ShardEvidence): string {
+  return isLane ? CONFIRM : `${CONFIRM}, or SET ${ACCEPT_LOSS_KEY} yes on it`;
+}
 
 const SETTLING =
   "its server was restarted or replaced: waiting for the sidecars that wrote to it to check for lost writes";
@@ -104,7 +114,7 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
   if (loss === undefined) return decideWithoutLoss(evidence);
   const accepted = probe.acceptLoss || (identity.kind === "ours" && identity.accepted && loss.stampedAnew);
   if (strict && !accepted) {
-    const reason = `strict: ${loss.what}; to accept the loss, run SET ${ACCEPT_LOSS_KEY} yes on this shard`;
+    const reason = `strict: ${loss.what}; to accept the loss, ${howToConfirm(evidence)}`;
     return loss.onlyWeKnow ? { kind: "block", reason, loss: dataLossOf(loss) } : { kind: "refuse", reason };
   }
   const dataLoss = dataLossOf(loss);
@@ -114,7 +124,8 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
   return { kind: isTableComplete(identity) ? "serve" : "complete_table", loss: dataLoss };
 }
 
-function decideWithoutLoss({ probe, servedGeneration, others, before, strict }: ShardEvidence): ShardDecision {
+function decideWithoutLoss(evidence: ShardEvidence): ShardDecision {
+  const { probe, servedGeneration, others, before, strict } = evidence;
   const isOurs = ({ kind }: ShardIdentity) => kind === "ours";
   switch (probe.identity.kind) {
     case "ours":
@@ -127,7 +138,10 @@ function decideWithoutLoss({ probe, servedGeneration, others, before, strict }: 
       if (others.some(isUsed)) {
         return { kind: "wait", reason: "it is empty while other shards have data; checking again", soon: true };
       }
-      if (strict && !probe.acceptLoss) return { kind: "refuse", reason: STRICT_EMPTY };
+      if (strict && !probe.acceptLoss) {
+        const reason = `strict: it is empty. If it is new, or you accept the loss, ${howToConfirm(evidence)}`;
+        return { kind: "refuse", reason };
+      }
       if (others.every((other) => other.kind === "empty" || isOurs(other))) {
         if (before.every(isOurs)) return { kind: "claim" };
         return { kind: "wait", reason: "waiting for the earlier shards in the table to be stamped", soon: false };

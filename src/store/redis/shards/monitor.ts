@@ -196,7 +196,7 @@ export class ShardMonitor implements NodeListener {
   }
 
   async #decide(probe: ShardProbe, lastWrite: number, epoch: number): Promise<void> {
-    const { peers, name, strict } = this.#deps;
+    const { peers, name, strict, keys } = this.#deps;
     this.node.loadScripts();
     this.sidecarIndex = probe.writes.sidecarIndex;
     this.#setIdentity(probe.identity); // before the decision, so that other shards decide with it too
@@ -204,7 +204,7 @@ export class ShardMonitor implements NodeListener {
     const compared = this.lastServed.compare(probe, { lastWrite, emptyForMs: PROBE_SOON_MS });
     if (probe.identity.kind === "ours") this.#stamper.markPresent(probe, compared.missingSince === undefined);
     const evidence = { ...peers.identitiesBeside(name), ...compared, probe, strict, isReplica: isReplica(probe) };
-    await this.#carryOut(decideShardState(evidence), probe, epoch);
+    await this.#carryOut(decideShardState({ ...evidence, isLane: keys.isLane }), probe, epoch);
   }
 
   async #carryOut(decision: ShardDecision, probe: ShardProbe, epoch: number): Promise<void> {

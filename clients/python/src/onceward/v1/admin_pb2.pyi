@@ -557,7 +557,8 @@ class AuditEntry(google.protobuf.message.Message):
     namespace: builtins.str
     """The namespace, or `*` for an action that affects the whole store."""
     action: builtins.str
-    """`resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay` or `upgrade`.
+    """`resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay`, `upgrade`
+    or `accept_loss`.
     Later versions may add others.
     """
     outcome: builtins.str
@@ -1130,6 +1131,7 @@ class Shard(google.protobuf.message.Message):
     STATE_FIELD_NUMBER: builtins.int
     ADDRESS_FIELD_NUMBER: builtins.int
     REASON_FIELD_NUMBER: builtins.int
+    LANES_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Name in the table of shards. Records are placed by names, not by addresses."""
     state: global___Shard.State.ValueType
@@ -1140,6 +1142,10 @@ class Shard(google.protobuf.message.Message):
     """
     reason: builtins.str
     """Why it is not served, or takes no writes, and what mends it, for people. Empty while nothing is wrong."""
+    lanes: builtins.str
+    """For a master of a Redis Cluster, which is named by its address: the lanes that it holds, such as `0-20,43`.
+    Its state is SERVING only if all of them are served. Empty for other stores.
+    """
     def __init__(
         self,
         *,
@@ -1147,8 +1153,9 @@ class Shard(google.protobuf.message.Message):
         state: global___Shard.State.ValueType = ...,
         address: builtins.str = ...,
         reason: builtins.str = ...,
+        lanes: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "name", b"name", "reason", b"reason", "state", b"state"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "lanes", b"lanes", "name", b"name", "reason", b"reason", "state", b"state"]) -> None: ...
 
 global___Shard = Shard
 
@@ -1884,6 +1891,74 @@ class UpgradeResponse(google.protobuf.message.Message):
     def ClearField(self, field_name: typing_extensions.Literal["old_sidecars", b"old_sidecars", "outcome", b"outcome", "store_format", b"store_format", "store_format_max", b"store_format_max"]) -> None: ...
 
 global___UpgradeResponse = UpgradeResponse
+
+@typing_extensions.final
+class AcceptLossRequest(google.protobuf.message.Message):
+    """Says which shards to confirm."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    CHECK_FIELD_NUMBER: builtins.int
+    SHARDS_FIELD_NUMBER: builtins.int
+    ACTOR_FIELD_NUMBER: builtins.int
+    check: builtins.bool
+    """Only list the shards that wait for a confirmation."""
+    @property
+    def shards(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """Names from an earlier check, so that a loss since then is not confirmed unseen. Empty = all that wait."""
+    actor: builtins.str
+    """Who confirms, for the log and the audit log. At most 256 bytes."""
+    def __init__(
+        self,
+        *,
+        check: builtins.bool = ...,
+        shards: collections.abc.Iterable[builtins.str] | None = ...,
+        actor: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "check", b"check", "shards", b"shards"]) -> None: ...
+
+global___AcceptLossRequest = AcceptLossRequest
+
+@typing_extensions.final
+class AcceptLossResponse(google.protobuf.message.Message):
+    """The result of AcceptLoss."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    SHARDS_FIELD_NUMBER: builtins.int
+    @property
+    def shards(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___WaitingShard]:
+        """The shards that were confirmed; with `check`, those that would be. Empty if none waits."""
+    def __init__(
+        self,
+        *,
+        shards: collections.abc.Iterable[global___WaitingShard] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["shards", b"shards"]) -> None: ...
+
+global___AcceptLossResponse = AcceptLossResponse
+
+@typing_extensions.final
+class WaitingShard(google.protobuf.message.Message):
+    """A Redis shard, or a lane of a Redis Cluster, that waits for an operator's confirmation."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    name: builtins.str
+    """Its name, such as `main` or `lane-07`."""
+    reason: builtins.str
+    """What is missing, for people."""
+    def __init__(
+        self,
+        *,
+        name: builtins.str = ...,
+        reason: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["name", b"name", "reason", b"reason"]) -> None: ...
+
+global___WaitingShard = WaitingShard
 
 @typing_extensions.final
 class OldSidecar(google.protobuf.message.Message):

@@ -61,6 +61,11 @@ class AdminServiceStub(object):
                 request_serializer=onceward_dot_v1_dot_admin__pb2.UpgradeRequest.SerializeToString,
                 response_deserializer=onceward_dot_v1_dot_admin__pb2.UpgradeResponse.FromString,
                 )
+        self.AcceptLoss = channel.unary_unary(
+                '/onceward.v1.AdminService/AcceptLoss',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.AcceptLossRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.AcceptLossResponse.FromString,
+                )
         self.GetServerInfo = channel.unary_unary(
                 '/onceward.v1.AdminService/GetServerInfo',
                 request_serializer=onceward_dot_v1_dot_admin__pb2.GetServerInfoRequest.SerializeToString,
@@ -159,6 +164,15 @@ class AdminServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def AcceptLoss(self, request, context):
+        """Confirms the Redis shards or lanes that this server does not use in strict mode because they are empty or have
+        lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
+        Logged, and audited if the store is served again within 5 seconds.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def GetServerInfo(self, request, context):
         """Tells version, store, limits, defaults and known trouble of the process that answers.
         """
@@ -228,6 +242,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.Upgrade,
                     request_deserializer=onceward_dot_v1_dot_admin__pb2.UpgradeRequest.FromString,
                     response_serializer=onceward_dot_v1_dot_admin__pb2.UpgradeResponse.SerializeToString,
+            ),
+            'AcceptLoss': grpc.unary_unary_rpc_method_handler(
+                    servicer.AcceptLoss,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.AcceptLossRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.AcceptLossResponse.SerializeToString,
             ),
             'GetServerInfo': grpc.unary_unary_rpc_method_handler(
                     servicer.GetServerInfo,
@@ -406,6 +425,23 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/Upgrade',
             onceward_dot_v1_dot_admin__pb2.UpgradeRequest.SerializeToString,
             onceward_dot_v1_dot_admin__pb2.UpgradeResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def AcceptLoss(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/AcceptLoss',
+            onceward_dot_v1_dot_admin__pb2.AcceptLossRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.AcceptLossResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 

@@ -77,6 +77,14 @@ class AdminServiceStub:
     fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
     for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
     """
+    AcceptLoss: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.AcceptLossRequest,
+        onceward.v1.admin_pb2.AcceptLossResponse,
+    ]
+    """Confirms the Redis shards or lanes that this server does not use in strict mode because they are empty or have
+    lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
+    Logged, and audited if the store is served again within 5 seconds.
+    """
     GetServerInfo: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.GetServerInfoRequest,
         onceward.v1.admin_pb2.GetServerInfoResponse,
@@ -182,6 +190,16 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         """Raises the store's format to the highest one that this server supports. No record is rewritten and no call
         fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
         for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
+        """
+    @abc.abstractmethod
+    def AcceptLoss(
+        self,
+        request: onceward.v1.admin_pb2.AcceptLossRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.AcceptLossResponse:
+        """Confirms the Redis shards or lanes that this server does not use in strict mode because they are empty or have
+        lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
+        Logged, and audited if the store is served again within 5 seconds.
         """
     @abc.abstractmethod
     def GetServerInfo(

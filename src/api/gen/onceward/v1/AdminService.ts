@@ -2,6 +2,8 @@
 
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
+import type { AcceptLossRequest as _onceward_v1_AcceptLossRequest, AcceptLossRequest__Output as _onceward_v1_AcceptLossRequest__Output } from '../../onceward/v1/AcceptLossRequest.ts';
+import type { AcceptLossResponse as _onceward_v1_AcceptLossResponse, AcceptLossResponse__Output as _onceward_v1_AcceptLossResponse__Output } from '../../onceward/v1/AcceptLossResponse.ts';
 import type { FindRecordsRequest as _onceward_v1_FindRecordsRequest, FindRecordsRequest__Output as _onceward_v1_FindRecordsRequest__Output } from '../../onceward/v1/FindRecordsRequest.ts';
 import type { FindRecordsResponse as _onceward_v1_FindRecordsResponse, FindRecordsResponse__Output as _onceward_v1_FindRecordsResponse__Output } from '../../onceward/v1/FindRecordsResponse.ts';
 import type { ForgetRequest as _onceward_v1_ForgetRequest, ForgetRequest__Output as _onceward_v1_ForgetRequest__Output } from '../../onceward/v1/ForgetRequest.ts';
@@ -28,6 +30,15 @@ import type { UpgradeRequest as _onceward_v1_UpgradeRequest, UpgradeRequest__Out
 import type { UpgradeResponse as _onceward_v1_UpgradeResponse, UpgradeResponse__Output as _onceward_v1_UpgradeResponse__Output } from '../../onceward/v1/UpgradeResponse.ts';
 
 export interface AdminServiceClient extends grpc.Client {
+  AcceptLoss(argument: _onceward_v1_AcceptLossRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
+  AcceptLoss(argument: _onceward_v1_AcceptLossRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
+  AcceptLoss(argument: _onceward_v1_AcceptLossRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
+  AcceptLoss(argument: _onceward_v1_AcceptLossRequest, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
+  acceptLoss(argument: _onceward_v1_AcceptLossRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
+  acceptLoss(argument: _onceward_v1_AcceptLossRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
+  acceptLoss(argument: _onceward_v1_AcceptLossRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
+  acceptLoss(argument: _onceward_v1_AcceptLossRequest, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
+  
   FindRecords(argument: _onceward_v1_FindRecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
   FindRecords(argument: _onceward_v1_FindRecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
   FindRecords(argument: _onceward_v1_FindRecordsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
@@ -139,6 +150,8 @@ export interface AdminServiceClient extends grpc.Client {
 }
 
 export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation {
+  AcceptLoss: grpc.handleUnaryCall<_onceward_v1_AcceptLossRequest__Output, _onceward_v1_AcceptLossResponse>;
+  
   FindRecords: grpc.handleUnaryCall<_onceward_v1_FindRecordsRequest__Output, _onceward_v1_FindRecordsResponse>;
   
   Forget: grpc.handleUnaryCall<_onceward_v1_ForgetRequest__Output, _onceward_v1_ForgetResponse>;
@@ -166,6 +179,7 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
 }
 
 export interface AdminServiceDefinition extends grpc.ServiceDefinition {
+  AcceptLoss: MethodDefinition<_onceward_v1_AcceptLossRequest, _onceward_v1_AcceptLossResponse, _onceward_v1_AcceptLossRequest__Output, _onceward_v1_AcceptLossResponse__Output>
   FindRecords: MethodDefinition<_onceward_v1_FindRecordsRequest, _onceward_v1_FindRecordsResponse, _onceward_v1_FindRecordsRequest__Output, _onceward_v1_FindRecordsResponse__Output>
   Forget: MethodDefinition<_onceward_v1_ForgetRequest, _onceward_v1_ForgetResponse, _onceward_v1_ForgetRequest__Output, _onceward_v1_ForgetResponse__Output>
   GetRetryStats: MethodDefinition<_onceward_v1_GetRetryStatsRequest, _onceward_v1_GetRetryStatsResponse, _onceward_v1_GetRetryStatsRequest__Output, _onceward_v1_GetRetryStatsResponse__Output>

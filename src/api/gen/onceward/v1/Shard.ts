@@ -27,6 +27,7 @@ export interface Shard {
   'state'?: (_onceward_v1_Shard_State);
   'address'?: (string);
   'reason'?: (string);
+  'lanes'?: (string);
 }
 
 export interface Shard__Output {
@@ -34,4 +35,5 @@ export interface Shard__Output {
   'state': (_onceward_v1_Shard_State__Output);
   'address': (string);
   'reason': (string);
+  'lanes': (string);
 }
