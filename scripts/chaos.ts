@@ -1,13 +1,15 @@
 /** `npm run chaos`: leases while their nodes are killed, held up, cut off and out of time, for minutes. */
 import { parseArgs } from "node:util";
 import { type ChaosReport, runLeaseChaos } from "../test/simulation/lease-chaos.ts";
+import { runStoreCommand, STORE_USAGE } from "./support/store-chaos.ts";
 
 const USAGE = `npm run chaos -- [--minutes 2] [--seed n] [--nodes 3|5]
 
 Runs leases on private Redis nodes while a minority of the nodes is harmed, again and again, and checks every answer.
 The time is divided between runs on 3 and on 5 nodes, that keep or lose their data, with and without clocks that jump.
 The seed fixes what is done, not when exactly.
-`;
+
+${STORE_USAGE}`;
 /** What one run must have acquired in a second, or it has shown nothing. */
 const ACQUISITIONS_PER_SECOND_MIN = 10;
 const FAULTS_SHOWN_MAX = 20;
@@ -65,10 +67,16 @@ async function runAll({ seconds, seed, nodes }: Options): Promise<boolean> {
   return isGood;
 }
 
+async function run([first, ...rest]: readonly string[]): Promise<boolean> {
+  if (first === "store" && !rest.includes("--help")) return runStoreCommand(rest);
+  const options = first === "store" ? undefined : readOptions();
+  if (options !== undefined) return runAll(options);
+  process.stdout.write(USAGE);
+  return true;
+}
+
 try {
-  const options = readOptions();
-  if (options === undefined) process.stdout.write(USAGE);
-  else if (!(await runAll(options))) process.exitCode = 1;
+  if (!(await run(process.argv.slice(2)))) process.exitCode = 1;
 } catch (error) {
   if (!(error instanceof TypeError)) throw error;
   process.stderr.write(`${error.message}\n\n${USAGE}`);

@@ -1,0 +1,129 @@
+/** Runs effects and inbox events through two sidecars while faults are injected into their store, and checks them. */
+import { seeded } from "../../../examples/webhooks/webhooks.ts";
+import { waitFor } from "../../support/redis-group.ts";
+import { ALL_LANES, type Fault, FaultyStore, type StoreKind } from "./faults.ts";
+import type { Loss } from "./ledger.ts";
+import { Load } from "./load.ts";
+import { Sidecars } from "./sidecars.ts";
+
+export interface StoreChaosOptions {
+  readonly store: StoreKind;
+  readonly durability: "none" | "replicas:1";
+  /** Fixes the order of the faults and their victims, but not their timing. */
+  readonly seed: number;
+  /** How often each fault is injected. */
+  readonly rounds: number;
+  /** By default all that the store has. */
+  readonly faults?: readonly Fault[] | undefined;
+  /** Average pause between two effects of a lane, ms. */
+  readonly pauseMs: number;
+  readonly onFault?: (result: FaultResult) => void;
+}
+
+export interface FaultResult {
+  readonly fault: Fault;
+  /** From when every lane had a master and its replica again until both sidecars had served every lane, ms. */
+  readonly resumedMs: number;
+  /** Calls that failed on lanes that the fault did not concern. */
+  readonly failedElsewhere: number;
+}
+
+export interface StoreChaosReport {
+  readonly effects: number;
+  readonly events: number;
+  readonly faults: readonly FaultResult[];
+  /** Acknowledged writes that were lost, and the gap windows that the sidecars report. */
+  readonly lost: number;
+  readonly gaps: number;
+  /** Whatever must not happen. */
+  readonly violations: readonly string[];
+}
+
+const SIDECARS = 2;
+const LOG_TAIL_LENGTH = 4000;
+
+export async function runStoreChaos(options: StoreChaosOptions): Promise<StoreChaosReport> {
+  const store = await FaultyStore.start(options.store);
+  const sidecars = new Sidecars();
+  let load: Load | undefined;
+  try {
+    await sidecars.start(SIDECARS, { ONCEWARD_STORE: store.url, ONCEWARD_DURABILITY: options.durability });
+    const addresses = sidecars.processes.map(({ ready }) => ready.listen);
+    load = new Load({ sidecars: addresses, random: seeded(options.seed + 1), pauseMs: options.pauseMs });
+    await served(load, ALL_LANES, "the first effects");
+    const random = seeded(options.seed);
+    const faults: FaultResult[] = [];
+    for (const fault of plan(store, options, random)) {
+      sidecars.isTargetUp = false;
+      const result = await injectFault(store, load, fault, random);
+      sidecars.isTargetUp = true;
+      faults.push(result);
+      options.onFault?.(result);
+    }
+    return { faults, ...(await check(load, sidecars, options.durability)) };
+  } catch (cause) {
+    const logs = sidecars.processes.map(({ stdout, stderr }) => `${stdout()}${stderr()}`.slice(-LOG_TAIL_LENGTH));
+    throw new Error([String(cause), ...(load?.ledger.violations ?? []), ...logs].join("\n"), { cause });
+  } finally {
+    load?.close();
+    await sidecars.stop();
+    await store.remove();
+  }
+}
+
+function plan(store: FaultyStore, { faults = store.faults, rounds }: StoreChaosOptions, random: () => number): Fault[] {
+  const possible = faults.filter((fault) => store.faults.includes(fault));
+  const all = Array.from({ length: rounds }, () => possible).flat();
+  return all
+    .map((fault) => ({ fault, order: random() }))
+    .sort((a, b) => a.order - b.order)
+    .map(({ fault }) => fault);
+}
+
+/** Waits until both sidecars have served a new call on each of these lanes. */
+async function served({ ledger }: Load, lanes: readonly number[], what: string): Promise<void> {
+  const since = Date.now();
+  await waitFor(what, () => ledger.servedSince(lanes, since));
+}
+
+async function injectFault(store: FaultyStore, load: Load, fault: Fault, random: () => number): Promise<FaultResult> {
+  const { failures } = load.ledger;
+  await store.settled();
+  const failuresBefore = [...failures];
+  const affected = new Set<number>();
+  const during = (lanes: readonly number[]) => {
+    for (const lane of lanes) affected.add(lane);
+    const others = ALL_LANES.filter((lane) => !lanes.includes(lane));
+    return served(load, others, `the other lanes to be served during "${fault}"`);
+  };
+  await store.inject(fault, { random, during });
+  const repairedAt = Date.now();
+  await served(load, ALL_LANES, `service to resume after "${fault}"`);
+  const elsewhere = failures.map((count, lane) => (affected.has(lane) ? 0 : count - (failuresBefore[lane] ?? 0)));
+  return { fault, resumedMs: Date.now() - repairedAt, failedElsewhere: elsewhere.reduce((a, b) => a + b) };
+}
+
+async function check(load: Load, { delivered }: Sidecars, durability: StoreChaosOptions["durability"]) {
+  const { ledger } = load;
+  await load.finish();
+  await waitFor("the inboxes to drain", async () => (await load.backlog()) === 0);
+  for (const event of ledger.events.values()) {
+    if (!delivered.has(event.key)) ledger.losses.push({ ...event, what: "event" });
+  }
+  const gaps = await load.gaps();
+  const describe = ({ what, key, acknowledgedAt }: Loss) => `the ${what} ${key}, acknowledged at ${acknowledgedAt}`;
+  const violations =
+    durability === "none"
+      ? ledger.unreported(gaps).map((loss) => `lost outside every gap window: ${describe(loss)}`)
+      : [
+          ...ledger.losses.map((loss) => `lost: ${describe(loss)}`),
+          ...gaps.map(({ shard, from, to }) => `a gap window is reported for ${shard}, from ${from} to ${to}`),
+        ];
+  return {
+    effects: ledger.results.size,
+    events: ledger.events.size,
+    lost: ledger.losses.length,
+    gaps: gaps.length,
+    violations: [...ledger.violations, ...violations],
+  };
+}
