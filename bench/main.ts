@@ -43,6 +43,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { access } = await import("./access/suite.ts");
       return access(options, deps);
     }
+    case "reconcile": {
+      const { reconcileSuite } = await import("./reconcile/suite.ts");
+      return reconcileSuite(options, deps);
+    }
     case "clients": {
       const { clients } = await import("./clients/suite.ts");
       return clients(options, deps);

@@ -13,6 +13,7 @@ export const SUITES = [
   "latency",
   "access",
   "inbox",
+  "reconcile",
   "clients",
 ] as const;
 export type SuiteName = (typeof SUITES)[number];
@@ -60,6 +61,7 @@ export const USAGE = `npm run bench -- [${SUITES.join(" | ")}] [options]
   access          the sidecar's CPU per call with a token and with TLS
   inbox           the inbox's CPU per event compared with BullMQ, and its CPU and memory with a large backlog;
                   --only accepts parts: ${INBOX_PARTS.join(", ")}
+  reconcile       time and memory of onceward reconcile with a million rows
   clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
                   --only accepts languages: ${LANGUAGES.join(", ")}
 

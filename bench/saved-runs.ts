@@ -4,7 +4,9 @@ import type { SuiteResult } from "./suite.ts";
 
 /** Where the last run of a suite is kept, from this folder. */
 export function pageOf(suite: SuiteName): string {
-  return ["latency", "access", "inbox", "clients"].includes(suite) ? "../docs/performance.md" : "RESULTS.md";
+  return ["latency", "access", "inbox", "reconcile", "clients"].includes(suite)
+    ? "../docs/performance.md"
+    : "RESULTS.md";
 }
 
 type Run = Pick<SuiteResult, "heading" | "tables" | "figures">;

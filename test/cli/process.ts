@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { startSidecar } from "../../src/app/sidecar.ts";
-import { loadSettings } from "../../src/config/load.ts";
+import { readSettings } from "../../src/config/load.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
 import { COMPILE_CACHE } from "../support/compile-cache.ts";
 
@@ -59,7 +59,7 @@ type Answer = any;
 /** A sidecar with a store of its own, on ports that the system picks. */
 export async function startBeside(environment: Readonly<Record<string, string>> = {}): Promise<Beside> {
   const directory = mkdtempSync(join(tmpdir(), "onceward-cli-"));
-  const { settings } = loadSettings({
+  const { settings } = await readSettings({
     ONCEWARD_LISTEN: "127.0.0.1:0",
     ONCEWARD_OPS_LISTEN: "127.0.0.1:0",
     ONCEWARD_STORE: `embedded:${directory}`,

@@ -1,5 +1,6 @@
 import { open } from "node:fs/promises";
 import { Command, InvalidArgumentError } from "commander";
+import { tuneV8 } from "../../../app/v8-tuning.ts";
 import { EXIT_CODE, type ExitCode } from "../../../base/exit-code.ts";
 import { readErrorReason } from "../../../base/file-text.ts";
 import type { DurationMs } from "../../../base/units.ts";
@@ -64,6 +65,8 @@ function condition(text: string, before: readonly (readonly [string, string])[] 
 async function run(path: string, options: Options): Promise<ExitCode> {
   const { apply, reason, actor, tombstoneRetention } = options;
   if (apply && reason === undefined) throw usageError("--reason is required with --apply");
+  // By default V8 lets the garbage of a large file grow to 200 MB.
+  tuneV8("embedded");
   const result = await compare(await listSeen(options), path, options);
   const tombstone = {
     tombstoneRetentionMs: tombstoneRetention ?? TOMBSTONE_MS_DEFAULT,

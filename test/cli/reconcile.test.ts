@@ -1,0 +1,182 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { type OnceAttempt, type Onceward, openOnceward } from "../../clients/typescript/src/index.ts";
+import { actOnAll, listAll, onlyIfUnchanged, previewOf } from "../../src/reconcile/bulk.ts";
+import { RedisServer } from "../support/redis-server.ts";
+import { freshFolder } from "../support/sidecar.ts";
+import { type Beside, onceward, startBeside } from "./process.ts";
+
+const DAY_MS = 86_400_000;
+
+describe.each(["embedded", "redis"])("operator commands for many records, on %s", (store) => {
+  const folder = freshFolder();
+  let [redis, beside, client] = [] as unknown as [RedisServer | undefined, Beside, Onceward];
+  beforeAll(async () => {
+    redis = store === "redis" ? await RedisServer.start() : undefined;
+    const config = join(folder.path, "onceward.yaml");
+    writeFileSync(config, "namespaces:\n  long:\n    tombstone_retention: 90d\n");
+    beside = await startBeside({ ONCEWARD_CONFIG: config, ...(redis && { ONCEWARD_STORE: redis.url() }) });
+    client = openOnceward({ address: beside.address });
+  });
+  afterAll(async () => {
+    client.close();
+    await beside.stop();
+    await redis?.remove();
+    folder.remove();
+  });
+
+  const at = (namespace: string, key: string, operation = "charge") => ({ namespace, operation, key });
+  type At = ReturnType<typeof at>;
+  const begin = (address: At, leaseMs = 100) =>
+    client.call("IdempotencyService/Begin", { address, leaseMs, lapsePolicy: "HOLD" });
+  const recordAt = async (address: At) => (await client.call("IdempotencyService/Get", { address })).record;
+  const stateAt = async (address: At) => (await recordAt(address))?.state;
+
+  /** Leaves unknown records, and returns their tokens. */
+  async function crash(...addresses: readonly At[]) {
+    const begun = await Promise.all(addresses.map((address) => begin(address)));
+    for (const address of addresses) await vi.waitUntil(async () => (await stateAt(address)) === "UNKNOWN", 30_000);
+    return begun.map(({ attempt }) => attempt?.fencingToken ?? "");
+  }
+
+  const reconcile = (csv: string, ...args: readonly string[]) =>
+    onceward(["reconcile", "-", "-o", "charge", "--key-column", "key", "--address", beside.address, ...args], {
+      stdin: csv,
+    });
+
+  it("reports until --apply, then resolves only what the provider has", async () => {
+    const [paid, declined, other] = [at("a", "007"), at("a", "7"), at("a", "007", "refund")];
+    await crash(paid, declined, other);
+    const csv = "key,status\n007,paid\n7,declined\n";
+    const args = ["-n", "a", "--where", "status=paid"];
+    const report = await reconcile(csv, ...args);
+    expect(report).toMatchObject({ code: 0, stderr: "", stdout: expect.stringContaining("Nothing was changed.") });
+    expect(report.stdout).toContain("after the provider call");
+    expect(await stateAt(paid)).toBe("UNKNOWN");
+
+    const applied = await reconcile(csv, ...args, "--apply", "--reason", "export of May");
+    expect(applied).toMatchObject({ code: 0, stdout: expect.stringContaining("Resolved 1 record as succeeded.") });
+    expect(await Promise.all([paid, declined, other].map(stateAt))).toEqual(["SUCCEEDED", "UNKNOWN", "UNKNOWN"]);
+    const effect = vi.fn();
+    await expect(client.once("charge", "007", effect, { namespace: "a" })).rejects.toMatchObject({
+      outcome: "resultGone",
+    });
+    expect(effect).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    ["short", [], 30],
+    ["long", [], 90],
+    ["long", ["--tombstone-retention", "2d"], 2],
+  ])("keeps the tombstone in namespace %s with %j for %i days", async (namespace, args, days) => {
+    const address = at(namespace, `key-${days}`);
+    await crash(address);
+    await reconcile(`key\n${address.key}\n`, "-n", namespace, "--apply", "--reason", "r", ...args);
+    const { finishedAt = "", expiresAt = "" } = (await recordAt(address)) ?? {};
+    expect(Date.parse(expiresAt) - Date.parse(finishedAt)).toBe(days * DAY_MS);
+  });
+
+  it("matches the downstream key that the client sent, and replays the result column", async () => {
+    const address = at("b", "order-1");
+    let sent = "";
+    const charge = (attempt: OnceAttempt) => {
+      sent = attempt.downstreamKeyOf("card");
+      throw new Error("timeout");
+    };
+    await expect(client.once("charge", "order-1", charge, { namespace: "b", leaseMs: 1000 })).rejects.toThrow(
+      "timeout",
+    );
+    await vi.waitUntil(async () => (await stateAt(address)) === "UNKNOWN", 30_000);
+    const args = ["-n", "b", "--part", "card", "--result-column", "id", "--apply", "--reason", "r", "--json"];
+    const { stdout } = await reconcile(`id,key\nch_1,${sent}\n`, ...args);
+    expect(JSON.parse(stdout)).toMatchObject({ resolved: 1, found: [{ address, row: 2 }] });
+    expect(await client.once("charge", "order-1", () => "charged again", { namespace: "b" })).toBe("ch_1");
+  });
+
+  it("changes nothing if a later row is damaged", async () => {
+    await crash(at("c", "order-1"));
+    const ended = await reconcile("key\norder-1\n1.2E+15\n", "-n", "c", "--apply", "--reason", "r");
+    expect(ended).toMatchObject({ code: 2, stdout: "", stderr: expect.stringContaining("row 3 has the key 1.2E+15") });
+    expect(await stateAt(at("c", "order-1"))).toBe("UNKNOWN");
+  });
+
+  it("previews, needs a confirmation, and spares live attempts and other operations", async () => {
+    const lapsed = Array.from({ length: 40 }, (_, n) => at("d", `order-${n}`));
+    const [live, refund] = [at("d", "live"), at("d", "order-1", "refund")];
+    await crash(...lapsed, refund);
+    await begin(live, 600_000);
+    const all = ["resolve", "--all", "-n", "d", "-o", "charge", "--retry"];
+    const preview = await beside.onceward(...all, "--dry-run");
+    expect(preview.stdout).toMatch(
+      /let 40 records run again\.\nIt leaves 1 record .*\n40 unknown effects may run twice/,
+    );
+    expect(await beside.onceward(...all, "--reason", "r")).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("pass --yes"),
+    });
+    expect(await stateAt(at("d", "order-0"))).toBe("UNKNOWN");
+
+    expect(await beside.json(...all, "--reason", "r", "--yes")).toMatchObject({
+      code: 0,
+      value: { done: 40, live: 1 },
+    });
+    expect(new Set(await Promise.all(lapsed.map(stateAt)))).toEqual(new Set(["RETRYABLE"]));
+    expect(await Promise.all([live, refund].map(stateAt))).toEqual(["IN_PROGRESS", "UNKNOWN"]);
+
+    const forgot = await beside.onceward("forget", "--all", "-n", "d", "--reason", "r", "--yes");
+    expect(forgot).toMatchObject({ code: 0, stdout: "Forgot 41 records.\n" });
+    expect(await Promise.all([live, refund].map(stateAt))).toEqual(["IN_PROGRESS", undefined]);
+  });
+
+  it.each(["Resolve", "Forget"] as const)("%s skips every record that changed after the preview", async (rpc) => {
+    const namespace = rpc.toLowerCase();
+    const [revived, ended, finished, same] = ["revived", "ended", "finished", "same"].map((key) => at(namespace, key));
+    const tokens = await crash(...([revived, ended, finished, same] as At[]));
+    const listed = await listAll((pageToken) => client.call("AdminService/ListRecords", { namespace, pageToken }));
+    await client.call("IdempotencyService/Renew", { address: revived, fencingToken: tokens[0], leaseMs: 600_000 });
+    await client.call("IdempotencyService/Complete", { address: ended, fencingToken: tokens[1], kind: "RETRYABLE" });
+    await client.call("IdempotencyService/Complete", { address: finished, fencingToken: tokens[2], kind: "SUCCEEDED" });
+    const tally = await actOnAll(previewOf(listed).targets, (target) =>
+      rpc === "Forget"
+        ? client.call("AdminService/Forget", onlyIfUnchanged(target))
+        : client.call("AdminService/Resolve", { ...onlyIfUnchanged(target), resolution: "FAILED" }),
+    );
+    expect(tally.changed.map(({ address }) => address.key).sort()).toEqual(["ended", "finished", "revived"]);
+    expect(tally).toMatchObject({ done: 1, left: 0 });
+  });
+
+  it("names the caller that replays one request under new keys, and the one whose payments are declined", async () => {
+    const pay = async (caller: string, key: string, payload: string, status = "201") => {
+      const [address, fingerprint] = [at("e", key), { payload: Buffer.from(payload) }];
+      const { attempt } = await client.call("IdempotencyService/Begin", { address, owner: caller, fingerprint });
+      const ended = { address, fencingToken: attempt?.fencingToken, result: { metadata: { status } } };
+      await client.call("IdempotencyService/Complete", { ...ended, kind: "SUCCEEDED" });
+    };
+    const times = (count: number, each: (n: number) => Promise<unknown>) =>
+      Promise.all(Array.from({ length: count }, (_, n) => each(n)));
+    const scope = "ab".repeat(16);
+    await times(240, (n) => pay(`shop-${n % 40}`, `order-${n}`, `cart ${n}`));
+    await times(100, (n) => pay("\u001b[31mbot", `again-${n}`, "one cart"));
+    await times(60, (n) => pay("the proxy", `${scope}:${n}`, `card ${n}`, "402"));
+    await times(100, (n) => begin(at("e", `order-${n}`)));
+    const { stdout } = await beside.onceward("stats", "--retries");
+    expect(stdout).toMatch(/^e +charge +500 +100 +20\.0% /m);
+    expect(stdout).toMatch(/^e +charge +\S+bot .* 100 keys for one request; normal is 1 to \d$/m);
+    expect(stdout).toMatch(new RegExp(`^e +charge +${scope} .* 100% of attempts fail`, "m"));
+    expect(stdout).not.toContain("\u001b");
+  });
+});
+
+it.each([
+  ["resolve --all --succeeded --reason r", /cannot resolve as succeeded.*onceward reconcile/],
+  ["resolve k --all --retry --reason r", /either a key or --all/],
+  ["forget k --dry-run --reason r", /'--dry-run' needs --all/],
+  ["forget --all --stream s --reason r", /cannot be used with option '-s, --stream/],
+  ["forget --all --error= --reason r", /must not be empty/],
+  ["forget --reason r", /missing required argument 'key'/],
+  ["reconcile f.csv -o charge --key-column k --apply", /--reason is required with --apply/],
+])("rejects onceward %s", async (line, message) => {
+  const { code, stderr } = await onceward([...line.split(" "), "--address", "unix:/nonexistent/onceward.sock"]);
+  expect([code, stderr]).toEqual([2, expect.stringMatching(message)]);
+});
