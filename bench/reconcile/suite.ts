@@ -48,7 +48,8 @@ export async function reconcileSuite(options: Options, { workspace, progress }: 
   const seconds = (performance.now() - from) / 1000;
   if (!output.includes(`"resolved":${RECORDS}`)) throw new Error(`not every record was resolved: ${command.stderr()}`);
   const peakMb = Number(command.stderr().trim().split("\n").at(-1)) * 1.024e-3;
-  const title = `${whole(ROWS)} rows (${whole(statSync(file).size / 1e6)} MB) against ${whole(RECORDS)} unknown records.`;
+  const megabytes = whole(statSync(file).size / 1e6);
+  const title = `${whole(ROWS)} rows (${megabytes} MB) against ${whole(RECORDS)} unknown records.`;
   const rows = [
     ["time, including resolving every record, s", decimals(seconds, 1)],
     ["peak memory of the command, MB", whole(peakMb)],

@@ -90,5 +90,5 @@ export class ExportRows {
 
 /** A spreadsheet writes `true` as `TRUE`. */
 function foldedValue(value: string): string {
-  return value.trim().normalize("NFC").toLowerCase();
+  return value.trim().normalize("NFKC").toLowerCase();
 }
