@@ -12,6 +12,8 @@ const STEP_RECORDS = 500;
 /** A caller waits for a count until it has passed this many records. */
 const AWAITED_RECORDS = 2000;
 const BLOCKED_MAX = 1000;
+/** Namespaces that are summarized at once, not counting long counts. */
+const CONCURRENCY = 4;
 /** Estimated CPU time of a store call and of a record, ms. Measured time would include waiting. */
 const CALL_COST_MS = 0.2;
 const RECORD_COST_MS = 0.02;
@@ -45,6 +47,8 @@ interface OverviewDeps {
 export class Overview {
   readonly #deps: OverviewDeps;
   readonly #tracked = new Map<string, Tracked>();
+  /** The counts that were queued last. A new one waits for the first of them. */
+  readonly #queue: Promise<void>[] = [];
 
   constructor(deps: OverviewDeps) {
     this.#deps = deps;
@@ -67,6 +71,7 @@ export class Overview {
   async #refresh(namespace: string, tracked: Tracked): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     Object.assign(tracked, { awaited: promise, isOutdated: false, costMs: 0 });
+    if (this.#queue.push(promise) > CONCURRENCY) await this.#queue.shift();
     try {
       tracked.operations = await this.#deps.indexer.operations(namespace);
       tracked.blocked = await this.#countBlocked(namespace, tracked);

@@ -1,11 +1,14 @@
 import type { ListStreamsRequest__Output } from "../../api/gen/onceward/v1/ListStreamsRequest.ts";
 import type { ListStreamsResponse } from "../../api/gen/onceward/v1/ListStreamsResponse.ts";
+import { within } from "../../base/wait.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { readBlocked } from "../indexes/blocked.ts";
 import { timestamp } from "../record-message.ts";
 import { standingMessage } from "./get.ts";
 
+/** Longest wait until this sidecar's latest notes are in the index, ms. */
+const FLUSH_MS = 3000;
 const CAUSE = { gap: "GAP", failed: "FAILED" } as const;
 
 /** Lists one page of the blocked streams of a namespace. */
@@ -17,7 +20,7 @@ export async function listStreams(
   const namespace = fields.namespace("namespace", request.namespace);
   const limit = fields.pageSize(request.pageSize);
   fields.check();
-  if (request.pageToken === "") await deps.indexer.flush();
+  if (request.pageToken === "") await within(deps.indexer.flush(), FLUSH_MS);
   const { streams, next } = await readBlocked(deps.store, { namespace, limit, cursor: request.pageToken });
   return {
     streams: streams.map(({ blockage: { stream, cause, at, next, sequence, operation, key }, standing }) => ({
