@@ -22,11 +22,21 @@ store:
   secret:
     name: ""
     key: store
+  durability: ""
+  format: 0
+  tombstones: ""
   acknowledgePerPodScope: false
   acknowledgeEventLoss: false
   data:
     volume: ""
     sizeLimit: 1Gi
+redis:
+  passwordSecret: ""
+  caSecret: ""
+  certificateSecret: ""
+  sentinelUsername: ""
+  sentinelPasswordSecret: ""
+  addressMap: {}
 
 replicas: 0
 

@@ -18,6 +18,10 @@
 {{- else }}
   value: {{ $o.store.url | default "embedded:/var/lib/onceward/store" | quote }}
 {{- end }}
+{{- range $name, $value := include "onceward.v1.storeEnv" . | fromYaml }}
+- name: {{ $name }}
+  value: {{ $value | quote }}
+{{- end }}
 - name: ONCEWARD_LOG_LEVEL
   value: {{ $o.logLevel | quote }}
 {{- if $o.failOpen }}

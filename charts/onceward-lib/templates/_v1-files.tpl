@@ -73,7 +73,11 @@ or "hook" for a health check, which needs only the CA. The field is "volumes", "
   "sidecar" (list
     (dict "name" "tls" "secret" ($o.tls).secret "keys" (dict "ONCEWARD_TLS_CERTIFICATE" "tls.crt" "ONCEWARD_TLS_PRIVATE_KEY" "tls.key"))
     (dict "name" "client-ca" "secret" ($o.tls).clientCaSecret "keys" (dict "ONCEWARD_TLS_CLIENT_CA" "ca.crt"))
-    (dict "name" "access" "secret" ($o.access).secret "keys" (dict "ONCEWARD_ACCESS" "access.yaml")))
+    (dict "name" "access" "secret" ($o.access).secret "keys" (dict "ONCEWARD_ACCESS" "access.yaml"))
+    (dict "name" "redis-ca" "secret" ($o.redis).caSecret "keys" (dict "ONCEWARD_REDIS_CA" "ca.crt"))
+    (dict "name" "redis-certificate" "secret" ($o.redis).certificateSecret "keys" (dict "ONCEWARD_REDIS_CERTIFICATE" "tls.crt" "ONCEWARD_REDIS_PRIVATE_KEY" "tls.key"))
+    (dict "name" "redis-password" "secret" ($o.redis).passwordSecret "keys" (dict "ONCEWARD_REDIS_PASSWORD_FILE" "password"))
+    (dict "name" "sentinel-password" "secret" ($o.redis).sentinelPasswordSecret "keys" (dict "ONCEWARD_REDIS_SENTINEL_PASSWORD_FILE" "password")))
   "caller" (list
     $ca
     (dict "name" "caller-token" "secret" ($o.caller).tokenSecret "keys" (dict "ONCEWARD_TOKEN_FILE" "token"))
@@ -93,7 +97,7 @@ or "hook" for a health check, which needs only the CA. The field is "volumes", "
 {{- with $entries -}}{{ toYaml . }}{{- end -}}
 {{- end -}}
 
-{{/* Rejects a client CA without TLS, and a file that is configured twice. */}}
+{{/* Rejects a client CA without TLS, a variable that is set twice, and replicas without Redis. */}}
 {{- define "onceward.v1.checkFiles" -}}
 {{- $o := include "onceward.v1.values" . | fromYaml -}}
 {{- if and ($o.tls).clientCaSecret (not (include "onceward.v1.isTls" .)) -}}
@@ -104,7 +108,15 @@ or "hook" for a health check, which needs only the CA. The field is "volumes", "
 {{- range $name, $_ := $o.settings -}}{{- $names = append $names (printf "ONCEWARD_%s" (upper $name)) -}}{{- end -}}
 {{- range include "onceward.v1.files" (list . "sidecar" "env") | default "[]" | fromYamlArray -}}
 {{- if has .name $names -}}
-{{- fail (printf "onceward: %s is already set to %s by tls, access or config: remove it from settings or extraEnv" .name .value) -}}
+{{- fail (printf "onceward: %s is already set to %s by tls, access, redis or config: remove it from settings or extraEnv" .name .value) -}}
 {{- end -}}
+{{- end -}}
+{{- range $name, $value := include "onceward.v1.storeEnv" . | fromYaml -}}
+{{- if has $name $names -}}
+{{- fail (printf "onceward: %s is already set to %s by store or redis: remove it from settings or extraEnv" $name $value) -}}
+{{- end -}}
+{{- end -}}
+{{- if and (include "onceward.v1.isEmbedded" .) (regexMatch ":0*[1-9]" ($o.store.durability | default "")) -}}
+{{- fail "onceward: store.durability needs a Redis with replicas: set store.url or store.secret.name, or remove it" -}}
 {{- end -}}
 {{- end -}}

@@ -27,7 +27,11 @@ of the pod that answers, not at that of its service: OpenShift's DNS has another
 {{- $ports := get $o.egress (printf "%sPorts" $name) }}
 {{- if and $ports (or (ne $name "redis") (not (include "onceward.v1.isEmbedded" $))) }}
 - ports:
-    {{- range $ports }}
+    {{- $all := toStrings $ports }}
+    {{- if eq $name "redis" }}
+    {{- $all = concat $all (include "onceward.v1.sentinelPorts" $ | splitList " " | compact) | uniq }}
+    {{- end }}
+    {{- range $all }}
     - port: {{ int . }}
       protocol: TCP
     {{- end }}

@@ -41,7 +41,19 @@ export const SECURED = {
   caller: { tokenSecret: "app-token", certificateSecret: "app-tls" },
 };
 
+/** Every value for a Redis behind Sentinel. */
+export const SENTINEL = {
+  image: SIDECAR.image,
+  store: { url: "rediss-sentinel://s1,s2,s3/payments", durability: "replicas:1", format: 1, tombstones: "compact" },
+  redis: {
+    ...{ passwordSecret: "redis-login", caSecret: "redis-ca", certificateSecret: "redis-client" },
+    ...{ sentinelUsername: "watcher", sentinelPasswordSecret: "sentinel-login" },
+    addressMap: { "10.0.0.1:6379": "redis-0.example:7000", "10.0.0.2:6379": "redis-1.example:7000" },
+  },
+};
+
 export const CASES: readonly Case[] = [
+  { name: "on Sentinel", values: { sidecar: SENTINEL }, versions: ["1.36"], kinds: WEBHOOK },
   { name: "as it comes", values: { sidecar: SIDECAR }, versions: [...OLD, ...NEW], kinds: WEBHOOK },
   {
     name: "with cert-manager",
