@@ -166,6 +166,40 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is close to its limit of calls in flight"
           description: Above the limit, calls are rejected as OVERLOADED. Add sidecars, use batches or speed up the store.
+  - name: onceward replication
+    rules:
+      - alert: OncewardTooFewReplicas
+        expr: max(onceward_warnings{onceward_warning=~"NOT_DURABLE"} or onceward_gap_windows * 0) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Calls fail because Redis cannot confirm writes on enough replicas
+          description: "`onceward info` names the master. Restart its replica, or add one. Runbook: docs/redis.md#too-few-replicas"
+      - alert: OncewardNoSpareReplica
+        expr: max(onceward_warnings{onceward_warning=~"NO_SPARE_REPLICA"} or onceward_gap_windows * 0) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: One more failed Redis server would stop calls
+          description: "A master has only the replicas that `durability` requires. Add one. Runbook: docs/redis.md#too-few-replicas"
+      - alert: OncewardSentinelUnavailable
+        expr: max(onceward_warnings{onceward_warning=~"SENTINEL_UNAVAILABLE"} or onceward_gap_windows * 0) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A sentinel is unreachable or rejects the sidecar
+          description: "A failover needs a majority of the sentinels. `onceward info` gives the reason. Runbook: docs/redis.md#a-sentinel-is-unavailable"
+      - alert: OncewardUnsafeFailover
+        expr: max(onceward_warnings{onceward_warning=~"UNSAFE_FAILOVER|FULL_COVERAGE"} or onceward_gap_windows * 0) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: A Redis failover would lose writes or stop every lane
+          description: "`onceward info` names the setting to change. Runbook: docs/redis.md#a-failover-would-be-unsafe"
   - name: onceward http
     rules:
       - alert: OncewardHttpUnavailable

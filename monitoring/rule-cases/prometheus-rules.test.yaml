@@ -1049,6 +1049,131 @@ tests:
       - eval_time: 7m
         alertname: OncewardReloadFailed
         exp_alerts: []
+  - name: "OncewardTooFewReplicas: NOT_DURABLE lasts"
+    interval: 1m
+    input_series:
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="NOT_DURABLE"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: OncewardTooFewReplicas
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+            exp_annotations:
+              summary: Calls fail because Redis cannot confirm writes on enough replicas
+              description: "`onceward info` names the master. Restart its replica, or add one. Runbook: docs/redis.md#too-few-replicas"
+  - name: "OncewardTooFewReplicas: NOT_DURABLE has ended"
+    interval: 1m
+    input_series:
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="NOT_DURABLE"}
+        values: 1x10 stale
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="CLOCK_SKEW"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: OncewardTooFewReplicas
+        exp_alerts: []
+  - name: "OncewardNoSpareReplica: NO_SPARE_REPLICA lasts"
+    interval: 1m
+    input_series:
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="NO_SPARE_REPLICA"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: OncewardNoSpareReplica
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+            exp_annotations:
+              summary: One more failed Redis server would stop calls
+              description: "A master has only the replicas that `durability` requires. Add one. Runbook: docs/redis.md#too-few-replicas"
+  - name: "OncewardNoSpareReplica: NO_SPARE_REPLICA has ended"
+    interval: 1m
+    input_series:
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="NO_SPARE_REPLICA"}
+        values: 1x10 stale
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="CLOCK_SKEW"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: OncewardNoSpareReplica
+        exp_alerts: []
+  - name: "OncewardSentinelUnavailable: SENTINEL_UNAVAILABLE lasts"
+    interval: 1m
+    input_series:
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="SENTINEL_UNAVAILABLE"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: OncewardSentinelUnavailable
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+            exp_annotations:
+              summary: A sentinel is unreachable or rejects the sidecar
+              description: "A failover needs a majority of the sentinels. `onceward info` gives the reason. Runbook: docs/redis.md#a-sentinel-is-unavailable"
+  - name: "OncewardSentinelUnavailable: SENTINEL_UNAVAILABLE has ended"
+    interval: 1m
+    input_series:
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="SENTINEL_UNAVAILABLE"}
+        values: 1x10 stale
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="CLOCK_SKEW"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: OncewardSentinelUnavailable
+        exp_alerts: []
+  - name: "OncewardUnsafeFailover: UNSAFE_FAILOVER lasts"
+    interval: 1m
+    input_series:
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="UNSAFE_FAILOVER"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: OncewardUnsafeFailover
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+            exp_annotations:
+              summary: A Redis failover would lose writes or stop every lane
+              description: "`onceward info` names the setting to change. Runbook: docs/redis.md#a-failover-would-be-unsafe"
+  - name: "OncewardUnsafeFailover: UNSAFE_FAILOVER has ended"
+    interval: 1m
+    input_series:
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="UNSAFE_FAILOVER"}
+        values: 1x10 stale
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="CLOCK_SKEW"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: OncewardUnsafeFailover
+        exp_alerts: []
+  - name: "OncewardUnsafeFailover: FULL_COVERAGE lasts"
+    interval: 1m
+    input_series:
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="FULL_COVERAGE"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: OncewardUnsafeFailover
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+            exp_annotations:
+              summary: A Redis failover would lose writes or stop every lane
+              description: "`onceward info` names the setting to change. Runbook: docs/redis.md#a-failover-would-be-unsafe"
+  - name: "OncewardUnsafeFailover: FULL_COVERAGE has ended"
+    interval: 1m
+    input_series:
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="FULL_COVERAGE"}
+        values: 1x10 stale
+      - series: onceward_warnings{job="onceward",instance="a",onceward_warning="CLOCK_SKEW"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: OncewardUnsafeFailover
+        exp_alerts: []
   - name: "OncewardRetryAnomaly: a caller tests stolen cards"
     interval: 1m
     input_series:

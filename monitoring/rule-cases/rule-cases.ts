@@ -4,6 +4,7 @@ import { ACCESS_CASES } from "./access-cases.ts";
 import { EFFECTS } from "./effect-cases.ts";
 import { HTTP_CASES } from "./http-cases.ts";
 import { INBOX_CASES } from "./inbox-cases.ts";
+import { REPLICATION_CASES } from "./replication-cases.ts";
 import { RETRY_CASES } from "./retry-cases.ts";
 import { begins, bucket, error, event, PROCESS, pay, type RuleCase, shard } from "./rule-case.ts";
 
@@ -212,5 +213,6 @@ export const RULE_CASES: readonly RuleCase[] = [
   ...HTTP_CASES,
   ...INBOX_CASES,
   ...ACCESS_CASES,
+  ...REPLICATION_CASES,
   ...RETRY_CASES,
 ];

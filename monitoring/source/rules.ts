@@ -17,6 +17,7 @@ import {
 } from "./expressions.ts";
 import { HTTP } from "./http-rules.ts";
 import { INBOX } from "./inbox-rules.ts";
+import { REPLICATION } from "./replication-rules.ts";
 import { RETRIES } from "./retry-rules.ts";
 import type { Rule } from "./rule.ts";
 
@@ -262,6 +263,7 @@ const PROCESS: readonly Rule[] = [
 
 const GROUPS = {
   ...{ "onceward effects": EFFECTS, "onceward store": STORE, "onceward process": PROCESS },
+  "onceward replication": REPLICATION,
   "onceward http": HTTP,
   "onceward inbox": INBOX,
   "onceward access": ACCESS,

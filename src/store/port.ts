@@ -242,6 +242,8 @@ export interface ShardStatus {
   readonly slots: number;
   /** For a master of a Redis Cluster, the lanes that it holds, such as `0-20,43`. */
   readonly lanes?: string;
+  /** Behind Sentinel, the name under which the sentinels monitor the master. */
+  readonly masterName?: string;
   /** Numbers of removed records; absent if they are unknown. */
   readonly removed?: RemovalCounts;
 }

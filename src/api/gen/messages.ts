@@ -915,6 +915,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":3,"name":"address","type":"string"},
     {"number":4,"name":"reason","type":"string"},
     {"number":5,"name":"lanes","type":"string"},
+    {"number":6,"name":"masterName","type":"string"},
   ],
   "onceward.v1.SkipRequest": [
     {"number":1,"name":"namespace","type":"string"},

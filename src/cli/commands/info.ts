@@ -27,15 +27,16 @@ function fieldsOf(response: Messages["GetServerInfoResponse"]): OutputField[] {
     instant === undefined ? "" : relative(timestampToMs(instant), now);
   return [
     ["version", printable(version)],
-    ["store", printable(storeKind)],
+    ["store", `${printable(storeKind)}${familyOf(topology?.shards[0])}`],
     formatField(response),
     ["durability", printable(durability)],
     ["slots", String(topology?.slots ?? 0)],
-    ...(topology?.shards ?? []).map(({ name, state, address, reason, lanes }): OutputField => {
+    ...(topology?.shards ?? []).map(({ name, state, address, reason, lanes, masterName }): OutputField => {
       const shown = paint(state === "SERVING" ? "good" : "bad", state);
       if (lanes !== "")
         return [`master ${printable(name)}`, `${shown} lanes ${printable(lanes)} ${printable(reason)}`.trimEnd()];
-      return [`shard ${printable(name)}`, `${shown} ${printable(address)} ${printable(reason)}`.trimEnd()];
+      const label = masterName === "" ? `shard ${name}` : `master ${masterName}`;
+      return [printable(label), `${shown} ${printable(address)} ${printable(reason)}`.trimEnd()];
     }),
     ...leaseFields(leases),
     ...troubleFields(response),
@@ -50,6 +51,10 @@ function fieldsOf(response: Messages["GetServerInfoResponse"]): OutputField[] {
     ...quantities("default", defaults),
     ...quantities("limit", limits),
   ];
+}
+
+function familyOf(shard: Messages["Shard"] | undefined): string {
+  return shard?.lanes ? " (Cluster)" : shard?.masterName ? " (Sentinel)" : "";
 }
 
 /** An older sidecar does not report the format, and a new one only after it has reached the store. */

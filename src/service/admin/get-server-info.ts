@@ -54,8 +54,8 @@ function callerInfo({ name, role, namespaces }: Identity): CallerInfo {
 
 const SHARD_STATE = { serving: "SERVING", unavailable: "UNAVAILABLE", refused: "REFUSED" } as const;
 
-function shardMessage({ name, address, state, reason, lanes = "" }: ShardStatus): Shard {
-  return { name, address, state: SHARD_STATE[state], reason, lanes };
+function shardMessage({ name, address, state, reason, lanes = "", masterName = "" }: ShardStatus): Shard {
+  return { name, address, state: SHARD_STATE[state], reason, lanes, masterName };
 }
 
 const NODE_STATE = { voting: "VOTING", unavailable: "UNAVAILABLE", joining: "JOINING" } as const satisfies Record<

@@ -25,6 +25,7 @@ export interface RedisEndpoint {
 
 /** Finds the master through sentinels. */
 export interface Discovery {
+  readonly masterName: string;
   readonly Connector: NonNullable<RedisOptions["Connector"]>;
   /** What is wrong with a sentinel; undefined = nothing. */
   readonly problem: { readonly message: string } | undefined;

@@ -90,6 +90,7 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
     expect(await effectOn(plain, unsent.at).state()).toBe("absent");
     expect(await effectOn(plain, running.at).state()).toBe("succeeded");
     await expect.poll(() => store.status().reason, SOON).toContain("0 of 1 required replicas");
+    expect(warningCodes(store)).toContain("NOT_DURABLE");
 
     replicas[0]?.letGo();
     await serving(store);

@@ -877,6 +877,7 @@ export interface Messages {
     readonly address: string;
     readonly reason: string;
     readonly lanes: string;
+    readonly masterName: string;
   };
   SkipRequest: {
     readonly namespace: string;
@@ -1069,7 +1070,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   SequenceRange: [[1,"from","uint64"], [2,"to","uint64"]],
   SequenceServiceGetRequest: [[1,"namespace","string"], [2,"stream","string"]],
   SequenceServiceGetResponse: [[1,"found","bool"], [3,"epoch","uint64"], [4,"tiebreak","uint64"], [5,"reservation","Reservation"], [6,"updatedAt","instant"], [2,"last","uint64","optional","_last"]],
-  Shard: [[1,"name","string"], [2,"state",["STATE_UNSPECIFIED","SERVING","UNAVAILABLE","REFUSED"]], [3,"address","string"], [4,"reason","string"], [5,"lanes","string"]],
+  Shard: [[1,"name","string"], [2,"state",["STATE_UNSPECIFIED","SERVING","UNAVAILABLE","REFUSED"]], [3,"address","string"], [4,"reason","string"], [5,"lanes","string"], [6,"masterName","string"]],
   SkipRequest: [[1,"namespace","string"], [2,"stream","string"], [4,"to","uint64"], [5,"reason","string"], [6,"actor","string"], [3,"expectedLast","uint64","optional","_expectedLast"]],
   SkipResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","SKIPPED","CONFLICT","NOT_FOUND"]], [2,"last","uint64","optional","_last"]],
   StoredEvent: [[8,"headers","EventHeader","repeated"], [1,"eventId","string"], [2,"key","string"], [3,"stream","string"], [5,"subscription","string"], [6,"acceptedAt","instant"], [7,"method","string"], [9,"bodySize","uint64"], [10,"bodyChunks","uint32"], [11,"openDeliveries","uint32"], [12,"traceparent","string"], [13,"payloadError","string"], [4,"sequence","uint64","optional","_sequence"]],

@@ -2382,7 +2382,10 @@ type Shard struct {
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// For a master of a Redis Cluster, which is named by its address: the lanes that it holds, such as `0-20,43`.
 	// Its state is SERVING only if all of them are served. Empty for other stores.
-	Lanes         string `protobuf:"bytes,5,opt,name=lanes,proto3" json:"lanes,omitempty"`
+	Lanes string `protobuf:"bytes,5,opt,name=lanes,proto3" json:"lanes,omitempty"`
+	// Behind Sentinel: the name under which the sentinels monitor the master. `address` is then the current master's,
+	// or the sentinels' until one has named a master. Empty for other stores.
+	MasterName    string `protobuf:"bytes,6,opt,name=master_name,json=masterName,proto3" json:"master_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2448,6 +2451,13 @@ func (x *Shard) GetReason() string {
 func (x *Shard) GetLanes() string {
 	if x != nil {
 		return x.Lanes
+	}
+	return ""
+}
+
+func (x *Shard) GetMasterName() string {
+	if x != nil {
+		return x.MasterName
 	}
 	return ""
 }
@@ -4445,13 +4455,15 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\aJOINING\x10\x03\"L\n" +
 	"\bTopology\x12*\n" +
 	"\x06shards\x18\x01 \x03(\v2\x12.onceward.v1.ShardR\x06shards\x12\x14\n" +
-	"\x05slots\x18\x02 \x01(\rR\x05slots\"\xde\x01\n" +
+	"\x05slots\x18\x02 \x01(\rR\x05slots\"\xff\x01\n" +
 	"\x05Shard\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x18.onceward.v1.Shard.StateR\x05state\x12\x18\n" +
 	"\aaddress\x18\x03 \x01(\tR\aaddress\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x14\n" +
-	"\x05lanes\x18\x05 \x01(\tR\x05lanes\"I\n" +
+	"\x05lanes\x18\x05 \x01(\tR\x05lanes\x12\x1f\n" +
+	"\vmaster_name\x18\x06 \x01(\tR\n" +
+	"masterName\"I\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aSERVING\x10\x01\x12\x0f\n" +

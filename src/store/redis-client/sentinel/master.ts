@@ -35,6 +35,10 @@ export class SentinelMaster implements RedisEndpoint, Discovery {
     this.#deps = deps;
   }
 
+  get masterName(): string {
+    return this.#url.masterName;
+  }
+
   get options(): RedisEndpoint["options"] {
     return (this.#current ?? seedEndpoint(this.#url, this.#url.seeds[0])).options;
   }

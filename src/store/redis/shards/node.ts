@@ -81,6 +81,11 @@ export class RedisNode {
     return this.#deps.endpoint.address;
   }
 
+  /** Undefined unless sentinels name this server. */
+  get masterName(): string | undefined {
+    return this.#deps.endpoint.discovery?.masterName;
+  }
+
   /** What an acknowledged write survives on this server, for an operator. */
   describeDurability(facts: ServerFacts | undefined): string {
     const persistence = facts === undefined ? "not known yet" : DURABILITY[facts.persistence];

@@ -35,7 +35,8 @@ export class Shard {
     const isRefused = kind === "refused" || (kind === "serving" && reason !== "");
     const state = isRefused ? "refused" : kind === "serving" ? "serving" : "unavailable";
     const removed = this.monitor.facts?.removed;
-    return { ...about, state, reason, ...(removed && { removed }) };
+    const { masterName } = this.monitor.node;
+    return { ...about, state, reason, ...(removed && { removed }), ...(masterName && { masterName }) };
   }
 
   /** Runs a script by itself. @throws STORE_UNAVAILABLE unless the shard is served. */

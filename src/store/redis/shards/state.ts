@@ -15,6 +15,9 @@ export interface ShardState {
   readonly code?: string | undefined;
 }
 
+/** The code of a call or a shard whose writes ONCEWARD_DURABILITY could not confirm. */
+export const NOT_DURABLE = "NOT_DURABLE";
+
 export const PROBING: ShardState = { kind: "probing", reason: "it is being checked" };
 
 /** The error of every call while a shard has another stamp. Unlike STORE_UNAVAILABLE, it never fails open. */
@@ -63,7 +66,8 @@ export class StateTracker {
     if (state === undefined || since === undefined || state.reason === "") return [];
     const served = state.kind === "serving";
     const message = `shard ${this.#deps.name}: ${state.reason}`;
-    return [{ code: served ? "WRITES_REFUSED" : "NOT_SERVED", message, since }];
+    const code = state.code === NOT_DURABLE ? NOT_DURABLE : "WRITES_REFUSED";
+    return [{ code: served ? code : "NOT_SERVED", message, since }];
   }
 
   /** Ends serving for good, whatever becomes of the connection. */

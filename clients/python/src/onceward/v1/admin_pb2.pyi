@@ -1132,6 +1132,7 @@ class Shard(google.protobuf.message.Message):
     ADDRESS_FIELD_NUMBER: builtins.int
     REASON_FIELD_NUMBER: builtins.int
     LANES_FIELD_NUMBER: builtins.int
+    MASTER_NAME_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Name in the table of shards. Records are placed by names, not by addresses."""
     state: global___Shard.State.ValueType
@@ -1146,6 +1147,10 @@ class Shard(google.protobuf.message.Message):
     """For a master of a Redis Cluster, which is named by its address: the lanes that it holds, such as `0-20,43`.
     Its state is SERVING only if all of them are served. Empty for other stores.
     """
+    master_name: builtins.str
+    """Behind Sentinel: the name under which the sentinels monitor the master. `address` is then the current master's,
+    or the sentinels' until one has named a master. Empty for other stores.
+    """
     def __init__(
         self,
         *,
@@ -1154,8 +1159,9 @@ class Shard(google.protobuf.message.Message):
         address: builtins.str = ...,
         reason: builtins.str = ...,
         lanes: builtins.str = ...,
+        master_name: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "lanes", b"lanes", "name", b"name", "reason", b"reason", "state", b"state"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["address", b"address", "lanes", b"lanes", "master_name", b"master_name", "name", b"name", "reason", b"reason", "state", b"state"]) -> None: ...
 
 global___Shard = Shard
 

@@ -28,6 +28,7 @@ export interface Shard {
   'address'?: (string);
   'reason'?: (string);
   'lanes'?: (string);
+  'masterName'?: (string);
 }
 
 export interface Shard__Output {
@@ -36,4 +37,5 @@ export interface Shard__Output {
   'address': (string);
   'reason': (string);
   'lanes': (string);
+  'masterName': (string);
 }

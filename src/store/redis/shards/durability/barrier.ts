@@ -11,10 +11,9 @@ import { Refusal } from "../../../redis-client/refusal.ts";
 import type { Script } from "../../../redis-client/script.ts";
 import type { ShardKeys } from "../../scripts/keys.ts";
 import type { StoreScripts } from "../../scripts/load.ts";
+import { NOT_DURABLE } from "../state.ts";
 
 const BARRIER_KEY = "onceward:barrier";
-/** The `refusal` of a call whose reply was not confirmed. */
-const NOT_DURABLE = "NOT_DURABLE";
 /** Errors that concern only the lane whose barrier key was written. */
 const LANE_ERRORS: readonly string[] = ["MOVED", "ASK", "TRYAGAIN"];
 
