@@ -28,7 +28,7 @@ describe("FindRecords", () => {
 
   it("finds it under a scope of several parts, and under one path of the preset acp", async () => {
     const env = { ONCEWARD_HTTP_SCOPE: "header:x-user,header:x-tenant" };
-    const { guard } = await guardedService({ env, http: { routes: [{ match: "/*", preset: "acp" }] } });
+    const { guard } = await guardedService({ env, http: { routes: [{ match: { path: "/*" }, preset: "acp" }] } });
     await (await guard.post("/checkout", "k1", { headers: { "x-user": "42", "x-tenant": "7" } })).arrayBuffer();
     const scope = { scope: "42", path: "/checkout" };
     expect(await statesOf(guard, { ...scope, scopeParts: { "header:x-tenant": "7" } })).toEqual(["SUCCEEDED"]);
