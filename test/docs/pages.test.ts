@@ -18,6 +18,7 @@ const PAGES = [
   ["docs/ordering.md", 12],
   ["docs/leases.md", 3],
   ["docs/run.md", 4],
+  ["docs/operating.md", 4],
 ] as const;
 
 let directory = "";
