@@ -1,0 +1,137 @@
+/** The parsers that we wrote and that read outside input. */
+import assert from "node:assert";
+import fc from "fast-check";
+import { METHODS } from "../../src/api/gen/messages.ts";
+import { writeMessage } from "../../src/api/table-codec.ts";
+import { epochMs, slot } from "../../src/base/units.ts";
+import { readSecret, type WebhookScheme } from "../../src/config/webhook-secret.ts";
+import { toStoredResult } from "../../src/domain/result.ts";
+import { RawJsonObject } from "../../src/proxy/webhooks/raw-json.ts";
+import { SLACK } from "../../src/proxy/webhooks/schemes.ts";
+import { verifyDelivery } from "../../src/proxy/webhooks/verify.ts";
+import { methodsOf } from "../../src/server/grpc/methods.ts";
+import { toJson } from "../../src/server/http/json-writer.ts";
+import { ROUTES } from "../../src/server/http/rpc-routes.ts";
+import { packBody } from "../../src/store/format/body.ts";
+import { CHECKSUM_OFFSET, checksumOf, packRecord, STATES } from "../../src/store/format/record.ts";
+import { packResult } from "../../src/store/format/sections.ts";
+import { unpackRecord } from "../../src/store/format/unpack-record.ts";
+import { anyMessage } from "../support/any-message.ts";
+import { anyRecord } from "../support/any-record.ts";
+import { KeyedSender, SENDER_SECRETS, sendAs } from "../support/webhook-senders.ts";
+import { rejection, type Target, variantOf, withVariant } from "./target.ts";
+
+const samplesOf = (type: string, seed: number) => fc.sample(anyMessage(type), { seed, numRuns: 4 });
+
+const GRPC = Object.entries(METHODS).map(([path, { request }]) => {
+  const [service = "", name = ""] = path.split("/");
+  return { request, read: methodsOf(service, [name])[name]?.requestDeserialize };
+});
+
+const protobuf: Target = {
+  seeds: (seed) =>
+    GRPC.flatMap(({ request }, n) => samplesOf(request, seed).map((one) => withVariant(n, writeMessage(request, one)))),
+  run(input) {
+    const { request, read } = variantOf(input, GRPC);
+    try {
+      return `${request} ${Object.values(read?.(input.subarray(1))).filter(Boolean).length}`;
+    } catch (error) {
+      // grpc-js turns any error into a status. These two are accidents of the parser, not its decisions.
+      if (!(error instanceof Error) || error instanceof TypeError || /call stack/.test(error.message)) throw error;
+      return `${request} ${error.message}`;
+    }
+  },
+};
+
+const JSON_ROUTES = [...ROUTES.values()].map(({ path, formats }) => {
+  return { request: METHODS[path.slice(1)]?.request ?? "", format: formats.get("application/json") };
+});
+
+const json: Target = {
+  seeds: (seed) =>
+    JSON_ROUTES.flatMap(({ request }, n) =>
+      samplesOf(request, seed).map((one) => withVariant(n, JSON.stringify(toJson(request, one)))),
+    ),
+  run(input) {
+    const body = input.subarray(1);
+    // Webhook payloads are read by a parser of their own.
+    RawJsonObject.of(body)?.textAt(["address", "key"]);
+    try {
+      variantOf(input, JSON_ROUTES).format?.read(body);
+      return `read ${input[0]}`;
+    } catch (error) {
+      return rejection(error, "INVALID_ARGUMENT").slice(-40);
+    }
+  },
+};
+
+const EVENT = { body: '{"id":"evt_1"}', id: "msg_1", at: 1_800_000_000 };
+const KEYED = new KeyedSender();
+const HMAC = { ...SLACK, signature: "x-signature", prefix: "", timestamp: "x-timestamp", signed: "{timestamp}.{body}" };
+
+function senderOf(scheme: WebhookScheme, secret: string, sent = sendAs(scheme, EVENT)) {
+  const secrets = [readSecret({ kind: "env", name: "SECRET" }, scheme, { SECRET: secret })];
+  const hmac = scheme === "hmac" ? { ...HMAC, algorithm: "sha256" } : undefined;
+  const settings = { scheme, hmac, secrets, endpoint_id: "ep_1", tolerance: 300_000 };
+  return { sent, settings: settings as unknown as Parameters<typeof verifyDelivery>[0] };
+}
+
+const SENDERS = [
+  ...Object.entries(SENDER_SECRETS).map(([scheme, secret]) => senderOf(scheme as WebhookScheme, secret)),
+  ...[undefined, "ep_1"].map((endpoint) => senderOf("standard", KEYED.publicKey, KEYED.send(EVENT, endpoint))),
+];
+
+/** An input has the values of the headers, a line each. */
+const webhooks: Target = {
+  seeds: () => SENDERS.map(({ sent }, n) => withVariant(n, Object.values(sent.headers).join("\n"))),
+  run(input) {
+    const { sent, settings } = variantOf(input, SENDERS);
+    // Node rejects longer headers.
+    const values = input.toString("latin1", 1, 64 * 1024).split("\n");
+    const headers = Object.fromEntries(Object.keys(sent.headers).map((name, n) => [name, values[n]]));
+    const verify = (body: Buffer) => verifyDelivery(settings, { headers, body }, epochMs(EVENT.at * 1000));
+    assert.notEqual(verify(Buffer.from('{"id":"evt_2"}')).kind, "genuine", "a body that nobody signed was accepted");
+    return `${settings.scheme} ${JSON.stringify(verify(sent.body))}`;
+  },
+};
+
+const ID = "a".repeat(32);
+const ADDRESS = { namespace: "pay", operation: "charge", stream: "", key: "order-1" };
+const TRACE = `00-${"1".repeat(32)}-${"2".repeat(16)}-01`;
+const ATTEMPT = { number: 1, token: 5n, startedAt: 1, endedAt: 2, ending: "lapsed", traceparent: TRACE };
+const EXTENSIONS = {
+  history: [{ ...ATTEMPT, owner: "worker", error: "timeout" }],
+  traceparent: TRACE,
+  unknown: [{ type: 9, value: Buffer.from("later") }],
+};
+const LONG_RESULT = toStoredResult(
+  { body: Buffer.alloc(4000, "ab"), contentType: "", metadata: {}, reference: "" },
+  1e6,
+);
+/** The result section is the end of a record. */
+const LONG_RESULT_BYTES = packResult(LONG_RESULT).length;
+const DEFLATED = Buffer.from(packBody(LONG_RESULT.body ?? Buffer.alloc(0), 2));
+
+const records: Target = {
+  seeds: (seed) =>
+    fc.sample(anyRecord, { seed, numRuns: 60 }).map((one, n) => {
+      const record = { ...one, extensions: EXTENSIONS, ...("result" in one && n % 2 === 1 && { result: LONG_RESULT }) };
+      return withVariant(n, packRecord(record as typeof one, ID, slot(n)).record);
+    }),
+  run(input) {
+    const bytes = Buffer.from(input.subarray(1));
+    const state = STATES[(bytes[1] ?? 0) - 1];
+    // With a matching checksum, a changed result gets past that check.
+    if (variantOf(input, [false, true]) && bytes.length > 100 && (state === "succeeded" || state === "failed")) {
+      bytes.writeUInt32BE(checksumOf(ID, state, true, bytes.subarray(-LONG_RESULT_BYTES)), CHECKSUM_OFFSET);
+    }
+    try {
+      const { record } = unpackRecord(bytes, { address: ADDRESS, id: ID, body: DEFLATED, name: "the input" });
+      return `${record.state} ${record.extensions?.history.length} ${record.extensions?.unknown.length}`;
+    } catch (error) {
+      return rejection(error, "STORE_DAMAGED", "RECORD_TOO_NEW");
+    }
+  },
+};
+
+export const TARGETS: Readonly<Record<string, Target>> = { protobuf, json, webhooks, records };
