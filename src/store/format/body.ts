@@ -3,6 +3,7 @@
  * compressed exactly if it is shorter than the result's `bodySize`.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
+import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { SMALL_BODY_BYTES_MAX } from "../../domain/result.ts";
 import type { StoreFormat } from "../../domain/store-format.ts";
 
@@ -29,6 +30,8 @@ function deflated(bytes: Uint8Array): Buffer | undefined {
  * @throws if it does not have `bodySize` bytes. It never inflates beyond that size.
  */
 export function unpackBody(stored: Buffer, bodySize: number): Buffer {
+  // A stored body came in one message. A corrupt size must not be allocated.
+  if (bodySize > MESSAGE_BYTES_MAX) throw new Error(`a body of ${bodySize} bytes`);
   const isDeflated = stored.length < bodySize && bodySize > SMALL_BODY_BYTES_MAX;
   const body = isDeflated ? inflateRawSync(stored, { maxOutputLength: bodySize, chunkSize: bodySize + 1 }) : stored;
   if (body.length !== bodySize) throw new Error(`a body of ${body.length}, not ${bodySize} bytes`);
