@@ -23,6 +23,7 @@ const EXTENDED = [
   "test/app/{collector-trouble,v8-*}.test.ts",
   "test/{bench,examples,package,simulation}/**/*.test.ts",
   "test/**/drill.test.ts",
+  "test/conformance/redis-sentinel.test.ts",
   "test/queues/**/*.test.ts",
 ];
 
