@@ -18,5 +18,5 @@ export function documentedAcl(...features: readonly string[]): string {
 
 /** The rules for the sidecar's user on a sentinel, without the login. */
 export function documentedSentinelAcl(): string {
-  return /^ACL SETUSER watcher on >password (.*)/m.exec(PAGE)?.[1] ?? "";
+  return [...PAGE.matchAll(/^ACL SETUSER watcher (?:on >password )?(.*)/gm)].map(([, rules]) => rules).join(" ");
 }
