@@ -13,6 +13,7 @@ RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY scripts ./scripts
 COPY proto ./proto
 COPY src ./src
+COPY console ./console
 COPY clients/typescript/src ./clients/typescript/src
 COPY examples/webhooks ./examples/webhooks
 RUN node scripts/build.ts --image && mkdir /data && mkdir -m 775 /data/onceward

@@ -21,7 +21,7 @@ const EXTENDED = [
   "test/proxy/guard/clients.test.ts",
   "test/monitoring/prometheus.test.ts",
   "test/app/{collector-trouble,v8-*}.test.ts",
-  "test/{bench,examples,package,simulation}/**/*.test.ts",
+  "test/{bench,console,examples,package,simulation}/**/*.test.ts",
   "test/**/drill.test.ts",
   "test/conformance/redis-sentinel.test.ts",
   "test/queues/**/*.test.ts",

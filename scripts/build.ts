@@ -16,6 +16,7 @@ import { loadPayloads, PACKED_PAYLOADS } from "../examples/webhooks/webhooks.ts"
 import { billOfMaterials } from "./support/bill-of-materials.ts";
 import { PLUGINS } from "./support/bundling.ts";
 import { compileEagerly } from "./support/compile-eagerly.ts";
+import { buildConsole } from "./support/console-bundle.ts";
 import { folderOf, noticesOf, type Package, readPackage, withNeeds } from "./support/packages.ts";
 import { ROOT } from "./support/run.ts";
 
@@ -84,7 +85,12 @@ for (const name of globSync("*.mjs", { cwd: OUT })) {
 cpSync(join(ROOT, "src/onceward.js"), join(OUT, "onceward.mjs"));
 const assets = globSync(ASSETS, { cwd: ROOT });
 for (const asset of assets) place(asset);
-const bundled = [...Object.keys(metafile.inputs), ...assets].map(folderOf).filter((folder) => folder !== undefined);
+const page = await buildConsole();
+mkdirSync(join(OUT, "console"));
+for (const [name, bytes] of page.files) writeFileSync(join(OUT, "console", name), bytes);
+const bundled = [...Object.keys(metafile.inputs), ...assets, ...page.inputs]
+  .map(folderOf)
+  .filter((folder) => folder !== undefined);
 const inside = [...new Set(bundled)].map(readPackage);
 if (isForImage) inside.push(...placeNative());
 else inside.push(packPayloads());

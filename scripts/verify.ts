@@ -76,6 +76,7 @@ const STATIC: readonly Step[] = [
     remedy: "npm run format fixes the format and the order of imports",
   },
   { name: "types", command: "tsc", args: ["--pretty", "false"] },
+  { name: "types of the console", command: "tsc", args: ["--pretty", "false", "--project", "console"] },
   {
     name: "format of proto/",
     command: "buf",

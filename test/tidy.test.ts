@@ -140,6 +140,7 @@ describe("the tree", () => {
   const scripts = sources("src/store/redis/scripts/*.lua");
   const code = sources(
     "{src,clients,examples,test,scripts,monitoring,bench}/**/*.ts",
+    "console/**/*.{ts,tsx,css}",
     "src/**/*.lua",
     "proto/**/*.proto",
     "*.ts",

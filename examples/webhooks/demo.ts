@@ -17,6 +17,7 @@ export interface DemoOptions {
   readonly events: number;
   readonly copies: number;
   readonly clients: number;
+  readonly console?: true;
   readonly keep?: true;
   readonly json?: true;
 }

@@ -132,13 +132,15 @@ export class Worker {
 export class Sidecar {
   readonly #folder: string;
   readonly #isOwn: boolean;
+  readonly #settings: Readonly<Record<string, string>>;
   /** `host:port`; the same after a crash. */
   #address: string;
   #child: ChildProcess | undefined;
   #isClosed = false;
   crashes = 0;
 
-  constructor(folder: string, running?: string) {
+  constructor(folder: string, running?: string, settings: Readonly<Record<string, string>> = {}) {
+    this.#settings = settings;
     this.#folder = folder;
     this.#isOwn = running === undefined;
     this.#address = running ?? "127.0.0.1:0";
@@ -184,6 +186,7 @@ export class Sidecar {
     const others = Object.entries(process.env).filter(([name]) => !name.startsWith("ONCEWARD_"));
     const env = {
       ...Object.fromEntries(others),
+      ...this.#settings,
       ONCEWARD_LISTEN: this.#address,
       ONCEWARD_OPS_LISTEN: "127.0.0.1:0",
       ONCEWARD_STORE: `embedded:${join(this.#folder, "records")}`,

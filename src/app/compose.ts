@@ -5,6 +5,7 @@ import { readVersion } from "../base/version.ts";
 import { hasCompactTombstones, type Settings } from "../config/settings.ts";
 import { Access } from "../service/access/access.ts";
 import type { AccessFiles } from "../service/access/files.ts";
+import { Activity } from "../service/admin/activity.ts";
 import { CensusJob } from "../service/admin/census.ts";
 import { Admission } from "../service/admission.ts";
 import { AnswerMemory } from "../service/answer-memory.ts";
@@ -126,6 +127,7 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
     }),
     indexer,
     overview: new Overview({ store, indexer, clock: systemClock, logger }),
+    activity: new Activity(telemetry, systemClock),
     inbox: new InboxHub(settings),
     version: readVersion(),
   };

@@ -6,7 +6,7 @@ import type { GuardServer } from "../proxy/listener.ts";
 import { logLibraryMessages } from "../server/grpc/library-log.ts";
 import { startGrpcServer } from "../server/grpc/server.ts";
 import { startOpsServer } from "../server/http/ops.ts";
-import type { RpcServer } from "../server/http/rpc.ts";
+import type { RpcServer } from "../server/http/web.ts";
 import { setSocketMode } from "../server/listen-address.ts";
 import { AccessFiles } from "../service/access/files.ts";
 import { formatWarnings } from "../service/admin/upgrade.ts";
@@ -67,6 +67,7 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     await exported?.pushMetrics(metricsReader(deps));
     deps.census.start();
     opened.push(() => deps.census.close());
+    opened.push(deps.activity.start(deps.census));
     deps.indexer.start();
     opened.push(() => deps.indexer.close());
     // The gRPC server starts first, because others may call as soon as the ops server answers.
@@ -117,7 +118,7 @@ export async function startSidecar(settings: Settings, { logger, environment = {
 /** Starts the server for calls as JSON where one is asked for. Its code is loaded only then. */
 async function startWebServer(deps: ServiceDeps): Promise<RpcServer | undefined> {
   if (deps.settings.web_listen === "") return undefined;
-  const { startRpcServer } = await import("../server/http/rpc.ts");
+  const { startRpcServer } = await import("../server/http/web.ts");
   return startRpcServer(deps, deps.settings.web_listen);
 }
 

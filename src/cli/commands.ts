@@ -105,6 +105,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./commands/protos.ts")).protosCommand,
   },
   {
+    name: "console",
+    group: OPERATORS,
+    summary: "serve the web console for a sidecar",
+    load: async () => (await import("./commands/console.ts")).consoleCommand,
+  },
+  {
     name: "namespaces",
     group: OPERATORS,
     summary: "show what is unfinished or blocked in each namespace",

@@ -11,6 +11,7 @@ const ANSWER_MS_MAX = 8000;
 
 /** Runs the demo. Before it starts anything it checks that all it needs is there. */
 export async function startDemo(options: DemoOptions): Promise<ExitCode> {
+  if (options.console) return (await import("./console/demo.ts")).runConsoleDemo(options.json);
   try {
     loadPayloads();
   } catch (cause) {

@@ -11,5 +11,6 @@ export function shellWord(text: string): string | undefined {
   const octal = (byte: number) => `\\${byte.toString(8).padStart(3, "0")}`;
   // A backslash stays outside the quotes, because fish reads it as an escape inside them.
   const quoted = text.replace(/['\\]/g, "'\\$&'");
-  return `'${withoutUnprintable(quoted, (character) => `'$'${Array.from(Buffer.from(character), octal).join("")}''`)}'`;
+  const escaped = (character: string) => `'$'${Array.from(new TextEncoder().encode(character), octal).join("")}''`;
+  return `'${withoutUnprintable(quoted, escaped)}'`;
 }

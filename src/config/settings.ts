@@ -32,6 +32,7 @@ import {
   oneOf,
   optionalListenAddress,
   size,
+  traceUrl,
 } from "./values.ts";
 import type { WebhookSettings } from "./webhooks.ts";
 
@@ -96,13 +97,19 @@ export const SETTINGS = {
   web_listen: setting(
     optionalListenAddress("127.0.0.1:7602"),
     "",
-    "Listener that serves every non-streaming RPC as JSON over HTTP, such as 127.0.0.1:7602.",
+    "Listener that serves the web console, and every non-streaming RPC as JSON over HTTP, such as 127.0.0.1:7602.",
   ),
   web_hosts: setting(
     hostNames,
     "",
     "Comma-separated extra host names that `web_listen` accepts, such as a Service name. It always accepts " +
       "localhost, its IP addresses and the name in `web_listen`. Other names are rejected to prevent DNS rebinding.",
+  ),
+  web_read_only: setting(flag, "false", "Rejects every write on `web_listen`, and hides the console's actions."),
+  web_trace_url: setting(
+    traceUrl,
+    "",
+    "Links trace ids in the console to your tracing UI, such as `https://jaeger.example/trace/{trace_id}`.",
   ),
   ...ACCESS_SETTINGS,
   ...HTTP_SETTINGS,

@@ -255,3 +255,16 @@ export function showDuration(ms: number): string {
 export function showSize(bytes: number): string {
   return showAmount(bytes, SIZE_UNITS);
 }
+
+/** An http or https URL with `{trace_id}` in it; empty for none. Every visitor of the console can read it. */
+export const traceUrl: z.ZodType<string> = inputSchema((text) => {
+  if (text === "") return text;
+  const url = URL.parse(text);
+  if (url === null || !/^https?:$/.test(url.protocol) || !text.includes("{trace_id}")) {
+    throw new Error(
+      "must be an http or https URL with {trace_id} in it, such as https://jaeger.example/trace/{trace_id}",
+    );
+  }
+  if (url.username !== "" || url.password !== "") throw new Error("must not contain a user name or password");
+  return text;
+});

@@ -8,6 +8,7 @@ import type { IdempotencyStore, LeaseStore } from "../store/port.ts";
 import type { Logger } from "../telemetry/logger.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import type { Access } from "./access/access.ts";
+import type { Activity } from "./admin/activity.ts";
 import type { CensusJob } from "./admin/census.ts";
 import type { Admission } from "./admission.ts";
 import type { AnswerMemory } from "./answer-memory.ts";
@@ -30,6 +31,7 @@ export interface ServiceDeps extends Telemetry {
   readonly admission: Admission;
   readonly answers: AnswerMemory;
   readonly census: CensusJob;
+  readonly activity: Activity;
   readonly indexer: Indexer;
   readonly overview: Overview;
   readonly inbox: InboxHub;

@@ -4,6 +4,7 @@ import { byAddress, byNamespace, inHandler } from "./access/scope.ts";
 import { acceptLoss } from "./admin/accept-loss.ts";
 import { findRecords } from "./admin/find-records.ts";
 import { forget } from "./admin/forget.ts";
+import { getActivity } from "./admin/get-activity.ts";
 import { getRetryStats } from "./admin/get-retry-stats.ts";
 import { getServerInfo } from "./admin/get-server-info.ts";
 import { getStats } from "./admin/get-stats.ts";
@@ -101,6 +102,7 @@ export const RPCS = {
     AcceptLoss: { priority: "normal", role: "operator", scope: inHandler, run: acceptLoss },
     GetServerInfo: { priority: "normal", role: "observer", scope: inHandler, run: getServerInfo },
     GetRetryStats: { priority: "normal", role: "observer", scope: inHandler, run: getRetryStats },
+    GetActivity: { priority: "normal", role: "observer", scope: byNamespace, run: getActivity },
     GetStats: { priority: "normal", role: "observer", scope: inHandler, run: getStats },
   },
 } as const;

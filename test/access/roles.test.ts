@@ -22,7 +22,7 @@ const SPECIFIED: Readonly<Record<Role, Readonly<Record<string, readonly string[]
       "FindRecords",
       "ListNamespaces",
       "GetServerInfo",
-      "GetStats",
+      "GetStats", "GetActivity",
       "GetRetryStats",
     ],
     InboxService: ["ListQueues", "ListDeliveries", "ListGaps"],

@@ -10,7 +10,7 @@ const BOUND = { timeout: 20_000 };
 const SPY = `data:text/javascript,${encodeURIComponent(
   `import { registerHooks } from "node:module";
    registerHooks({ resolve(name, context, next) {
-     if (name.endsWith("/http/rpc.ts")) console.error("LOADED");
+     if (name.endsWith("/http/web.ts")) console.error("LOADED");
      return next(name, context);
    } });`,
 )}`;

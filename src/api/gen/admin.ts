@@ -4,6 +4,7 @@ import type { MessageTypeDefinition } from '@grpc/proto-loader';
 import type { Timestamp as _google_protobuf_Timestamp, Timestamp__Output as _google_protobuf_Timestamp__Output } from './google/protobuf/Timestamp.ts';
 import type { AcceptLossRequest as _onceward_v1_AcceptLossRequest, AcceptLossRequest__Output as _onceward_v1_AcceptLossRequest__Output } from './onceward/v1/AcceptLossRequest.ts';
 import type { AcceptLossResponse as _onceward_v1_AcceptLossResponse, AcceptLossResponse__Output as _onceward_v1_AcceptLossResponse__Output } from './onceward/v1/AcceptLossResponse.ts';
+import type { ActivitySample as _onceward_v1_ActivitySample, ActivitySample__Output as _onceward_v1_ActivitySample__Output } from './onceward/v1/ActivitySample.ts';
 import type { AdminServiceClient as _onceward_v1_AdminServiceClient, AdminServiceDefinition as _onceward_v1_AdminServiceDefinition } from './onceward/v1/AdminService.ts';
 import type { Attempt as _onceward_v1_Attempt, Attempt__Output as _onceward_v1_Attempt__Output } from './onceward/v1/Attempt.ts';
 import type { AuditEntry as _onceward_v1_AuditEntry, AuditEntry__Output as _onceward_v1_AuditEntry__Output } from './onceward/v1/AuditEntry.ts';
@@ -17,6 +18,8 @@ import type { Fingerprint as _onceward_v1_Fingerprint, Fingerprint__Output as _o
 import type { ForgetRequest as _onceward_v1_ForgetRequest, ForgetRequest__Output as _onceward_v1_ForgetRequest__Output } from './onceward/v1/ForgetRequest.ts';
 import type { ForgetResponse as _onceward_v1_ForgetResponse, ForgetResponse__Output as _onceward_v1_ForgetResponse__Output } from './onceward/v1/ForgetResponse.ts';
 import type { GapWindow as _onceward_v1_GapWindow, GapWindow__Output as _onceward_v1_GapWindow__Output } from './onceward/v1/GapWindow.ts';
+import type { GetActivityRequest as _onceward_v1_GetActivityRequest, GetActivityRequest__Output as _onceward_v1_GetActivityRequest__Output } from './onceward/v1/GetActivityRequest.ts';
+import type { GetActivityResponse as _onceward_v1_GetActivityResponse, GetActivityResponse__Output as _onceward_v1_GetActivityResponse__Output } from './onceward/v1/GetActivityResponse.ts';
 import type { GetRetryStatsRequest as _onceward_v1_GetRetryStatsRequest, GetRetryStatsRequest__Output as _onceward_v1_GetRetryStatsRequest__Output } from './onceward/v1/GetRetryStatsRequest.ts';
 import type { GetRetryStatsResponse as _onceward_v1_GetRetryStatsResponse, GetRetryStatsResponse__Output as _onceward_v1_GetRetryStatsResponse__Output } from './onceward/v1/GetRetryStatsResponse.ts';
 import type { GetServerInfoRequest as _onceward_v1_GetServerInfoRequest, GetServerInfoRequest__Output as _onceward_v1_GetServerInfoRequest__Output } from './onceward/v1/GetServerInfoRequest.ts';
@@ -73,6 +76,7 @@ export interface ProtoGrpcType {
     v1: {
       AcceptLossRequest: MessageTypeDefinition<_onceward_v1_AcceptLossRequest, _onceward_v1_AcceptLossRequest__Output>
       AcceptLossResponse: MessageTypeDefinition<_onceward_v1_AcceptLossResponse, _onceward_v1_AcceptLossResponse__Output>
+      ActivitySample: MessageTypeDefinition<_onceward_v1_ActivitySample, _onceward_v1_ActivitySample__Output>
       AdminService: SubtypeConstructor<typeof grpc.Client, _onceward_v1_AdminServiceClient> & { service: _onceward_v1_AdminServiceDefinition }
       Attempt: MessageTypeDefinition<_onceward_v1_Attempt, _onceward_v1_Attempt__Output>
       AuditEntry: MessageTypeDefinition<_onceward_v1_AuditEntry, _onceward_v1_AuditEntry__Output>
@@ -86,6 +90,8 @@ export interface ProtoGrpcType {
       ForgetRequest: MessageTypeDefinition<_onceward_v1_ForgetRequest, _onceward_v1_ForgetRequest__Output>
       ForgetResponse: MessageTypeDefinition<_onceward_v1_ForgetResponse, _onceward_v1_ForgetResponse__Output>
       GapWindow: MessageTypeDefinition<_onceward_v1_GapWindow, _onceward_v1_GapWindow__Output>
+      GetActivityRequest: MessageTypeDefinition<_onceward_v1_GetActivityRequest, _onceward_v1_GetActivityRequest__Output>
+      GetActivityResponse: MessageTypeDefinition<_onceward_v1_GetActivityResponse, _onceward_v1_GetActivityResponse__Output>
       GetRetryStatsRequest: MessageTypeDefinition<_onceward_v1_GetRetryStatsRequest, _onceward_v1_GetRetryStatsRequest__Output>
       GetRetryStatsResponse: MessageTypeDefinition<_onceward_v1_GetRetryStatsResponse, _onceward_v1_GetRetryStatsResponse__Output>
       GetServerInfoRequest: MessageTypeDefinition<_onceward_v1_GetServerInfoRequest, _onceward_v1_GetServerInfoRequest__Output>

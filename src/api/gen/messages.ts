@@ -16,6 +16,7 @@ export const METHODS: Readonly<Record<string, Method>> = {
   "onceward.v1.AdminService/AcceptLoss": {"request":"onceward.v1.AcceptLossRequest","response":"onceward.v1.AcceptLossResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetServerInfo": {"request":"onceward.v1.GetServerInfoRequest","response":"onceward.v1.GetServerInfoResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetStats": {"request":"onceward.v1.GetStatsRequest","response":"onceward.v1.GetStatsResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/GetActivity": {"request":"onceward.v1.GetActivityRequest","response":"onceward.v1.GetActivityResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetRetryStats": {"request":"onceward.v1.GetRetryStatsRequest","response":"onceward.v1.GetRetryStatsResponse","requestStream":false,"responseStream":false},
   "onceward.v1.IdempotencyService/Begin": {"request":"onceward.v1.BeginRequest","response":"onceward.v1.BeginResponse","requestStream":false,"responseStream":false},
   "onceward.v1.IdempotencyService/Complete": {"request":"onceward.v1.CompleteRequest","response":"onceward.v1.CompleteResponse","requestStream":false,"responseStream":false},
@@ -126,6 +127,16 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":4,"name":"validityMs","type":"uint64"},
     {"number":5,"name":"owner","type":"string"},
     {"number":6,"name":"retryAfterMs","type":"uint64"},
+  ],
+  "onceward.v1.ActivitySample": [
+    {"number":1,"name":"at","type":"google.protobuf.Timestamp"},
+    {"number":2,"name":"intervalMs","type":"uint32"},
+    {"number":3,"name":"calls","type":"uint32"},
+    {"number":4,"name":"started","type":"uint32"},
+    {"number":5,"name":"replayed","type":"uint32"},
+    {"number":6,"name":"unknown","type":"uint32","oneof":"_unknown"},
+    {"number":7,"name":"latencyP50Us","type":"uint32"},
+    {"number":8,"name":"latencyP99Us","type":"uint32"},
   ],
   "onceward.v1.AdvanceRequest": [
     {"number":1,"name":"namespace","type":"string"},
@@ -388,6 +399,12 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":1,"name":"shard","type":"string"},
     {"number":2,"name":"beganAt","type":"google.protobuf.Timestamp"},
     {"number":3,"name":"noticedAt","type":"google.protobuf.Timestamp"},
+  ],
+  "onceward.v1.GetActivityRequest": [
+    {"number":1,"name":"namespace","type":"string"},
+  ],
+  "onceward.v1.GetActivityResponse": [
+    {"number":1,"name":"samples","type":"onceward.v1.ActivitySample","is":"repeated"},
   ],
   "onceward.v1.GetEventRequest": [
     {"number":1,"name":"namespace","type":"string"},

@@ -21,6 +21,7 @@ Exit status:
 
 Example:
   $ onceward demo
+  $ onceward demo --console
   $ onceward demo --act order
   $ onceward demo --events 329 --seed 42 --keep`;
 
@@ -41,6 +42,18 @@ export function demoCommand(): Command {
     .addOption(whole("--copies <n>", "how many times each event is sent", 1, 10).default(3))
     .addOption(whole("--clients <n>", "client processes", 3, 32).default(6))
     .addOption(whole("--seed <n>", "random seed for payloads, faults and their order", 0, SEED_MAX).default(7))
+    .addOption(
+      new Option("--console", "instead, stage a payment incident and serve the web console until Ctrl-C").conflicts([
+        "address",
+        "namespace",
+        "act",
+        "events",
+        "copies",
+        "clients",
+        "seed",
+        "keep",
+      ]),
+    )
     .option("--keep", "keep the files with the effects")
     .option("--json", "print only one JSON object, with all numbers")
     .addHelpText("after", AFTER)

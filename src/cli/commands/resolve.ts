@@ -1,4 +1,4 @@
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import type { Messages, RpcRequest } from "../../../clients/typescript/src/index.ts";
 import type { DurationMs } from "../../base/units.ts";
 import { onlyIfUnchanged } from "../../reconcile/bulk.ts";
@@ -29,6 +29,7 @@ interface ResolveOptions extends ConnectionOptions, Pick<BulkOptions, "all">, Ad
   readonly reason: string;
   readonly actor: string;
   readonly token?: string;
+  readonly resultNotKept?: true;
   readonly tombstoneRetention?: DurationMs;
 }
 
@@ -51,6 +52,11 @@ export function resolveCommand(): Command {
   });
   withAudit(command).addOption(lookedAtOption("only if the record still has the token that list showed"));
   withResult(command, "retry").addOption(tombstoneOption().conflicts("retry"));
+  const notKept = new Option(
+    "--result-not-kept",
+    "later callers learn that the result is gone, instead of an empty one",
+  );
+  command.addOption(notKept.conflicts(["retry", "result", "resultFile"]));
   withAll(withConnection(command)).addHelpText("after", exitHelp(TEXTS));
   return withExample(
     command,
@@ -65,7 +71,7 @@ async function resolve(key: string, options: ResolveOptions, command: Command) {
   }
   const decision: RpcRequest<"AdminService/Resolve"> = {
     resolution: resolutionOf(options),
-    ...(!options.retry && { result: await resultOf(options) }),
+    ...(!options.retry && { result: { ...(await resultOf(options)), ...(options.resultNotKept && { bodySize: 1 }) } }),
     reason: options.reason,
     actor: options.actor,
     tombstoneRetentionMs: options.tombstoneRetention ?? 0,

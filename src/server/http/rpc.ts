@@ -2,26 +2,19 @@
  * Every RPC of one request and one answer by HTTP, as the unary part of the Connect protocol has it: a POST with JSON,
  * which any language can send, or with protobuf.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { runAfter } from "../../base/wait.ts";
-import { variableName } from "../../config/load.ts";
-import type { Access } from "../../service/access/access.ts";
 import type { Identity } from "../../service/access/identity.ts";
 import { bytesIn } from "../../service/answer-bytes.ts";
 import { runCall } from "../../service/call.ts";
 import type { Caller } from "../../service/caller.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { toErrorStatus } from "../../service/status.ts";
-import { listenWith } from "../listen.ts";
-import { ONLY_TLS, peerName, TlsListener, usesTls } from "../tls/listener.ts";
 import { errorAnswer, type RpcAnswer, rejectedCall } from "./rpc-answer.ts";
 import { mayBeLong, readBody } from "./rpc-body.ts";
 import { httpCaller } from "./rpc-caller.ts";
-import { knownHosts, refuseStranger } from "./rpc-hosts.ts";
-import { type RequestHead, readHead } from "./rpc-request.ts";
+import type { RequestHead } from "./rpc-request.ts";
 
-/** How long a connection stays open for the next call, ms: longer than the minute for which balancers keep theirs. */
-const IDLE_MS_MAX = 65_000;
 /** How long what follows a refusal is thrown away, ms: who is cut off while it sends does not read why. */
 const REST_MS_MAX = 1000;
 
@@ -30,63 +23,12 @@ const TOO_LATE = rejectedCall(
   "Connect-Timeout-Ms expired, and the outcome of the call is unknown: retry with the same arguments",
 );
 
-const PLAINTEXT = rejectedCall({ status: 400, code: "unauthenticated" }, ONLY_TLS);
-
-export interface RpcServer {
-  /** `host:port` or `unix:/path`, the port being the real one. */
-  readonly address: string;
-  /** Takes no new connection, lets those calls that run go on for `drainMs`, then breaks them off. */
-  stop(drainMs: number): Promise<void>;
-}
-
-/** Binds and serves. Rejects when the address cannot be bound. */
-export async function startRpcServer(deps: ServiceDeps, listen: string): Promise<RpcServer> {
-  const known = knownHosts(listen, deps.settings.web_hosts);
-  const identityOf = ({ headers, socket }: IncomingMessage) =>
-    deps.access.identify({
-      authorization: () => headers.authorization,
-      certificate: () => tls?.certificateOf(peerName(socket)),
-    });
-  const serve = (request: IncomingMessage, response: ServerResponse) => {
-    const head = refuseStranger(request, known) ?? readHead(request);
-    if ("status" in head) send(deps, { request, response }, head);
-    else void serveCall(deps, { request, response }, head, () => identityOf(request));
-  };
-  const server = createServer({ keepAliveTimeout: IDLE_MS_MAX }, serve);
-  // Who asks first whether to send its body is told by readBody.
-  server.on("checkContinue", serve);
-  const tls = usesTls(deps.access, listen) ? tlsListenerFor(server, deps.access) : undefined;
-  const wanted = { listen, setting: variableName("web_listen") };
-  const address = await (tls?.listen(wanted) ?? listenWith(server, wanted));
-  // An HTTP server enforces its timeouts, and finds idle connections, only after this event.
-  if (tls !== undefined) server.emit("listening");
-  return {
-    address,
-    async stop(drainMs) {
-      const callOff = runAfter(drainMs, () => server.closeAllConnections());
-      await Promise.all([new Promise((resolve) => server.close(resolve)), tls?.close(drainMs)]);
-      callOff();
-    },
-  };
-}
-
-function tlsListenerFor(server: Server, access: Access): TlsListener {
-  const plaintext = createServer((_request, response) => {
-    response.writeHead(PLAINTEXT.status, { ...PLAINTEXT.headers, connection: "close" }).end(PLAINTEXT.body);
-  });
-  return new TlsListener(access, {
-    name: "http/1.1",
-    serve: (socket) => server.emit("connection", socket),
-    rejectPlaintext: (socket) => plaintext.emit("connection", socket),
-  });
-}
-
-interface Exchange {
+export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
 }
 
-async function serveCall(
+export async function serveCall(
   deps: ServiceDeps,
   exchange: Exchange,
   head: RequestHead,
@@ -133,7 +75,11 @@ async function run(deps: ServiceDeps, head: RequestHead, { message, caller, resp
 }
 
 /** Sends the first answer that there is, which may be that the caller's time is over. */
-function send({ stopping }: ServiceDeps, { request, response }: Exchange, { status, headers, body }: RpcAnswer): void {
+export function send(
+  { stopping }: Pick<ServiceDeps, "stopping">,
+  { request, response }: Exchange,
+  { status, headers, body }: RpcAnswer,
+): void {
   if (response.headersSent || response.closed) return;
   const isCutShort = !request.complete && mayBeLong(request);
   if (isCutShort || stopping.aborted) response.setHeader("connection", "close");

@@ -1,6 +1,6 @@
 import { request } from "node:http";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type RpcServer, startRpcServer } from "../../../src/server/http/rpc.ts";
+import { type RpcServer, startRpcServer } from "../../../src/server/http/web.ts";
 import { openWire, type Wire } from "../../support/wire.ts";
 
 const BEGIN = "/onceward.v1.IdempotencyService/Begin";

@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { OncewardError } from "../../../src/base/errors.ts";
-import { type RpcServer, startRpcServer } from "../../../src/server/http/rpc.ts";
+import { type RpcServer, startRpcServer } from "../../../src/server/http/web.ts";
 import { protos } from "../../support/protos.ts";
 import { fresh, openWire, type Wire } from "../../support/wire.ts";
 

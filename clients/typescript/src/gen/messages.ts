@@ -32,6 +32,7 @@ export const RPCS = {
   "AdminService/AcceptLoss": ["/onceward.v1.AdminService/AcceptLoss", "AcceptLossRequest", "AcceptLossResponse"],
   "AdminService/GetServerInfo": ["/onceward.v1.AdminService/GetServerInfo", "GetServerInfoRequest", "GetServerInfoResponse"],
   "AdminService/GetStats": ["/onceward.v1.AdminService/GetStats", "GetStatsRequest", "GetStatsResponse"],
+  "AdminService/GetActivity": ["/onceward.v1.AdminService/GetActivity", "GetActivityRequest", "GetActivityResponse"],
   "AdminService/GetRetryStats": ["/onceward.v1.AdminService/GetRetryStats", "GetRetryStatsRequest", "GetRetryStatsResponse"],
   "IdempotencyService/Begin": ["/onceward.v1.IdempotencyService/Begin", "BeginRequest", "BeginResponse"],
   "IdempotencyService/Complete": ["/onceward.v1.IdempotencyService/Complete", "CompleteRequest", "CompleteResponse"],
@@ -104,6 +105,17 @@ export interface Messages {
     readonly validityMs: Uint64;
     readonly owner: string;
     readonly retryAfterMs: Uint64;
+  };
+  ActivitySample: {
+    readonly at: Instant | undefined;
+    readonly intervalMs: number;
+    readonly calls: number;
+    readonly started: number;
+    readonly replayed: number;
+    readonly latencyP50Us: number;
+    readonly latencyP99Us: number;
+    readonly unknown?: number;
+    readonly _unknown?: "unknown";
   };
   AdvanceRequest: {
     readonly namespace: string;
@@ -378,6 +390,12 @@ export interface Messages {
     readonly shard: string;
     readonly beganAt: Instant | undefined;
     readonly noticedAt: Instant | undefined;
+  };
+  GetActivityRequest: {
+    readonly namespace: string;
+  };
+  GetActivityResponse: {
+    readonly samples: readonly Messages["ActivitySample"][];
   };
   GetEventRequest: {
     readonly namespace: string;
@@ -962,6 +980,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   AcceptLossResponse: [[1,"shards","WaitingShard","repeated"]],
   AcquireRequest: [[1,"namespace","string"], [2,"resource","string"], [3,"ttlMs","uint64"], [4,"waitMs","uint64"], [5,"owner","string"], [6,"attemptId","string"]],
   AcquireResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","ACQUIRED","BUSY"]], [2,"leaseId","string"], [3,"fencingToken","uint64"], [4,"validityMs","uint64"], [5,"owner","string"], [6,"retryAfterMs","uint64"]],
+  ActivitySample: [[1,"at","instant"], [2,"intervalMs","uint32"], [3,"calls","uint32"], [4,"started","uint32"], [5,"replayed","uint32"], [7,"latencyP50Us","uint32"], [8,"latencyP99Us","uint32"], [6,"unknown","uint32","optional","_unknown"]],
   AdvanceRequest: [[1,"namespace","string"], [2,"stream","string"], [3,"mode",["MODE_UNSPECIFIED","STRICT_NEXT","MONOTONIC","LAST_WRITE_WINS","EXACT"]], [4,"sequence","uint64"], [5,"expected","uint64"], [6,"epoch","uint64"], [7,"tiebreak","uint64"], [8,"attemptId","string"]],
   AdvanceResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","ADVANCED","DUPLICATE","STALE","GAP","CONFLICT","FENCED"]], [3,"streamEpoch","uint64"], [4,"retryAfterMs","uint64"], [2,"last","uint64","optional","_last"]],
   Attempt: [[1,"number","uint32"], [2,"attemptId","string"], [3,"fencingToken","uint64"], [4,"leaseMs","uint64"], [5,"takeover","bool"], [6,"resumed","bool"], [7,"maybeExecuted","bool"], [8,"unguarded","bool"], [9,"checkpoint","Checkpoint"]],
@@ -999,6 +1018,8 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   ForgetRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"], [4,"fencingToken","uint64"], [5,"onlyUnfinished","bool"], [6,"unlessInProgress","bool"], [7,"seenUpdatedAtMs","uint64"]],
   ForgetResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","FORGOTTEN","NOT_FOUND","FENCED"]], [2,"record","Record"]],
   GapWindow: [[1,"shard","string"], [2,"beganAt","instant"], [3,"noticedAt","instant"]],
+  GetActivityRequest: [[1,"namespace","string"]],
+  GetActivityResponse: [[1,"samples","ActivitySample","repeated"]],
   GetEventRequest: [[1,"namespace","string"], [2,"source","string"], [3,"eventId","string"], [4,"key","string"], [5,"stream","string"], [6,"chunk","uint32"], [7,"pageToken","string"]],
   GetEventResponse: [[2,"targets","TargetRecord","repeated"], [1,"event","StoredEvent"], [3,"body","bytes"], [4,"nextPageToken","string"]],
   GetRequest: [[1,"address","RecordAddress"], [2,"waitMs","uint64"]],

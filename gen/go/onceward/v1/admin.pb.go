@@ -378,7 +378,7 @@ func (x UpgradeResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use UpgradeResponse_Outcome.Descriptor instead.
 func (UpgradeResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{42, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{45, 0}
 }
 
 // Which unfinished records to list.
@@ -3052,6 +3052,208 @@ func (x *GapWindow) GetNoticedAt() *timestamppb.Timestamp {
 	return nil
 }
 
+// Which namespace to describe.
+type GetActivityRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespace, as in `RecordAddress.namespace`. Empty = `default`.
+	Namespace     string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetActivityRequest) Reset() {
+	*x = GetActivityRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetActivityRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetActivityRequest) ProtoMessage() {}
+
+func (x *GetActivityRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetActivityRequest.ProtoReflect.Descriptor instead.
+func (*GetActivityRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *GetActivityRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+// The last hour, or the time since the sidecar started.
+type GetActivityResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Consecutive intervals of about 15 seconds, the oldest first. The last one ends now.
+	Samples       []*ActivitySample `protobuf:"bytes,1,rep,name=samples,proto3" json:"samples,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetActivityResponse) Reset() {
+	*x = GetActivityResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetActivityResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetActivityResponse) ProtoMessage() {}
+
+func (x *GetActivityResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetActivityResponse.ProtoReflect.Descriptor instead.
+func (*GetActivityResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *GetActivityResponse) GetSamples() []*ActivitySample {
+	if x != nil {
+		return x.Samples
+	}
+	return nil
+}
+
+// What one sidecar did in one interval.
+type ActivitySample struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// When the interval ended, by the sidecar's clock.
+	At *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
+	// Length of the interval, milliseconds.
+	IntervalMs uint32 `protobuf:"varint,2,opt,name=interval_ms,json=intervalMs,proto3" json:"interval_ms,omitempty"`
+	// Calls that had an outcome, as counted in `NamespaceStats.outcomes`.
+	Calls uint32 `protobuf:"varint,3,opt,name=calls,proto3" json:"calls,omitempty"`
+	// Begins with the outcome `STARTED`.
+	Started uint32 `protobuf:"varint,4,opt,name=started,proto3" json:"started,omitempty"`
+	// Begins with the outcome `REPLAY`.
+	Replayed uint32 `protobuf:"varint,5,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// Records of the whole store in the state `UNKNOWN`, by the latest count. Not set = not counted yet.
+	Unknown *uint32 `protobuf:"varint,6,opt,name=unknown,proto3,oneof" json:"unknown,omitempty"`
+	// Median latency of the calls of IdempotencyService in all namespaces, including waits, microseconds. It is
+	// estimated from a histogram. 0 = there was no call.
+	LatencyP50Us uint32 `protobuf:"varint,7,opt,name=latency_p50_us,json=latencyP50Us,proto3" json:"latency_p50_us,omitempty"`
+	// The same for the 99th percentile.
+	LatencyP99Us  uint32 `protobuf:"varint,8,opt,name=latency_p99_us,json=latencyP99Us,proto3" json:"latency_p99_us,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivitySample) Reset() {
+	*x = ActivitySample{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivitySample) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivitySample) ProtoMessage() {}
+
+func (x *ActivitySample) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivitySample.ProtoReflect.Descriptor instead.
+func (*ActivitySample) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *ActivitySample) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *ActivitySample) GetIntervalMs() uint32 {
+	if x != nil {
+		return x.IntervalMs
+	}
+	return 0
+}
+
+func (x *ActivitySample) GetCalls() uint32 {
+	if x != nil {
+		return x.Calls
+	}
+	return 0
+}
+
+func (x *ActivitySample) GetStarted() uint32 {
+	if x != nil {
+		return x.Started
+	}
+	return 0
+}
+
+func (x *ActivitySample) GetReplayed() uint32 {
+	if x != nil {
+		return x.Replayed
+	}
+	return 0
+}
+
+func (x *ActivitySample) GetUnknown() uint32 {
+	if x != nil && x.Unknown != nil {
+		return *x.Unknown
+	}
+	return 0
+}
+
+func (x *ActivitySample) GetLatencyP50Us() uint32 {
+	if x != nil {
+		return x.LatencyP50Us
+	}
+	return 0
+}
+
+func (x *ActivitySample) GetLatencyP99Us() uint32 {
+	if x != nil {
+		return x.LatencyP99Us
+	}
+	return 0
+}
+
 // Asks for counts.
 type GetStatsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3061,7 +3263,7 @@ type GetStatsRequest struct {
 
 func (x *GetStatsRequest) Reset() {
 	*x = GetStatsRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[30]
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3073,7 +3275,7 @@ func (x *GetStatsRequest) String() string {
 func (*GetStatsRequest) ProtoMessage() {}
 
 func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[30]
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3086,7 +3288,7 @@ func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsRequest.ProtoReflect.Descriptor instead.
 func (*GetStatsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{30}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 // Counts of the process that answers, and of the store.
@@ -3112,7 +3314,7 @@ type GetStatsResponse struct {
 
 func (x *GetStatsResponse) Reset() {
 	*x = GetStatsResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[31]
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3124,7 +3326,7 @@ func (x *GetStatsResponse) String() string {
 func (*GetStatsResponse) ProtoMessage() {}
 
 func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[31]
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3137,7 +3339,7 @@ func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsResponse.ProtoReflect.Descriptor instead.
 func (*GetStatsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{31}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GetStatsResponse) GetNamespaces() []*NamespaceStats {
@@ -3191,7 +3393,7 @@ type GetRetryStatsRequest struct {
 
 func (x *GetRetryStatsRequest) Reset() {
 	*x = GetRetryStatsRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3203,7 +3405,7 @@ func (x *GetRetryStatsRequest) String() string {
 func (*GetRetryStatsRequest) ProtoMessage() {}
 
 func (x *GetRetryStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3216,7 +3418,7 @@ func (x *GetRetryStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRetryStatsRequest.ProtoReflect.Descriptor instead.
 func (*GetRetryStatsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 // The retry analytics of one sidecar.
@@ -3237,7 +3439,7 @@ type GetRetryStatsResponse struct {
 
 func (x *GetRetryStatsResponse) Reset() {
 	*x = GetRetryStatsResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3249,7 +3451,7 @@ func (x *GetRetryStatsResponse) String() string {
 func (*GetRetryStatsResponse) ProtoMessage() {}
 
 func (x *GetRetryStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3262,7 +3464,7 @@ func (x *GetRetryStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRetryStatsResponse.ProtoReflect.Descriptor instead.
 func (*GetRetryStatsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *GetRetryStatsResponse) GetSince() *timestamppb.Timestamp {
@@ -3325,7 +3527,7 @@ type OperationRetries struct {
 
 func (x *OperationRetries) Reset() {
 	*x = OperationRetries{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	mi := &file_onceward_v1_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3337,7 +3539,7 @@ func (x *OperationRetries) String() string {
 func (*OperationRetries) ProtoMessage() {}
 
 func (x *OperationRetries) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	mi := &file_onceward_v1_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3350,7 +3552,7 @@ func (x *OperationRetries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationRetries.ProtoReflect.Descriptor instead.
 func (*OperationRetries) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OperationRetries) GetNamespace() string {
@@ -3458,7 +3660,7 @@ type RetryAnomaly struct {
 
 func (x *RetryAnomaly) Reset() {
 	*x = RetryAnomaly{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	mi := &file_onceward_v1_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3470,7 +3672,7 @@ func (x *RetryAnomaly) String() string {
 func (*RetryAnomaly) ProtoMessage() {}
 
 func (x *RetryAnomaly) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	mi := &file_onceward_v1_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3483,7 +3685,7 @@ func (x *RetryAnomaly) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAnomaly.ProtoReflect.Descriptor instead.
 func (*RetryAnomaly) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RetryAnomaly) GetNamespace() string {
@@ -3566,7 +3768,7 @@ type RetriedOperation struct {
 
 func (x *RetriedOperation) Reset() {
 	*x = RetriedOperation{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[36]
+	mi := &file_onceward_v1_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3578,7 +3780,7 @@ func (x *RetriedOperation) String() string {
 func (*RetriedOperation) ProtoMessage() {}
 
 func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[36]
+	mi := &file_onceward_v1_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3591,7 +3793,7 @@ func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedOperation.ProtoReflect.Descriptor instead.
 func (*RetriedOperation) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RetriedOperation) GetNamespace() string {
@@ -3637,7 +3839,7 @@ type RetriedRecord struct {
 
 func (x *RetriedRecord) Reset() {
 	*x = RetriedRecord{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[37]
+	mi := &file_onceward_v1_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3649,7 +3851,7 @@ func (x *RetriedRecord) String() string {
 func (*RetriedRecord) ProtoMessage() {}
 
 func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[37]
+	mi := &file_onceward_v1_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3662,7 +3864,7 @@ func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedRecord.ProtoReflect.Descriptor instead.
 func (*RetriedRecord) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{37}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RetriedRecord) GetAddress() *RecordAddress {
@@ -3705,7 +3907,7 @@ type NamespaceStats struct {
 
 func (x *NamespaceStats) Reset() {
 	*x = NamespaceStats{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[38]
+	mi := &file_onceward_v1_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3717,7 +3919,7 @@ func (x *NamespaceStats) String() string {
 func (*NamespaceStats) ProtoMessage() {}
 
 func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[38]
+	mi := &file_onceward_v1_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3730,7 +3932,7 @@ func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceStats.ProtoReflect.Descriptor instead.
 func (*NamespaceStats) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{38}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *NamespaceStats) GetNamespace() string {
@@ -3776,7 +3978,7 @@ type OutcomeCount struct {
 
 func (x *OutcomeCount) Reset() {
 	*x = OutcomeCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[39]
+	mi := &file_onceward_v1_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3788,7 +3990,7 @@ func (x *OutcomeCount) String() string {
 func (*OutcomeCount) ProtoMessage() {}
 
 func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[39]
+	mi := &file_onceward_v1_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3801,7 +4003,7 @@ func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutcomeCount.ProtoReflect.Descriptor instead.
 func (*OutcomeCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{39}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *OutcomeCount) GetRpc() string {
@@ -3840,7 +4042,7 @@ type UnfinishedCount struct {
 
 func (x *UnfinishedCount) Reset() {
 	*x = UnfinishedCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[40]
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +4054,7 @@ func (x *UnfinishedCount) String() string {
 func (*UnfinishedCount) ProtoMessage() {}
 
 func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[40]
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3865,7 +4067,7 @@ func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfinishedCount.ProtoReflect.Descriptor instead.
 func (*UnfinishedCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{40}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UnfinishedCount) GetState() Record_State {
@@ -3904,7 +4106,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[41]
+	mi := &file_onceward_v1_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3916,7 +4118,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[41]
+	mi := &file_onceward_v1_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3929,7 +4131,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{41}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UpgradeRequest) GetCheck() bool {
@@ -3971,7 +4173,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[42]
+	mi := &file_onceward_v1_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3983,7 +4185,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[42]
+	mi := &file_onceward_v1_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3996,7 +4198,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{42}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *UpgradeResponse) GetOutcome() UpgradeResponse_Outcome {
@@ -4042,7 +4244,7 @@ type AcceptLossRequest struct {
 
 func (x *AcceptLossRequest) Reset() {
 	*x = AcceptLossRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	mi := &file_onceward_v1_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4054,7 +4256,7 @@ func (x *AcceptLossRequest) String() string {
 func (*AcceptLossRequest) ProtoMessage() {}
 
 func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	mi := &file_onceward_v1_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4067,7 +4269,7 @@ func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossRequest.ProtoReflect.Descriptor instead.
 func (*AcceptLossRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{43}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *AcceptLossRequest) GetCheck() bool {
@@ -4102,7 +4304,7 @@ type AcceptLossResponse struct {
 
 func (x *AcceptLossResponse) Reset() {
 	*x = AcceptLossResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[44]
+	mi := &file_onceward_v1_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4114,7 +4316,7 @@ func (x *AcceptLossResponse) String() string {
 func (*AcceptLossResponse) ProtoMessage() {}
 
 func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[44]
+	mi := &file_onceward_v1_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4127,7 +4329,7 @@ func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossResponse.ProtoReflect.Descriptor instead.
 func (*AcceptLossResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{44}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *AcceptLossResponse) GetShards() []*WaitingShard {
@@ -4150,7 +4352,7 @@ type WaitingShard struct {
 
 func (x *WaitingShard) Reset() {
 	*x = WaitingShard{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[45]
+	mi := &file_onceward_v1_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4162,7 +4364,7 @@ func (x *WaitingShard) String() string {
 func (*WaitingShard) ProtoMessage() {}
 
 func (x *WaitingShard) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[45]
+	mi := &file_onceward_v1_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4175,7 +4377,7 @@ func (x *WaitingShard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingShard.ProtoReflect.Descriptor instead.
 func (*WaitingShard) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{45}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *WaitingShard) GetName() string {
@@ -4205,7 +4407,7 @@ type OldSidecar struct {
 
 func (x *OldSidecar) Reset() {
 	*x = OldSidecar{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[46]
+	mi := &file_onceward_v1_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4217,7 +4419,7 @@ func (x *OldSidecar) String() string {
 func (*OldSidecar) ProtoMessage() {}
 
 func (x *OldSidecar) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[46]
+	mi := &file_onceward_v1_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4230,7 +4432,7 @@ func (x *OldSidecar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldSidecar.ProtoReflect.Descriptor instead.
 func (*OldSidecar) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{46}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *OldSidecar) GetShard() string {
@@ -4526,7 +4728,23 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x125\n" +
 	"\bbegan_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\abeganAt\x129\n" +
 	"\n" +
-	"noticed_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tnoticedAt\"\x11\n" +
+	"noticed_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tnoticedAt\"2\n" +
+	"\x12GetActivityRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"L\n" +
+	"\x13GetActivityResponse\x125\n" +
+	"\asamples\x18\x01 \x03(\v2\x1b.onceward.v1.ActivitySampleR\asamples\"\xa0\x02\n" +
+	"\x0eActivitySample\x12*\n" +
+	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1f\n" +
+	"\vinterval_ms\x18\x02 \x01(\rR\n" +
+	"intervalMs\x12\x14\n" +
+	"\x05calls\x18\x03 \x01(\rR\x05calls\x12\x18\n" +
+	"\astarted\x18\x04 \x01(\rR\astarted\x12\x1a\n" +
+	"\breplayed\x18\x05 \x01(\rR\breplayed\x12\x1d\n" +
+	"\aunknown\x18\x06 \x01(\rH\x00R\aunknown\x88\x01\x01\x12$\n" +
+	"\x0elatency_p50_us\x18\a \x01(\rR\flatencyP50Us\x12$\n" +
+	"\x0elatency_p99_us\x18\b \x01(\rR\flatencyP99UsB\n" +
+	"\n" +
+	"\b_unknown\"\x11\n" +
 	"\x0fGetStatsRequest\"\xb6\x02\n" +
 	"\x10GetStatsResponse\x12;\n" +
 	"\n" +
@@ -4626,7 +4844,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"OldSidecar\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12>\n" +
-	"\rlast_write_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vlastWriteAt2\x94\b\n" +
+	"\rlast_write_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vlastWriteAt2\xe6\b\n" +
 	"\fAdminService\x12P\n" +
 	"\vListRecords\x12\x1f.onceward.v1.ListRecordsRequest\x1a .onceward.v1.ListRecordsResponse\x12S\n" +
 	"\fGroupRecords\x12 .onceward.v1.GroupRecordsRequest\x1a!.onceward.v1.GroupRecordsResponse\x12P\n" +
@@ -4641,7 +4859,8 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"AcceptLoss\x12\x1e.onceward.v1.AcceptLossRequest\x1a\x1f.onceward.v1.AcceptLossResponse\x12V\n" +
 	"\rGetServerInfo\x12!.onceward.v1.GetServerInfoRequest\x1a\".onceward.v1.GetServerInfoResponse\x12G\n" +
-	"\bGetStats\x12\x1c.onceward.v1.GetStatsRequest\x1a\x1d.onceward.v1.GetStatsResponse\x12V\n" +
+	"\bGetStats\x12\x1c.onceward.v1.GetStatsRequest\x1a\x1d.onceward.v1.GetStatsResponse\x12P\n" +
+	"\vGetActivity\x12\x1f.onceward.v1.GetActivityRequest\x1a .onceward.v1.GetActivityResponse\x12V\n" +
 	"\rGetRetryStats\x12!.onceward.v1.GetRetryStatsRequest\x1a\".onceward.v1.GetRetryStatsResponseBO\n" +
 	"\x0fcom.onceward.v1P\x01Z:github.com/onceward/onceward/gen/go/onceward/v1;oncewardv1b\x06proto3"
 
@@ -4658,7 +4877,7 @@ func file_onceward_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_onceward_v1_admin_proto_goTypes = []any{
 	(ResolveRequest_Resolution)(0), // 0: onceward.v1.ResolveRequest.Resolution
 	(ResolveResponse_Outcome)(0),   // 1: onceward.v1.ResolveResponse.Outcome
@@ -4696,57 +4915,60 @@ var file_onceward_v1_admin_proto_goTypes = []any{
 	(*Defaults)(nil),               // 33: onceward.v1.Defaults
 	(*Warning)(nil),                // 34: onceward.v1.Warning
 	(*GapWindow)(nil),              // 35: onceward.v1.GapWindow
-	(*GetStatsRequest)(nil),        // 36: onceward.v1.GetStatsRequest
-	(*GetStatsResponse)(nil),       // 37: onceward.v1.GetStatsResponse
-	(*GetRetryStatsRequest)(nil),   // 38: onceward.v1.GetRetryStatsRequest
-	(*GetRetryStatsResponse)(nil),  // 39: onceward.v1.GetRetryStatsResponse
-	(*OperationRetries)(nil),       // 40: onceward.v1.OperationRetries
-	(*RetryAnomaly)(nil),           // 41: onceward.v1.RetryAnomaly
-	(*RetriedOperation)(nil),       // 42: onceward.v1.RetriedOperation
-	(*RetriedRecord)(nil),          // 43: onceward.v1.RetriedRecord
-	(*NamespaceStats)(nil),         // 44: onceward.v1.NamespaceStats
-	(*OutcomeCount)(nil),           // 45: onceward.v1.OutcomeCount
-	(*UnfinishedCount)(nil),        // 46: onceward.v1.UnfinishedCount
-	(*UpgradeRequest)(nil),         // 47: onceward.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),        // 48: onceward.v1.UpgradeResponse
-	(*AcceptLossRequest)(nil),      // 49: onceward.v1.AcceptLossRequest
-	(*AcceptLossResponse)(nil),     // 50: onceward.v1.AcceptLossResponse
-	(*WaitingShard)(nil),           // 51: onceward.v1.WaitingShard
-	(*OldSidecar)(nil),             // 52: onceward.v1.OldSidecar
-	nil,                            // 53: onceward.v1.FindRecordsRequest.ScopePartsEntry
-	nil,                            // 54: onceward.v1.AuditEntry.DetailsEntry
-	(Record_State)(0),              // 55: onceward.v1.Record.State
-	(*Record)(nil),                 // 56: onceward.v1.Record
-	(*timestamppb.Timestamp)(nil),  // 57: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 58: onceward.v1.RecordAddress
-	(*Result)(nil),                 // 59: onceward.v1.Result
+	(*GetActivityRequest)(nil),     // 36: onceward.v1.GetActivityRequest
+	(*GetActivityResponse)(nil),    // 37: onceward.v1.GetActivityResponse
+	(*ActivitySample)(nil),         // 38: onceward.v1.ActivitySample
+	(*GetStatsRequest)(nil),        // 39: onceward.v1.GetStatsRequest
+	(*GetStatsResponse)(nil),       // 40: onceward.v1.GetStatsResponse
+	(*GetRetryStatsRequest)(nil),   // 41: onceward.v1.GetRetryStatsRequest
+	(*GetRetryStatsResponse)(nil),  // 42: onceward.v1.GetRetryStatsResponse
+	(*OperationRetries)(nil),       // 43: onceward.v1.OperationRetries
+	(*RetryAnomaly)(nil),           // 44: onceward.v1.RetryAnomaly
+	(*RetriedOperation)(nil),       // 45: onceward.v1.RetriedOperation
+	(*RetriedRecord)(nil),          // 46: onceward.v1.RetriedRecord
+	(*NamespaceStats)(nil),         // 47: onceward.v1.NamespaceStats
+	(*OutcomeCount)(nil),           // 48: onceward.v1.OutcomeCount
+	(*UnfinishedCount)(nil),        // 49: onceward.v1.UnfinishedCount
+	(*UpgradeRequest)(nil),         // 50: onceward.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),        // 51: onceward.v1.UpgradeResponse
+	(*AcceptLossRequest)(nil),      // 52: onceward.v1.AcceptLossRequest
+	(*AcceptLossResponse)(nil),     // 53: onceward.v1.AcceptLossResponse
+	(*WaitingShard)(nil),           // 54: onceward.v1.WaitingShard
+	(*OldSidecar)(nil),             // 55: onceward.v1.OldSidecar
+	nil,                            // 56: onceward.v1.FindRecordsRequest.ScopePartsEntry
+	nil,                            // 57: onceward.v1.AuditEntry.DetailsEntry
+	(Record_State)(0),              // 58: onceward.v1.Record.State
+	(*Record)(nil),                 // 59: onceward.v1.Record
+	(*timestamppb.Timestamp)(nil),  // 60: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 61: onceward.v1.RecordAddress
+	(*Result)(nil),                 // 62: onceward.v1.Result
 }
 var file_onceward_v1_admin_proto_depIdxs = []int32{
-	55, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
-	56, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
-	55, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
+	58, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
+	59, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
+	58, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
 	10, // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
-	46, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
-	57, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
-	57, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
-	58, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
-	53, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
-	56, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
-	58, // 10: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
-	56, // 11: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
+	49, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
+	60, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
+	60, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
+	61, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
+	56, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
+	59, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
+	61, // 10: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
+	59, // 11: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
 	17, // 12: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
-	46, // 13: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
-	57, // 14: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
+	49, // 13: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
+	60, // 14: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
 	20, // 15: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
-	57, // 16: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	54, // 17: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
-	58, // 18: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
+	60, // 16: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	57, // 17: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
+	61, // 18: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
 	0,  // 19: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
-	59, // 20: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
+	62, // 20: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
 	1,  // 21: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
-	58, // 22: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
+	61, // 22: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
 	2,  // 23: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
-	56, // 24: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
+	59, // 24: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
 	30, // 25: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
 	32, // 26: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
 	33, // 27: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
@@ -4758,57 +4980,61 @@ var file_onceward_v1_admin_proto_depIdxs = []int32{
 	3,  // 33: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
 	31, // 34: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
 	4,  // 35: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
-	57, // 36: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
-	57, // 37: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
-	57, // 38: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
-	44, // 39: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
-	42, // 40: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
-	43, // 41: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
-	57, // 42: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
-	40, // 43: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
-	41, // 44: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
-	57, // 45: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
-	57, // 46: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
-	58, // 47: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
-	45, // 48: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
-	46, // 49: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
-	57, // 50: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
-	55, // 51: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
-	5,  // 52: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
-	52, // 53: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
-	51, // 54: onceward.v1.AcceptLossResponse.shards:type_name -> onceward.v1.WaitingShard
-	57, // 55: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
-	6,  // 56: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
-	8,  // 57: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
-	11, // 58: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
-	13, // 59: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
-	15, // 60: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
-	18, // 61: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
-	21, // 62: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
-	23, // 63: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
-	47, // 64: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
-	49, // 65: onceward.v1.AdminService.AcceptLoss:input_type -> onceward.v1.AcceptLossRequest
-	25, // 66: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
-	36, // 67: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
-	38, // 68: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
-	7,  // 69: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
-	9,  // 70: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
-	12, // 71: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
-	14, // 72: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
-	16, // 73: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
-	19, // 74: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
-	22, // 75: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
-	24, // 76: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
-	48, // 77: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
-	50, // 78: onceward.v1.AdminService.AcceptLoss:output_type -> onceward.v1.AcceptLossResponse
-	26, // 79: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
-	37, // 80: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
-	39, // 81: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
-	69, // [69:82] is the sub-list for method output_type
-	56, // [56:69] is the sub-list for method input_type
-	56, // [56:56] is the sub-list for extension type_name
-	56, // [56:56] is the sub-list for extension extendee
-	0,  // [0:56] is the sub-list for field type_name
+	60, // 36: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
+	60, // 37: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
+	60, // 38: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
+	38, // 39: onceward.v1.GetActivityResponse.samples:type_name -> onceward.v1.ActivitySample
+	60, // 40: onceward.v1.ActivitySample.at:type_name -> google.protobuf.Timestamp
+	47, // 41: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
+	45, // 42: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
+	46, // 43: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
+	60, // 44: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
+	43, // 45: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
+	44, // 46: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
+	60, // 47: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
+	60, // 48: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
+	61, // 49: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
+	48, // 50: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
+	49, // 51: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
+	60, // 52: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
+	58, // 53: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
+	5,  // 54: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
+	55, // 55: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
+	54, // 56: onceward.v1.AcceptLossResponse.shards:type_name -> onceward.v1.WaitingShard
+	60, // 57: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
+	6,  // 58: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
+	8,  // 59: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
+	11, // 60: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
+	13, // 61: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
+	15, // 62: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
+	18, // 63: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
+	21, // 64: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
+	23, // 65: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
+	50, // 66: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
+	52, // 67: onceward.v1.AdminService.AcceptLoss:input_type -> onceward.v1.AcceptLossRequest
+	25, // 68: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
+	39, // 69: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
+	36, // 70: onceward.v1.AdminService.GetActivity:input_type -> onceward.v1.GetActivityRequest
+	41, // 71: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
+	7,  // 72: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
+	9,  // 73: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
+	12, // 74: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
+	14, // 75: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
+	16, // 76: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
+	19, // 77: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
+	22, // 78: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
+	24, // 79: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
+	51, // 80: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
+	53, // 81: onceward.v1.AdminService.AcceptLoss:output_type -> onceward.v1.AcceptLossResponse
+	26, // 82: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
+	40, // 83: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
+	37, // 84: onceward.v1.AdminService.GetActivity:output_type -> onceward.v1.GetActivityResponse
+	42, // 85: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
+	72, // [72:86] is the sub-list for method output_type
+	58, // [58:72] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_admin_proto_init() }
@@ -4820,13 +5046,14 @@ func file_onceward_v1_admin_proto_init() {
 	file_onceward_v1_admin_proto_msgTypes[0].OneofWrappers = []any{}
 	file_onceward_v1_admin_proto_msgTypes[2].OneofWrappers = []any{}
 	file_onceward_v1_admin_proto_msgTypes[5].OneofWrappers = []any{}
+	file_onceward_v1_admin_proto_msgTypes[32].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_admin_proto_rawDesc), len(file_onceward_v1_admin_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   49,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

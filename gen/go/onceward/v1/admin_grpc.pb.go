@@ -31,6 +31,7 @@ const (
 	AdminService_AcceptLoss_FullMethodName     = "/onceward.v1.AdminService/AcceptLoss"
 	AdminService_GetServerInfo_FullMethodName  = "/onceward.v1.AdminService/GetServerInfo"
 	AdminService_GetStats_FullMethodName       = "/onceward.v1.AdminService/GetStats"
+	AdminService_GetActivity_FullMethodName    = "/onceward.v1.AdminService/GetActivity"
 	AdminService_GetRetryStats_FullMethodName  = "/onceward.v1.AdminService/GetRetryStats"
 )
 
@@ -80,6 +81,8 @@ type AdminServiceClient interface {
 	GetServerInfo(ctx context.Context, in *GetServerInfoRequest, opts ...grpc.CallOption) (*GetServerInfoResponse, error)
 	// Counts what the process that answers has decided since it started, and how many records are unfinished.
 	GetStats(ctx context.Context, in *GetStatsRequest, opts ...grpc.CallOption) (*GetStatsResponse, error)
+	// Returns this sidecar's traffic in one namespace over the last hour, for charts.
+	GetActivity(ctx context.Context, in *GetActivityRequest, opts ...grpc.CallOption) (*GetActivityResponse, error)
 	// Returns how callers have retried since this process started, and the callers that behave abnormally. It covers
 	// only this sidecar, and only the namespaces granted to the credential.
 	GetRetryStats(ctx context.Context, in *GetRetryStatsRequest, opts ...grpc.CallOption) (*GetRetryStatsResponse, error)
@@ -213,6 +216,16 @@ func (c *adminServiceClient) GetStats(ctx context.Context, in *GetStatsRequest, 
 	return out, nil
 }
 
+func (c *adminServiceClient) GetActivity(ctx context.Context, in *GetActivityRequest, opts ...grpc.CallOption) (*GetActivityResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetActivityResponse)
+	err := c.cc.Invoke(ctx, AdminService_GetActivity_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminServiceClient) GetRetryStats(ctx context.Context, in *GetRetryStatsRequest, opts ...grpc.CallOption) (*GetRetryStatsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetRetryStatsResponse)
@@ -269,6 +282,8 @@ type AdminServiceServer interface {
 	GetServerInfo(context.Context, *GetServerInfoRequest) (*GetServerInfoResponse, error)
 	// Counts what the process that answers has decided since it started, and how many records are unfinished.
 	GetStats(context.Context, *GetStatsRequest) (*GetStatsResponse, error)
+	// Returns this sidecar's traffic in one namespace over the last hour, for charts.
+	GetActivity(context.Context, *GetActivityRequest) (*GetActivityResponse, error)
 	// Returns how callers have retried since this process started, and the callers that behave abnormally. It covers
 	// only this sidecar, and only the namespaces granted to the credential.
 	GetRetryStats(context.Context, *GetRetryStatsRequest) (*GetRetryStatsResponse, error)
@@ -317,6 +332,9 @@ func (UnimplementedAdminServiceServer) GetServerInfo(context.Context, *GetServer
 }
 func (UnimplementedAdminServiceServer) GetStats(context.Context, *GetStatsRequest) (*GetStatsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetStats not implemented")
+}
+func (UnimplementedAdminServiceServer) GetActivity(context.Context, *GetActivityRequest) (*GetActivityResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetActivity not implemented")
 }
 func (UnimplementedAdminServiceServer) GetRetryStats(context.Context, *GetRetryStatsRequest) (*GetRetryStatsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetRetryStats not implemented")
@@ -558,6 +576,24 @@ func _AdminService_GetStats_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_GetActivity_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetActivityRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).GetActivity(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_GetActivity_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).GetActivity(ctx, req.(*GetActivityRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_GetRetryStats_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetRetryStatsRequest)
 	if err := dec(in); err != nil {
@@ -630,6 +666,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetStats",
 			Handler:    _AdminService_GetStats_Handler,
+		},
+		{
+			MethodName: "GetActivity",
+			Handler:    _AdminService_GetActivity_Handler,
 		},
 		{
 			MethodName: "GetRetryStats",

@@ -1439,6 +1439,94 @@ class GapWindow(google.protobuf.message.Message):
 global___GapWindow = GapWindow
 
 @typing_extensions.final
+class GetActivityRequest(google.protobuf.message.Message):
+    """Which namespace to describe."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["namespace", b"namespace"]) -> None: ...
+
+global___GetActivityRequest = GetActivityRequest
+
+@typing_extensions.final
+class GetActivityResponse(google.protobuf.message.Message):
+    """The last hour, or the time since the sidecar started."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    SAMPLES_FIELD_NUMBER: builtins.int
+    @property
+    def samples(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___ActivitySample]:
+        """Consecutive intervals of about 15 seconds, the oldest first. The last one ends now."""
+    def __init__(
+        self,
+        *,
+        samples: collections.abc.Iterable[global___ActivitySample] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["samples", b"samples"]) -> None: ...
+
+global___GetActivityResponse = GetActivityResponse
+
+@typing_extensions.final
+class ActivitySample(google.protobuf.message.Message):
+    """What one sidecar did in one interval."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    AT_FIELD_NUMBER: builtins.int
+    INTERVAL_MS_FIELD_NUMBER: builtins.int
+    CALLS_FIELD_NUMBER: builtins.int
+    STARTED_FIELD_NUMBER: builtins.int
+    REPLAYED_FIELD_NUMBER: builtins.int
+    UNKNOWN_FIELD_NUMBER: builtins.int
+    LATENCY_P50_US_FIELD_NUMBER: builtins.int
+    LATENCY_P99_US_FIELD_NUMBER: builtins.int
+    @property
+    def at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When the interval ended, by the sidecar's clock."""
+    interval_ms: builtins.int
+    """Length of the interval, milliseconds."""
+    calls: builtins.int
+    """Calls that had an outcome, as counted in `NamespaceStats.outcomes`."""
+    started: builtins.int
+    """Begins with the outcome `STARTED`."""
+    replayed: builtins.int
+    """Begins with the outcome `REPLAY`."""
+    unknown: builtins.int
+    """Records of the whole store in the state `UNKNOWN`, by the latest count. Not set = not counted yet."""
+    latency_p50_us: builtins.int
+    """Median latency of the calls of IdempotencyService in all namespaces, including waits, microseconds. It is
+    estimated from a histogram. 0 = there was no call.
+    """
+    latency_p99_us: builtins.int
+    """The same for the 99th percentile."""
+    def __init__(
+        self,
+        *,
+        at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        interval_ms: builtins.int = ...,
+        calls: builtins.int = ...,
+        started: builtins.int = ...,
+        replayed: builtins.int = ...,
+        unknown: builtins.int | None = ...,
+        latency_p50_us: builtins.int = ...,
+        latency_p99_us: builtins.int = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["_unknown", b"_unknown", "at", b"at", "unknown", b"unknown"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_unknown", b"_unknown", "at", b"at", "calls", b"calls", "interval_ms", b"interval_ms", "latency_p50_us", b"latency_p50_us", "latency_p99_us", b"latency_p99_us", "replayed", b"replayed", "started", b"started", "unknown", b"unknown"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing_extensions.Literal["_unknown", b"_unknown"]) -> typing_extensions.Literal["unknown"] | None: ...
+
+global___ActivitySample = ActivitySample
+
+@typing_extensions.final
 class GetStatsRequest(google.protobuf.message.Message):
     """Asks for counts."""
 

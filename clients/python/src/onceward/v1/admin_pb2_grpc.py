@@ -76,6 +76,11 @@ class AdminServiceStub(object):
                 request_serializer=onceward_dot_v1_dot_admin__pb2.GetStatsRequest.SerializeToString,
                 response_deserializer=onceward_dot_v1_dot_admin__pb2.GetStatsResponse.FromString,
                 )
+        self.GetActivity = channel.unary_unary(
+                '/onceward.v1.AdminService/GetActivity',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.GetActivityRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.GetActivityResponse.FromString,
+                )
         self.GetRetryStats = channel.unary_unary(
                 '/onceward.v1.AdminService/GetRetryStats',
                 request_serializer=onceward_dot_v1_dot_admin__pb2.GetRetryStatsRequest.SerializeToString,
@@ -187,6 +192,13 @@ class AdminServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetActivity(self, request, context):
+        """Returns this sidecar's traffic in one namespace over the last hour, for charts.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def GetRetryStats(self, request, context):
         """Returns how callers have retried since this process started, and the callers that behave abnormally. It covers
         only this sidecar, and only the namespaces granted to the credential.
@@ -257,6 +269,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.GetStats,
                     request_deserializer=onceward_dot_v1_dot_admin__pb2.GetStatsRequest.FromString,
                     response_serializer=onceward_dot_v1_dot_admin__pb2.GetStatsResponse.SerializeToString,
+            ),
+            'GetActivity': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetActivity,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.GetActivityRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.GetActivityResponse.SerializeToString,
             ),
             'GetRetryStats': grpc.unary_unary_rpc_method_handler(
                     servicer.GetRetryStats,
@@ -476,6 +493,23 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/GetStats',
             onceward_dot_v1_dot_admin__pb2.GetStatsRequest.SerializeToString,
             onceward_dot_v1_dot_admin__pb2.GetStatsResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def GetActivity(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/GetActivity',
+            onceward_dot_v1_dot_admin__pb2.GetActivityRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.GetActivityResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 

@@ -95,6 +95,11 @@ class AdminServiceStub:
         onceward.v1.admin_pb2.GetStatsResponse,
     ]
     """Counts what the process that answers has decided since it started, and how many records are unfinished."""
+    GetActivity: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.GetActivityRequest,
+        onceward.v1.admin_pb2.GetActivityResponse,
+    ]
+    """Returns this sidecar's traffic in one namespace over the last hour, for charts."""
     GetRetryStats: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.GetRetryStatsRequest,
         onceward.v1.admin_pb2.GetRetryStatsResponse,
@@ -215,6 +220,13 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         context: grpc.ServicerContext,
     ) -> onceward.v1.admin_pb2.GetStatsResponse:
         """Counts what the process that answers has decided since it started, and how many records are unfinished."""
+    @abc.abstractmethod
+    def GetActivity(
+        self,
+        request: onceward.v1.admin_pb2.GetActivityRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.GetActivityResponse:
+        """Returns this sidecar's traffic in one namespace over the last hour, for charts."""
     @abc.abstractmethod
     def GetRetryStats(
         self,

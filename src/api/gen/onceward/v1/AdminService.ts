@@ -8,6 +8,8 @@ import type { FindRecordsRequest as _onceward_v1_FindRecordsRequest, FindRecords
 import type { FindRecordsResponse as _onceward_v1_FindRecordsResponse, FindRecordsResponse__Output as _onceward_v1_FindRecordsResponse__Output } from '../../onceward/v1/FindRecordsResponse.ts';
 import type { ForgetRequest as _onceward_v1_ForgetRequest, ForgetRequest__Output as _onceward_v1_ForgetRequest__Output } from '../../onceward/v1/ForgetRequest.ts';
 import type { ForgetResponse as _onceward_v1_ForgetResponse, ForgetResponse__Output as _onceward_v1_ForgetResponse__Output } from '../../onceward/v1/ForgetResponse.ts';
+import type { GetActivityRequest as _onceward_v1_GetActivityRequest, GetActivityRequest__Output as _onceward_v1_GetActivityRequest__Output } from '../../onceward/v1/GetActivityRequest.ts';
+import type { GetActivityResponse as _onceward_v1_GetActivityResponse, GetActivityResponse__Output as _onceward_v1_GetActivityResponse__Output } from '../../onceward/v1/GetActivityResponse.ts';
 import type { GetRetryStatsRequest as _onceward_v1_GetRetryStatsRequest, GetRetryStatsRequest__Output as _onceward_v1_GetRetryStatsRequest__Output } from '../../onceward/v1/GetRetryStatsRequest.ts';
 import type { GetRetryStatsResponse as _onceward_v1_GetRetryStatsResponse, GetRetryStatsResponse__Output as _onceward_v1_GetRetryStatsResponse__Output } from '../../onceward/v1/GetRetryStatsResponse.ts';
 import type { GetServerInfoRequest as _onceward_v1_GetServerInfoRequest, GetServerInfoRequest__Output as _onceward_v1_GetServerInfoRequest__Output } from '../../onceward/v1/GetServerInfoRequest.ts';
@@ -56,6 +58,15 @@ export interface AdminServiceClient extends grpc.Client {
   forget(argument: _onceward_v1_ForgetRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ForgetResponse__Output>): grpc.ClientUnaryCall;
   forget(argument: _onceward_v1_ForgetRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ForgetResponse__Output>): grpc.ClientUnaryCall;
   forget(argument: _onceward_v1_ForgetRequest, callback: grpc.requestCallback<_onceward_v1_ForgetResponse__Output>): grpc.ClientUnaryCall;
+  
+  GetActivity(argument: _onceward_v1_GetActivityRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GetActivityResponse__Output>): grpc.ClientUnaryCall;
+  GetActivity(argument: _onceward_v1_GetActivityRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_GetActivityResponse__Output>): grpc.ClientUnaryCall;
+  GetActivity(argument: _onceward_v1_GetActivityRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GetActivityResponse__Output>): grpc.ClientUnaryCall;
+  GetActivity(argument: _onceward_v1_GetActivityRequest, callback: grpc.requestCallback<_onceward_v1_GetActivityResponse__Output>): grpc.ClientUnaryCall;
+  getActivity(argument: _onceward_v1_GetActivityRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GetActivityResponse__Output>): grpc.ClientUnaryCall;
+  getActivity(argument: _onceward_v1_GetActivityRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_GetActivityResponse__Output>): grpc.ClientUnaryCall;
+  getActivity(argument: _onceward_v1_GetActivityRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GetActivityResponse__Output>): grpc.ClientUnaryCall;
+  getActivity(argument: _onceward_v1_GetActivityRequest, callback: grpc.requestCallback<_onceward_v1_GetActivityResponse__Output>): grpc.ClientUnaryCall;
   
   GetRetryStats(argument: _onceward_v1_GetRetryStatsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_GetRetryStatsResponse__Output>): grpc.ClientUnaryCall;
   GetRetryStats(argument: _onceward_v1_GetRetryStatsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_GetRetryStatsResponse__Output>): grpc.ClientUnaryCall;
@@ -156,6 +167,8 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
   
   Forget: grpc.handleUnaryCall<_onceward_v1_ForgetRequest__Output, _onceward_v1_ForgetResponse>;
   
+  GetActivity: grpc.handleUnaryCall<_onceward_v1_GetActivityRequest__Output, _onceward_v1_GetActivityResponse>;
+  
   GetRetryStats: grpc.handleUnaryCall<_onceward_v1_GetRetryStatsRequest__Output, _onceward_v1_GetRetryStatsResponse>;
   
   GetServerInfo: grpc.handleUnaryCall<_onceward_v1_GetServerInfoRequest__Output, _onceward_v1_GetServerInfoResponse>;
@@ -182,6 +195,7 @@ export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   AcceptLoss: MethodDefinition<_onceward_v1_AcceptLossRequest, _onceward_v1_AcceptLossResponse, _onceward_v1_AcceptLossRequest__Output, _onceward_v1_AcceptLossResponse__Output>
   FindRecords: MethodDefinition<_onceward_v1_FindRecordsRequest, _onceward_v1_FindRecordsResponse, _onceward_v1_FindRecordsRequest__Output, _onceward_v1_FindRecordsResponse__Output>
   Forget: MethodDefinition<_onceward_v1_ForgetRequest, _onceward_v1_ForgetResponse, _onceward_v1_ForgetRequest__Output, _onceward_v1_ForgetResponse__Output>
+  GetActivity: MethodDefinition<_onceward_v1_GetActivityRequest, _onceward_v1_GetActivityResponse, _onceward_v1_GetActivityRequest__Output, _onceward_v1_GetActivityResponse__Output>
   GetRetryStats: MethodDefinition<_onceward_v1_GetRetryStatsRequest, _onceward_v1_GetRetryStatsResponse, _onceward_v1_GetRetryStatsRequest__Output, _onceward_v1_GetRetryStatsResponse__Output>
   GetServerInfo: MethodDefinition<_onceward_v1_GetServerInfoRequest, _onceward_v1_GetServerInfoResponse, _onceward_v1_GetServerInfoRequest__Output, _onceward_v1_GetServerInfoResponse__Output>
   GetStats: MethodDefinition<_onceward_v1_GetStatsRequest, _onceward_v1_GetStatsResponse, _onceward_v1_GetStatsRequest__Output, _onceward_v1_GetStatsResponse__Output>

@@ -1,0 +1,138 @@
+/** What an operator can do with one record. */
+import { call, type Messages } from "../lib/api.ts";
+import type { Action, Outcome } from "../ui/action.tsx";
+import { State } from "../ui/badge.tsx";
+import type { Fact } from "../ui/layout.tsx";
+import { Text } from "../ui/text.tsx";
+
+type Stored = Messages["Record"];
+type Resolution = "SUCCEEDED" | "FAILED" | "RETRY";
+
+const REJECTED: Readonly<Record<string, string>> = {
+  IN_PROGRESS: "An attempt is running it now.",
+  FINISHED: "The record has finished since you opened this dialog.",
+  FENCED: "The record has changed since you opened this dialog.",
+  NOT_FOUND: "The record no longer exists.",
+};
+
+const EFFECTS = {
+  SUCCEEDED: "Use this if you have evidence that the effect happened. It will not run again.",
+  FAILED: "The effect will not run again, and retries get a permanent failure.",
+  RETRY: "Use this if the effect did not happen. It runs when a caller next retries; onceward does not call it itself.",
+  FORGET: "The record is deleted, so the next request with its key runs the effect as if it were new.",
+} as const;
+
+const TITLES = { SUCCEEDED: "Resolve as succeeded", FAILED: "Resolve as failed", RETRY: "Allow a retry" } as const;
+const DONE = {
+  SUCCEEDED: "The record is resolved as succeeded.",
+  FAILED: "The record is resolved as failed.",
+  RETRY: "The next retry will run the effect.",
+} as const;
+
+const RESULT = {
+  name: "result",
+  label: "Result (optional)",
+  type: "textarea",
+  hint:
+    'What retries receive. Client libraries expect JSON, such as {"id": "ch_123"}. ' +
+    "If it is empty, they learn that the effect succeeded but its result is gone.",
+} as const;
+
+function subjectOf({ address, state }: Stored): Fact[] {
+  return [
+    ["Key", <Text of={address?.key} code short />],
+    ["Operation", <Text of={address?.operation} short />],
+    ["State", <State of={state} />],
+  ];
+}
+
+/** Makes the server reject the action if the record is no longer as it was shown. */
+function asSeen({ address, fencingToken, updatedAt }: Stored) {
+  return { address, fencingToken, seenUpdatedAtMs: Date.parse(updatedAt ?? "") };
+}
+
+function addressOptions({ address }: Stored) {
+  return { namespace: address?.namespace, operation: address?.operation, stream: address?.stream };
+}
+
+function outcomeOf(outcome: string, done: string): Outcome {
+  if (outcome === "RESOLVED" || outcome === "FORGOTTEN") return { tone: "good", text: done };
+  return { tone: "warn", text: `Nothing was changed. ${REJECTED[outcome] ?? outcome} Check it again.` };
+}
+
+function mayHaveRun({ state }: Stored): string | false {
+  if (state === "SUCCEEDED") return "This effect has already happened. A retry will run it a second time.";
+  return (
+    (state === "UNKNOWN" || state === "DEAD_LETTERED") &&
+    "This effect may already have happened. If it did, it will run twice."
+  );
+}
+
+export function resolveAction(record: Stored, resolution: Resolution): Action {
+  const isSuccess = resolution === "SUCCEEDED";
+  return {
+    title: TITLES[resolution],
+    subject: subjectOf(record),
+    effect: EFFECTS[resolution],
+    warning: resolution === "RETRY" && mayHaveRun(record),
+    confirm: TITLES[resolution],
+    inputs: isSuccess ? [RESULT] : [],
+    command: ({ result }) => ({
+      name: "resolve",
+      argument: record.address?.key ?? "",
+      options: {
+        ...addressOptions(record),
+        [resolution.toLowerCase()]: true,
+        result,
+        "result-not-kept": isSuccess && !result,
+        token: record.fencingToken,
+      },
+    }),
+    async run({ values: { result: body = "" }, audit }) {
+      // A size without a body means "not kept". An empty result would be replayed as the effect's return value.
+      const result = isSuccess ? (body === "" ? { bodySize: 1 } : { body }) : undefined;
+      const { outcome } = await call("AdminService/Resolve", { ...asSeen(record), ...audit, resolution, result });
+      return outcomeOf(outcome, DONE[resolution]);
+    },
+  };
+}
+
+export function forgetAction(record: Stored): Action {
+  const isUnfinished = record.finishedAt === undefined;
+  return {
+    title: "Forget this record",
+    subject: subjectOf(record),
+    effect: EFFECTS.FORGET,
+    warning: mayHaveRun(record),
+    confirm: "Forget",
+    danger: true,
+    command: () => ({
+      name: "forget",
+      argument: record.address?.key ?? "",
+      options: { ...addressOptions(record), token: isUnfinished && record.fencingToken },
+    }),
+    async run({ audit }) {
+      const { outcome } = await call("AdminService/Forget", {
+        ...asSeen(record),
+        ...audit,
+        onlyUnfinished: isUnfinished,
+      });
+      return outcomeOf(outcome, "The record is forgotten.");
+    },
+  };
+}
+
+export function readResultAction(record: Stored, show: (result: Messages["Result"]) => void): Action {
+  return {
+    title: "Show the result",
+    subject: subjectOf(record),
+    effect: "A result can contain personal data, so reading it is written to the audit log.",
+    confirm: "Show result",
+    command: () => ({ name: "result", argument: record.address?.key ?? "", options: addressOptions(record) }),
+    async run({ audit }) {
+      const result = (await call("AdminService/ReadResult", { address: record.address, ...audit })).record?.result;
+      if (result === undefined) return { tone: "warn", text: "The record no longer has a result." };
+      return void show(result);
+    },
+  };
+}

@@ -1,0 +1,127 @@
+/** Everything that needs an operator, the most urgent first. */
+import type { Messages } from "./api.ts";
+import { counted, formatDuration, formatLocalTime, sentence } from "./format.ts";
+import { href } from "./route.ts";
+import { unfinishedIn } from "./session.ts";
+
+export interface Finding {
+  readonly tone: "bad" | "warn";
+  readonly title: string;
+  readonly detail: string;
+  readonly url: string;
+  readonly namespace?: string;
+}
+
+export function storeFindings({ topology, gapWindows, leases }: Messages["GetServerInfoResponse"]): Finding[] {
+  const url = href("health");
+  const down = topology?.shards.filter(({ state }) => state !== "SERVING") ?? [];
+  const [loss] = gapWindows;
+  const findings = [
+    down[0] && {
+      title: `${counted(down.length, "shard is", "shards are")} not serving`,
+      detail: sentence(down[0].reason),
+    },
+    loss && {
+      title: "The store may have lost data",
+      detail: `Noticed ${formatLocalTime(loss.noticedAt ?? 0)}. Effects from before may run again.`,
+    },
+    leases?.kind === "quorum" &&
+      !leases.serving && { title: "Leases are not serving", detail: sentence(leases.reason) },
+  ];
+  return findings.flatMap((finding) => (finding ? [{ ...finding, tone: "bad", url }] : []));
+}
+
+export function warningFindings({ warnings }: Messages["GetServerInfoResponse"]): Finding[] {
+  if (warnings.length === 0) return [];
+  const detail = warnings.map(({ code }) => code.toLowerCase().replaceAll("_", " ")).join(", ");
+  return [
+    {
+      tone: "warn",
+      title: counted(warnings.length, "warning about the sidecar", "warnings about the sidecar"),
+      detail: sentence(detail),
+      url: href("health"),
+    },
+  ];
+}
+
+export function recordFindings(summary: Messages["NamespaceSummary"]): Finding[] {
+  const { namespace: ns, blockedStreams } = summary;
+  const [unknown, dead] = [unfinishedIn(summary, "UNKNOWN"), unfinishedIn(summary, "DEAD_LETTERED")];
+  const oldest = ({ oldestMs }: typeof dead) => `The oldest began ${formatDuration(oldestMs)} ago.`;
+  const streams =
+    blockedStreams >= 1000 ? "1,000 or more streams are" : counted(blockedStreams, "stream is", "streams are");
+  const findings = [
+    unknown.count > 0 && {
+      title: `${counted(unknown.count, "effect has", "effects have")} an unknown outcome`,
+      detail: oldest(unknown),
+      url: href("causes", { ns, state: "unknown" }),
+    },
+    dead.count > 0 && {
+      title: `${counted(dead.count, "record is", "records are")} dead-lettered`,
+      detail: oldest(dead),
+      url: href("causes", { ns, state: "dead-lettered" }),
+    },
+    blockedStreams > 0 && {
+      title: `${streams} blocked`,
+      detail: "Later events are waiting.",
+      url: href("streams", { ns }),
+    },
+  ];
+  return findings.flatMap((finding) => (finding ? [{ ...finding, tone: "warn", namespace: ns }] : []));
+}
+
+export function inboxFindings(ns: string, { queues, sources }: Messages["ListQueuesResponse"]): Finding[] {
+  const full = sources.filter(({ shortage, backlogBytes, backlogBytesMax, backlogEntries, backlogEntriesMax }) => {
+    const share = Math.max(
+      Number(backlogBytes) / Number(backlogBytesMax),
+      Number(backlogEntries) / Number(backlogEntriesMax),
+    );
+    return shortage !== "" || (backlogBytesMax !== "0" && share >= 0.9);
+  });
+  const findings: Finding[] = full.map(({ source }) => ({
+    tone: "bad",
+    title: "An inbox is full or nearly full",
+    detail: source,
+    url: href("inbox", { ns }),
+  }));
+  for (const { source, target, breakerOpen, dead, parked } of queues) {
+    const add = (tone: Finding["tone"], title: string, state?: string) =>
+      findings.push({
+        tone,
+        title,
+        detail: `${source} to ${target}`,
+        url: href("queue", { ns, source, target, state }),
+      });
+    if (breakerOpen) add("bad", "A target's circuit breaker is open");
+    if (dead !== "0") add("warn", `${counted(dead, "dead letter")} in the inbox`, "dead");
+    if (parked !== "0")
+      add("warn", `${counted(parked, "delivery waits", "deliveries wait")} for a missing event`, "parked");
+  }
+  return findings.map((finding) => ({ ...finding, namespace: ns }));
+}
+
+export function retryFindings({ anomalies, operations }: Messages["GetRetryStatsResponse"]): Finding[] {
+  const finding = (ns: string, title: string, detail: string): Finding => ({
+    tone: "warn",
+    title,
+    detail: sentence(detail),
+    url: href("retries", { ns }),
+    namespace: ns,
+  });
+  const active = Map.groupBy(
+    anomalies.filter((one) => one.active),
+    ({ namespace }) => namespace,
+  );
+  const late = Map.groupBy(
+    operations.filter(({ warning }) => warning !== ""),
+    ({ namespace }) => namespace,
+  );
+  return [
+    ...Array.from(active, ([ns, all]) =>
+      finding(ns, counted(all.length, "retry anomaly", "retry anomalies"), all[0]?.explanation ?? ""),
+    ),
+    ...Array.from(late, ([ns, all]) =>
+      finding(ns, "Duplicates arrive near the end of retention", `in ${counted(all.length, "operation")}`),
+    ),
+  ];
+}

@@ -1,0 +1,45 @@
+const NUMBER = new Intl.NumberFormat("en-US");
+const LOCAL_TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
+const TIME_UNITS = [
+  ["d", 86_400_000],
+  ["h", 3_600_000],
+  ["min", 60_000],
+  ["s", 1000],
+] as const;
+
+/** Exact for 64-bit numbers, which arrive as text. */
+export function formatCount(count: number | string): string {
+  return NUMBER.format(typeof count === "string" ? BigInt(count) : count);
+}
+
+export function counted(count: number | string, one: string, many = `${one}s`): string {
+  return `${formatCount(count)} ${Number(count) === 1 ? one : many}`;
+}
+
+/** The two largest units, such as `3 h 20 min`. */
+export function formatDuration(duration: number | string): string {
+  const ms = Math.max(0, Number(duration));
+  const index = TIME_UNITS.findIndex(([, size]) => ms >= size);
+  const [unit, next] = [TIME_UNITS[index], TIME_UNITS[index + 1]];
+  if (unit === undefined) return `${Number(ms.toPrecision(3))} ms`;
+  const [whole, rest] = [Math.floor(ms / unit[1]), next ? Math.floor((ms % unit[1]) / next[1]) : 0];
+  return `${whole} ${unit[0]}${next && rest > 0 && whole < 10 ? ` ${rest} ${next[0]}` : ""}`;
+}
+
+export function formatBytes(size: number | string): string {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, Number(size))) / 10));
+  return `${Number((Number(size) / 1024 ** power).toFixed(1))} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+}
+
+export function formatPercent(share: number): string {
+  return `${Number((share * 100).toFixed(1))}%`;
+}
+
+export function formatLocalTime(at: string | number): string {
+  return LOCAL_TIME.format(new Date(at));
+}
+
+/** Turns the server's lower-case messages into sentences. */
+export function sentence(text: string): string {
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.?]$/.test(text) ? "" : "."}`;
+}

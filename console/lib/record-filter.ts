@@ -1,0 +1,36 @@
+/** The filter of the lists of records, from the URL to a request and to command-line options. */
+import type { Params } from "./route.ts";
+
+type UnfinishedState = "UNKNOWN" | "DEAD_LETTERED" | "RETRYABLE" | "IN_PROGRESS";
+
+export const AGES = { "5m": 300_000, "1h": 3_600_000, "1d": 86_400_000, "7d": 604_800_000 } as const;
+
+export function ageMs(name: string | undefined): number {
+  return Object.entries(AGES).find(([age]) => age === name)?.[1] ?? 0;
+}
+
+/** `DEAD_LETTERED` is `dead-lettered` in a URL and on the command line. */
+export function stateParam(state: string): string {
+  return state.toLowerCase().replace("_", "-");
+}
+
+export function filterParams({ state, operation, error, older }: Params): Params {
+  return { state, operation, error, older };
+}
+
+export function filterRequest({ ns, state, operation, error, older, group }: Params) {
+  // The server rejects an invalid state.
+  const states = state ? [state.toUpperCase().replace("-", "_") as UnfinishedState] : [];
+  return {
+    namespace: ns,
+    states,
+    operation: operation || undefined,
+    errorContains: error,
+    olderThanMs: ageMs(older),
+    group,
+  };
+}
+
+export function filterOptions({ ns, state, operation, error, older, group }: Params) {
+  return { namespace: ns, state, operation, error, "older-than": older, "group-id": group };
+}

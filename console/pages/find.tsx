@@ -1,0 +1,140 @@
+/** Answers "did it run?" for a key that a customer gives. */
+import type { VNode } from "preact";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { call, type Messages } from "../lib/api.ts";
+import { counted } from "../lib/format.ts";
+import { useQuery } from "../lib/query.ts";
+import { href, navigate, type Params } from "../lib/route.ts";
+import { Fields, Form, type Input, type Values } from "../ui/form.tsx";
+import { Card, Empty, Facts, Loaded } from "../ui/layout.tsx";
+import { Table } from "../ui/table.tsx";
+import { Text } from "../ui/text.tsx";
+import { RECORD_COLUMNS, RecordsFrame } from "./records.tsx";
+
+const INPUTS: readonly Input[] = [
+  { name: "key", label: "Key or event id", required: true },
+  { name: "operation", label: "Operation (optional)", placeholder: "All known operations" },
+  { name: "stream", label: "Stream (optional)", placeholder: "Needed for an ordered record" },
+];
+
+/** A scope can be a credential, so these never go into the URL. */
+const HTTP_INPUTS: readonly Input[] = [
+  {
+    name: "scope",
+    label: "Scope",
+    type: "password",
+    hint:
+      "What identified the client, such as its user id or its whole Authorization header. " +
+      "It is not put into the URL.",
+  },
+  {
+    name: "parts",
+    label: "Further scope parts",
+    type: "textarea",
+    placeholder: "header:x-tenant=acme",
+    hint: "One NAME=VALUE per line, if ONCEWARD_HTTP_SCOPE has several parts.",
+  },
+  { name: "path", label: "Request path", hint: "Only for a route with the preset acp." },
+];
+
+async function find(
+  { ns, key = "", operation, stream }: Params,
+  { scope, parts = "", path }: Values,
+  signal: AbortSignal,
+) {
+  const pairs = Array.from(parts.matchAll(/^\s*([^=\n]+?)\s*=(.*)$/gm), ([, name = "", value = ""]) => [
+    name,
+    value.trim(),
+  ]);
+  const request = {
+    namespace: ns,
+    operation: operation || undefined,
+    stream,
+    scope,
+    scopeParts: Object.fromEntries(pairs),
+    path,
+  };
+  const exact = await call("AdminService/FindRecords", { ...request, key }, { signal });
+  // A key that was copied from an email often has spaces around it.
+  const trimmed = key.replace(/^[\s\p{DI}]+|[\s\p{DI}]+$/gu, "");
+  if (exact.records.length > 0 || trimmed === key || trimmed === "") return exact;
+  return call("AdminService/FindRecords", { ...request, key: trimmed }, { signal });
+}
+
+export function FindPage({ params }: { readonly params: Params }): VNode {
+  const { key = "", operation = "", stream = "" } = params;
+  const [values, setValues] = useState<Values>({ key, operation, stream });
+  const [http, setHttp] = useState<Values>({});
+  const [appliedHttp, setAppliedHttp] = useState(http);
+  useLayoutEffect(() => setValues({ key, operation, stream }), [key, operation, stream]);
+  const query = useQuery(
+    [params, appliedHttp],
+    async ({ signal }) => key !== "" && find(params, appliedHttp, signal),
+    "scan",
+  );
+  const submit = () => {
+    setAppliedHttp(http);
+    navigate(href("find", values));
+  };
+  return (
+    <RecordsFrame>
+      <Card>
+        <Form class="stack padded" onSubmit={submit}>
+          <div class="fields">
+            <Fields inputs={INPUTS} values={values} onChange={setValues} />
+          </div>
+          <details>
+            <summary>The key is an HTTP Idempotency-Key</summary>
+            <div class="fields">
+              <Fields inputs={HTTP_INPUTS} values={http} onChange={setHttp} />
+            </div>
+          </details>
+          <div class="buttons">
+            <button type="submit" class="button primary">
+              Find
+            </button>
+          </div>
+        </Form>
+      </Card>
+      <Loaded query={query}>{(found) => found && <Found response={found} />}</Loaded>
+    </RecordsFrame>
+  );
+}
+
+function Found({ response }: { readonly response: Messages["FindRecordsResponse"] }): VNode {
+  const { records, operationsTried, streamsTried, operationsIncomplete } = response;
+  if (records.length > 0) {
+    return (
+      <Card title={`Found ${counted(records.length, "record")}`}>
+        <Table label="Found records" rows={records} columns={RECORD_COLUMNS} id={({ address }) => address} />
+      </Card>
+    );
+  }
+  const list = (names: readonly string[]) => (
+    <div class="buttons">
+      {names.map((name) => (
+        <span key={name} class="tag">
+          {name === "" ? "(none)" : <Text of={name} code />}
+        </span>
+      ))}
+    </div>
+  );
+  return (
+    <Card>
+      <Empty icon="search" title="No record found">
+        This does not prove that the effect did not run. Its record may have expired, or be in another namespace. A
+        record in a stream is found only with the stream, and an HTTP request only with its scope.
+        {operationsIncomplete && " This namespace has more operations than are remembered, so enter the operation."}
+      </Empty>
+      <Facts
+        of={[
+          [
+            "Operations tried",
+            operationsTried.length === 0 ? "None is known yet. Enter the operation." : list(operationsTried),
+          ],
+          ["Streams tried", list(streamsTried)],
+        ]}
+      />
+    </Card>
+  );
+}

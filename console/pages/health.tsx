@@ -1,0 +1,136 @@
+/** The sidecar and its store. */
+import type { VNode } from "preact";
+import { call, type Messages } from "../lib/api.ts";
+import { formatBytes, formatCount, formatDuration, sentence } from "../lib/format.ts";
+import { useQuery } from "../lib/query.ts";
+import { useSession } from "../lib/session.ts";
+import { Badge, State } from "../ui/badge.tsx";
+import { Card, Facts, Notice, Page } from "../ui/layout.tsx";
+import { type Column, Table } from "../ui/table.tsx";
+import { Text, Time } from "../ui/text.tsx";
+
+type Info = Messages["GetServerInfoResponse"];
+
+const NODE_COLUMNS: readonly Column<Messages["LeaseNode"] | Messages["Shard"]>[] = [
+  ["State", "fit", ({ state }) => <State of={state} />],
+  ["Address", "wide", ({ address }) => <Text of={address} code />],
+  ["Problem", "wide", ({ reason }) => <Text of={reason} />],
+];
+
+export function HealthPage(): VNode {
+  const { info } = useSession();
+  const { warnings, gapWindows, topology, leases } = info;
+  const isServing = topology?.shards.every(({ state }) => state === "SERVING") && leases?.serving;
+  return (
+    <Page title="Health" about="The sidecar that serves this console, and the store as it sees it.">
+      {isServing && warnings.length + gapWindows.length === 0 && (
+        <Notice tone="good">The store is serving. There are no warnings, and no data loss was detected.</Notice>
+      )}
+      {gapWindows.map(({ shard, beganAt, noticedAt }) => (
+        <Notice key={`${shard} ${noticedAt}`} tone="bad">
+          <strong>
+            Possible data loss on shard <Text of={shard} />.
+          </strong>{" "}
+          Effects that ran{" "}
+          {beganAt ? (
+            <>
+              between <Time at={beganAt} /> and
+            </>
+          ) : (
+            "before"
+          )}{" "}
+          <Time at={noticedAt} /> may run again. Check that period for duplicates with your providers.
+        </Notice>
+      ))}
+      {warnings.map(({ code, message, since }) => (
+        <Notice key={`${code} ${message}`} tone="warn">
+          <Text of={sentence(message)} />
+          <p class="muted">
+            <small>
+              <code>{code}</code>, noticed <Time at={since} ago />
+            </small>
+          </p>
+        </Notice>
+      ))}
+      <Card title="Shards">
+        <Table
+          label="Shards"
+          rows={topology?.shards ?? []}
+          columns={[["Name", "wide", ({ name }) => <Text of={name} code />], ...NODE_COLUMNS]}
+          id={({ name }) => name}
+        />
+      </Card>
+      {(leases?.nodes.length ?? 0) > 0 && (
+        <Card title="Lease nodes">
+          <Table label="Lease nodes" rows={leases?.nodes ?? []} columns={NODE_COLUMNS} id={({ address }) => address} />
+        </Card>
+      )}
+      <div class="columns">
+        <Sidecar info={info} />
+        <Defaults info={info} />
+      </div>
+    </Page>
+  );
+}
+
+function Sidecar({ info }: { readonly info: Info }): VNode {
+  const stats = useQuery("stats", ({ signal }) => call("AdminService/GetStats", {}, { signal })).data;
+  const { leases, storeFormat, storeFormatMax } = info;
+  const upgrade = (
+    <>
+      . Run <code>onceward upgrade</code> to keep attempt history.
+    </>
+  );
+  return (
+    <Card title="Sidecar">
+      <Facts
+        of={[
+          ["Version", info.version],
+          ["Uptime", stats ? formatDuration(stats.uptimeMs) : "–"],
+          [
+            "Calls in flight",
+            stats ? `${formatCount(stats.inFlight)} of ${formatCount(info.limits?.inFlightMax ?? 0)}` : "–",
+          ],
+          ["Access control", info.caller ? "On" : "Off"],
+          [
+            "Store",
+            <>
+              {info.storeKind}
+              {storeFormat > 0 && `, format ${storeFormat}`}
+              {storeFormat > 0 && storeFormat < storeFormatMax && upgrade}
+            </>,
+          ],
+          ["Durability", <Text of={sentence(info.durability)} />],
+          [
+            "Leases",
+            leases?.serving ? (
+              <State of="SERVING" />
+            ) : (
+              <>
+                <Badge tone="bad">Not serving</Badge> <Text of={leases?.reason} />
+              </>
+            ),
+          ],
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Defaults({ info: { defaults, limits } }: { readonly info: Info }): VNode | null {
+  if (!defaults || !limits) return null;
+  return (
+    <Card title="Defaults" about="A namespace or a request can override them.">
+      <Facts
+        of={[
+          ["Attempt lease", formatDuration(defaults.leaseMs)],
+          ["Results kept", formatDuration(defaults.retentionMs)],
+          ["Duplicates blocked", formatDuration(defaults.tombstoneRetentionMs)],
+          ["Unfinished kept", formatDuration(defaults.unfinishedRetentionMs)],
+          ["Backoff", `${formatDuration(defaults.backoffBaseMs)} to ${formatDuration(defaults.backoffCapMs)}`],
+          ["Largest result", formatBytes(limits.resultInlineMaxBytes)],
+        ]}
+      />
+    </Card>
+  );
+}

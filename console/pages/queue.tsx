@@ -1,0 +1,200 @@
+/** The unfinished deliveries of one source to one target. */
+import type { VNode } from "preact";
+import { inboxAction, type Selection } from "../actions/inbox.tsx";
+import { moveAction } from "../actions/stream.tsx";
+import { call, type Messages, readPage } from "../lib/api.ts";
+import { formatCount } from "../lib/format.ts";
+import { useQuery } from "../lib/query.ts";
+import { href, hrefWith, type Params } from "../lib/route.ts";
+import { useSession } from "../lib/session.ts";
+import { ActionButton } from "../ui/action.tsx";
+import { lookOf, State } from "../ui/badge.tsx";
+import { Filters, type Input } from "../ui/form.tsx";
+import { Card, Empty, Loaded, Notice, Page, Tile } from "../ui/layout.tsx";
+import { type Column, PagedTable, Table } from "../ui/table.tsx";
+import { Text, Time } from "../ui/text.tsx";
+import { QueueStatus } from "./inbox.tsx";
+
+const STATES = [
+  ["DEAD", "dead", "Out of attempts"],
+  ["PARKED", "parked", "Behind a missing event"],
+  ["WAITING", "waiting", "Due or backing off"],
+] as const;
+
+const FILTERS: readonly Input[] = [
+  {
+    name: "state",
+    label: "State",
+    options: [["", "Any"], ...STATES.map(([state, name]) => [name, lookOf(state)[0]] as const)],
+  },
+  { name: "key", label: "Key or event id" },
+  { name: "stream", label: "Stream" },
+];
+
+function deliveryColumns(source: string, isOperator: boolean): readonly Column<Messages["Delivery"]>[] {
+  return [
+    [
+      "Event",
+      "main",
+      ({ key, eventId, stream, sequence }) => (
+        <>
+          {isOperator ? (
+            <a href={href("event", { source, id: eventId })}>
+              <Text of={key} code short />
+            </a>
+          ) : (
+            <Text of={key} code short />
+          )}
+          {stream !== "" && (
+            <small class="muted">
+              <Text of={sequence === undefined ? stream : `#${sequence} in ${stream}`} short />
+            </small>
+          )}
+        </>
+      ),
+    ],
+    ["State", "fit", ({ state }) => <State of={state} />],
+    ["Last error", "wide", ({ lastError }) => <Text of={lastError} short />],
+    ["Attempts", "number", ({ attempts }) => attempts],
+    ["Accepted", "fit", ({ acceptedAt }) => <Time at={acceptedAt} ago />],
+  ];
+}
+
+export function QueuePage({ params }: { readonly params: Params }): VNode {
+  const { namespace, isOperator } = useSession();
+  const { source = "", target = "", stream, key, after = "" } = params;
+  const selection = { namespace, source, target, stream, key };
+  const state = STATES.find(([, name]) => name === params.state)?.[0];
+  const queues = useQuery(namespace, ({ signal }) => call("InboxService/ListQueues", { namespace }, { signal }));
+  const queue = queues.data?.queues.find((one) => one.source === source && one.target === target);
+  const query = useQuery(
+    params,
+    ({ signal }) =>
+      readPage(
+        after,
+        (page) => call("InboxService/ListDeliveries", { ...selection, state, ...page }, { signal }),
+        ({ deliveries }) => deliveries,
+      ),
+    "scan",
+  );
+  const actions = (
+    <>
+      <ActionButton
+        action={() => inboxAction("Redrive", selection)}
+        primary={queue !== undefined && queue.dead !== "0"}
+      >
+        Redrive…
+      </ActionButton>
+      <ActionButton action={() => inboxAction("Replay", selection)}>Replay…</ActionButton>
+      <ActionButton action={() => inboxAction("Discard", selection, state)}>Discard…</ActionButton>
+    </>
+  );
+  const empty = (
+    <Empty title={state || key || stream ? "No unfinished delivery matches" : "Everything has been delivered"}>
+      {key && isOperator ? (
+        <a href={href("event", { source, key, stream })}>Look for a delivered event with this key</a>
+      ) : (
+        "To see a delivered event, filter by its key."
+      )}
+    </Empty>
+  );
+  const heading = (
+    <>
+      <span>
+        <Text of={source} code /> to <Text of={target} code />
+      </span>{" "}
+      {queue && <QueueStatus of={queue} />}
+    </>
+  );
+  return (
+    <Page title="Queue" heading={heading} parent={["Inbox", href("inbox")]} actions={queue && actions}>
+      {queue?.breakerOpen && (
+        <Notice tone="bad">
+          The target keeps failing, so deliveries are paused. They resume automatically when it responds again.
+        </Notice>
+      )}
+      {queue && (
+        <div class="tiles three">
+          {STATES.map(([name, field, note]) => {
+            const [label, tone, icon] = lookOf(name);
+            return (
+              <Tile
+                key={name}
+                label={name === "DEAD" ? "Dead letters" : label}
+                value={formatCount(queue[field])}
+                note={note}
+                tone={tone}
+                icon={icon}
+                url={hrefWith({ state: field })}
+              />
+            );
+          })}
+        </div>
+      )}
+      {queue && (queue.parked !== "0" || queue.dead !== "0") && <Gaps selection={selection} />}
+      <Card title="Unfinished deliveries">
+        <Filters inputs={FILTERS} />
+        <Loaded query={query}>
+          {(page) => (
+            <PagedTable
+              label="Deliveries"
+              page={page}
+              columns={deliveryColumns(source, isOperator)}
+              id={({ address }) => address}
+              empty={empty}
+            />
+          )}
+        </Loaded>
+      </Card>
+    </Page>
+  );
+}
+
+function Gaps({ selection }: { readonly selection: Selection }): VNode {
+  const { namespace, canAct } = useSession();
+  const query = useQuery(
+    selection,
+    ({ signal }) =>
+      readPage(
+        "",
+        (page) => call("InboxService/ListGaps", { ...selection, ...page }, { signal }),
+        ({ gaps }) => gaps,
+      ),
+    "scan",
+  );
+  const skip = ({ recordStream: stream, last, missing: [first], dead: [dead] }: Messages["StreamGap"]) =>
+    first &&
+    (dead === undefined || BigInt(first.to) < BigInt(dead)) && (
+      <ActionButton
+        action={() => moveAction(last === undefined ? "Reset" : "Skip", { namespace, stream, last }, first.to)}
+      >
+        Skip…
+      </ActionButton>
+    );
+  const columns: readonly Column<Messages["StreamGap"]>[] = [
+    ["Stream", "main", ({ stream }) => <Text of={stream} code short />],
+    [
+      "Missing",
+      "wide",
+      ({ missing }) => (
+        <Text of={missing.map(({ from, to }) => (from === to ? from : `${from}–${to}`)).join(", ")} short />
+      ),
+    ],
+    ["Dead letters", "wide", ({ dead }) => <Text of={dead.join(", ")} short />],
+    canAct && ["Actions", "actions", skip],
+  ];
+  return (
+    <Loaded query={query}>
+      {({ items, next }) =>
+        items.length > 0 && (
+          <Card
+            title="Blocked streams"
+            about={`Resend or skip a missing event; redrive a dead letter.${next === "" ? "" : " Filter to see more."}`}
+          >
+            <Table label="Blocked streams" rows={items} columns={columns} id={(gap) => gap} />
+          </Card>
+        )
+      }
+    </Loaded>
+  );
+}

@@ -1,0 +1,198 @@
+/** One record: what is known about its effect, and what an operator can do. */
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { forgetAction, readResultAction, resolveAction } from "../actions/record.tsx";
+import { call, type Messages, readPage } from "../lib/api.ts";
+import { formatBytes, formatCount } from "../lib/format.ts";
+import { useQuery } from "../lib/query.ts";
+import { href, type Params } from "../lib/route.ts";
+import { useSession } from "../lib/session.ts";
+import { ActionButton } from "../ui/action.tsx";
+import { lookOf, State } from "../ui/badge.tsx";
+import { Body } from "../ui/body.tsx";
+import { Card, Empty, type Fact, Facts, Loaded, Notice, Page } from "../ui/layout.tsx";
+import { CopyButton, Text, Time, Trace } from "../ui/text.tsx";
+import { Timeline } from "./timeline.tsx";
+
+type Stored = Messages["Record"];
+
+const MEANINGS: Readonly<Record<string, readonly [answer: string, next: string]>> = {
+  IN_PROGRESS: ["The effect is running now.", "If its lease lapses, the outcome becomes unknown."],
+  UNKNOWN: [
+    "The effect may or may not have happened.",
+    "Its lease lapsed without a result. Check with the provider, then resolve the record.",
+  ],
+  SUCCEEDED: ["The effect happened.", "Retries do not run it again."],
+  FAILED: ["The effect failed permanently.", "Retries get the failure and do not run it again."],
+  RETRYABLE: ["The effect has not completed.", "It runs again when a caller retries."],
+  DEAD_LETTERED: ["The effect used up its attempts.", "It does not run again until you allow a retry."],
+};
+
+export function RecordPage({ params }: { readonly params: Params }): VNode {
+  const { namespace, isOperator } = useSession();
+  const { operation = "", stream = "", key = "" } = params;
+  const isThis = (other?: Omit<Messages["RecordAddress"], "namespace">) =>
+    other?.key === key && other.stream === stream && other.operation === operation;
+  const query = useQuery(params, async ({ signal }) => {
+    const { records } = await call("AdminService/FindRecords", { namespace, operation, stream, key }, { signal });
+    return records.find(({ address }) => isThis(address)) ?? null;
+  });
+  const record = query.data;
+  const audit = useQuery(
+    [params, record?.updatedAt, query.loading],
+    async ({ signal }) => {
+      if (!isOperator || query.loading) return [];
+      // The extra hour allows for a wrong clock in the browser.
+      const newerThanMs = record ? Math.max(0, Date.now() - Date.parse(record.createdAt ?? "")) + 3_600_000 : 0;
+      const read = (page: object) =>
+        call("AdminService/ListAudit", { namespace, subject: key, newerThanMs, ...page }, { signal });
+      return (await readPage("", read, ({ entries }) => entries.filter(isThis))).items;
+    },
+    "scan",
+  );
+  const heading = (
+    <>
+      <Text of={key} code short /> {record && <State of={record.state} />}
+    </>
+  );
+  return (
+    <Page
+      title="Record"
+      heading={heading}
+      parent={["Records", href("records")]}
+      actions={record && <Actions record={record} />}
+    >
+      <Loaded query={query}>
+        {(found) =>
+          found ? (
+            <>
+              <Notice tone={lookOf(found.state)[1]}>
+                <strong>{MEANINGS[found.state]?.[0]}</strong> {MEANINGS[found.state]?.[1]}
+              </Notice>
+              <div class="columns">
+                <Timeline record={found} audit={audit.data ?? []} />
+                <div class="stack">
+                  {found.finishedAt && <Result key={JSON.stringify([params, found.finishedAt])} record={found} />}
+                  <Details record={found} />
+                </div>
+              </div>
+            </>
+          ) : (
+            <>
+              <Card>
+                <Empty icon="search" title="There is no such record">
+                  It has expired, was forgotten, or never existed.{" "}
+                  <a href={href("find", { key, stream })}>Look for this key in other operations</a>.
+                </Empty>
+              </Card>
+              {(audit.data?.length ?? 0) > 0 && <Timeline audit={audit.data ?? []} />}
+            </>
+          )
+        }
+      </Loaded>
+    </Page>
+  );
+}
+
+function Actions({ record }: { readonly record: Stored }): VNode | null {
+  if (record.state === "IN_PROGRESS") return null;
+  return (
+    <>
+      {record.finishedAt === undefined && (
+        <>
+          <ActionButton action={() => resolveAction(record, "SUCCEEDED")}>Mark succeeded…</ActionButton>
+          <ActionButton action={() => resolveAction(record, "FAILED")}>Mark failed…</ActionButton>
+          <ActionButton action={() => resolveAction(record, "RETRY")}>Allow retry…</ActionButton>
+        </>
+      )}
+      <ActionButton action={() => forgetAction(record)}>Forget…</ActionButton>
+    </>
+  );
+}
+
+function Details({ record }: { readonly record: Stored }): VNode {
+  const { address, checkpoint, fencingToken, traceparent } = record;
+  const stream = address?.stream ?? "";
+  return (
+    <Card title="Details" actions={<CopyButton text={address?.key ?? ""} label="Copy the key" />}>
+      <Facts
+        of={[
+          ["Key", <Text of={address?.key} code />],
+          ["Operation", <Text of={address?.operation} />],
+          stream !== "" && [
+            "Stream",
+            <a href={href("streams", { stream })}>
+              <Text of={stream} code />
+            </a>,
+          ],
+          ["Attempts", record.attempts],
+          record.lastError !== "" &&
+            record.history.length === 0 &&
+            record.attempts > 1 && ["Last error", <Text of={record.lastError} />],
+          ["Duplicates", formatCount(record.duplicates)],
+          fencingToken !== "0" && ["Fencing token", <Text of={fencingToken} code />],
+          checkpoint && [
+            "Checkpoint",
+            <>
+              <Text of={checkpoint.name} />, saved <Time at={checkpoint.savedAt} ago />
+            </>,
+          ],
+          traceparent !== "" && ["First trace", <Trace of={traceparent} />],
+          ["Created", <Time at={record.createdAt} />],
+          ["Changed", <Time at={record.updatedAt} />],
+          ["Expires", <Time at={record.expiresAt} />],
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Result({ record }: { readonly record: Stored }): VNode {
+  const { isOperator } = useSession();
+  const [shown, show] = useState<Messages["Result"]>();
+  if (shown === undefined) {
+    return (
+      <Card
+        title="Result"
+        actions={
+          <ActionButton reads action={() => readResultAction(record, show)}>
+            Show result…
+          </ActionButton>
+        }
+      >
+        <p class="padded muted">
+          {isOperator
+            ? "Hidden until you ask for it. Each read is audited."
+            : "Reading a result needs the role operator."}
+        </p>
+      </Card>
+    );
+  }
+  const isKept = !shown.omitted.includes("body");
+  return (
+    <Card
+      title="Result"
+      actions={
+        <button type="button" class="button" onClick={() => show(undefined)}>
+          Hide
+        </button>
+      }
+    >
+      <Facts
+        of={[
+          isKept && ["Size", formatBytes(shown.bodySize)],
+          shown.contentType !== "" && ["Content type", <Text of={shown.contentType} code />],
+          shown.reference !== "" && ["Reference", <Text of={shown.reference} code />],
+          ...Object.entries(shown.metadata).map(([name, value]): Fact => [name, <Text of={value} code />]),
+        ]}
+      />
+      <div class="padded">
+        {isKept ? (
+          <Body of={shown} label="Body of the result" />
+        ) : (
+          <p class="muted">The body is not stored: it has expired, was too large, or was never provided.</p>
+        )}
+      </div>
+    </Card>
+  );
+}

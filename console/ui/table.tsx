@@ -1,0 +1,79 @@
+import type { ComponentChildren, VNode } from "preact";
+import type { ListPage } from "../lib/api.ts";
+import { counted } from "../lib/format.ts";
+import { hrefWith, route } from "../lib/route.ts";
+import { Icon } from "./icon.tsx";
+
+/** `main` and `wide` share the free width, and `fit`, `number` and `actions` take only what they need. */
+type Width = "main" | "wide" | "fit" | "number" | "actions";
+
+export type Column<Row> = readonly [title: string, width: Width, cell: (row: Row) => ComponentChildren] | false;
+
+interface TableProps<Row> {
+  readonly label: string;
+  readonly rows: readonly Row[];
+  readonly columns: readonly Column<Row>[];
+  /** Identifies a row, so that the focus stays on it when a live update moves it. */
+  readonly id: (row: Row) => unknown;
+  readonly empty?: VNode;
+}
+
+/** On a narrow screen each row becomes a block with labelled values. */
+export function Table<Row>({ label, rows, columns, id, empty }: TableProps<Row>): VNode | null {
+  if (rows.length === 0) return empty ?? null;
+  const shown = columns.filter((column) => column !== false);
+  return (
+    <table aria-label={label}>
+      <thead>
+        <tr>
+          {shown.map(([title, width]) => (
+            <th key={title} scope="col" class={width}>
+              <span class={width === "actions" ? "hidden" : undefined}>{title}</span>
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map((row) => (
+          <tr key={JSON.stringify(id(row))}>
+            {shown.map(([title, width, cell]) => (
+              <td key={title} class={width} data-label={title}>
+                {cell(row)}
+              </td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+/** One page of a list. Its token is the URL's `after`. */
+export function PagedTable<Row>({
+  page,
+  ...table
+}: Omit<TableProps<Row>, "rows"> & { readonly page: ListPage<Row> }): VNode {
+  const isFirst = !route.get().params.after;
+  return (
+    <>
+      {(isFirst || page.items.length > 0) && <Table {...table} rows={page.items} />}
+      {(!isFirst || page.next !== "") && (
+        <div class="card-foot">
+          <span class="muted">{counted(page.items.length, "row")} on this page</span>
+          <div class="buttons">
+            {!isFirst && (
+              <a class="button" href={hrefWith({})}>
+                First page
+              </a>
+            )}
+            {page.next !== "" && (
+              <a class="button" href={hrefWith({ after: page.next })} onClick={() => scrollTo(0, 0)}>
+                Next page <Icon name="next" />
+              </a>
+            )}
+          </div>
+        </div>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,90 @@
+/**
+ * Takes a screenshot of every page of the console, light and dark, wide and narrow, and checks each with axe-core.
+ *
+ *   npx node scripts/console-screenshots.ts FOLDER [empty] [incident] [awkward] [large] [readme]
+ *
+ * `awkward` has the longest keys, HTML and right-to-left text in every field, and `large` 100,000 unfinished records.
+ * `readme` runs the demo's traffic for five minutes and replaces docs/console.png. It is not taken by default.
+ */
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import type { Page } from "playwright-core";
+import { keepBusy, stageIncident } from "../examples/webhooks/incident.ts";
+import {
+  addUnknown,
+  awkward,
+  flaws,
+  launchChromium,
+  openTab,
+  pagesOf,
+  settled,
+  startLab,
+} from "../test/console/lab.ts";
+import { ROOT } from "./support/run.ts";
+
+const VIEWS = [
+  [1280, "light"],
+  [1280, "dark"],
+  [390, "light"],
+  [390, "dark"],
+] as const;
+/** The dialog that is opened on a page, by its button. */
+const DIALOGS: Readonly<Record<string, string>> = {
+  record: "Mark succeeded…",
+  records: "Retry all…",
+  queue: "Replay…",
+};
+
+const [folder, ...given] = process.argv.slice(2);
+if (folder === undefined) throw new Error("name the folder for the screenshots");
+const browser = await launchChromium();
+try {
+  for (const set of given.length > 0 ? given : ["empty", "incident", "awkward", "large"]) await takeSet(folder, set);
+} finally {
+  await browser.close();
+}
+
+async function takeSet(into: string, set: string): Promise<void> {
+  const lab = await startLab({}, { inbox: set !== "empty" });
+  try {
+    const text = set === "awkward" ? awkward : undefined;
+    if (set !== "empty") await stageIncident(lab.call, text);
+    if (set === "large") await addUnknown(lab.call, 100_000);
+    if (set === "readme") {
+      await keepBusy(lab.call, AbortSignal.timeout(320_000));
+      const { page } = await openTab(browser, lab.url, { viewport: { width: 1280, height: 990 } });
+      await settled(page);
+      await pause(1000);
+      return void (await page.screenshot({ path: join(ROOT, "docs/console.png") }));
+    }
+    const { page, problems } = await openTab(browser, lab.url);
+    for (const [name, fragment] of Object.entries(pagesOf(text))) {
+      await page.goto(lab.url + fragment);
+      await takeViews(page, join(into, `${set}-${name}`));
+      if (set === "empty" || DIALOGS[name] === undefined) continue;
+      await page.getByRole("button", { name: DIALOGS[name] }).click();
+      await takeViews(page, join(into, `${set}-${name}-dialog`));
+      await page.keyboard.press("Escape");
+    }
+    report(set, problems);
+  } finally {
+    await lab.stop();
+  }
+}
+
+async function takeViews(page: Page, name: string): Promise<void> {
+  for (const [width, colorScheme] of VIEWS) {
+    await page.setViewportSize({ width, height: 844 });
+    await page.emulateMedia({ colorScheme });
+    await settled(page);
+    const fullPage = !name.endsWith("dialog");
+    const clip = { x: 0, y: 0, width, height: 1600 };
+    await page.screenshot({ path: `${name}-${width}-${colorScheme}.png`, fullPage, clip });
+    report(`${name} ${width} ${colorScheme}`, await flaws(page));
+  }
+}
+
+function report(where: string, problems: readonly string[]): void {
+  for (const problem of problems) process.stderr.write(`${where}: ${problem}\n`);
+  if (problems.length > 0) process.exitCode = 1;
+}

@@ -1,0 +1,272 @@
+import type { Browser } from "playwright-core";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { providerExport, stageIncident, UNKNOWN_CHARGES } from "../../examples/webhooks/incident.ts";
+import { RedisServer } from "../support/redis-server.ts";
+import { addUnknown, type Lab, launchChromium, openTab, startConsole, startLab } from "./lab.ts";
+import { User } from "./user.ts";
+
+const namespace = "payments";
+const POLL = { timeout: 60_000 };
+
+let browser: Browser;
+beforeAll(async () => {
+  browser = await launchChromium();
+}, 180_000);
+afterAll(() => browser?.close());
+
+describe.each([
+  { store: "embedded", device: "mouse", server: "onceward console" },
+  { store: "embedded", device: "keyboard", server: "the sidecar" },
+  { store: "Redis", device: "mouse", server: "the sidecar" },
+  { store: "Redis", device: "keyboard", server: "onceward console" },
+] as const)("on $store, by $device, served by $server, an operator", ({ store, device, server }) => {
+  let redis: RedisServer | undefined;
+  let relay: Awaited<ReturnType<typeof startConsole>> | undefined;
+  let lab: Lab;
+  let user: User;
+  let problems: string[];
+  beforeAll(async () => {
+    redis = store === "Redis" ? await RedisServer.start() : undefined;
+    lab = await startLab(redis && { ONCEWARD_STORE: redis.url() });
+    await lab.call("AdminService/Upgrade", {});
+    await stageIncident(lab.call);
+    relay = server === "the sidecar" ? undefined : await startConsole(["--address", lab.sidecar.ready.listen]);
+    const tab = await openTab(browser, relay?.url ?? lab.url);
+    [user, problems] = [new User(tab.page, device), tab.problems];
+  }, 180_000);
+  afterAll(async () => {
+    await user?.page.close();
+    relay?.signal("SIGKILL");
+    await lab?.stop();
+    await redis?.stop();
+  });
+  beforeEach(async () => {
+    await user.page.keyboard.press("Escape");
+    await user.open("Overview");
+  });
+  afterEach(() => expect(problems).toEqual([]));
+
+  async function recordOf(key: string, operation = "charge") {
+    return (await lab.call("IdempotencyService/Get", { address: { namespace, operation, key } })).record;
+  }
+
+  async function openRecord(key: string): Promise<void> {
+    await user.search(key);
+    await user.sees("Found 1 record");
+    await user.follow(key);
+    await user.sees("Timeline");
+  }
+
+  it("sees at a glance what needs a person", async () => {
+    await user.sees(`${UNKNOWN_CHARGES} effects have an unknown outcome`);
+    await user.sees(/The oldest began \d+ (m?s|min)/);
+    await user.sees("records are dead-lettered");
+    await user.sees("streams are blocked");
+    await user.sees("3 dead letters in the inbox");
+    await user.sees("A target's circuit breaker is open");
+    await user.sees(/retry anomal/);
+    await user.page.locator(".plot canvas").nth(3).waitFor();
+    await user.open("Health");
+    await user.sees("Serving", user.page.getByRole("table", { name: "Shards" }));
+  });
+
+  it("finds an effect by its key, and reads its result", async () => {
+    await user.search("order-none");
+    await user.sees("This does not prove that the effect did not run");
+    await user.sees("refund");
+    await user.search(" order-14 ");
+    await user.follow("order-14");
+    await user.sees("The effect happened.");
+    expect(await user.page.content()).not.toContain("ch_14");
+    await user.press("Show result…");
+    await user.confirm("Show result", "a customer asked");
+    await user.sees(/"id": "ch_14",\s+"cents": 518,\s+"ledger_entry": 9007199254740993/);
+  });
+
+  it("sees each attempt of a record", async () => {
+    await openRecord("order-1003");
+    const [first, second] = await user.page.locator(".timeline > li").allInnerTexts();
+    expect(first).toMatch(
+      /Attempt 1 ended with a retryable error.*checkout-3.*Token\s+\d+.*Ended.*timed out after 31003/s,
+    );
+    expect(second).toMatch(/Attempt 2 lapsed without a result.*checkout-3.*Token\s+\d+.*Lapsed/s);
+    expect(second).not.toContain("timed out");
+  });
+
+  it("resolves one record with a reason", async () => {
+    await openRecord("order-1035");
+    await user.press("Mark succeeded…");
+    await user.type("Result (optional)", '{"id":"ch_9"}');
+    await user.confirm("Resolve as succeeded", "seen at the bank");
+    await user.close("The record is resolved as succeeded.");
+    await user.sees("The effect happened.");
+    await user.sees("seen at the bank", user.page.locator(".timeline"));
+    expect(await recordOf("order-1035")).toMatchObject({ state: "SUCCEEDED", result: { body: '{"id":"ch_9"}' } });
+  });
+
+  it("cannot resolve a record that changed meanwhile", async () => {
+    await openRecord("order-1036");
+    await user.press("Mark failed…");
+    const address = { namespace, operation: "charge", key: "order-1036" };
+    await lab.call("AdminService/Resolve", { address, resolution: "RETRY" });
+    await user.confirm("Resolve as failed", "declined");
+    await user.close("Nothing was changed. The record has changed");
+    expect(await recordOf("order-1036")).toMatchObject({ state: "RETRYABLE" });
+  });
+
+  it("sees causes, and resolves all records of one", async () => {
+    await user.follow(/dead-lettered/);
+    await user.sees("6 dead-lettered", user.row("provider returned * for request *"));
+    await user.follow("provider returned * for request *");
+    await user.press("Retry all…");
+    await user.sees("6 records will be released for a retry");
+    await lab.call("AdminService/Resolve", {
+      address: { namespace, operation: "refund", key: "refund-501" },
+      resolution: "FAILED",
+    });
+    await user.confirm("Allow retries", "the provider is back");
+    await user.close("5 records released for a retry. Skipped 1 that changed after the preview.");
+    await user.sees("No record matches");
+    expect(await recordOf("refund-501", "refund")).toMatchObject({ state: "FAILED" });
+    expect(await recordOf("refund-506", "refund")).toMatchObject({ state: "RETRYABLE" });
+  });
+
+  it("filters, previews, watches and stops a bulk action, and continues it", async () => {
+    await addUnknown(lab.call, 60, "import");
+    const left = async () =>
+      (await lab.call("AdminService/ListRecords", { namespace, operation: "import", states: ["UNKNOWN"] })).records
+        .length;
+    await expect.poll(left, POLL).toBe(60);
+    await user.open("Records");
+    await user.page.reload();
+    await user.choose("Operation", "import");
+    await user.sees("bulk-");
+    await user.follow("Next page");
+    await user.sees("10 rows on this page");
+    // Lets 10 calls through and holds the others, so that the run is still going when Stop is pressed.
+    const held = Promise.withResolvers<void>();
+    let calls = 0;
+    await user.page.route("**/Forget", async (route) => {
+      if (++calls > 10) await held.promise;
+      await route.continue();
+    });
+    await user.press("Forget all…");
+    await user.sees("60 unknown effects may run twice");
+    await user.confirm("Forget", "test data");
+    await user.sees("10 of 60");
+    await user.press("Stop");
+    held.resolve();
+    await user.close("26 records forgotten. Stopped with 34 left.");
+    await user.page.unroute("**/Forget");
+    expect(await left()).toBe(34);
+    await user.follow("First page");
+    await user.press("Forget all…");
+    await user.confirm("Forget", "test data");
+    await user.close("34 records forgotten.");
+    expect(await left()).toBe(0);
+  });
+
+  it("reconciles with an export that a spreadsheet saved", async () => {
+    await user.open("Records");
+    await user.follow("Reconcile");
+    const saved = `\ufeffCharges;;\r\n${providerExport().replaceAll(",", ";")}`;
+    await user.chooseFile("export.csv", Buffer.from(saved, "utf16le"));
+    await user.choose("Operation", "charge");
+    await user.type("Key column", "Referenz");
+    await user.press("Compare");
+    await user.sees(/Reference/, user.page.getByRole("alert"));
+    await user.type("Key column", "reference");
+    await user.type("Only rows where (optional)", "Status=Paid");
+    await user.press("Compare");
+    await user.sees("order-1007", user.page.getByRole("table", { name: "Repeated keys" }));
+    expect(await recordOf("order-1001")).toMatchObject({ state: "UNKNOWN" });
+    await user.press("Resolve 30 records…");
+    await user.confirm("Resolve as succeeded", "in the provider's export");
+    await user.close("30 records resolved as succeeded.");
+    expect(await recordOf("order-1001")).toMatchObject({ state: "SUCCEEDED", resultOmitted: true });
+    expect(await recordOf("order-1031")).toMatchObject({ state: "UNKNOWN" });
+  });
+
+  it("sees what blocks a stream, and skips or resets it", async () => {
+    await user.follow(/streams are blocked/);
+    await user.sees("Waits for 3", user.row("account-42"));
+    await user.sees("Sequence 2 failed", user.row("account-77"));
+    await user.press("Skip…", user.row("account-42"));
+    await user.confirm("Skip", "it was never sent");
+    await user.close("The stream is now at sequence 3.");
+    await user.row("account-42").waitFor({ state: "hidden" });
+    await user.press("Reset…", user.row("account-77"));
+    await user.type("New position (last committed sequence)", "18446744073709551001");
+    await user.confirm("Reset", "restored from a backup");
+    await user.close("The stream is now at sequence 18446744073709551001.");
+    const lastOf = async (stream: string) => (await lab.call("SequenceService/Get", { namespace, stream })).last;
+    expect([await lastOf("account-42"), await lastOf("account-77")]).toEqual(["3", "18446744073709551001"]);
+  });
+
+  it("inspects the inbox, redrives, replays and skips a gap", async () => {
+    const count = (target: string, text: string) => () =>
+      lab.received[target]?.filter((body) => body.includes(text)).length;
+    await user.open("Inbox");
+    await user.sees("Breaker open", user.row("orders to analytics"));
+    await user.follow("orders to crm");
+    await user.follow("evt-4");
+    await user.sees("422", user.row("crm"));
+    await user.press("Show request");
+    await user.sees('"type": "order.refunded"');
+    await user.follow("2 (timeline)");
+    await user.sees("Attempt 1 ended with a retryable error");
+    await user.open("Inbox");
+    await user.follow("orders to crm");
+    await user.press("Redrive…");
+    await user.sees("3 dead letters will be queued again");
+    await user.confirm("Redrive", "the CRM knows refunds now");
+    await user.close("3 dead letters queued again.");
+    await expect.poll(count("crm", "refunded"), POLL).toBe(3);
+
+    await user.open("Inbox");
+    await user.follow("orders to ledger");
+    await user.press("Replay…");
+    await user.type("Run name (optional)", "rebuild-1");
+    await user.sees("12 events will be queued");
+    await user.confirm("Replay", "a new index");
+    await user.close("12 events queued.");
+    await expect.poll(count("ledger", "order."), POLL).toBe(24);
+
+    await user.open("Inbox");
+    await user.follow("balances to ledger");
+    await user.press("Skip…");
+    await user.confirm("Skip", "event 2 was never sent");
+    await user.close("The stream is now at sequence 2.");
+    await expect.poll(count("ledger", "sequence"), POLL).toBe(3);
+  });
+
+  it("sees who holds a lease, and force-releases it", async () => {
+    await user.open("Leases");
+    await user.sees("scheduler-0", user.row("nightly-payout"));
+    await user.press("Force-release…", user.row("nightly-payout"));
+    await user.confirm("Force-release", "its host is gone");
+    await user.close("The lease is released.");
+    await user.row("nightly-payout").waitFor({ state: "hidden" });
+    expect(await lab.call("LeaseService/Inspect", { namespace, resource: "nightly-payout" })).toMatchObject({
+      held: false,
+    });
+  });
+
+  it("sees who decided what, when and why", async () => {
+    await user.open("Audit");
+    await user.type("Key, stream or resource", "payout-4");
+    await user.press("Filter");
+    await expect.poll(() => user.page.getByRole("row").count(), POLL).toBe(2);
+    expect(await user.row("payout-4").innerText()).toMatch(
+      /\d:\d\d.*Resolve as failed.*on-call.*paid by bank transfer instead/s,
+    );
+  });
+
+  it("sees how callers retry, and who behaves abnormally", async () => {
+    await user.follow(/retry anomal/);
+    await user.sees(/\d+ keys for one request/, user.row("merchant-77"));
+    await user.sees("Counted by this sidecar only");
+    await user.sees("charge", user.page.getByRole("table", { name: "Operations" }));
+    await user.sees("Delay of duplicates");
+  });
+});

@@ -1,0 +1,101 @@
+/** Operates the console as a person does: with the mouse, or with the keyboard alone. */
+import type { Locator, Page } from "playwright-core";
+import { expect } from "vitest";
+
+const TABS_MAX = 300;
+
+export class User {
+  readonly page: Page;
+  readonly dialog: Locator;
+  readonly #isKeyboard: boolean;
+
+  constructor(page: Page, device: "mouse" | "keyboard" = "mouse") {
+    this.page = page;
+    this.dialog = page.getByRole("dialog");
+    this.#isKeyboard = device === "keyboard";
+  }
+
+  /** Presses Tab or Shift+Tab until the element has the focus. */
+  async #reach(target: Locator): Promise<void> {
+    for (let tabs = 0; tabs < TABS_MAX; tabs++) {
+      const key = await target.evaluate((element) => {
+        const focused = element.ownerDocument.activeElement;
+        if (focused === element) return undefined;
+        return element.compareDocumentPosition(focused) & 4 ? "Shift+Tab" : "Tab";
+      });
+      if (key === undefined) return;
+      await this.page.keyboard.press(key);
+    }
+    throw new Error(`the keyboard cannot reach ${target}`);
+  }
+
+  async activate(target: Locator): Promise<void> {
+    if (!this.#isKeyboard) return target.click();
+    await expect.poll(() => target.isEnabled(), { timeout: 60_000 }).toBe(true);
+    await this.#reach(target);
+    await this.page.keyboard.press("Enter");
+  }
+
+  /** Replaces the text of the field with that label. */
+  async type(label: string, text: string, scope: Page | Locator = this.page): Promise<void> {
+    const field = scope.getByLabel(label, { exact: true });
+    if (!this.#isKeyboard) return field.fill(text);
+    await this.#reach(field);
+    await this.page.keyboard.press("Control+A");
+    await this.page.keyboard.insertText(text);
+  }
+
+  async choose(label: string, option: string): Promise<void> {
+    const list = this.page.getByLabel(label, { exact: true });
+    if (!this.#isKeyboard) return void (await list.selectOption({ label: option }));
+    await this.#reach(list);
+    await this.page.keyboard.type(option);
+  }
+
+  async chooseFile(name: string, buffer: Buffer): Promise<void> {
+    const chooser = this.page.waitForEvent("filechooser");
+    await this.activate(this.page.getByLabel("CSV file"));
+    await (await chooser).setFiles({ name, mimeType: "text/csv", buffer });
+  }
+
+  open(section: string): Promise<void> {
+    return this.follow(section, this.page.getByRole("navigation", { name: "Sections" }));
+  }
+
+  follow(name: string | RegExp, scope = this.page.getByRole("main")): Promise<void> {
+    return this.activate(scope.getByRole("link", { name }).first());
+  }
+
+  press(name: string, scope: Page | Locator = this.page): Promise<void> {
+    return this.activate(scope.getByRole("button", { name, exact: true }));
+  }
+
+  async search(key: string): Promise<void> {
+    if (this.#isKeyboard) await this.page.keyboard.press("/");
+    await this.type("Find a key", key);
+    await this.page.keyboard.press("Enter");
+  }
+
+  row(text: string): Locator {
+    return this.page.getByRole("row").filter({ hasText: text });
+  }
+
+  /** Waits until the text is on the page. */
+  sees(text: string | RegExp, scope: Page | Locator = this.page): Promise<void> {
+    return scope.getByText(text).filter({ visible: true }).first().waitFor();
+  }
+
+  /** Gives a reason in the open dialog, and confirms. */
+  async confirm(button: string, reason: string): Promise<void> {
+    await this.type("Reason", reason, this.dialog);
+    await this.type("Your name", "on-call", this.dialog);
+    await this.press(button, this.dialog);
+  }
+
+  /** Waits for the dialog's outcome, and closes it. */
+  async close(outcome: string | RegExp): Promise<void> {
+    await this.sees(outcome, this.dialog);
+    await this.press("Close", this.dialog);
+    await this.dialog.waitFor({ state: "hidden" });
+  }
+}
