@@ -39,6 +39,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { inbox } = await import("./inbox/suite.ts");
       return inbox(options, deps);
     }
+    case "cluster": {
+      const { cluster } = await import("./cluster/suite.ts");
+      return cluster(options, deps);
+    }
     case "access": {
       const { access } = await import("./access/suite.ts");
       return access(options, deps);

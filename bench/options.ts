@@ -14,6 +14,7 @@ export const SUITES = [
   "access",
   "inbox",
   "reconcile",
+  "cluster",
   "clients",
 ] as const;
 export type SuiteName = (typeof SUITES)[number];
@@ -62,6 +63,7 @@ export const USAGE = `npm run bench -- [${SUITES.join(" | ")}] [options]
   inbox           the inbox's CPU per event compared with BullMQ, and its CPU and memory with a large backlog;
                   --only accepts parts: ${INBOX_PARTS.join(", ")}
   reconcile       time and memory of onceward reconcile with a million rows
+  cluster         a Redis Cluster of three masters beside three independent shards, and its background traffic
   clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
                   --only accepts languages: ${LANGUAGES.join(", ")}
 
@@ -156,7 +158,7 @@ function sizeOf(suite: SuiteName, builds: boolean, quick = false): RunSize {
   if (builds) return quick ? AGAINST_QUICK : AGAINST;
   if (quick) return QUICK;
   if (suite === "latency") return LATENCY;
-  if (suite === "access") return ACCESS;
+  if (suite === "access" || suite === "cluster") return ACCESS;
   return suite === "clients" ? CLIENTS : FULL;
 }
 

@@ -24,6 +24,8 @@ export interface RedisOptions {
   readonly directory?: string;
   /** Also listens there, on 127.0.0.1. */
   readonly port?: number;
+  /** Further arguments of redis-server. */
+  readonly more?: readonly string[];
 }
 
 /** Installing Redis, where it is missing, may take that long. */
@@ -157,7 +159,7 @@ export function ensureRedis(): void {
 export async function startRedis(
   workspace: Workspace,
   name: string,
-  { directory, port = 0 }: RedisOptions = {},
+  { directory, port = 0, more = [] }: RedisOptions = {},
 ): Promise<RedisServer> {
   const socket = join(workspace.directory, `${name}.sock`);
   const args = [
@@ -174,7 +176,7 @@ export async function startRedis(
   ];
   if (directory === undefined) args.push("--appendonly", "no");
   else args.push("--dir", directory, "--appendonly", "yes", "--appendfsync", "no");
-  const started = await workspace.start(name, "redis-server", args, { role: "redis" });
+  const started = await workspace.start(name, "redis-server", [...args, ...more], { role: "redis" });
   let version = "unknown";
   const ready = (line: string) => {
     version = /version=([\d.]+)/.exec(line)?.[1] ?? version;
