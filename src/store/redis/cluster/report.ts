@@ -99,8 +99,10 @@ export class LaneLog {
       return;
     }
     const key = JSON.stringify([level, fields, message.replace(LANE_NAME, "")]);
-    // A lane that repeats a line has had another state in between, and the order must show which is the current one.
-    if (this.#pending.get(key)?.lanes.includes(shard)) this.flush();
+    // Lines are written in the order of their first lane, which must not reorder the lines of any other lane.
+    const pending = [...this.#pending];
+    const at = pending.findIndex(([one]) => one === key);
+    if (at >= 0 && pending.slice(at).some(([, { lanes }]) => lanes.includes(shard))) this.flush();
     if (this.#pending.size === 0) this.#cancelTimer = runAfter(LOG_MERGE_MS, () => this.flush());
     const line: Line = this.#pending.get(key) ?? { level, fields, message, lanes: [] };
     line.lanes.push(shard);

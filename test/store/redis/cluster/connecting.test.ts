@@ -1,0 +1,150 @@
+import { describe, expect, it } from "vitest";
+import { durationMs } from "../../../../src/base/units.ts";
+import { parseAddressMap } from "../../../../src/config/redis/address-map.ts";
+import type { RedisStoreOptions } from "../../../../src/store/redis/open.ts";
+import { TestQueue } from "../../../support/inbox-queue.ts";
+import { documentedAcl } from "../../../support/redis-acl.ts";
+import type { RedisCluster } from "../../../support/redis-cluster.ts";
+import { redisLab, SOON } from "../../../support/redis-lab.ts";
+import { freePort, type RedisServer } from "../../../support/redis-server.ts";
+import { allServed, fillLanes, openStore, startCluster } from "./lab.ts";
+
+const lab = redisLab();
+
+const NO_FILES = { ca: "", certificate: "", privateKey: "", password: "" };
+const trusting = ({ group }: RedisCluster) => ({ files: { ...NO_FILES, ca: group.caFile } });
+const firstNode = ({ nodes }: RedisCluster) => nodes[0] as RedisServer; // a cluster has nodes
+
+async function expectReason(url: string, reason: string | RegExp, parts: Partial<RedisStoreOptions> = {}) {
+  const store = await openStore(url, { firstVerifyTimeout: durationMs(10), ...parts });
+  await expect.poll(() => store.status().reason, SOON).toMatch(reason);
+  expect(store.status().serving).toBe(false);
+  return store;
+}
+
+async function expectWorking(url: string, parts: Partial<RedisStoreOptions> = {}) {
+  const store = await openStore(url, parts);
+  await allServed(store);
+  for (const effect of await fillLanes(store)) expect(await effect.begin()).toMatchObject({ kind: "replay" });
+  return store;
+}
+
+describe("credentials", () => {
+  it("work with TLS and the documented ACL, for records, lists and the inbox", async () => {
+    const cluster = await startCluster({ tls: true, password: "admin", acl: documentedAcl("cluster", "inbox") });
+    const store = await expectWorking(cluster.url(), trusting(cluster));
+    const queue = new TestQueue(await store.inbox.open());
+    expect([await queue.add("event"), await queue.claim()]).toEqual(["accepted", ["event"]]);
+    expect(await store.census({ namespace: "default", limit: 10, cursor: "" })).toMatchObject({ next: "" });
+    for (const node of cluster.nodes) expect(await cluster.client(node).acl("LOG")).toEqual([]);
+    await expectReason(cluster.url(), "set ONCEWARD_REDIS_CA");
+    await expectReason(cluster.url().replace("rediss", "redis"), "rediss-cluster://");
+  });
+
+  it("are a password with special characters, and errors name a wrong or missing one", async () => {
+    const cluster = await startCluster({ masters: 1, password: "p@ss/w,rd:%" });
+    await expectWorking(cluster.url());
+    const seed = `127.0.0.1:${firstNode(cluster).port}`;
+    await expectReason(`redis-cluster://:wrong@${seed}`, "check the user and password in ONCEWARD_STORE");
+    await expectReason(`redis-cluster://${seed}`, "requires a password");
+  });
+
+  it("name each missing permission, and work once it is granted", async () => {
+    const cluster = await startCluster({ masters: 1, acl: `${documentedAcl()} -zadd` });
+    const grant = (rule: string) => cluster.client(firstNode(cluster)).acl("SETUSER", "onceward", rule);
+    const store = await expectReason(cluster.url(), "grant +cluster|slots");
+    await grant("+cluster|slots");
+    await expect.poll(() => store.status().reason, SOON).toContain("grant +zadd on ~{ow*");
+    await grant("+zadd");
+    await allServed(store);
+  });
+});
+
+describe("announced addresses", () => {
+  it("are named if they cannot be reached, and work through the address map", async () => {
+    const announced = await freePort();
+    const cluster = await startCluster({ masters: 1, config: ["cluster-announce-ip 127.0.0.1"] });
+    const node = firstNode(cluster);
+    await cluster.client(node).config("SET", "cluster-announce-port", String(announced));
+    await expectReason(cluster.url(), new RegExp(`announced address 127.0.0.1:${announced} .* ONCEWARD_REDIS_ADDRESS_MAP`));
+    await expectWorking(cluster.url(), { addressMap: parseAddressMap(`127.0.0.1:${announced}=127.0.0.1:${node.port}`) });
+  });
+
+  it("mean the asked host if they are empty", async () => {
+    const cluster = await startCluster({ config: ["cluster-preferred-endpoint-type unknown-endpoint"] });
+    const store = await expectWorking(`redis-cluster://localhost:${firstNode(cluster).port}`);
+    expect(store.status().shards.map(({ name }) => name)).toEqual(cluster.nodes.map(({ port }) => `localhost:${port}`));
+  });
+
+  it("need a certificate for the announced name; for an IP address, the seed's name is enough", async () => {
+    const cluster = await startCluster({ masters: 1, tls: { names: ["localhost"] }, config: ["cluster-announce-ip 127.0.0.1"] });
+    const node = firstNode(cluster);
+    const url = `rediss-cluster://localhost:${node.port}`;
+    await expectWorking(url, trusting(cluster));
+    await expectReason(cluster.url(), "its certificate is for another host name", trusting(cluster));
+    await cluster.client(node).config("SET", "cluster-preferred-endpoint-type", "hostname");
+    await expectReason(url, "set cluster-announce-hostname", trusting(cluster));
+    await cluster.client(node).config("SET", "cluster-announce-hostname", "other.test");
+    const mapped = { ...trusting(cluster), addressMap: parseAddressMap("other.test=127.0.0.1") };
+    await expectReason(url, `not valid for the announced address other.test:${node.port}`, mapped);
+  });
+});
+
+describe("a wrong scheme", () => {
+  it.each([1, 3])("redis:// for a cluster of %i says to write redis-cluster://", async (masters) => {
+    const { port } = firstNode(await startCluster({ masters }));
+    for (const db of [0, 1]) await expectReason(`redis://127.0.0.1:${port}/${db}`, "write redis-cluster:// in ONCEWARD_STORE");
+  });
+
+  it("redis-cluster:// for a standalone Redis says to write redis://, and writes nothing", async () => {
+    const server = await lab.server({ tcp: true });
+    await expectReason(`redis-cluster://127.0.0.1:${server.port}`, "it is a standalone Redis, not a cluster node: write redis://");
+    await expectReason(`rediss-cluster://127.0.0.1:${server.port}`, "redis-cluster://", { connectTimeout: durationMs(500) });
+    expect(await lab.client(server).dbsize()).toBe(0);
+  });
+
+  it("redis-cluster:// for a sentinel says to write redis-sentinel://", async () => {
+    const { sentinels } = await lab.sentinel();
+    await expectReason(`redis-cluster://127.0.0.1:${sentinels[0]?.port}`, "it is a sentinel, not a cluster node: write redis-sentinel://");
+  });
+});
+
+describe("a proxy without CLUSTER SLOTS", () => {
+  const startProxy = () => lab.server({ tcp: true, args: ["--rename-command", "cluster", ""] });
+
+  it("holds all lanes, and redis:// then rejects its database", async () => {
+    const proxy = await startProxy();
+    const store = await expectWorking(`redis-cluster://127.0.0.1:${proxy.port}`);
+    expect(store.status().shards).toMatchObject([{ lanes: "0-63" }]);
+    await expect(openStore(proxy.tcpUrl())).rejects.toThrow(/write redis-cluster:\/\/ .* onceward copy/);
+  });
+
+  it("is rejected unchanged if it has a standalone store", async () => {
+    const proxy = await startProxy();
+    await allServed(await openStore(proxy.tcpUrl()));
+    await expect(openStore(`redis-cluster://127.0.0.1:${proxy.port}`)).rejects.toThrow(/write redis:\/\/ .* onceward copy/);
+    expect(await lab.client(proxy).keys("{*")).toEqual([]);
+  });
+});
+
+describe("a cluster", () => {
+  it("is rejected if a standalone store's keys were imported into it", async () => {
+    const cluster = await startCluster();
+    await cluster.client(await cluster.masterOf("onceward:generation")).set("onceward:generation", "{}");
+    await expect(openStore(cluster.url())).rejects.toThrow("the data of a standalone store");
+  });
+
+  it("is served as soon as it is created, and warns once per problem", async () => {
+    const port = await freePort();
+    const config = ["cluster-enabled yes", `cluster-port ${await freePort()}`];
+    const store = await expectReason(`redis-cluster://127.0.0.1:${port}`, `nothing is listening at 127.0.0.1:${port}`);
+    const server = await lab.server({ port, config });
+    await expect.poll(() => store.status().reason, SOON).toContain("redis-cli --cluster create");
+    await lab.client(server).call("cluster", "addslotsrange", 0, 16_383);
+    await allServed(store);
+    expect(store.status().warnings).toMatchObject([
+      { code: "NO_PERSISTENCE", message: expect.stringMatching(/^lanes 0-63: neither AOF/) },
+      { code: "FULL_COVERAGE", message: expect.stringContaining("set it to no") },
+    ]);
+  });
+});
