@@ -25,7 +25,9 @@ it("confirms a new cluster, and later only the lanes that have lost data", async
   const beside = await strictSidecar(cluster.url());
   await waiting(beside).toBe(64);
   expect(await beside.onceward("accept-loss")).toMatchObject({ code: 2, stderr: expect.stringContaining("--yes") });
-  expect((await beside.onceward("accept-loss", "--yes")).stdout).toBe("Confirmed lane-00, lane-01, lane-02 and 61 more.\n");
+  expect((await beside.onceward("accept-loss", "--yes")).stdout).toBe(
+    "Confirmed lane-00, lane-01, lane-02 and 61 more.\n",
+  );
   const second = cluster.nodes[1] as RedisServer;
   const info = () => expect.poll(async () => labels((await beside.onceward("info")).stdout), SLOWLY);
   await info().toMatchObject({ [`master 127.0.0.1:${second.port}`]: "SERVING lanes 21-42", trouble: "none known" });
@@ -47,7 +49,12 @@ it("confirms a standalone Redis and audits that, and does nothing if no shard wa
   const beside = await strictSidecar(server.url());
   await waiting(beside).toBe(1);
   expect((await beside.onceward("accept-loss", "--yes", "--actor", "ops")).stdout).toBe("Confirmed main.\n");
-  expect(await lab.client(server).zrange("onceward:index:audit:*", 0, "-1")).toEqual([expect.stringMatching(/accept_loss.*ops/)]);
-  expect(await beside.onceward("accept-loss")).toMatchObject({ code: 0, stdout: expect.stringContaining("No shard or lane") });
+  expect(await lab.client(server).zrange("onceward:index:audit:*", 0, "-1")).toEqual([
+    expect.stringMatching(/accept_loss.*ops/),
+  ]);
+  expect(await beside.onceward("accept-loss")).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining("No shard or lane"),
+  });
   expect(await lab.client(server).exists("onceward:accept-loss")).toBe(0);
 });

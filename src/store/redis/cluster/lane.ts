@@ -33,7 +33,7 @@ export class Lane implements LaneRoute, Routed {
       identitiesBeside: () => deps.peers.identitiesBeside(name),
       shardChanged: () => {
         deps.peers.shardChanged();
-        if (this.isServed) this.release();
+        if (["serving", "refused", "down"].includes(this.shard.monitor.state.kind)) this.release();
       },
     };
     this.shard = new Shard({ ...deps, name, keys, peers, lane: this });

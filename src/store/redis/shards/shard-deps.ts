@@ -35,8 +35,8 @@ export interface LaneRoute {
   /** Replaces `inspectServer`. */
   inspect(): Promise<ServerReport>;
   /**
-   * While the lane is following a redirect, returns true and calls `resume` once it is served again or the command
-   * timeout has passed.
+   * While the lane is following a redirect, returns true and calls `resume` once it is served again, or cannot
+   * be, or the command timeout has passed.
    */
   hold(resume: () => void): boolean;
   /** Notes the error of a command that was sent at this count of `moves`. True if it did not run, and may be resent. */

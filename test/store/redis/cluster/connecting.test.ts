@@ -66,8 +66,13 @@ describe("announced addresses", () => {
     const cluster = await startCluster({ masters: 1, config: ["cluster-announce-ip 127.0.0.1"] });
     const node = firstNode(cluster);
     await cluster.client(node).config("SET", "cluster-announce-port", String(announced));
-    await expectReason(cluster.url(), new RegExp(`announced address 127.0.0.1:${announced} .* ONCEWARD_REDIS_ADDRESS_MAP`));
-    await expectWorking(cluster.url(), { addressMap: parseAddressMap(`127.0.0.1:${announced}=127.0.0.1:${node.port}`) });
+    await expectReason(
+      cluster.url(),
+      new RegExp(`announced address 127.0.0.1:${announced} .* ONCEWARD_REDIS_ADDRESS_MAP`),
+    );
+    await expectWorking(cluster.url(), {
+      addressMap: parseAddressMap(`127.0.0.1:${announced}=127.0.0.1:${node.port}`),
+    });
   });
 
   it("mean the asked host if they are empty", async () => {
@@ -77,7 +82,11 @@ describe("announced addresses", () => {
   });
 
   it("need a certificate for the announced name; for an IP address, the seed's name is enough", async () => {
-    const cluster = await startCluster({ masters: 1, tls: { names: ["localhost"] }, config: ["cluster-announce-ip 127.0.0.1"] });
+    const cluster = await startCluster({
+      masters: 1,
+      tls: { names: ["localhost"] },
+      config: ["cluster-announce-ip 127.0.0.1"],
+    });
     const node = firstNode(cluster);
     const url = `rediss-cluster://localhost:${node.port}`;
     await expectWorking(url, trusting(cluster));
@@ -93,19 +102,28 @@ describe("announced addresses", () => {
 describe("a wrong scheme", () => {
   it.each([1, 3])("redis:// for a cluster of %i says to write redis-cluster://", async (masters) => {
     const { port } = firstNode(await startCluster({ masters }));
-    for (const db of [0, 1]) await expectReason(`redis://127.0.0.1:${port}/${db}`, "write redis-cluster:// in ONCEWARD_STORE");
+    for (const db of [0, 1])
+      await expectReason(`redis://127.0.0.1:${port}/${db}`, "write redis-cluster:// in ONCEWARD_STORE");
   });
 
   it("redis-cluster:// for a standalone Redis says to write redis://, and writes nothing", async () => {
     const server = await lab.server({ tcp: true });
-    await expectReason(`redis-cluster://127.0.0.1:${server.port}`, "it is a standalone Redis, not a cluster node: write redis://");
-    await expectReason(`rediss-cluster://127.0.0.1:${server.port}`, "redis-cluster://", { connectTimeout: durationMs(500) });
+    await expectReason(
+      `redis-cluster://127.0.0.1:${server.port}`,
+      "it is a standalone Redis, not a cluster node: write redis://",
+    );
+    await expectReason(`rediss-cluster://127.0.0.1:${server.port}`, "redis-cluster://", {
+      connectTimeout: durationMs(500),
+    });
     expect(await lab.client(server).dbsize()).toBe(0);
   });
 
   it("redis-cluster:// for a sentinel says to write redis-sentinel://", async () => {
     const { sentinels } = await lab.sentinel();
-    await expectReason(`redis-cluster://127.0.0.1:${sentinels[0]?.port}`, "it is a sentinel, not a cluster node: write redis-sentinel://");
+    await expectReason(
+      `redis-cluster://127.0.0.1:${sentinels[0]?.port}`,
+      "it is a sentinel, not a cluster node: write redis-sentinel://",
+    );
   });
 });
 
@@ -122,7 +140,9 @@ describe("a proxy without CLUSTER SLOTS", () => {
   it("is rejected unchanged if it has a standalone store", async () => {
     const proxy = await startProxy();
     await allServed(await openStore(proxy.tcpUrl()));
-    await expect(openStore(`redis-cluster://127.0.0.1:${proxy.port}`)).rejects.toThrow(/write redis:\/\/ .* onceward copy/);
+    await expect(openStore(`redis-cluster://127.0.0.1:${proxy.port}`)).rejects.toThrow(
+      /write redis:\/\/ .* onceward copy/,
+    );
     expect(await lab.client(proxy).keys("{*")).toEqual([]);
   });
 });

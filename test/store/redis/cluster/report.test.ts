@@ -12,7 +12,13 @@ it("merges overlapping gap windows without shortening any", () => {
 it("logs equal lines of several lanes once, and each lane's last state last", () => {
   const info = vi.fn();
   const log = new LaneLog({ debug() {}, info, warn() {}, error() {} });
-  const lines = [["lane-00", "up"], ["lane-01", "down"], ["lane-02", "up"], ["lane-03", "up"], ["lane-01", "up"]];
+  const lines = [
+    ["lane-00", "up"],
+    ["lane-01", "down"],
+    ["lane-02", "up"],
+    ["lane-03", "up"],
+    ["lane-01", "up"],
+  ];
   for (const [shard, message] of lines) log.logger.info({ shard }, message);
   log.flush();
   expect(info.mock.calls).toEqual([

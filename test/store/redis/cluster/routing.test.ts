@@ -34,7 +34,12 @@ async function withMoved(index: number, use: (move: (midway?: () => Promise<unkn
 describe("lanes", () => {
   it("keep their hash tags and their stamp, on which stored data depends", () => {
     const tags = LANES.map(({ keys }) => keys.tag(slot(0))).join();
-    expect([hash("sha1", tags), LANE_TABLE.stamp.toString("hex")]).toMatchInlineSnapshot();
+    expect([hash("sha1", tags), LANE_TABLE.stamp.toString("hex")]).toMatchInlineSnapshot(`
+      [
+        "9cbb5ab8e3e7371ecf5bb42420ea357f680cccfa",
+        "be3f79d53320e6d33a08d46a273dc625",
+      ]
+    `);
   });
 
   it("lie in the middle of 64 equal slot ranges, by the server's own calculation", async () => {
@@ -70,7 +75,9 @@ describe("lanes", () => {
   it("share one connection per master, and one subscriber that hears all masters", async () => {
     const [store, other] = [await openStore(cluster.url()), await openStore(cluster.url())];
     const clients = async (type: string) => {
-      const lists = await Promise.all(cluster.nodes.map((one) => cluster.client(one).call("client", "list", "type", type)));
+      const lists = await Promise.all(
+        cluster.nodes.map((one) => cluster.client(one).call("client", "list", "type", type)),
+      );
       return lists.join("").match(/ addr=127/g)?.length ?? 0;
     };
     const waiting = await Promise.all(
@@ -102,7 +109,11 @@ describe("a lane that moves", () => {
     await withMoved(index, async (move) => {
       await move();
       const calls = [finished.begin(), recordIn(store, index).begin(), queue.add("event")];
-      expect(await Promise.all(calls)).toMatchObject([{ kind: "replay" }, { kind: "started", resumed: false }, "accepted"]);
+      expect(await Promise.all(calls)).toMatchObject([
+        { kind: "replay" },
+        { kind: "started", resumed: false },
+        "accepted",
+      ]);
     });
     expect(await queue.claim()).toEqual(["event"]);
     expect(await finished.begin()).toMatchObject({ kind: "replay" });
@@ -163,11 +174,12 @@ describe("scripts", () => {
         if (command === "echo") ended += 1;
         if (source !== "lua") declared = args.slice(2, 2 + Number(args[1]));
         const keys = source === "lua" ? args.slice(0, ["MGET", "DEL"].includes(command) ? undefined : 1) : [];
-        for (const key of keys.filter((one) => one.startsWith("{"))) (declared.includes(key) ? used : undeclared).add(key);
+        for (const key of keys.filter((one) => one.startsWith("{")))
+          (declared.includes(key) ? used : undeclared).add(key);
       });
     }
     const subject = subjectOf(live(store));
-    await subject.complete(BigInt(Date.now() - 1000) * 1000n); // reads the losses
+    await subjectOf(live(store)).complete(BigInt(Date.now() - 1000) * 1000n); // reads the losses
     await subject.finish((await subject.start()).record.token, { result: resultOf(2000) });
     await Promise.all([subject.begin(), subject.get()]);
     await subject.forget();
@@ -222,11 +234,16 @@ describe("reconnecting", () => {
     const stats = async () => {
       const infos = await Promise.all(cluster.nodes.map((one) => cluster.group.info(one, "info", "stats")));
       const sum = (field: string) => infos.reduce((total, info) => total + Number(info[field]), 0);
-      return { bytes: sum("total_net_input_bytes") + sum("total_net_output_bytes"), connections: sum("total_connections_received") };
+      return {
+        bytes: sum("total_net_input_bytes") + sum("total_net_output_bytes"),
+        connections: sum("total_connections_received"),
+      };
     };
     const before = await stats();
     for (const one of cluster.nodes) await cluster.client(one).call("client", "kill", "type", "normal");
-    await expect.poll(stats, { ...SOON, interval: 200 }).toSatisfy(({ connections }) => connections >= before.connections + 3);
+    await expect
+      .poll(stats, { ...SOON, interval: 200 })
+      .toSatisfy(({ connections }) => connections >= before.connections + 3);
     await allServed(store);
     expect((await stats()).bytes - before.bytes).toBeLessThan(1e6);
     for (const effect of effects) expect(await effect.begin()).toMatchObject({ kind: "replay" });
