@@ -87,7 +87,7 @@ export class Batch {
   take(sha: string, { shardState, sidecarIndex }: TakeOptions) {
     const { calls } = this;
     const keys = this.#shardKeys;
-    const lastKeys = keys.isLane ? [...this.#streams, ...extraKeysOf(calls, keys)] : this.#streams;
+    const lastKeys = keys.isLane ? withExtraKeys(this.#streams, calls, keys) : this.#streams;
     const keyCount = 2 + calls.length + this.#namespaces.length + lastKeys.length;
     const callBytesEnd = BYTES_PER_CALL * calls.length;
     this.#callBytes[callBytesEnd] = this.#namespaces.length;
@@ -125,8 +125,9 @@ export class Batch {
  * Includes a key that never exists. While a slot is migrated, Redis then rejects the whole script before it starts,
  * instead of failing in the middle of it at a key that the script has deleted.
  */
-function extraKeysOf(calls: readonly BatchedCall[], keys: ShardKeys): ReadonlySet<string> {
-  const extra = new Set([keys.unused, keys.compact]);
-  for (const call of calls) for (const key of call.extraKeys?.(keys) ?? []) extra.add(key);
-  return extra;
+function withExtraKeys(streams: readonly string[], calls: readonly BatchedCall[], keys: ShardKeys): readonly string[] {
+  const all = [...streams, keys.unused, keys.compact];
+  // Repeating a key is harmless, and cheaper than finding duplicates.
+  for (const call of calls) for (const key of call.extraKeys?.(keys) ?? []) all.push(key);
+  return all;
 }
