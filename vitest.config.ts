@@ -23,7 +23,8 @@ const EXTENDED = [
   "test/app/{collector-trouble,v8-*}.test.ts",
   "test/{bench,console,examples,package,simulation}/**/*.test.ts",
   "test/**/drill.test.ts",
-  "test/conformance/redis-sentinel.test.ts",
+  "test/conformance/redis-{cluster,sentinel}.test.ts",
+  "test/store/redis/cluster/connecting.test.ts",
   "test/queues/**/*.test.ts",
 ];
 

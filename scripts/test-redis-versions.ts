@@ -6,6 +6,7 @@ import { run } from "./support/run.ts";
 const TESTS = [
   "test/conformance/redis",
   "test/conformance/lease-quorum",
+  "test/store/redis/cluster/routing",
   "test/store/record-leases",
   "test/store/redis/durability",
   "test/store/redis/sentinel",

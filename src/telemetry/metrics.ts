@@ -35,7 +35,7 @@ export const ATTRIBUTES = {
   "onceward.event": "A notable event during a call, see below.",
   "onceward.http.answer": "How the HTTP proxy handled the request, see below.",
   "onceward.state": "State of a record: `in_progress`, `unknown`, `retryable` or `dead_lettered`.",
-  "onceward.shard": "Shard name; `main` for an unsharded store.",
+  "onceward.shard": "Shard name; `main` for an unsharded store, the master's address on a Redis Cluster.",
   "onceward.node": "Host and port of a lease node.",
   "onceward.transition": "The atomic store operation, named after its script. Batches have the suffix `_many`.",
   "onceward.wait.for": "`record`: waiting for an attempt to end; `lease`: waiting for a lease.",

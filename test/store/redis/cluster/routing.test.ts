@@ -8,7 +8,7 @@ import { resultOf } from "../../../support/commands.ts";
 import { TestQueue } from "../../../support/inbox-queue.ts";
 import { RedisCluster } from "../../../support/redis-cluster.ts";
 import { live, SOON } from "../../../support/redis-lab.ts";
-import type { RedisServer } from "../../../support/redis-server.ts";
+import { type RedisServer, TESTED_VERSION } from "../../../support/redis-server.ts";
 import { subjectOf } from "../../../support/subject.ts";
 import { allServed, fillLanes, finishedIn, lane, openStore, recordIn, startCluster } from "./lab.ts";
 
@@ -146,6 +146,36 @@ describe("a lane that moves", () => {
     expect(store.status().gaps).toEqual([]);
   });
 
+  const hasAtomicMoves = ["redis-8.8", "valkey-9.1"].includes(TESTED_VERSION ?? "");
+
+  it.runIf(hasAtomicMoves)("fails no call while it is migrated atomically under load", async () => {
+    const store = await openStore(cluster.url());
+    const { clusterSlot } = lane(10);
+    const finished = [await finishedIn(store, 10)];
+    let isMoving = true;
+    const callers = Array.from({ length: 8 }, async () => {
+      while (isMoving) finished.push(await finishedIn(store, 10));
+    });
+    const moveThereAndBack = async () => {
+      for (const [from, to] of [
+        [node(0), node(2)],
+        [node(2), node(0)],
+      ] as const) {
+        const [source, target] = [cluster.client(from), cluster.client(to)];
+        const range = [clusterSlot, clusterSlot];
+        if (TESTED_VERSION === "redis-8.8") await target.call("cluster", "migration", "import", ...range);
+        else await source.call("cluster", "migrateslots", "slotsrange", ...range, "node", await target.cluster("MYID"));
+        const holder = () => store.status().shards.find(({ lanes }) => /^(0-20|10,43-63)$/.test(lanes ?? ""))?.name;
+        await expect.poll(holder, SOON).toBe(address(to));
+        await cluster.settled();
+      }
+    };
+    await Promise.all([...callers, moveThereAndBack().finally(() => (isMoving = false))]);
+    const replays = await Promise.all(finished.map((effect) => effect.begin()));
+    expect(replays.filter(({ kind }) => kind !== "replay")).toEqual([]);
+    expect(store.status().gaps).toEqual([]);
+  });
+
   it("is served by a strict sidecar although another sidecar wrote to it and was killed", async () => {
     for (const { client, keys } of await lanePlaces(cluster)) await client.set(keys.acceptLoss, "yes");
     const store = await openStore(cluster.url(), { strict: true });
@@ -164,7 +194,7 @@ describe("a lane that moves", () => {
 
 describe("scripts", () => {
   it("use only keys that their call declares", async () => {
-    const store = await openStore(cluster.url());
+    // Before there is traffic: the driver fails if a command's line arrives together with the reply to MONITOR.
     const monitors = await Promise.all(cluster.nodes.map((one) => cluster.client(one).monitor()));
     const [undeclared, used] = [new Set<string>(), new Set<string>()];
     let ended = 0;
@@ -178,6 +208,7 @@ describe("scripts", () => {
           (declared.includes(key) ? used : undeclared).add(key);
       });
     }
+    const store = await openStore(cluster.url());
     const subject = subjectOf(live(store));
     await subjectOf(live(store)).complete(BigInt(Date.now() - 1000) * 1000n); // reads the losses
     await subject.finish((await subject.start()).record.token, { result: resultOf(2000) });
