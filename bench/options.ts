@@ -56,7 +56,7 @@ export const USAGE = `npm run bench -- [${SUITES.join(" | ")}] [options]
   side-by-side    compare all variants within one run (the default, 15 minutes)
   embedded        durable throughput of the embedded store in process, with ${FULL.records} existing records
   scale           latency and record size with ${FULL.scaleRecords.join(", ")} records; expiry; one to three shards;
-                  bytes per effect over a week, beside Powertools
+                  bytes per effect over a week, beside Powertools; Redis CPU of each record layout
   process         the sidecar's memory, idle and under load, and its startup time
   latency         latency and throughput of the client, gRPC and the guard
   access          the sidecar's CPU per call with a token and with TLS

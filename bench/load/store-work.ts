@@ -18,7 +18,7 @@ import {
 } from "./payloads.ts";
 
 /** The default retentions of the settings, so that nothing expires during a run. */
-const RETENTION = {
+export const RETENTION = {
   result: durationMs(RETENTION_MS),
   tombstone: durationMs(7 * RETENTION_MS),
   unfinished: durationMs(30 * RETENTION_MS),

@@ -1,12 +1,13 @@
 import { decimals, ratio, table, whole } from "../table.ts";
 import type { ExpiryResult } from "./expiry.ts";
+import type { LayoutResult } from "./layouts.ts";
 import type { ShardsResult } from "./shards.ts";
 import type { StoreSizeResult } from "./sizes.ts";
 import type { WeekResult } from "./week.ts";
 
 /** Effects in the sizing table of docs/performance.md: 100 per second for the default tombstone retention. */
 const EFFECTS_PER_WEEK = 100 * 7 * 86_400;
-const LAYOUTS = ["redis", "embedded", "powertools"] as const;
+const LAYOUTS = ["redis", "compact", "embedded", "embedded-compact", "powertools"] as const;
 
 /** Bytes per effect and GB per week, for each store and result size. */
 export function weekFigures(week: readonly WeekResult[]): Record<string, string> {
@@ -26,8 +27,18 @@ export function weekTable(week: readonly WeekResult[]): string {
   const title = [
     "Bytes per effect over the default week, with a fingerprint, an owner and a content type: one result in seven is",
     "within its retention. The embedded store is compacted. Powertools keeps every result for the week.",
+    "Compact is Redis with compact tombstones, at the bucket load of 60 million, including those not yet pruned.",
   ].join("\n");
   return `${title}\n\n${table(["result, bytes", ...LAYOUTS], rows)}`;
+}
+
+export function layoutsTable(layouts: readonly LayoutResult[]): string {
+  const rows = layouts.map(({ layout, single, batched }) => [
+    layout,
+    ...[single, batched].flatMap((mode) => [decimals(mode.us.median, 1), ratio(mode.ratio)]),
+  ]);
+  const header = ["layout", "single calls, µs", "vs the release", "batches of 100, µs", "vs the release"];
+  return `Redis CPU per effect (Begin and Complete) with a 100-byte result.\n\n${table(header, rows)}`;
 }
 
 export function sizesTable(sizes: readonly StoreSizeResult[]): string {

@@ -6,7 +6,8 @@ import { type Spread, spread } from "../statistics.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { ensureRedis } from "../support/servers.ts";
 import { embeddedExpiry, redisExpiry } from "./expiry.ts";
-import { expiryTable, shardsTable, sizesTable, weekFigures, weekTable } from "./report.ts";
+import { type LayoutResult, measureLayouts } from "./layouts.ts";
+import { expiryTable, layoutsTable, shardsTable, sizesTable, weekFigures, weekTable } from "./report.ts";
 import { measureShards } from "./shards.ts";
 import { measureSizes, type StoreSizeResult } from "./sizes.ts";
 import { embeddedStores, redisStores } from "./store-factory.ts";
@@ -19,6 +20,7 @@ export async function scale(options: Options, deps: SuiteDeps): Promise<SuiteRes
   const machine = describeMachine(workspace.directory);
   ensureRedis();
   const week = await measureWeek(deps);
+  const layouts = await measureLayouts({ rounds: 2 * size.scaleRounds, seed }, deps);
   const many = { sizes: size.scaleRecords, rounds: size.scaleRounds, seed };
   const sizes = [
     ...(await measureSizes(embeddedStores(workspace), many, deps)),
@@ -26,16 +28,23 @@ export async function scale(options: Options, deps: SuiteDeps): Promise<SuiteRes
   ];
   const expiry = [await embeddedExpiry(size.expiring, deps), await redisExpiry(size.expiring, deps)];
   const shards = await measureShards({ rounds: size.scaleRounds, burstMs: size.burstMs, seed }, deps);
-  const budgets = checksOf(sizes, week);
+  const budgets = [...checksOf(sizes, week), ...layoutChecks(week, layouts)];
   return {
     heading: [...machineLines(machine), `run       ${size.scaleRounds} rounds, seed ${seed}`],
-    tables: [weekTable(week), sizesTable(sizes), expiryTable(expiry), shardsTable(shards), budgetTable(budgets)],
+    tables: [
+      weekTable(week),
+      layoutsTable(layouts),
+      sizesTable(sizes),
+      expiryTable(expiry),
+      shardsTable(shards),
+      budgetTable(budgets),
+    ],
     figures: weekFigures(week),
     results: resultsOf({
       suite: options.suite,
       machine,
       budgets,
-      variants: [...week, ...sizes, ...expiry, ...shards].map((one) => ({ name: nameOf(one), ...one })),
+      variants: [...week, ...layouts, ...sizes, ...expiry, ...shards].map((one) => ({ name: nameOf(one), ...one })),
       run: { records: size.scaleRecords, rounds: size.scaleRounds, seed },
     }),
   };
@@ -43,9 +52,24 @@ export async function scale(options: Options, deps: SuiteDeps): Promise<SuiteRes
 
 function nameOf(one: object): string {
   if ("resultBytes" in one) return `week-${one.resultBytes}`;
+  if ("layout" in one) return `layout-${one.layout}`;
   if ("shards" in one) return `shards-${one.shards}`;
   const store = "store" in one ? one.store : "";
   return "records" in one ? `${store}-${one.records}` : `${store}-expiry`;
+}
+
+function layoutChecks(week: readonly WeekResult[], layouts: readonly LayoutResult[]): Checked[] {
+  const bytes = (size: number) => spread(week.filter((one) => one.resultBytes === size).map(({ compact }) => compact));
+  const named = (name: string) => layouts.find(({ layout }) => layout === name);
+  const [full, compact, none] = [named("format 2"), named("compact tombstones"), spread([])];
+  return [
+    { id: "P11-compact-100", measured: bytes(100) },
+    { id: "P11-compact-900", measured: bytes(900) },
+    { id: "P11-single", measured: full?.single.ratio ?? none },
+    { id: "P11-batched", measured: full?.batched.ratio ?? none },
+    { id: "P11-compact-single", measured: compact?.single.ratio ?? none },
+    { id: "P11-compact-batched", measured: compact?.batched.ratio ?? none },
+  ];
 }
 
 /** The budgets of the largest size; the worse of the two stores counts. Nothing is compared with a single size. */

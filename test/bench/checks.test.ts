@@ -77,7 +77,8 @@ describe("the budgets of stores of several sizes", () => {
 
   it("are held by the store that does worse, at the largest size", () => {
     const sizes = [size("embedded", 10, 9), size("embedded", 300, 1.4), size("redis", 10, 9), size("redis", 300, 1.1)];
-    const week = [100, 900].map((resultBytes) => ({ resultBytes, redis: resultBytes / 3, embedded: 1, powertools: 1 }));
+    const OTHERS = { embedded: 1, compact: 1, "embedded-compact": 1, powertools: 1 };
+    const week = [100, 900].map((resultBytes) => ({ resultBytes, redis: resultBytes / 3, ...OTHERS }));
     const [p11, p12] = checksOf(sizes, week);
     expect(p11).toMatchObject({ id: "P11", measured: { median: 300 } });
     expect(p12).toMatchObject({ id: "P12", measured: { median: 1.4 } });

@@ -38,7 +38,8 @@ describe("the figures that the docs quote", () => {
   });
 
   it("size a week of 100 effects per second", () => {
-    const figures = weekFigures([{ resultBytes: 900, redis: 540, embedded: 380, powertools: 900 }]);
+    const compact = { compact: 280, "embedded-compact": 250 };
+    const figures = weekFigures([{ resultBytes: 900, redis: 540, embedded: 380, powertools: 900, ...compact }]);
     expect(figures).toMatchObject({ "redis-bytes-900": "540", "redis-gb-900": "33", "embedded-gb-900": "23" });
   });
 

@@ -21,7 +21,7 @@ interface Tree {
  * The sources of a release, to be run with today's dependencies: out of git's history, or else those in the folder that
  * `ONCEWARD_RELEASED` names. Undefined where the history is not there, as in a shallow clone.
  */
-export function treeOf({ commit }: Release): Tree | undefined {
+export function treeOf({ commit }: Pick<Release, "commit">): Tree | undefined {
   const given = process.env.ONCEWARD_RELEASED;
   if (given !== undefined) return { path: given, remove: () => {} };
   const folder = freshFolder();
