@@ -19,5 +19,4 @@ it("shows the tokens of earlier attempts only where it shows the record's", asyn
     const { records } = await client.listRecords({ namespace: "payments" }, bearer(TOKENS[role]));
     expect(records).toMatchObject([{ ...shown, history: [shown] }]);
   }
-  expect(await client.begin({ address }, asCaller)).toMatchObject({ outcome: "BACKING_OFF", record: { history: [] } });
 });

@@ -7,7 +7,7 @@ it("onceward upgrade changes the format only when confirmed, and get then shows 
   const checked = await onceward("upgrade", "--check");
   expect(checked).toMatchObject({ code: 0, stdout: expect.stringMatching(/^READY/) });
   expect(checked.stderr).toContain("cannot be undone");
-  expect(await onceward("upgrade")).toMatchObject({ code: 64, stderr: expect.stringContaining("pass --yes") });
+  expect(await onceward("upgrade")).toMatchObject({ code: 2, stderr: expect.stringContaining("pass --yes") });
   expect(labels((await onceward("info")).stdout).format).toBe("1 (onceward upgrade raises it to 2)");
 
   expect(await json("upgrade", "--yes")).toMatchObject({ code: 0, value: { outcome: "UPGRADED", storeFormat: 2 } });

@@ -69,7 +69,9 @@ for (const release of RELEASES) {
       const blocked = await newer.command("upgrade", "--yes");
       expect(blocked).toMatchObject({ code: 1, stdout: expect.stringMatching(/^BLOCKED.*wrote to shard main/s) });
       await older.stop();
-      expect(await newer.command("upgrade", "--check")).toMatchObject({ code: 0 });
+      // The first release does not record its shutdown, so it counts as running for 10 more minutes.
+      const stillCounts = release.commit.startsWith("76dcc1c");
+      expect(await newer.command("upgrade", "--check")).toMatchObject({ code: stillCounts ? 1 : 0 });
 
       const rolledBack = await start(released, store);
       await rolledBack.run("after a rollback");

@@ -24,8 +24,8 @@ const TEXTS = {
   CURRENT: success("the store already has the latest format"),
   READY: success("the store can be upgraded"),
   BLOCKED: failure(
-    "older sidecars use the store, so nothing was changed. Update or stop them. One that was killed counts for " +
-      "10 minutes after its last write; if you are sure that it is gone, pass --force",
+    "older sidecars use the store, so nothing was changed. Update or stop them. One that did not record its " +
+      "shutdown counts for 10 minutes after its last write; if you are sure that it is gone, pass --force",
   ),
 } satisfies OutcomeTexts<Response["outcome"]>;
 

@@ -222,7 +222,6 @@ describe("the released ACL", () => {
     const { server, shards } = await restricted();
     const store = await lab.open(shards);
     await runEffect(await lab.open(main(server)), { compact: true });
-    // Unlike STORE_UNAVAILABLE for an unreachable store, this must not be taken for a missing record.
     await expect(subjectOf(live(store)).begin()).rejects.toMatchObject({ refusal: "NOPERM" });
     await expect.poll(() => store.status().reason, SOON).toContain("+hget");
   });
