@@ -1,4 +1,5 @@
 /** Commands as a service would send them, with defaults a test overrides by name; plain numbers stand for durations. */
+import { createHash } from "node:crypto";
 import { uniqueId } from "../../src/base/random.ts";
 import { durationMs, fencingToken } from "../../src/base/units.ts";
 import type { RecordAddress } from "../../src/domain/address.ts";
@@ -137,7 +138,7 @@ export function result(parts: Partial<ResultInput> = {}, inlineMax = INLINE_BYTE
 
 /** A result whose body is that many bytes of no pattern a store could shorten. */
 export function resultOf(size: number, inlineMax = INLINE_BYTES_MAX): StoredResult {
-  return result({ body: Buffer.from(Array.from({ length: size }, (_, i) => (i * 31 + (i >> 8)) % 256)) }, inlineMax);
+  return result({ body: createHash("shake256", { outputLength: size }).digest() }, inlineMax);
 }
 
 function retention(parts: RetentionParts = {}): Retention {

@@ -98,7 +98,7 @@ describe.each(Object.entries({ embedded, redis }))("in the %s store", (_name, op
     expect(storedSlot(await old.read("record", effect.at))).toBe(slot);
   });
 
-  it("unknown extensions survive every transition, except that bit 0x40 drops one when the record finishes", async () => {
+  it("unknown extensions survive every transition, but those with bit 0x40 only until the end", async () => {
     const unknown = [9, 0x3f, 0x41].map((type) => ({ type, value: Buffer.from(`value of ${type}`) }));
     const effect = await extended(unknown);
     await effect.release((await effect.start()).record.token);

@@ -17,7 +17,8 @@ const BODY = Buffer.from('{"amount":100}'.repeat(200));
 
 const markerOf = async (server: RedisServer) => JSON.parse((await lab.client(server).get(GENERATION_KEY)) ?? "{}");
 const stampOf = (server: RedisServer) => lab.client(server).getrangeBuffer(HEADER_KEY, 0, 15);
-const disconnectAll = (server: RedisServer) => lab.client(server).client("KILL", "TYPE", "normal", "SKIPME", "yes");
+const disconnectAll = (server: RedisServer) =>
+  lab.client(server).call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
 
 /** Runs an effect with a retry and a compressible result. Returns the length of its history. */
 async function runEffect(store: IdempotencyStore, { stream = "", compact = false } = {}): Promise<number> {

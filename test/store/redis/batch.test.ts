@@ -2,7 +2,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { locationOf, streamLocationOf } from "../../../src/domain/address.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { recordKey, streamKey, unfinishedKey } from "../../../src/store/redis/scripts/keys.ts";
-import { address, freshNamespace, result, resultOf } from "../../support/commands.ts";
+import { address, freshNamespace, resultOf } from "../../support/commands.ts";
 import { streamOf } from "../../support/ordered.ts";
 import { bodyKey } from "../../support/redis-harness.ts";
 import { live, main, redisLab } from "../../support/redis-lab.ts";
@@ -107,7 +107,7 @@ describe("calls of one turn", () => {
     const many = subjects(12);
     const begun = await Promise.all(many.map((one) => one.start()));
     const before = await called();
-    const large = result({ body: Buffer.alloc(100_000, 7) });
+    const large = resultOf(100_000);
     await Promise.all(many.map((one, n) => one.finish(begun[n]?.record.token ?? 0n, { result: large })));
     expect((await called()) - before).toBe(4);
     expect(

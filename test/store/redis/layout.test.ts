@@ -152,7 +152,7 @@ describe("what a record leaves in Redis", () => {
     const found = await redis.keys("*");
     const [first, second] = [keysOf(one), keysOf(two)];
     const ofShard = [GENERATION_KEY, HEADER_KEY, LOSSES_KEY, RUN_KEY, TOKENS_KEY];
-    const wanted = [...ofShard, first.record, first.body, second.record, second.index];
+    const wanted = [...ofShard, "onceward:sidecars", first.record, first.body, second.record, second.index];
     expect(found.sort()).toEqual(wanted.sort());
   });
 });

@@ -23,7 +23,7 @@ describe("what is seen of a shard", () => {
   it("is ours, and which data, when the header carries our stamp and the marker says so", () => {
     const ours = marker();
     expect(identify(header(), JSON.stringify(ours))).toEqual({
-      ...{ kind: "ours", generation: ours.generation, accepted: false, lossTold: false, tableWon: true },
+      ...{ kind: "ours", generation: ours.generation, accepted: false, lossTold: false, tableWon: true, format: 1 },
     });
   });
 

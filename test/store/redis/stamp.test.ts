@@ -39,7 +39,7 @@ describe("a Redis that nobody has used", () => {
     expect(store.status()).toMatchObject({ kind: "redis", serving: true, gaps: [] });
     expect(await lab.stamped(server)).toBe(true);
     const marker = JSON.parse((await lab.client(server).get(GENERATION_KEY)) ?? "");
-    expect(marker).toMatchObject({ shard: "main", table: ["main"], runId: expect.stringMatching(/^[0-9a-f]{40}$/) });
+    expect(marker).toMatchObject({ shard: "main", shards: ["main"], runId: expect.stringMatching(/^[0-9a-f]{40}$/) });
   });
 
   it("is stamped once by sidecars that start together, and none of them sees a loss", async () => {

@@ -52,18 +52,23 @@ export async function inspectLane(
 export async function probeLane(server: LaneServer, deps: ProbeDeps, lastWrite: number): Promise<ShardProbe> {
   const [read] = await Promise.allSettled([readLane(server, deps, lastWrite)]);
   if (read.status === "rejected" && refusalIn(read.reason)?.code !== "NOPERM") throw read.reason;
-  const denied = await server.master.missingPermissions(deps.keys);
+  const hasTombstones = deps.compacts === true || (read.status === "fulfilled" && read.value.hasTombstones);
+  const denied = await server.master.missingPermissions(deps.keys, hasTombstones);
   if (read.status === "rejected") throw denied ?? read.reason;
   if (denied !== undefined && read.value.identity.kind !== "ours") throw denied;
   return { ...read.value, refusal: refusalIn(denied) ?? read.value.refusal };
 }
 
-async function readLane(server: LaneServer, deps: ProbeDeps, lastWrite: number): Promise<ShardProbe> {
+async function readLane(
+  server: LaneServer,
+  deps: ProbeDeps,
+  lastWrite: number,
+): Promise<ShardProbe & { readonly hasTombstones: boolean }> {
   const { keys, table, name, sidecarIndex } = deps;
   const { connection } = server.master.node;
   const offset = sidecarIndex * TOKEN_BYTES;
   const [{ more, ...report }, ownBytes] = await Promise.all([
-    inspectLane(server, keys, [keys.header]),
+    inspectLane(server, keys, [keys.header, keys.compact]),
     offset < 0 ? undefined : connection.send("getrange", keys.tokens, offset, offset + TOKEN_BYTES - 1),
   ]);
   const runId = report.facts?.runId ?? "";
@@ -75,8 +80,9 @@ async function readLane(server: LaneServer, deps: ProbeDeps, lastWrite: number):
     writes = readLastWrites(numbers ?? NOTHING, present ?? NOTHING, { ...deps, runId });
   }
   const identity = identifyShard(more[0] ?? undefined, report.marker, table, name);
+  const found = { ...report, writes, hasTombstones: Buffer.isBuffer(more[1]) };
   if (identity.kind === "empty" && name === CHECKING_LANE && (await hasKey(connection, GENERATION_KEY))) {
-    return { ...report, writes, identity: { kind: "foreign", what: STANDALONE_DATA } };
+    return { ...found, identity: { kind: "foreign", what: STANDALONE_DATA } };
   }
-  return { ...report, writes, identity };
+  return { ...found, identity };
 }

@@ -9,7 +9,7 @@ import type { RedisEndpoint } from "../../redis-client/url.ts";
 import type { ShardKeys } from "../scripts/keys.ts";
 import type { NodeReport } from "../shards/inspect-node.ts";
 import { type NodeDeps, type NodeListener, RedisNode } from "../shards/node.ts";
-import { storePermissions, unconfirmedWrite, writeRefusal } from "../shards/probe.ts";
+import { storePermissions, tombstonePermissions, unconfirmedWrite, writeRefusal } from "../shards/probe.ts";
 import type { ServerAddress } from "./slot-map.ts";
 
 /** How long lanes share what one of them has found out about their server, ms. */
@@ -93,9 +93,10 @@ export class Master implements NodeListener {
   }
 
   /** The error that names the permissions that the Redis user lacks; undefined if it has all. */
-  async missingPermissions(keys: ShardKeys) {
-    const check = () => checkPermissions(this.node.connection, storePermissions(keys), Promise.resolve());
-    return (await this.#share("permissions", check)).denied;
+  async missingPermissions(keys: ShardKeys, hasTombstones: boolean) {
+    const needed = [...storePermissions(keys), ...(hasTombstones ? [tombstonePermissions(keys)] : [])];
+    const check = () => checkPermissions(this.node.connection, needed, Promise.resolve());
+    return (await this.#share(`permissions ${hasTombstones}`, check)).denied;
   }
 
   /** Makes the next probe check the server again, unless the error is about one slot only. */

@@ -30,7 +30,7 @@ export function storePermissions(keys: ShardKeys): readonly Permission[] {
 }
 
 /** What every sidecar needs once a shard has compact tombstones. With GET, an error names commands, not the keys. */
-function tombstonePermissions({ unusedRecord: key }: ShardKeys): Permission {
+export function tombstonePermissions({ unusedRecord: key }: ShardKeys): Permission {
   return { pattern: "~{ow*", key, commands: ["hget", "hset", "hdel", "hrandfield", "pttl", "get"] };
 }
 
