@@ -49,6 +49,19 @@ describe("the indexer", () => {
     expect(add.mock.calls.map(([name]) => name.split(":")[0])).toEqual(["namespaces", "operations", "operations"]);
   });
 
+  it("makes room in a full index by removing the streams that have moved", async () => {
+    const { harness, namespace, begin, run, deps } = await open();
+    const { indexes } = harness.store;
+    const add = indexes.add.bind(indexes);
+    vi.spyOn(indexes, "add").mockImplementation((name, part, row) => add(name, part, { ...row, rowsMax: 1 }));
+    await begin({ stream: "moves", key: "2" }, inOrder(2));
+    await deps.indexer.flush();
+    await run({ stream: "moves", key: "1" }, {}, inOrder(1));
+    await begin({ stream: "waits", key: "2" }, inOrder(2));
+    await deps.indexer.flush();
+    expect(await indexes.read(`blocked:${namespace}`, 0, { limit: 9 })).toEqual([expect.stringContaining("waits")]);
+  });
+
   it("fails no call if it cannot write, and writes later", async () => {
     const { harness, namespace, begin, streams, deps } = await open();
     const add = vi.spyOn(harness.store.indexes, "add").mockRejectedValue(new Error("full"));
