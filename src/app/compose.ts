@@ -107,6 +107,12 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
   const { counters, waits } = telemetry;
   const bounds = { total: settings.waiters, perRecord: settings.waiters_per_record };
   const waiting = new Waiters({ store, bounds, waits });
+  const census = new CensusJob({
+    store,
+    clock: systemClock,
+    logger,
+    namespaces: () => [...new Set([...settings.namespaces.keys(), ...counters.namespaces()])],
+  });
   const indexer = new Indexer({ store, clock: systemClock, logger, auditRetention: settings.audit_retention });
   return {
     ...others,
@@ -119,14 +125,9 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
     access: new Access({ settings, files, logger, clock: systemClock }),
     admission: new Admission(settings.in_flight),
     answers: new AnswerMemory(Math.max(settings.result_inline, settings.checkpoint_inline)),
-    census: new CensusJob({
-      store,
-      clock: systemClock,
-      logger,
-      namespaces: () => [...new Set([...settings.namespaces.keys(), ...counters.namespaces()])],
-    }),
+    census,
     indexer,
-    overview: new Overview({ store, indexer, clock: systemClock, logger }),
+    overview: new Overview({ store, indexer, census, clock: systemClock, logger }),
     activity: new Activity(telemetry, systemClock),
     inbox: new InboxHub(settings),
     version: readVersion(),

@@ -1,4 +1,4 @@
-/** Calls the RPCs of a service in this process, in a namespace of their own, with messages as they are on the wire. */
+/** Calls the RPCs of a service in this process, in a namespace of their own. */
 import { onTestFinished } from "vitest";
 import type { Messages, Rpc, RpcResponse } from "../../clients/typescript/src/index.ts";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
@@ -7,7 +7,6 @@ import type { IdempotencyStore } from "../../src/store/port.ts";
 import { freshNamespace } from "./commands.ts";
 import { serveStore } from "./sidecar.ts";
 
-export type Operator = Awaited<ReturnType<typeof operatorOver>>;
 type Begin = RpcRequest<"IdempotencyService/Begin">;
 type Place = Partial<Messages["RecordAddress"]> & { readonly key: string };
 

@@ -17,7 +17,7 @@ export interface RowOptions {
 }
 
 /** Each column's heading, and how to get its cell. */
-export type Columns<Item> = Readonly<Record<string, (item: Item) => string>>;
+type Columns<Item> = Readonly<Record<string, (item: Item) => string>>;
 
 export interface Layout<Item> {
   /** For people. Cells must be printable. */

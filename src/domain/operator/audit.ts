@@ -5,7 +5,7 @@
 import { type EpochMs, epochMs } from "../../base/units.ts";
 
 /** Most rows of one namespace. Each shard keeps an equal share and drops its oldest. */
-export const AUDIT_ROWS_MAX = 100_000;
+const AUDIT_ROWS_MAX = 100_000;
 /** Stands for the namespace of actions that affect the whole store. */
 export const WHOLE_STORE = "*";
 export const AUDIT_ACTIONS = [

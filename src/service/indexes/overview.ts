@@ -4,7 +4,7 @@ import type { EpochMs } from "../../base/units.ts";
 import { CensusTotals } from "../../store/census.ts";
 import type { IdempotencyStore } from "../../store/port.ts";
 import type { Logger } from "../../telemetry/logger.ts";
-import type { Census } from "../admin/census.ts";
+import type { Census, CensusJob } from "../admin/census.ts";
 import { readBlocked } from "./blocked.ts";
 import type { Indexer } from "./indexer.ts";
 
@@ -40,6 +40,7 @@ interface Tracked extends Summary {
 interface OverviewDeps {
   readonly store: IdempotencyStore;
   readonly indexer: Indexer;
+  readonly census: Pick<CensusJob, "latest">;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -70,18 +71,25 @@ export class Overview {
 
   async #refresh(namespace: string, tracked: Tracked): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
+    const needsCount = tracked.isOutdated || !this.#isCountedInBackground(namespace);
     Object.assign(tracked, { awaited: promise, isOutdated: false, costMs: 0 });
     if (this.#queue.push(promise) > CONCURRENCY) await this.#queue.shift();
     try {
       tracked.operations = await this.#deps.indexer.operations(namespace);
       tracked.blocked = await this.#countBlocked(namespace, tracked);
-      tracked.census = await this.#countUnfinished(namespace, tracked, resolve);
+      if (needsCount) tracked.census = await this.#countUnfinished(namespace, tracked, resolve);
     } catch (error) {
       this.#deps.logger.debug({ err: error, namespace }, "summarizing a namespace failed");
     }
     tracked.endedAt = this.#deps.clock.now();
     tracked.awaited = undefined;
     resolve();
+  }
+
+  /** True for a large namespace that the census job keeps counting anyway. */
+  #isCountedInBackground(namespace: string): boolean {
+    const counts = [...(this.#deps.census.latest(namespace)?.counted.values() ?? [])];
+    return counts.reduce((sum, { records }) => sum + records, 0) > AWAITED_RECORDS;
   }
 
   async #countBlocked(namespace: string, tracked: Tracked): Promise<number> {

@@ -4,7 +4,7 @@ import { AFTER_ALL, type IndexName, type IndexStore, ROW_ID_LENGTH, type RowRang
 /** Rows that are read from each part in addition to twice its even share. */
 const SPARE_ROWS = 8;
 
-export interface StoredRow {
+interface StoredRow {
   readonly part: number;
   readonly row: string;
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
+import { durationMs } from "../../../src/base/units.ts";
 import { DAY, LEASE } from "../../support/commands.ts";
 import { operatorOver, WHO } from "../../support/operator.ts";
 import { openReference } from "../../support/reference-store.ts";
@@ -74,6 +75,17 @@ describe("ListNamespaces", () => {
     expect(census).not.toHaveBeenCalled();
     await expect.poll(() => count(true)).toEqual([[namespace, 2]]);
     vi.restoreAllMocks();
+  });
+
+  it("uses the census job's numbers for a large namespace instead of counting it too", async () => {
+    const { harness, namespace, client, begin, deps } = await open();
+    await begin({ key: "k" });
+    const counted = new Map([["unknown", { records: 100_000, oldest: durationMs(5) }] as const]);
+    const at = deps.clock.now();
+    vi.spyOn(deps.census, "latest").mockImplementation((name) => (name === namespace ? { counted, at } : undefined));
+    const census = vi.spyOn(harness.store, "census");
+    expect((await client.admin.namespaces()).at(-1)).toMatchObject({ unfinished: [{ count: 100_000 }] });
+    expect(census).not.toHaveBeenCalledWith(expect.objectContaining({ namespace }));
   });
 
   it("has the default namespace if an older build left records there", async () => {
