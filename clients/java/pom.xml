@@ -33,6 +33,8 @@
     <!-- The oldest supported lines. Applications bring their own versions. -->
     <spring.version>6.2.19</spring.version>
     <spring-boot.version>3.5.16</spring-boot.version>
+    <spring-kafka.version>3.3.16</spring-kafka.version>
+    <kafka.version>4.1.2</kafka.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
   </properties>
 
@@ -81,6 +83,13 @@
       <id>spring</id>
       <modules>
         <module>../../test/clients/java/spring</module>
+      </modules>
+    </profile>
+    <!-- The consumers that the Kafka tests and benchmark run. -->
+    <profile>
+      <id>kafka</id>
+      <modules>
+        <module>../../test/queues/kafka/java</module>
       </modules>
     </profile>
   </profiles>

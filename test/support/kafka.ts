@@ -1,6 +1,6 @@
 /** A private single-node Kafka broker: its own folder, ports that the system picks, stopped by its pid. */
 import { writeFileSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { jarsClassPath } from "../../scripts/support/maven.ts";
@@ -10,12 +10,10 @@ export const KAFKA = "org.apache.kafka:kafka_2.13:4.1.2";
 
 const START_MS_MAX = 240_000;
 const JVM = ["-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"];
-const LOGGING = ["rootLogger.level = INFO", "rootLogger.appenderRef.out.ref = out", "appender.out.type = Console"];
 
 export interface RunningKafka {
   /** host:port */
   readonly address: string;
-  readonly pid: number;
   stop(): Promise<void>;
 }
 
@@ -48,15 +46,22 @@ broker.session.timeout.ms=60000
 `;
 }
 
+function isListening(address: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(Number(address.split(":")[1]), "127.0.0.1", () => {
+      socket.destroy();
+      resolve(true);
+    }).on("error", () => resolve(false));
+  });
+}
+
 /** Resolves once the broker serves requests. */
 export async function startKafka(): Promise<RunningKafka> {
   const folder = freshFolder();
   const [address = "", controller = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const [settings, logging] = [join(folder.path, "kafka.properties"), join(folder.path, "log4j2.properties")];
+  const settings = join(folder.path, "kafka.properties");
   writeFileSync(settings, settingsOf(folder.path, address, controller));
-  writeFileSync(logging, [...LOGGING, "appender.out.name = out"].join("\n"));
-  const java = (...args: string[]) =>
-    spawnSidecar({}, ["java", ...JVM, `-Dlog4j2.configurationFile=${logging}`, "-cp", jarsClassPath(KAFKA), ...args]);
+  const java = (...args: string[]) => spawnSidecar({}, ["java", ...JVM, "-cp", jarsClassPath(KAFKA), ...args]);
   const format = java("kafka.tools.StorageTool", "format", "-t", "b25jZXdhcmQtdGVzdHMtMQ", "-c", settings);
   if ((await format.exited).code !== 0) {
     folder.remove();
@@ -73,12 +78,12 @@ export async function startKafka(): Promise<RunningKafka> {
     folder.remove();
   };
   const deadline = performance.now() + START_MS_MAX;
-  while (!broker.stdout().includes("Kafka Server started")) {
+  while (!(await isListening(address))) {
     if (hasExited || performance.now() > deadline) {
       await stop();
       throw new Error(`Kafka did not start: ${broker.stdout().slice(-4000)}${broker.stderr()}`);
     }
     await sleep(100);
   }
-  return { address, pid: broker.pid, stop };
+  return { address, stop };
 }

@@ -6,7 +6,13 @@ import { startSidecars } from "../sidecars.ts";
 import { execute, GO_MS_MAX, HAS_GO, INTEGRATIONS } from "./go.ts";
 
 const STATICCHECK = "honnef.co/go/tools/cmd/staticcheck@v0.8.2";
-const MODULES = ["clients/go", "examples/go", "test/clients/go", ...INTEGRATIONS.map((name) => `clients/go/${name}`)];
+const MODULES = [
+  "clients/go",
+  "examples/go",
+  "examples/queues/kafka-go",
+  "test/clients/go",
+  ...INTEGRATIONS.map((name) => `clients/go/${name}`),
+];
 
 const servers: { stop(): Promise<void> }[] = [];
 let env: Record<string, string> = {};

@@ -52,6 +52,7 @@ describe("everything in Python", () => {
     "clients/python",
     "examples/python/payments.py",
     "test/clients/python",
+    "test/queues/kafka",
     ...globSync("test/contract/*.py", { cwd: ROOT }),
   ];
   const config = "--config=clients/python/pyproject.toml";

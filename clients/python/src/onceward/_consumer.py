@@ -134,7 +134,7 @@ class Consumer(Generic[Message]):
             options = self._options_of(delivery)
             settings_of(operation, key, options)
         except Exception as error:
-            return Decision("dead", key, _reason("BAD_MESSAGE", error))
+            return Decision("dead", key, reason_of("BAD_MESSAGE", error))
         raised: list[Exception] = []
 
         async def warn_and_pause(verdict: Verdict) -> bool:
@@ -177,7 +177,7 @@ class Consumer(Generic[Message]):
         """At most once a minute, so that an outage does not flood the log."""
         if verdict.outcome is not Outcome.IN_PROGRESS and monotonic() - self._warned_at >= _WARNING_INTERVAL:
             self._warned_at = monotonic()
-            log.warning("retrying the message %r: %s", key, _reason(verdict.outcome, verdict.error))
+            log.warning("retrying the message %r: %s", key, reason_of(verdict.outcome, verdict.error))
 
 
 def checked_duration(name: str, value: Duration) -> float:
@@ -197,13 +197,13 @@ def _decision(key: str, verdict: Verdict, raised: list[Exception]) -> Decision:
         return Decision("ack", key)
     # The sidecar does not store the text of an error that left the outcome unknown.
     last = f"last error: {raised[0]!r}; " if raised and outcome is Outcome.UNRESOLVED else ""
-    reason = _reason(outcome, verdict.error, last)
+    reason = reason_of(outcome, verdict.error, last)
     if verdict.action is Action.LATER:
         return Decision("gap" if outcome is Outcome.GAP else "later", key, reason)
     return Decision("dead", key, reason)
 
 
-def _reason(outcome: str, error: Exception | None, prefix: str = "") -> str:
+def reason_of(outcome: str, error: Exception | None, prefix: str = "") -> str:
     text = str(error) if isinstance(error, OncewardError) else f"{type(error).__name__}: {error}"
     return f"{outcome}: {prefix}{text}"[:_REASON_MAX].encode(errors="replace").decode()
 

@@ -23,8 +23,8 @@ public final class Onceward implements AutoCloseable {
       )""";
 
   private final AuthenticatedChannel channel;
-  private final Calls calls;
-  private final Settings defaults;
+  final Calls calls;
+  final Settings defaults;
 
   private Onceward(AuthenticatedChannel channel, Settings defaults) {
     ScheduledThreadPoolExecutor timer =

@@ -15,6 +15,9 @@ import java.lang.annotation.Target;
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)
 public @interface Once {
+  /** The {@link #deadLetters} that stops the listener instead, without committing the record. */
+  String STOP = "<stop>";
+
   /** Required with a key. Without a key it names one of several transactions of a request. */
   String operation() default "";
 
@@ -37,4 +40,14 @@ public @interface Once {
 
   /** Lets the method run again after an unknown outcome. */
   boolean repeatable() default false;
+
+  /**
+   * Where a {@code @KafkaListener} puts records that it cannot process: a topic, {@code @name} of a
+   * {@link io.github.onceward.kafka.DeadLetters} bean, or {@link #STOP}. Without a key it defaults
+   * to the property {@code onceward.kafka.dead-letters}.
+   *
+   * <p>Such a listener commits a record only after it has been processed or dead-lettered. Its key
+   * and operation default to those of {@link io.github.onceward.kafka.KafkaOnce}.
+   */
+  String deadLetters() default "";
 }

@@ -14,6 +14,7 @@ import org.springframework.context.expression.MethodBasedEvaluationContext;
 import org.springframework.core.DefaultParameterNameDiscoverer;
 import org.springframework.core.GenericTypeResolver;
 import org.springframework.core.ParameterNameDiscoverer;
+import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.expression.EvaluationContext;
 import org.springframework.expression.Expression;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
@@ -33,6 +34,18 @@ final class OnceMethod {
   private final OnceTransaction transaction;
   private final Supplier<Onceward> client;
 
+  /** Null unless the method is a Kafka listener. */
+  private final Supplier<ListenerCalls> listener;
+
+  /** The annotation is wrong, whatever the arguments. */
+  static final class InvalidAnnotationException extends IllegalStateException {
+    private static final long serialVersionUID = 1;
+
+    InvalidAnnotationException(String message) {
+      super(message);
+    }
+  }
+
   OnceMethod(Once once, Method method, Class<?> owner, BeanFactory beans) {
     this.once = once;
     this.method = method;
@@ -45,26 +58,55 @@ final class OnceMethod {
     require(
         (method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL)) == 0,
         "Spring cannot intercept a private, static or final method");
-    require(key == null || !once.operation().isEmpty(), "set operation");
-    require(key != null || once.inTx(), "set key, or inTx = true to use the request's key");
-    require(
-        key != null || fingerprint == null && !once.repeatable(),
-        "fingerprint and repeatable need a key; for requests set onceward.filter.repeatable-paths");
+    boolean isListener = isListener(once, method);
+    if (!isListener) {
+      require(once.deadLetters().isEmpty(), "deadLetters needs @KafkaListener on the same method");
+      require(key == null || !once.operation().isEmpty(), "set operation");
+      require(key != null || once.inTx(), "set key, or inTx = true to use the request's key");
+      require(
+          key != null || fingerprint == null && !once.repeatable(),
+          "fingerprint and repeatable need a key; for requests set onceward.filter.repeatable-paths");
+    }
     require(
         !once.inTx()
             || ClassUtils.isPresent("org.springframework.jdbc.datasource.DataSourceUtils", null),
         "inTx needs spring-jdbc on the class path");
     transaction = once.inTx() ? new OnceTransaction(method, owner, beans) : null;
     client = SingletonSupplier.of(() -> beans.getBean(Onceward.class));
+    listener =
+        isListener ? SingletonSupplier.of(() -> new ListenerCalls(client.get(), once)) : null;
+  }
+
+  /**
+   * A listener with a key and no dead letters is an ordinary method, with its own error handler.
+   */
+  static boolean isListener(Once once, Method method) {
+    return (once.key().isEmpty() || !once.deadLetters().isEmpty())
+        && MergedAnnotations.from(method, MergedAnnotations.SearchStrategy.TYPE_HIERARCHY)
+            .isPresent("org.springframework.kafka.annotation.KafkaListener");
   }
 
   private void require(boolean condition, String fix) {
+    require(method, condition, fix);
+  }
+
+  static void require(Method method, boolean condition, String fix) {
     if (!condition) {
-      throw new IllegalStateException("@Once on " + method + ": " + fix);
+      throw new InvalidAnnotationException("@Once on " + method + ": " + fix);
     }
   }
 
   Object invoke(MethodInvocation call) throws Exception {
+    if (listener != null) {
+      listener
+          .get()
+          .run(
+              call.getArguments(),
+              key == null ? null : () -> recordKeyOf(call),
+              fingerprint == null ? null : () -> fingerprint.getValue(argumentsOf(call)),
+              attempt -> run(attempt, call));
+      return null;
+    }
     if (key == null) {
       if (Attempt.current() == null) {
         throw new MissingKeyException(method);
@@ -75,10 +117,7 @@ final class OnceMethod {
     }
     EvaluationContext arguments = argumentsOf(call);
     Object id = key.getValue(arguments);
-    // The toString of any other object may differ between retries.
-    require(
-        id instanceof CharSequence || id instanceof Number || id instanceof UUID,
-        "the key must be a string, a number or a UUID, and not null");
+    require(isKey(id), "the key must be a string, a number or a UUID, and not null");
     var guarded = client.get().once(once.operation(), id.toString(), type);
     if (fingerprint != null) {
       guarded.fingerprint(fingerprint.getValue(arguments));
@@ -87,6 +126,18 @@ final class OnceMethod {
       guarded.repeatable();
     }
     return guarded.run(attempt -> run(attempt, call));
+  }
+
+  /** The toString of any other object may differ between retries. */
+  private static boolean isKey(Object id) {
+    return id instanceof CharSequence || id instanceof Number || id instanceof UUID;
+  }
+
+  /** Null if this record has no key, which is no fault of the annotation. */
+  private String recordKeyOf(MethodInvocation call) {
+    Object id = key.getValue(argumentsOf(call));
+    require(id == null || isKey(id), "the key must be a string, a number or a UUID");
+    return id == null ? null : id.toString();
   }
 
   /** SpEL reads an unknown variable as null, which would give all calls the same key. */

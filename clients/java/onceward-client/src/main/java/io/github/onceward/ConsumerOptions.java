@@ -1,0 +1,58 @@
+package io.github.onceward;
+
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.HexFormat;
+
+/**
+ * The base of broker adapters: call options that apply to every message of a consumer. Unless the
+ * client or the consumer sets them, {@code maxAttempts} is 10 and {@code tombstone} is 30 days.
+ *
+ * @param <S> the adapter
+ */
+public abstract class ConsumerOptions<S extends ConsumerOptions<S>> extends CallOptions<S> {
+  private static final int MAX_ATTEMPTS = 10;
+  private static final Duration TOMBSTONE = Duration.ofDays(30);
+
+  private final Calls calls;
+
+  protected ConsumerOptions(Onceward client) {
+    super(client.defaults.copy());
+    calls = client.calls;
+    if (settings.begin.getMaxAttempts() == 0) {
+      settings.begin.setMaxAttempts(MAX_ATTEMPTS);
+    }
+    if (settings.tombstoneMs == 0) {
+      settings.tombstoneMs = TOMBSTONE.toMillis();
+    }
+  }
+
+  /** Throws an {@link IllegalArgumentException} that names every invalid option. */
+  protected final void checkOptions() {
+    if (settings.faults() != null) {
+      throw new IllegalArgumentException(settings.faults());
+    }
+  }
+
+  /**
+   * A call for one message. It is judged as under {@link Handling#retryFor}, but never waits: the
+   * adapter schedules the retries.
+   */
+  protected final Handling handle(String operation, String key) {
+    Settings call =
+        settings.of(shortened(operation, Settings.OPERATION_MAX), shortened(key, Settings.KEY_MAX));
+    return new Handling(calls, call).retryFor(Duration.ofNanos(1));
+  }
+
+  /** The name of a stream, or its hash if it is too long. */
+  protected static String streamName(String name) {
+    return shortened(name, Settings.STREAM_MAX);
+  }
+
+  private static String shortened(String name, int maximum) {
+    byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
+    return bytes.length <= maximum
+        ? name
+        : "sha256:" + HexFormat.of().formatHex(Completion.sha256(bytes));
+  }
+}

@@ -1,0 +1,70 @@
+package io.github.onceward.kafka;
+
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import org.apache.kafka.clients.consumer.ConsumerConfig;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.Producer;
+import org.apache.kafka.clients.producer.ProducerConfig;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+
+/** Copies dead letters to a topic with {@code acks=all}. It connects at the first one. */
+public final class DeadLetterTopic implements DeadLetters, AutoCloseable {
+  /** Limits the wait for a missing topic or broker, after which the copy is logged and retried. */
+  private static final int TIMEOUT_MS = 10_000;
+
+  private static final int RECORD_BYTES_MAX = 32 * 1024 * 1024;
+
+  private final String topic;
+  private final Map<String, Object> config;
+  private Producer<byte[], byte[]> producer;
+
+  /** Uses the connection and security settings of the consumer's configuration. */
+  public DeadLetterTopic(String topic, Map<String, Object> consumerConfig) {
+    if (!topic.matches("[\\w.-]{1,249}")) {
+      throw new IllegalArgumentException("deadLetters is not a valid topic name: \"" + topic + '"');
+    }
+    this.topic = topic;
+    config = new HashMap<>(consumerConfig);
+    Set<String> shared = ProducerConfig.configNames();
+    ConsumerConfig.configNames().stream()
+        .filter(name -> !shared.contains(name))
+        .forEach(config::remove);
+    config.remove(ProducerConfig.INTERCEPTOR_CLASSES_CONFIG);
+    config.remove(ProducerConfig.TRANSACTIONAL_ID_CONFIG);
+    config.put(ProducerConfig.ACKS_CONFIG, "all");
+    config.putIfAbsent(ProducerConfig.LINGER_MS_CONFIG, 0);
+    config.putIfAbsent(ProducerConfig.MAX_BLOCK_MS_CONFIG, TIMEOUT_MS);
+    // The topic's limit decides, and it applies after compression, as it did to the original.
+    config.putIfAbsent(ProducerConfig.MAX_REQUEST_SIZE_CONFIG, RECORD_BYTES_MAX);
+    config.putIfAbsent(ProducerConfig.COMPRESSION_TYPE_CONFIG, "gzip");
+  }
+
+  @Override
+  public void accept(ConsumerRecord<byte[], byte[]> record, String reason)
+      throws ExecutionException, InterruptedException {
+    producer()
+        .send(new ProducerRecord<>(topic, null, record.key(), record.value(), record.headers()))
+        .get();
+  }
+
+  private synchronized Producer<byte[], byte[]> producer() {
+    if (producer == null) {
+      producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
+    }
+    return producer;
+  }
+
+  /** Abandons unfinished copies, whose records have not been committed. */
+  @Override
+  public synchronized void close() {
+    if (producer != null) {
+      producer.close(Duration.ZERO);
+    }
+  }
+}

@@ -1,0 +1,192 @@
+package io.github.onceward.kafka;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.github.onceward.OncewardNotRunException;
+import io.github.onceward.Verdict;
+import java.io.InterruptedIOException;
+import java.net.SocketException;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.common.errors.RetriableException;
+
+/**
+ * Decides what to do with one record after each try, and dead-letters it. This is the part that
+ * {@link KafkaOnce} shares with framework integrations.
+ *
+ * <p>The methods return how long to wait before the next try, or zero if the record may be
+ * committed. They throw {@link ConsumerStoppedException} if the consumer must stop.
+ */
+public final class Delivery {
+  /** How long a record waits for an earlier sequence number by default. */
+  public static final Duration GAP_TIMEOUT = Duration.ofMinutes(1);
+
+  static final System.Logger LOGGER = System.getLogger("io.github.onceward.kafka");
+
+  private static final Duration PAUSE = Duration.ofSeconds(1);
+  private static final long BACKOFF_SECONDS_MAX = 60;
+  private static final Duration WARNING_INTERVAL = Duration.ofMinutes(20);
+  private static final int REASON_LENGTH_MAX = 1000;
+  private static final int CAUSES_MAX = 10;
+
+  private final String position;
+  private final Supplier<ConsumerRecord<byte[], byte[]>> original;
+  private final DeadLetters deadLetters;
+  private final Duration gapTimeout;
+  private long backoffSeconds = 1;
+  private Long gapSince;
+  private String warnedOf;
+  private long warnedAt;
+
+  /** The sidecar does not store an exception with an unknown outcome, so it is kept here. */
+  private Exception lastError;
+
+  /**
+   * @param position names the record in the log
+   * @param original supplies the raw record, with headers that may be modified
+   */
+  public Delivery(
+      String position,
+      Supplier<ConsumerRecord<byte[], byte[]>> original,
+      DeadLetters deadLetters,
+      Duration gapTimeout) {
+    this.position = position;
+    this.original = original;
+    this.deadLetters = deadLetters;
+    this.gapTimeout = gapTimeout;
+  }
+
+  private static boolean isDone(Verdict verdict) {
+    return verdict.action() == Verdict.Action.ACK
+        && verdict.outcome() != Verdict.Outcome.FAILED
+        && verdict.outcome() != Verdict.Outcome.REFUSED;
+  }
+
+  /** Acts on the verdict of a try with this idempotency key. */
+  public Duration after(String key, Verdict verdict) {
+    if (isDone(verdict)) {
+      if (verdict.error() != null && verdict.outcome() != Verdict.Outcome.STALE) {
+        warn(verdict.reason());
+      }
+      return Duration.ZERO;
+    }
+    Verdict.Outcome outcome = verdict.outcome();
+    if (outcome == Verdict.Outcome.REFUSED) {
+      throw new ConsumerStoppedException(verdict.reason(), verdict.error());
+    }
+    boolean hasThrown =
+        outcome == Verdict.Outcome.UNKNOWN && !(verdict.error() instanceof OncewardNotRunException);
+    if (hasThrown) {
+      lastError = verdict.error();
+    }
+    String reason = outcome + ": " + describe(verdict.error());
+    if (verdict.action() != Verdict.Action.LATER || isGapOver(outcome)) {
+      boolean hasCause = outcome == Verdict.Outcome.UNRESOLVED && lastError != null;
+      return deadLetter(key, hasCause ? reason + "; last error: " + describe(lastError) : reason);
+    }
+    if (hasThrown) {
+      return retry(reason, nextBackoff());
+    }
+    // Their delays are upper bounds: the other attempt may finish at any moment.
+    boolean isWaiting = outcome == Verdict.Outcome.IN_PROGRESS || outcome == Verdict.Outcome.GAP;
+    return retry(reason, isWaiting ? PAUSE : verdict.delay());
+  }
+
+  /**
+   * Dead-letters a record that cannot be decoded or has no valid key. A network error, such as an
+   * unavailable schema registry, is retried instead.
+   */
+  public Duration afterBadRecord(Exception error) {
+    if (causesOf(error).anyMatch(Delivery::isNetworkError)) {
+      return afterError(error);
+    }
+    return deadLetter(null, "BAD_MESSAGE: " + describe(error));
+  }
+
+  /** Retries after an error that says nothing about the record. */
+  public Duration afterError(Exception error) {
+    return retry("ERROR: " + describe(error), nextBackoff());
+  }
+
+  private static boolean isNetworkError(Throwable error) {
+    return error instanceof RetriableException
+        || error instanceof SocketException
+        || error instanceof UnknownHostException
+        || error instanceof InterruptedIOException;
+  }
+
+  private boolean isGapOver(Verdict.Outcome outcome) {
+    if (outcome != Verdict.Outcome.GAP) {
+      return false;
+    }
+    gapSince = Objects.requireNonNullElseGet(gapSince, System::nanoTime);
+    return Duration.ofNanos(System.nanoTime() - gapSince).compareTo(gapTimeout) >= 0;
+  }
+
+  private Duration nextBackoff() {
+    Duration delay = Duration.ofSeconds(backoffSeconds);
+    backoffSeconds = Math.min(2 * backoffSeconds, BACKOFF_SECONDS_MAX);
+    return delay;
+  }
+
+  private Duration deadLetter(String key, String fullReason) {
+    String reason = fullReason.substring(0, Math.min(fullReason.length(), REASON_LENGTH_MAX));
+    try {
+      ConsumerRecord<byte[], byte[]> record = original.get();
+      String id = key == null ? defaultKeyOf(record) : key;
+      if (id != null) {
+        setHeader(record, KafkaRecords.KEY_HEADER, id);
+      }
+      setHeader(record, KafkaRecords.REASON_HEADER, reason);
+      deadLetters.accept(record, reason);
+    } catch (ConsumerStoppedException e) {
+      throw e;
+    } catch (Exception e) {
+      return retry("NOT_DEAD_LETTERED: " + describe(e) + "; " + reason, nextBackoff());
+    }
+    warn("dead-lettered: " + reason);
+    return Duration.ZERO;
+  }
+
+  private static String defaultKeyOf(ConsumerRecord<?, ?> record) {
+    try {
+      return KafkaRecords.keyOf(record);
+    } catch (IllegalArgumentException e) {
+      return null; // The invalid header stays as it is.
+    }
+  }
+
+  private static void setHeader(ConsumerRecord<?, ?> record, String name, String value) {
+    record.headers().remove(name).add(name, value.getBytes(UTF_8));
+  }
+
+  private Duration retry(String reason, Duration delay) {
+    String outcome = reason.substring(0, reason.indexOf(':'));
+    if (!outcome.equals(warnedOf) || System.nanoTime() - warnedAt > WARNING_INTERVAL.toNanos()) {
+      warnedOf = outcome;
+      warnedAt = System.nanoTime();
+      warn("blocks its partition and will be retried: " + reason);
+    }
+    return delay;
+  }
+
+  private void warn(String message) {
+    LOGGER.log(System.Logger.Level.WARNING, "record " + position + ": " + message);
+  }
+
+  private static Stream<Throwable> causesOf(Throwable error) {
+    return Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(CAUSES_MAX);
+  }
+
+  /** The error's message, and its root cause if that adds anything. */
+  private static String describe(Throwable error) {
+    String message = Objects.toString(error.getMessage(), error.toString());
+    Throwable root = causesOf(error).reduce(error, (outer, inner) -> inner);
+    boolean isIncluded = message.contains(Objects.toString(root.getMessage(), root.toString()));
+    return isIncluded ? message : message + ": " + root;
+  }
+}

@@ -1,0 +1,103 @@
+/** Sends to a test broker, and reads what its consumers have left there. */
+import { Admin, Consumer, Producer, stringSerializers } from "@platformatic/kafka";
+import { expect } from "vitest";
+import { startKafka } from "../../support/kafka.ts";
+import { type DrillQueue, LANES } from "../drill.ts";
+import { eventually } from "../lab.ts";
+
+export interface Outgoing {
+  readonly partition?: number;
+  readonly key?: string;
+  /** Absent for a null value. */
+  readonly value?: string;
+  readonly headers?: Record<string, string>;
+}
+
+export type Broker = Awaited<ReturnType<typeof openBroker>>;
+
+const LATEST = -1n;
+const sum = (numbers: readonly bigint[]) => Number(numbers.reduce((a, b) => a + b, 0n));
+
+export async function openBroker() {
+  const kafka = await startKafka();
+  const options = { clientId: "test", bootstrapBrokers: [kafka.address], retries: 20, retryDelay: 500 };
+  const admin = new Admin(options);
+  const producer = new Producer({ ...options, serializers: stringSerializers, idempotent: true });
+  const reader = new Consumer({ ...options, groupId: "unused" });
+  const ends = async (topic: string) => (await reader.listOffsets({ topics: [topic], timestamp: LATEST })).get(topic);
+  return {
+    address: kafka.address,
+    admin,
+    async create(topics: string[], partitions = 1): Promise<void> {
+      // A deleted topic of the same name disappears in the background.
+      await eventually(() => admin.createTopics({ topics, partitions }));
+      for (const topic of topics) await eventually(() => ends(topic));
+      producer.clearMetadata();
+      reader.clearMetadata();
+    },
+    async send(topic: string, messages: readonly Outgoing[]): Promise<void> {
+      await producer.send({ messages: messages.map((message) => ({ topic, partition: 0, ...message })) });
+    },
+    async sendAborted(topic: string, message: Outgoing): Promise<void> {
+      const own = new Producer({
+        ...options,
+        serializers: stringSerializers,
+        idempotent: true,
+        transactionalId: topic,
+      });
+      const transaction = await own.beginTransaction();
+      await transaction.send({ messages: [{ topic, ...message }] });
+      await transaction.abort();
+      await own.close();
+    },
+    /** The records that the group has not committed, in one partition or in all. */
+    async lag(topic: string, { group = topic, partition }: { group?: string; partition?: number } = {}) {
+      const last = (await ends(topic)) ?? [];
+      const [found] = await admin.listConsumerGroupOffsets({ groups: [group] });
+      const committed = found?.topics.find(({ name }) => name === topic)?.partitions ?? [];
+      const lags = last.map(
+        (end, index) => end - (committed.find((one) => one.partitionIndex === index)?.committedOffset ?? 0n),
+      );
+      return sum(partition === undefined ? lags : lags.slice(partition, partition + 1));
+    },
+    /** Resolves once the group has no members, or if it has never had any. */
+    left: (group: string) =>
+      eventually(async () => expect((await admin.listGroups()).get(group)?.state ?? "Empty").toMatch(/^empty$/i)),
+    /** All records of a topic with one partition. */
+    read: (topic: string) => readAll(reader, topic),
+    async stop(): Promise<void> {
+      await Promise.all([admin.close(), producer.close(), reader.close()]);
+      await kafka.stop();
+    },
+  };
+}
+
+async function readAll(reader: Consumer, topic: string): Promise<Outgoing[]> {
+  const topicId = (await reader.metadata({ topics: [topic] })).topics.get(topic)?.id ?? "";
+  const from = { partition: 0, fetchOffset: 0n, currentLeaderEpoch: -1, lastFetchedEpoch: -1, partitionMaxBytes: 1e7 };
+  const { responses } = await reader.fetch({ node: 1, maxWaitTime: 1, topics: [{ topicId, partitions: [from] }] });
+  return (responses[0]?.partitions[0]?.records ?? [])
+    .flatMap((batch) => batch.records)
+    .map(({ key, value, headers }) => ({
+      ...(key?.length ? { key: String(key) } : {}),
+      ...(value?.length ? { value: String(value) } : {}),
+      headers: Object.fromEntries(headers.map(([name, text]) => [String(name), String(text ?? "")])),
+    }));
+}
+
+/** A new topic for the kill drill. */
+export async function drillQueue(broker: Broker, topic: string): Promise<DrillQueue> {
+  await broker.create([topic], LANES);
+  await broker.create([`${topic}.dead`]);
+  return {
+    env: { KAFKA_BROKERS: broker.address, TOPIC: topic, CONSUMERS: "orders", SESSION_MS: "2000" },
+    isOrdered: true,
+    send: (messages) =>
+      broker.send(
+        topic,
+        messages.map(({ id, lane, body }) => ({ partition: lane, value: body, headers: { "idempotency-key": id } })),
+      ),
+    backlog: () => broker.lag(topic),
+    countDeadLetters: async () => (await broker.read(`${topic}.dead`)).length,
+  };
+}

@@ -1,0 +1,43 @@
+package io.github.onceward.test.kafka;
+
+import com.google.gson.Gson;
+import io.github.onceward.FatalException;
+import io.opentelemetry.api.trace.Span;
+import java.nio.charset.StandardCharsets;
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.SQLException;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.common.serialization.Deserializer;
+
+/** The body of a test message. */
+public record Order(String id, long version) {
+  /** Reads an order from JSON. */
+  public static final class Reader implements Deserializer<Order> {
+    private static final Gson GSON = new Gson();
+
+    @Override
+    public Order deserialize(String topic, byte[] bytes) {
+      return bytes == null
+          ? null
+          : GSON.fromJson(new String(bytes, StandardCharsets.UTF_8), Order.class);
+    }
+  }
+
+  /** The effect of every consumer. Triggers in the database make it fail or wait. */
+  static void insert(Connection database, String prefix, ConsumerRecord<String, Order> record)
+      throws SQLException {
+    String id = prefix + (record.value() == null ? "null-" + record.key() : record.value().id());
+    if (id.startsWith("fatal")) {
+      throw new FatalException("no such customer");
+    }
+    if (id.equals("in-trace")) {
+      System.out.println("trace " + Span.current().getSpanContext().getTraceId());
+    }
+    try (PreparedStatement insert =
+        database.prepareStatement("INSERT INTO orders (id) VALUES (?)")) {
+      insert.setString(1, id);
+      insert.execute();
+    }
+  }
+}

@@ -1,0 +1,142 @@
+/** The Kafka adapters and recipes on a real broker. All tests are in this file, so that one broker serves them. */
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { JAVA_MS_MAX } from "../../clients/java/java.ts";
+import { trace } from "../../support/traced.ts";
+import { DRILL_MS_MAX, IS_FULL_DRILL, PASSED, runKillDrill } from "../drill.ts";
+import { type Consumer, eventually } from "../lab.ts";
+import { type Broker, drillQueue, openBroker } from "./broker.ts";
+import { ADAPTERS, CONTROL, RECIPES } from "./programs.ts";
+import { type Context, casesWithoutSpring, deadLetterCases, keyCases, retryCases, stopCases } from "./record-cases.ts";
+import { order, type Setup, setUp } from "./setup.ts";
+
+const CONSUMERS = ["orders", "plain", "audit", "held", "keyed", "stopping", "uncopied", "wrong", "misspelt"];
+const TEST_MS_MAX = 300_000;
+const WAITING_FOR_ROW = "SELECT FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted";
+
+let broker: Broker;
+beforeAll(async () => {
+  broker = await openBroker();
+}, JAVA_MS_MAX);
+afterAll(() => broker?.stop());
+
+/** These disturb the whole process, so they run in order. */
+function processCases(context: Context, running: () => Consumer): void {
+  it("commits nothing while the sidecar is down, and resumes when it is back", async () => {
+    const { lab, lane, rows, logged } = context();
+    await lab.killSidecar();
+    await lane("orders", 0).send(order("outage-0"), order("outage-1"));
+    await logged(/NO_ANSWER/);
+    expect([await lane("orders", 0).lag(), await rows(/^outage/)]).toEqual([2, []]);
+    await lab.restartSidecar();
+    await lane("orders", 0).drained();
+    expect(await rows(/^outage/)).toEqual(["outage-0", "outage-1"]);
+  });
+
+  it("finishes and commits the running effect at SIGTERM, and starts no other", async () => {
+    const { lane, rows, gate, topicOf } = context();
+    const last = await gate("shutdown-0");
+    await lane("held").send(order("shutdown-0"), order("shutdown-1"));
+    await last.reached();
+    running().signal("SIGTERM");
+    await broker.left(topicOf("keyed"));
+    await last.open();
+    await running().exited;
+    expect(await rows(/^shutdown/)).toEqual(["shutdown-0"]);
+    // On a busy machine the consumer may have lost its partition first, and then cannot commit.
+    expect(await lane("held").lag()).toBeGreaterThanOrEqual(1);
+  });
+}
+
+function restartCases(context: Context): void {
+  let consumer: Consumer;
+
+  it("applies the records of a re-created topic, and none again after an offset reset", async () => {
+    const { lane, rows, start, topicOf } = context();
+    const before = await rows(/^(key-|null|flaky|slow|after-poison|around|outage)/);
+    await broker.admin.deleteTopics({ topics: [topicOf("plain")] });
+    await broker.create([topicOf("plain")]);
+    await lane("plain").send(...Array.from({ length: 10 }, (_, n) => ({ value: JSON.stringify({ id: `new-${n}` }) })));
+    await eventually(() => broker.admin.deleteGroups({ groups: [topicOf("orders")] }));
+    consumer = await start("orders", "plain", "held");
+    await lane("plain").drained();
+    expect(await rows(/^new-/)).toHaveLength(10);
+    await eventually(async () => expect(await broker.lag(topicOf("orders"))).toBe(0));
+    expect(await rows(/^(key-|null|flaky|slow|after-poison|around|outage)/)).toEqual(before);
+  });
+
+  it("applies each record once when a consumer is suspended beyond the lease", async () => {
+    const { lane, rows, gate, start, query, deadLetter } = context();
+    const gates = [await gate("suspended-0"), await gate("unknown-0")];
+    await lane("orders", 0).send(order("suspended-0"), order("suspended-1"));
+    await lane("held").send(order("unknown-0"), order("unknown-1"));
+    for (const { reached } of gates) await reached();
+    consumer.signal("SIGSTOP");
+    await start("orders", "held");
+    // Under HOLD the new owner dead-letters the record. Otherwise it takes over, and waits for the first transaction.
+    expect((await deadLetter(order("unknown-0"))).reason).toMatch(/^UNRESOLVED: /);
+    await eventually(async () => expect((await query(WAITING_FOR_ROW)).rowCount).toBe(1));
+    for (const { open } of gates) await open();
+    consumer.signal("SIGCONT");
+    for (const name of ["orders", "held"]) await lane(name).drained();
+    expect(await rows(/^suspended/)).toEqual(["suspended-0", "suspended-1"]);
+    expect((await rows(/^unknown|^shutdown/)).sort()).toEqual(["shutdown-0", "shutdown-1", "unknown-0", "unknown-1"]);
+  });
+}
+
+describe.concurrent.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX }, (name, program) => {
+  let setup: Setup;
+  let consumer: Consumer;
+  const context = () => ({ ...setup, broker });
+  beforeAll(async () => {
+    setup = await setUp(broker, name, await program());
+    consumer = await setup.start(...CONSUMERS, ...(name === "spring" ? [] : ["ordered"]));
+  }, JAVA_MS_MAX);
+  afterAll(async () => {
+    if (process.env.KAFKA_LOG !== undefined) process.stdout.write(setup.output());
+    await setup?.stop();
+  });
+
+  describe("with records", () => {
+    for (const cases of [keyCases, retryCases, deadLetterCases, stopCases]) cases(context);
+    if (name !== "spring") casesWithoutSpring(context);
+  });
+
+  describe("under faults", { concurrent: false }, () => {
+    processCases(context, () => consumer);
+    restartCases(context);
+  });
+});
+
+describe.concurrent.each(Object.entries(RECIPES))("the %s recipe", { timeout: JAVA_MS_MAX }, (name, program) => {
+  it("skips a duplicate, dead-letters what it cannot process, and continues a trace", async () => {
+    const { lane, rows, start, deadLetter, collector, stop } = await setUp(broker, name, await program());
+    try {
+      const { traceId, metadata } = trace();
+      const [garbled, keyless] = [{ key: "k", value: "{not json" }, order("keyless", { "idempotency-key": "" })];
+      const reused = order("other", { "idempotency-key": "a" });
+      await lane("orders").send(order("a", metadata), order("a"), garbled, keyless, reused, order("flaky"), order("b"));
+      await start();
+      await lane("orders").drained();
+      expect(await rows(/./)).toEqual(["a", "flaky", "b"]);
+      expect(await deadLetter(garbled)).toMatchObject({ ...garbled, reason: expect.stringMatching(/^FAILED: /i) });
+      expect((await deadLetter(keyless)).reason).toMatch(/^BAD_MESSAGE: /);
+      expect((await deadLetter(reused)).reason).toMatch(/^MISMATCH: /i);
+      await eventually(() => expect(collector.spans.map((span) => span.traceId)).toContain(traceId));
+    } finally {
+      await stop();
+    }
+  });
+});
+
+describe.concurrent("the kill drill", { timeout: JAVA_MS_MAX + DRILL_MS_MAX }, () => {
+  const programs = IS_FULL_DRILL ? { ...ADAPTERS, ...RECIPES } : { java: ADAPTERS.java };
+
+  it.each(Object.entries(programs))("passes with %s", { concurrent: false }, async (name, program) => {
+    expect(await runKillDrill(await drillQueue(broker, `drill-${name}`), await program())).toEqual(PASSED);
+  });
+
+  it.runIf(IS_FULL_DRILL)("fails with a consumer that passes over later", { concurrent: false }, async () => {
+    const { lost } = await runKillDrill(await drillQueue(broker, "drill-control"), CONTROL);
+    expect(lost).not.toEqual([]);
+  });
+});
