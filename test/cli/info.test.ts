@@ -1,6 +1,7 @@
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
+import { RedisSentinel } from "../support/redis-sentinel.ts";
 import { freshFolder } from "../support/sidecar.ts";
-import { labels, startBeside } from "./process.ts";
+import { labels, onceward, startBeside } from "./process.ts";
 
 it("onceward info knows no trouble where everything is served", async () => {
   const beside = await startBeside();
@@ -20,4 +21,30 @@ it("onceward info tells what is not served, and why", async () => {
   expect(stdout).toMatch(/^trouble +shard main is not served: it is unreachable or not responding$/m);
   expect(stdout).toMatch(/^trouble +leases are not served: \S/m);
   expect(stdout).not.toContain("none known");
+});
+
+it("onceward info shows the master behind Sentinel, the durability and a missing spare replica", async () => {
+  const sentinel = await RedisSentinel.start({ aof: "always" });
+  onTestFinished(() => sentinel.remove());
+  const beside = await startBeside({ ONCEWARD_STORE: sentinel.url(), ONCEWARD_DURABILITY: "replicas:1" });
+  onTestFinished(() => beside.stop());
+  await expect
+    .poll(async () => labels((await beside.onceward("info")).stdout), { timeout: 60_000 })
+    .toMatchObject({
+      store: "redis (Sentinel)",
+      "master payments": `SERVING 127.0.0.1:${(await sentinel.master()).port}`,
+      durability: expect.stringContaining("replicas:1: every acknowledged write is also on 1 replica"),
+      warning: expect.stringContaining("NO_SPARE_REPLICA"),
+    });
+});
+
+it("onceward serve exits with 78 if replicas are required of the embedded store", async () => {
+  const { path, remove } = freshFolder();
+  onTestFinished(remove);
+  const listeners = { ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0" };
+  const env = { ...listeners, ONCEWARD_STORE: `embedded:${path}`, ONCEWARD_DURABILITY: "replicas:1" };
+  expect(await onceward(["serve"], { env })).toMatchObject({
+    code: 78,
+    stderr: expect.stringContaining("no replicas"),
+  });
 });

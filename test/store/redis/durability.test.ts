@@ -80,10 +80,13 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
     replicas[0]?.hold();
 
     const failingOpen = () => begin(deps, beginCall({ address: effectOn(store).at }), caller());
-    await Promise.all([
+    const sent = Promise.all([
       expect(written.begin({ attemptId: "first" })).rejects.toMatchObject(TOO_FEW),
       expect(failingOpen()).rejects.toMatchObject(TOO_FEW),
     ]);
+    await expect.poll(() => effectOn(plain, written.at).state(), SOON).toBe("in_progress");
+    await expect(unsent.begin()).rejects.toMatchObject(TOO_FEW); // queued behind the WAIT
+    await sent;
     await expect(unsent.begin()).rejects.toMatchObject(TOO_FEW);
     await expect(failingOpen()).rejects.toMatchObject(TOO_FEW);
     await expect(running.complete(token)).rejects.toMatchObject(TOO_FEW);

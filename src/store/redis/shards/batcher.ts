@@ -71,7 +71,7 @@ export class Batcher implements Flushable {
   add(call: BatchedCall): void {
     const { monitor, lane } = this.#deps;
     if (!monitor.isServed && lane?.hold(() => this.#addAgain([call]))) return;
-    const fault = monitor.isServed ? (this.#notDurable(call) ?? this.#overloaded(call)) : monitor.notServed();
+    const fault = monitor.isServed ? (this.#notDurable(call.script) ?? this.#overloaded(call)) : monitor.notServed();
     if (fault !== undefined) {
       call.fail(fault);
       return;
@@ -87,7 +87,7 @@ export class Batcher implements Flushable {
   }
 
   /** While too few replicas confirm writes, only calls about a running attempt are sent. */
-  #notDurable({ script }: BatchedCall): OncewardError | undefined {
+  #notDurable(script: TransitionName): OncewardError | undefined {
     const { monitor } = this.#deps;
     const { barrier } = monitor.node.flusher;
     const error = barrier === undefined || isAboutRunningAttempt(script) ? undefined : barrier.rejection();
@@ -116,6 +116,11 @@ export class Batcher implements Flushable {
     const { calls, command } = batch.take(script.sha, { shardState: this.#writeShardState(), sidecarIndex });
     if (lane !== undefined && !monitor.isServed) {
       this.#addAgain(calls); // the lane may be on a new server that is not checked yet
+      return;
+    }
+    const notDurable = this.#notDurable(name); // the WAIT behind which these calls were queued may have failed
+    if (notDurable !== undefined) {
+      this.#failAll(calls, notDurable);
       return;
     }
     const moves = lane?.moves ?? 0;
