@@ -51,6 +51,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { reconcileSuite } = await import("./reconcile/suite.ts");
       return reconcileSuite(options, deps);
     }
+    case "copy": {
+      const { copySuite } = await import("./copy/suite.ts");
+      return copySuite(options, deps);
+    }
     case "clients": {
       const { clients } = await import("./clients/suite.ts");
       return clients(options, deps);

@@ -15,6 +15,7 @@ export const SUITES = [
   "inbox",
   "reconcile",
   "cluster",
+  "copy",
   "clients",
 ] as const;
 export type SuiteName = (typeof SUITES)[number];
@@ -64,6 +65,7 @@ export const USAGE = `npm run bench -- [${SUITES.join(" | ")}] [options]
                   --only accepts parts: ${INBOX_PARTS.join(", ")}
   reconcile       time and memory of onceward reconcile with a million rows
   cluster         a Redis Cluster of three masters beside three independent shards, and its background traffic
+  copy            time, memory and pause of onceward copy, with the two highest record counts of scale
   clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
                   --only accepts languages: ${LANGUAGES.join(", ")}
 
@@ -74,7 +76,7 @@ export const USAGE = `npm run bench -- [${SUITES.join(" | ")}] [options]
                   ${QUICK.scaleRecords.join(" and ")} records (scale), and only these side-by-side variants:
                   ${wrapNames(QUICK_NAMES)}
   --only a,b      run only these variants, and the echo baseline
-  --records a,b   record counts for scale, in ascending order; 10000000 is slow
+  --records a,b   record counts for scale and copy, in ascending order; 10000000 is slow
   --rate N        calls per second for open-loop latency (default: half the slowest variant's throughput)
   --rounds N      bursts per variant (${FULL.rounds}); removes the time limit
   --sets N        spread the rounds over N sets of fresh processes (${FULL.sets}; ${AGAINST.sets} with --against)

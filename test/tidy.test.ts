@@ -29,6 +29,7 @@ const RANKS: Readonly<Record<string, number>> = {
   "src/store/redis/": 4.2,
   "src/store/quorum/": 4,
   "src/service/": 4,
+  "src/store/copy/": 5,
   "src/server/": 5,
   "src/proxy/http/": 6,
   "src/proxy/guard/": 7,

@@ -56,7 +56,7 @@ export async function openStore(settings: Settings, logger: Logger): Promise<Ide
   });
 }
 
-function redisFiles(settings: Settings): RedisFiles {
+export function redisFiles(settings: Settings): RedisFiles {
   const { redis_ca: ca, redis_certificate: certificate, redis_private_key: privateKey } = settings;
   const { redis_password_file: password, redis_sentinel_password_file: sentinelPassword } = settings;
   return { ca, certificate, privateKey, password, sentinelPassword };

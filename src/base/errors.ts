@@ -31,8 +31,12 @@ export const ERRORS = {
   },
   SHARD_TABLE_CHANGED: {
     status: "UNAVAILABLE",
-    meaning: "The shard belongs to a different set of shards than this sidecar's configuration. Nothing was changed.",
-    remedy: "Give every sidecar the same ONCEWARD_STORE shard names, and the same version of onceward.",
+    meaning:
+      "The shard belongs to a different set of shards than this sidecar's configuration, or `onceward copy` has " +
+      "moved it or is still filling it. Nothing was changed.",
+    remedy:
+      "Give every sidecar the same ONCEWARD_STORE shard names, and the same version of onceward. After a copy, " +
+      "use its target.",
   },
   RECORD_TOO_NEW: {
     status: "UNAVAILABLE",

@@ -189,6 +189,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./commands/accept-loss.ts")).acceptLossCommand,
   },
   {
+    name: "copy",
+    group: OPERATORS,
+    summary: "back up, restore or move a store",
+    load: async () => (await import("./commands/copy.ts")).copyCommand,
+  },
+  {
     name: "whoami",
     group: OPERATORS,
     summary: "show the name, role and namespaces of your credential",

@@ -19,6 +19,17 @@ export function formatDuration(ms: number): string {
   return `${Math.round((ms / factor) * 10) / 10}${unit}`;
 }
 
+/** A size in its largest unit, with at most one decimal. */
+export function formatBytes(size: string | number): string {
+  const bytes = Number(size);
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = Math.max(
+    0,
+    units.findLastIndex((_, index) => bytes >= 1024 ** index),
+  );
+  return `${Math.round((bytes / 1024 ** power) * 10) / 10} ${units[power]}`;
+}
+
 /** How long ago, or how long until: `2m ago`, `in 30s`. */
 export function relative(at: number, now: number): string {
   const distance = at - now;

@@ -51,7 +51,7 @@ export async function program(given: readonly string[]): Promise<Command> {
     // What stands behind a command is its own: a payload may read `-V`.
     .enablePositionalOptions()
     .exitOverride()
-    .configureOutput({ outputError: (text, write) => write(text.replace(/^error: /, "onceward: ")) })
+    .configureOutput({ outputError: (text, write) => write(withoutLogins(text).replace(/^error: /, "onceward: ")) })
     .showHelpAfterError("Add --help for usage.")
     .commandsGroup("Help:")
     .helpCommand(true)
@@ -63,6 +63,11 @@ export async function program(given: readonly string[]): Promise<Command> {
     for (const part of command.commands) part.copyInheritedSettings(root);
   }
   return root;
+}
+
+/** commander repeats an unknown option or a surplus argument, which may be a URL with a password. */
+function withoutLogins(text: string): string {
+  return text.replace(/:\/\/.*@/s, "://***@");
 }
 
 function report(error: unknown): ExitCode {

@@ -31,6 +31,10 @@ export const LAYOUT_KEY = Buffer.from("mlayout");
  * they had a stream.
  */
 export const UPGRADED_KEY = Buffer.from("mupgraded");
+/** See `copy-mark.ts`. */
+export const COPY_KEY = Buffer.from("mcopy");
+/** The id of the copy that made this store. */
+export const COPIED_KEY = Buffer.from("mcopied");
 export const TOKEN_KEY = Buffer.from("mtoken");
 export const LOSSES_KEY = Buffer.from("mlosses");
 

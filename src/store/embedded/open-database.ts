@@ -4,6 +4,7 @@ import type { StoreFormat } from "../../domain/store-format.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { StoreOpenError } from "../port.ts";
 import { checkDirectory, settleLosses } from "./check-directory.ts";
+import { describeCopyMark, readCopyMark } from "./copy-mark.ts";
 import { makeDirectory, OwnDirectory } from "./directory.ts";
 import { formatWrites } from "./formats.ts";
 import { EVERY_KEY, LAYOUT_KEY, LAYOUTS, TOKEN_KEY, UPGRADED_KEY } from "./keys.ts";
@@ -33,6 +34,8 @@ interface OpenContext {
   readonly openDatabase: OpenDatabase;
   /** The format of a new database; 1 if absent. */
   readonly format?: StoreFormat;
+  /** Opens the database even if `onceward copy` has marked it. */
+  readonly isForCopy?: boolean;
 }
 
 export interface OpenedDatabase {
@@ -77,9 +80,11 @@ async function recordLoss(
 /** Checks that this version can read the database. A new one is marked with the layout of its format. */
 async function checkLayout(
   database: Database,
-  { own: { path: directory }, format: configured = 1 }: OpenContext,
+  { own: { path: directory }, format: configured = 1, isForCopy }: OpenContext,
 ): Promise<{ readonly isEmpty: boolean; readonly format: StoreFormat }> {
-  const found = database.read(LAYOUT_KEY)?.toString();
+  const copy = readCopyMark(database);
+  if (copy !== undefined && !isForCopy) throw new StoreOpenError(`${directory} ${describeCopyMark(copy)}`);
+  const found = copy?.layout ?? database.read(LAYOUT_KEY)?.toString();
   if (found === LAYOUTS[1]) return { isEmpty: false, format: 1 };
   if (found === LAYOUTS[2]) return { isEmpty: false, format: 2 };
   if (found !== undefined) {

@@ -32,10 +32,11 @@ export async function openRedisStore(options: RedisStoreOptions): Promise<Idempo
   const shards = await newShardSet({ ...options, secrets, durable, scripts: readStoreScripts(options.clockSnippet) });
   await shards.open(options.firstVerifyTimeout);
   const { conflict } = shards;
-  if (conflict === undefined) return new RedisStore(shards, lazyInbox(shards, { ...options, durable }));
+  const identity = conflict?.monitor.identity;
+  const awaitsCopy = identity?.kind === "foreign" && identity.copy === "importing";
+  if (conflict === undefined || awaitsCopy) return new RedisStore(shards, lazyInbox(shards, { ...options, durable }));
   await shards.close();
-  const { identity } = conflict.monitor;
-  const what = identity.kind === "foreign" ? identity.what : "it carries another stamp";
+  const what = identity?.kind === "foreign" ? identity.what : "it carries another stamp";
   throw new StoreOpenError(`shard ${conflict.name}: ${what}`);
 }
 

@@ -3,7 +3,7 @@ import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../../base/clock.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
 import { printError, withExitCode } from "../../exit.ts";
-import { printable, relative, timestampToMs } from "../../format.ts";
+import { formatBytes, printable, relative, timestampToMs } from "../../format.ts";
 import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../../options.ts";
 import { paint, printAnswer, table } from "../../output.ts";
 import { withClient } from "../../sidecar.ts";
@@ -49,14 +49,4 @@ function sourceCells(source: Messages["InboxSource"]): string[] {
     oldestKeptAt === undefined ? "" : relative(timestampToMs(oldestKeptAt), systemClock.now()),
     source.shortage === "" ? "" : paint("bad", `rejecting events: the store is low on ${printable(source.shortage)}`),
   ];
-}
-
-function formatBytes(decimal: string): string {
-  const bytes = Number(decimal);
-  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-  const power = Math.max(
-    0,
-    units.findLastIndex((_, index) => bytes >= 1024 ** index),
-  );
-  return `${Math.round((bytes / 1024 ** power) * 10) / 10} ${units[power]}`;
 }

@@ -17,7 +17,7 @@ import { EmbeddedInbox, type LoadedDatabase } from "./store.ts";
  * LevelDB maps each open table into memory, and every page that was read counts as resident until the table is closed.
  * These are its lowest limits, 64 tables of 1 MiB, so that memory does not grow with the backlog.
  */
-const TUNING = { maxOpenFiles: 74, maxFileSize: 1024 * 1024, writeBufferSize: 4 * 1024 * 1024 } as const;
+export const TUNING = { maxOpenFiles: 74, maxFileSize: 1024 * 1024, writeBufferSize: 4 * 1024 * 1024 } as const;
 
 /** Lets a test stand between the inbox and its disk. */
 export interface InboxTestOptions {

@@ -1,6 +1,7 @@
 /** Probes a lane with one MGET. What concerns the whole server is read once for all its lanes. */
 import { refusalIn } from "../../redis-client/connection.ts";
 import { GENERATION_KEY, type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
+import { copyIdentity } from "../shards/copy-mark.ts";
 import { type LastWrites, ownLastWrite, readLastWrites } from "../shards/last-writes.ts";
 import { hasKey, identifyShard, type ProbeDeps, type ServerReport, type ShardProbe } from "../shards/probe.ts";
 import { parseServerRun } from "../shards/server-info.ts";
@@ -30,9 +31,9 @@ export async function inspectLane(
   keys: ShardKeys,
   moreKeys: readonly string[] = [],
 ): Promise<ServerReport & { readonly more: Values }> {
-  const all = [keys.generation, keys.run, keys.losses, keys.acceptLoss, ...moreKeys];
+  const all = [keys.generation, keys.run, keys.losses, keys.acceptLoss, keys.copying, ...moreKeys];
   const [server, values] = await Promise.all([master.check(keys), master.node.connection.send("mget", ...all)]);
-  const [marker, run, losses, acceptLoss, ...more] = values as Values; // one value per key
+  const [marker, run, losses, acceptLoss, copyMark, ...more] = values as Values; // one value per key
   const lastRun = parseServerRun(String(run ?? ""));
   const { runId, history, historyBefore } = server.facts ?? {};
   // A moved slot is no restart. A promoted replica continues the history of a master that may not know it is deposed.
@@ -41,6 +42,7 @@ export async function inspectLane(
   return {
     ...server,
     marker: String(marker ?? ""),
+    copyMark: String(copyMark ?? ""),
     losses: losses ?? NOTHING,
     acceptLoss: Buffer.isBuffer(acceptLoss),
     lastRun: wasMoved ? undefined : lastRun,
@@ -79,7 +81,8 @@ async function readLane(
     const [numbers, present] = (await connection.send("mget", keys.tokens, keys.here)) as Values; // one value per key
     writes = readLastWrites(numbers ?? NOTHING, present ?? NOTHING, { ...deps, runId });
   }
-  const identity = identifyShard(more[0] ?? undefined, report.marker, table, name);
+  const header = more[0] ?? undefined;
+  const identity = copyIdentity(header, report.copyMark) ?? identifyShard(header, report.marker, table, name);
   const found = { ...report, writes, hasTombstones: Buffer.isBuffer(more[1]) };
   if (identity.kind === "empty" && name === CHECKING_LANE && (await hasKey(connection, GENERATION_KEY))) {
     return { ...found, identity: { kind: "foreign", what: STANDALONE_DATA } };

@@ -1,7 +1,7 @@
 /**
  * All keys of the store, except those in `inbox/keys.ts`. Keys of one record or one stream have the hash tag of its
  * slot, `{ow0000}` to `{ow4095}`. In a lane of a Redis Cluster, every key starts with the lane's one tag instead, so
- * the store must take its keys from {@link ShardKeys}.
+ * the store must take its keys from {@link ShardKeys}. `copy/redis/key-kinds.ts` must know every kind of key.
  *
  * | key | holds |
  * |---|---|
@@ -21,6 +21,8 @@
  * | `onceward:compact` | exists once the shard has had a compact tombstone |
  * | `onceward:leases` | the lease nodes that sidecars of this store have used, if any |
  * | `onceward:barrier` | nothing: ONCEWARD_DURABILITY writes it before each WAIT |
+ * | `onceward:copying` | the mark of an unfinished `onceward copy`: see copy-mark.ts |
+ * | `onceward:changed` | the keys that the copy has to read again: a sorted set, by the time of their last use |
  * | `onceward:accept-loss` | set by an operator: a strict sidecar may go on without what was lost |
  */
 import { SLOT_COUNT, type Slot, slot } from "../../../base/units.ts";
@@ -87,6 +89,8 @@ export class ShardKeys {
   readonly sidecars: string;
   readonly leases: string;
   readonly acceptLoss: string;
+  readonly copying: string;
+  readonly changed: string;
   /** Keys that never exist. */
   readonly unused: string;
   readonly unusedRecord: string;
@@ -105,6 +109,8 @@ export class ShardKeys {
     this.sidecars = this.fixed("onceward:sidecars");
     this.leases = this.fixed("onceward:leases");
     this.acceptLoss = this.fixed(ACCEPT_LOSS_KEY);
+    this.copying = this.fixed("onceward:copying");
+    this.changed = this.fixed("onceward:changed");
     this.unused = this.fixed("onceward:unused");
     this.unusedRecord = this.record({ slot: slot(0), id: "" });
   }

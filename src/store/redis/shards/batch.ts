@@ -126,7 +126,7 @@ export class Batch {
  * instead of failing in the middle of it at a key that the script has deleted.
  */
 function withExtraKeys(streams: readonly string[], calls: readonly BatchedCall[], keys: ShardKeys): readonly string[] {
-  const all = [...streams, keys.unused, keys.compact];
+  const all = [...streams, keys.unused, keys.compact, keys.copying, keys.changed];
   // Repeating a key is harmless, and cheaper than finding duplicates.
   for (const call of calls) for (const key of call.extraKeys?.(keys) ?? []) all.push(key);
   return all;

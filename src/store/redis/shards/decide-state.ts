@@ -95,6 +95,11 @@ const UNKNOWN = epochMs(0);
 export function decideShardState(evidence: ShardEvidence): ShardDecision {
   const { probe, others, strict } = evidence;
   const { identity } = probe;
+  if (identity.kind === "foreign" && identity.copy === "importing") {
+    // Until the first shard opens, the others need not be checked often.
+    const soon = evidence.before.length === 0 || others.some(({ kind }) => kind === "ours");
+    return { kind: "wait", reason: identity.what, soon };
+  }
   if (identity.kind === "foreign") return { kind: "refuse", reason: identity.what };
   if (evidence.isReplica) return { kind: "reconnect", reason: "it is a read-only replica" };
   const blocking = probe.findings.filter(({ code }) => !ADVISORY_FINDINGS.includes(code));

@@ -32,6 +32,8 @@ export interface ShardMarker {
   readonly lossTold?: boolean;
   /** This data was begun by a version that records here when leases are given out: `upkeep/record-lease-nodes.lua`. */
   readonly tellsLeases?: boolean;
+  /** The id of the `onceward copy` that brought the data here. */
+  readonly copyId?: string;
   /** What a strict sidecar missed, and nobody has accepted. It removed the header, so that nobody serves the shard. */
   readonly lacks?: DataLoss;
   /** Some sidecar has seen every shard of the table stamped: each may be served whatever becomes of the others. */

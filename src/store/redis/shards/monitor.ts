@@ -283,7 +283,7 @@ export class ShardMonitor implements NodeListener {
       const hasOtherData = !server.marker.includes(this.lastServed.generation);
       const hasFindings = this.#deps.strict && server.findings.length > 0;
       const isRefused = server.refusal !== undefined || isReplica(server) || hasFindings;
-      if (hasOtherData || isRefused || this.#stamper.hasUnrecordedLoss) this.probe();
+      if (hasOtherData || isRefused || server.copyMark !== "" || this.#stamper.hasUnrecordedLoss) this.probe();
     } catch {
       // Calls notice by themselves, and a lost connection brings a probe.
     }

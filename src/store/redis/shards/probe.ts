@@ -8,6 +8,7 @@ import { checkPermissions, type Permission } from "../../redis-client/permission
 import type { Refusal } from "../../redis-client/refusal.ts";
 import { FIRST_LANE_TAG, ShardKeys } from "../scripts/keys.ts";
 import type { StoreScripts } from "../scripts/load.ts";
+import { copyIdentity } from "./copy-mark.ts";
 import { formatOfStamp } from "./format/stamps.ts";
 import type { NodeReport } from "./inspect-node.ts";
 import { type LastWrites, readLastWrites } from "./last-writes.ts";
@@ -69,11 +70,13 @@ export type ShardIdentity =
       "generation" | "accepted" | "lossTold" | "tableWon"
     >)
   /** It belongs to another table, or is another shard of this one. `what` says whose it is. */
-  | { readonly kind: "foreign"; readonly what: string };
+  | { readonly kind: "foreign"; readonly what: string; readonly copy?: "importing" | "moved" };
 
 export interface ServerReport extends NodeReport {
   /** The marker's text as it is stored; empty = there is none. */
   readonly marker: string;
+  /** The mark of an unfinished copy as it is stored; empty = there is none. */
+  readonly copyMark: string;
   /** An operator has accepted a loss. */
   readonly acceptLoss: boolean;
   /** The shard's list of losses as it is stored; empty = there is none. */
@@ -93,18 +96,20 @@ export interface ShardProbe extends ServerReport {
 export async function inspectServer({ node, keys, scripts }: InspectDeps): Promise<ServerReport> {
   const { connection } = node;
   const text = (reply: unknown) => (Buffer.isBuffer(reply) ? reply.toString() : "");
-  const [server, refusal, marker, run, losses, acceptLoss] = await Promise.all([
+  const [server, refusal, marker, run, losses, acceptLoss, copyMark] = await Promise.all([
     node.inspect(),
     writeRefusal({ node, keys, scripts }),
     connection.send("get", keys.generation),
     connection.send("get", keys.run),
     connection.send("get", keys.losses),
     connection.send("exists", keys.acceptLoss),
+    connection.send("get", keys.copying),
   ]);
   const unconfirmed = await unconfirmedWrite(node, keys, refusal); // after the other commands, which WAIT would delay
   return {
     ...server,
     marker: text(marker),
+    copyMark: text(copyMark),
     acceptLoss: acceptLoss === 1,
     losses: bytesOf(losses),
     lastRun: parseServerRun(text(run)),
@@ -166,7 +171,8 @@ async function readShard(deps: ProbeDeps): Promise<ShardProbe> {
     connection.send("getrange", keys.tokens, 0, -1),
     connection.send("get", keys.here),
   ]);
-  const identity = identifyShard(Buffer.isBuffer(header) ? header : undefined, server.marker, table, name);
+  const found = Buffer.isBuffer(header) ? header : undefined;
+  const identity = copyIdentity(found, server.copyMark) ?? identifyShard(found, server.marker, table, name);
   const writes = readLastWrites(bytesOf(numbers), bytesOf(present), {
     sidecarIndex,
     random,

@@ -11,7 +11,8 @@ type FindingCode =
   | "NO_SPARE_REPLICA"
   | "SLOW_SYNC"
   | "UNSAFE_FAILOVER"
-  | "SENTINEL_UNAVAILABLE";
+  | "SENTINEL_UNAVAILABLE"
+  | "COPYING";
 
 /** Findings with which strict mode still serves. */
 export const ADVISORY_FINDINGS: readonly FindingCode[] = [

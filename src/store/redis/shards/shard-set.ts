@@ -86,7 +86,7 @@ export class ShardSet implements ShardPeers {
   /** `index` is a position in the table. @throws SHARD_TABLE_CHANGED while any shard carries another table's stamp. */
   shardAt(index: number): Shard {
     const conflict = this.conflict;
-    if (conflict !== undefined) throw tableChanged(conflict.name);
+    if (conflict !== undefined) throw tableChanged(conflict.name, conflict.monitor.identity);
     const shard = this.all[index];
     if (shard === undefined) throw new Error("broken invariant: no shard has that place");
     return shard;

@@ -5,6 +5,7 @@ import type { Logger } from "../../../telemetry/logger.ts";
 import type { Warning } from "../../port.ts";
 import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
+import type { ShardIdentity } from "./probe.ts";
 
 export interface ShardState {
   /** `serving`: calls go to it. `waiting`: it is connected, and probed again before long. */
@@ -21,8 +22,11 @@ export const NOT_DURABLE = "NOT_DURABLE";
 export const PROBING: ShardState = { kind: "probing", reason: "it is being checked" };
 
 /** The error of every call while a shard has another stamp. Unlike STORE_UNAVAILABLE, it never fails open. */
-export function tableChanged(shard: string): OncewardError {
-  const message = `shard ${shard} is stamped for a different shard table than this sidecar's`;
+export function tableChanged(shard: string, identity?: ShardIdentity): OncewardError {
+  const message =
+    identity?.kind === "foreign" && identity.copy !== undefined
+      ? `shard ${shard}: ${identity.what}`
+      : `shard ${shard} is stamped for a different shard table than this sidecar's`;
   return new OncewardError("SHARD_TABLE_CHANGED", message, { shard, retryAfterMs: RETRY_AFTER_MS });
 }
 

@@ -4,7 +4,9 @@ import { withLoss } from "../../../domain/loss.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
 import { DATA_LOST, lossReport, readLosses, relevantLosses, writeLosses } from "../../losses.ts";
 import type { GapWindow, Warning } from "../../port.ts";
+import { copyFindings } from "./copy-mark.ts";
 import type { DataLoss } from "./marker.ts";
+import type { ServerReport } from "./probe.ts";
 import type { Finding } from "./server-info.ts";
 
 export interface ShardWarningsDeps {
@@ -37,8 +39,8 @@ export class ShardWarnings {
   }
 
   /** Replaces findings and losses by those of a new inspection. */
-  update({ findings, losses }: { readonly findings: readonly Finding[]; readonly losses: Buffer }): void {
-    this.#setFindings(findings);
+  update({ findings, losses, copyMark }: Pick<ServerReport, "findings" | "losses" | "copyMark">): void {
+    this.#setFindings([...findings, ...copyFindings(copyMark)]);
     this.setLosses(losses);
   }
 

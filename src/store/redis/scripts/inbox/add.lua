@@ -118,5 +118,9 @@ if wrote then
   counts.keep_ms, counts.keep_bytes = tonumber(ARGV[6]), tonumber(ARGV[7])
   write_counts(counts_key, counts)
   for n = 1, target_count do call('ZADD', queues_key, '0', ARGV[9 + n]) end
+  local key_prefix, changed_key = sub(KEYS[1], 1, -7), queues_key
+  if call('GET', key_prefix .. 'copying') then
+    -- @include copy/note-change.lua
+  end
 end
 return finish(outcomes, wrote)

@@ -24,11 +24,10 @@ local call, sub, byte, format = redis.call, string.sub, string.byte, string.form
 local pack, unpack, band, bor = struct.pack, struct.unpack, bit.band, bit.bor
 local shard_state, call_bytes = ARGV[1], ARGV[3]
 local calls, indexes = (#call_bytes - 1) / 3, byte(call_bytes, -1)
--- The shard's key onceward:<name>, with the hash tag of its lane if it has one.
-local function shard_key(name) return sub(KEYS[1], 1, -7) .. name end
-local found = call('MGET', shard_key('compact'), spread(KEYS, 1, calls + 1))
+local key_prefix = sub(KEYS[1], 1, -7)
+local found = call('MGET', key_prefix .. 'copying', key_prefix .. 'compact', spread(KEYS, 1, calls + 1))
 -- has_tombstones: a record that is missing may have a compact tombstone.
-local has_tombstones, header = found[1], found[2]
+local is_copying, has_tombstones, header = found[1], found[2], found[3]
 if not header then return false end
 -- @include record/store-format.lua
 -- @include lib/clock.lua
@@ -52,6 +51,21 @@ local function text_of(number)
   return text
 end
 local function body_key_of(record_key) return sub(record_key, 1, 8) .. 'b' .. sub(record_key, 10) end
+-- The shard's key onceward:<name>, with the hash tag of its lane if it has one. A running copy reads it again.
+local function shard_key(name)
+  local changed_key = key_prefix .. name
+  if is_copying then
+    -- @include copy/note-change.lua
+  end
+  return changed_key
+end
+-- It also reads the calls' records and streams again.
+for n = 2, is_copying and stream_at + calls or 0 do
+  local changed_key = (n <= calls + 1 or n > stream_at) and KEYS[n]
+  if changed_key then
+    -- @include copy/note-change.lua
+  end
+end
 -- record_key: of the record, or of the stream that the call is about. bytes: its value; false = none. stream_key: of
 -- the record's stream, or nil. index_entries, index_removals: the lists of its index.
 local function run_call(record_key, bytes, stream_key, index_entries, index_removals, arg_offset, arg_count)
@@ -60,7 +74,7 @@ end
 local replies, seen_keys, arg_offset, length = {}, {}, 3, nil
 for i = 1, calls do
   local index, has_stream, args = byte(call_bytes, 3 * i - 2, 3 * i)
-  local key, bytes, stream_key = KEYS[i + 1], found[i + 2], nil
+  local key, bytes, stream_key = KEYS[i + 1], found[i + 3], nil
   -- An earlier call may have changed it.
   if seen_keys[key] then bytes = call('MGET', key)[1] end
   seen_keys[key] = true

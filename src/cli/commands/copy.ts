@@ -1,0 +1,74 @@
+import { Command, Option } from "commander";
+import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
+import { trimInput } from "../../config/input-schema.ts";
+import { ConfigError, readSettings } from "../../config/load.ts";
+import { parseStore } from "../../config/store-setting.ts";
+import { CopyError, CopyInterrupted } from "../../store/copy/port.ts";
+import { nameOf, type Side } from "../../store/copy/sides.ts";
+import { StoreOpenError } from "../../store/port.ts";
+import { type CopyFlags, runCopy } from "../copy/run.ts";
+import { CommandFailed, usageError, withExitCode } from "../exit.ts";
+import { printable } from "../format.ts";
+import { withExample } from "../options.ts";
+
+const DESCRIPTION =
+  "Copies a store to an empty store or a new backup file, or restores a backup. Each side is written like " +
+  "ONCEWARD_STORE, or as file:<path>. An interrupted copy continues when the command is run again. Connects to the " +
+  "stores directly, with the ONCEWARD_REDIS_* settings. Exits with status 1 if it rejects a side.";
+
+export function copyCommand(): Command {
+  const command = new Command("copy")
+    .description(DESCRIPTION)
+    .argument("<from>", "the source: a Redis in use, a stopped embedded store, or a backup")
+    .argument("[to]", "the target; optional with --check")
+    .addOption(
+      new Option("--check", "only verify both sides, and estimate size and time").conflicts(["finish", "abort"]),
+    )
+    .addOption(new Option("--finish", "stop the Redis source, copy the rest and open the target").conflicts("abort"))
+    .option("--abort", "cancel an unfinished copy and reopen the source")
+    .option("--accept-lost-streams", "copy finished records of format 1 although those with a stream are lost")
+    .option("--json", "print one JSON object");
+  return withExample(
+    command,
+    "onceward copy redis://cache:6379 file:onceward.backup",
+    "onceward copy redis://cache:6379 redis-cluster://node-1:6379 --finish",
+  ).action(withExitCode(copy));
+}
+
+async function copy(fromText: string, toText: string | undefined, flags: CopyFlags): Promise<ExitCode> {
+  const from = parseSide(fromText, "<from>");
+  const to = toText === undefined ? undefined : parseSide(toText, "<to>");
+  if (to === undefined && !flags.check) throw usageError("missing required argument 'to'");
+  if (to !== undefined && nameOf(from) === nameOf(to)) throw usageError("<from> and <to> are the same");
+  if (to?.kind === "file" && from.kind === "file") throw usageError("one side must be a store: use cp to copy a file");
+  if (to?.kind === "file" && (flags.finish || flags.abort)) {
+    throw usageError("a backup takes one step and leaves the source unchanged: remove --finish or --abort");
+  }
+  try {
+    await runCopy({ from, to, flags, settings: (await readSettings(process.env)).settings });
+    return EXIT_CODE.done;
+  } catch (error) {
+    if (error instanceof ConfigError) throw new CommandFailed(EXIT_CODE.config, error.problems.map(printable), error);
+    if (error instanceof StoreOpenError) throw new CommandFailed(EXIT_CODE.config, [printable(error.message)], error);
+    if (!(error instanceof CopyError)) throw error;
+    const exitCode = error instanceof CopyInterrupted ? EXIT_CODE.unavailable : EXIT_CODE.no;
+    throw new CommandFailed(exitCode, [printable(error.message)], error);
+  }
+}
+
+/** Not a parser for commander, which would repeat the argument with its password. */
+function parseSide(given: string, name: string): Side {
+  const text = trimInput(given);
+  if (/^file:/i.test(text)) {
+    const path = text.replace(/^file:(\/\/(?=\/))?/i, "");
+    if (path === "") throw usageError(`${name}: file: needs a path, such as file:onceward.backup`);
+    return { kind: "file", path };
+  }
+  try {
+    return parseStore(text, given);
+  } catch (error) {
+    const problem = error instanceof Error ? error.message : String(error);
+    const orFile = text.includes("://") ? "" : "; for a backup, write file:<path>";
+    throw usageError(printable(`${name}${problem.startsWith("must") ? "" : ":"} ${problem}${orFile}`));
+  }
+}

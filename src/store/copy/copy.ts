@@ -1,0 +1,146 @@
+/** The steps of a copy into a store. Each can be repeated, and they are ordered so that the two never both serve. */
+import { monotonicMs } from "../../base/clock.ts";
+import { uniqueId } from "../../base/random.ts";
+import type { StoreFormat } from "../../domain/store-format.ts";
+import { type Counts, countItems, noCounts } from "./items.ts";
+import { type Plan, planCopy, requireSlots } from "./plan.ts";
+import { CopyError, type CopySource, type CopyTarget, type Page, type Survey, type TargetMark } from "./port.ts";
+
+/** The pause begins when one round over the changes takes no longer than this, ms. */
+const SHORT_ROUND_MS = 250;
+/** The pause also begins after this many rounds, in case the source changes as fast as it is copied. */
+const ROUNDS_MAX = 20;
+
+export type Progress =
+  | { readonly step: "survey"; readonly seen: number }
+  | { readonly step: "clear" }
+  | { readonly step: "records" | "rest"; readonly counts: Counts; readonly survey: Survey }
+  | { readonly step: "changes"; readonly seen: number };
+
+export interface CopyOptions {
+  /** Opens the target even if the source is live. */
+  readonly finish: boolean;
+  readonly acceptLostStreams: boolean;
+  /** The format of a new store. The target gets a higher one if its data or its kind needs it. */
+  readonly format: StoreFormat;
+  readonly onProgress: (progress: Progress) => void;
+  readonly onNotice: (text: string) => void;
+}
+
+export type CopyOutcome =
+  | { readonly outcome: "ALREADY_FINISHED" }
+  /** The source still serves. */
+  | ({ readonly outcome: "COPIED" } & Counts)
+  /** `pauseMs` is absent unless this run stopped a live source. */
+  | ({ readonly outcome: "FINISHED"; readonly pauseMs?: number } & Counts);
+
+export async function copyStore(source: CopySource, target: CopyTarget, options: CopyOptions): Promise<CopyOutcome> {
+  const { onProgress } = options;
+  const plan = planCopy(source, target, await target.inspect());
+  if (plan.kind === "finished") return { outcome: "ALREADY_FINISHED" };
+  const survey = await source.survey((seen) => onProgress({ step: "survey", seen }));
+  if (!options.acceptLostStreams) requireSlots(survey, target);
+  const mark = await begin(source, target, { plan, options });
+  const { counts } = mark;
+  let pausedAt: number | undefined;
+  if (plan.kind !== "open") {
+    for await (const { items, position } of source.readRecords(mark.position)) {
+      await target.write(items);
+      countItems(counts, items);
+      if (position !== undefined) await target.saveMark({ ...mark, position });
+      onProgress({ step: "records", counts, survey });
+    }
+    await catchUp(source, target, options);
+    if (source.isLive && !options.finish && !source.mark?.isMoved) return { outcome: "COPIED", ...counts };
+    if (source.isLive && !source.mark?.isMoved) pausedAt = monotonicMs();
+    await source.freeze();
+    await copyChanges(source, target, options);
+    await writePages(source.readRest(), target, ({ items }) => {
+      countItems(counts, items);
+      onProgress({ step: "rest", counts, survey });
+    });
+  }
+  await target.open({ ...(await source.closing()), slotsKnownSince: source.slotsKnownSince });
+  return { outcome: "FINISHED", ...counts, ...(pausedAt && { pauseMs: Math.ceil(monotonicMs() - pausedAt) }) };
+}
+
+/** Claims the target, which stops any other process that still writes to it, and then marks the source. */
+async function begin(
+  source: CopySource,
+  target: CopyTarget,
+  { plan, options }: { readonly plan: Exclude<Plan, { kind: "finished" }>; readonly options: CopyOptions },
+): Promise<TargetMark> {
+  if (plan.kind === "resume" || plan.kind === "open") {
+    await target.claim(plan.mark);
+    options.onNotice("continuing the unfinished copy");
+    return plan.mark;
+  }
+  const id = source.backupId ?? (source.mark?.isMoved ? source.mark.id : uniqueId());
+  const format = Math.max(source.format, target.formatMin, options.format) as StoreFormat; // one of the three
+  const mark = { id, from: source.name, format, position: "", counts: noCounts(), isAborted: false };
+  await target.claim({ ...mark, isAborted: plan.kind === "restart" });
+  if (plan.kind === "restart") {
+    options.onNotice(`starting again, because ${plan.reason}`);
+    options.onProgress({ step: "clear" });
+    await target.clear();
+    await target.saveMark(mark);
+  }
+  if (!source.mark?.isMoved) await source.start({ id, to: target.name });
+  return mark;
+}
+
+/** Copies changes until few are left, so that the pause is short. */
+async function catchUp(source: CopySource, target: CopyTarget, options: CopyOptions): Promise<void> {
+  for (let round = 0; round < ROUNDS_MAX; round++) {
+    const startedAt = monotonicMs();
+    await copyChanges(source, target, options);
+    if (!options.finish || monotonicMs() - startedAt <= SHORT_ROUND_MS) return;
+  }
+}
+
+function copyChanges(source: CopySource, target: CopyTarget, { onProgress }: CopyOptions): Promise<void> {
+  let seen = 0;
+  return writePages(source.readChanges(), target, ({ items }) => {
+    seen += items.length;
+    onProgress({ step: "changes", seen });
+  });
+}
+
+async function writePages(pages: AsyncIterable<Page>, target: CopyTarget, onPage: (page: Page) => void): Promise<void> {
+  for await (const page of pages) {
+    await target.write(page.items);
+    onPage(page);
+  }
+}
+
+/**
+ * Reopens the source, after making sure that the target can no longer open.
+ * @param target or the error that prevents reaching it
+ * @returns false if there was no copy to abort
+ */
+export async function abortCopy(source: CopySource, target: CopyTarget | CopyError): Promise<boolean> {
+  const { mark } = source;
+  const id = source.backupId ?? mark?.id;
+  if (target instanceof CopyError) {
+    // The target opens only after the source has been moved, which needs the mark that is removed here.
+    if (mark === undefined || mark.isMoved) throw target;
+    await source.release();
+    return true;
+  }
+  const state = await target.inspect();
+  const isOurs = state.kind === "importing" && (state.mark.id === id || state.mark.from === source.name);
+  const isOpen = state.kind === "importing" ? state.isOpening : state.kind === "in_use";
+  if (isOpen && (mark?.isMoved || isOurs)) {
+    throw new CopyError(
+      `${target.name} has opened and may have newer data than ${source.name}, so the copy cannot be aborted. ` +
+        "To go back, copy the target to an empty store",
+    );
+  }
+  const holdsThisCopy = state.kind === "importing" && state.mark.id === id;
+  if (mark !== undefined && !holdsThisCopy && mark.to !== target.name) {
+    throw new CopyError(`${source.name} is being copied to ${mark.to}: pass that store as the target`);
+  }
+  if (isOurs) await target.claim({ ...state.mark, isAborted: true });
+  if (mark !== undefined) await source.release();
+  return isOurs || mark !== undefined;
+}

@@ -1,0 +1,80 @@
+/** Opens the databases of an embedded store without starting the store. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { Clock } from "../../../base/clock.ts";
+import { RETENTION_MS_MAX } from "../../../base/limits.ts";
+import { durationMs } from "../../../base/units.ts";
+import { silentLogger } from "../../../telemetry/logger.ts";
+import { TUNING } from "../../embedded/inbox/open.ts";
+import { type KeyRange, keyAfter } from "../../embedded/keys.ts";
+import { type Database, type OpenDatabase, openDatabase } from "../../embedded/leveldb/database.ts";
+import { withRemedy } from "../../embedded/leveldb/root-cause.ts";
+import { KnownLosses } from "../../embedded/losses.ts";
+import { type OpenedDatabase, openChecked, openDirectory } from "../../embedded/open-database.ts";
+import { StoreOpenError } from "../../port.ts";
+import { CopyError } from "../port.ts";
+
+export const KEYS_PER_PAGE = 1000;
+/** Open tables count as resident memory, so as few as possible are kept. */
+const RECORDS_TUNING = { ...TUNING, maxFileSize: 2 * 1024 * 1024, writeBufferSize: 12 * 1024 * 1024 };
+
+export interface EmbeddedPlace {
+  /** An absolute path. */
+  readonly directory: string;
+  readonly strict: boolean;
+  readonly clock: Clock;
+}
+
+export interface CopyDatabase extends OpenedDatabase {
+  readonly losses: KnownLosses;
+  close(): Promise<void>;
+}
+
+/** True if the directory has any of LevelDB's files, even if they are incomplete. */
+export function hasDatabase(directory: string): boolean {
+  return ["CURRENT", "LOCK"].some((name) => existsSync(join(directory, name)));
+}
+
+/** Creates the database if it is missing. @throws {CopyError} */
+export async function openForCopy(place: EmbeddedPlace, which: "records" | "inbox"): Promise<CopyDatabase> {
+  const { clock, strict } = place;
+  const tuning = which === "inbox" ? TUNING : RECORDS_TUNING;
+  const openTuned: OpenDatabase = (path, { create }) => openDatabase(path, { create, tuning });
+  const losses = new KnownLosses({ clock, retentionMax: durationMs(RETENTION_MS_MAX) });
+  let own: ReturnType<typeof openDirectory> | undefined;
+  try {
+    own = openDirectory(which === "inbox" ? inboxDirectory(place) : place.directory);
+    const opening = { own, losses, strict, logger: silentLogger, openDatabase: openTuned, isForCopy: true };
+    const opened = await openChecked(opening);
+    return { ...opened, losses, close: () => opened.database.close().finally(() => own?.close()) };
+  } catch (cause) {
+    own?.close();
+    throw cause instanceof StoreOpenError ? new CopyError(cause.message, { cause }) : cause;
+  }
+}
+
+export function inboxDirectory({ directory }: EmbeddedPlace): string {
+  return join(directory, "inbox");
+}
+
+/** Explains an error of LevelDB or the file system; undefined for any other. */
+export function diskFailure(cause: unknown): CopyError | undefined {
+  const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
+  if (!/^(LEVEL_|E[A-Z]+$)/.test(code)) return undefined;
+  return new CopyError(`cannot read or write the embedded store: ${withRemedy(cause)}`, { cause });
+}
+
+export async function* keyPages(database: Database, { gte, lt }: KeyRange): AsyncGenerator<readonly Buffer[]> {
+  for (let from = gte; ; ) {
+    const keys = await database.keys({ gte: from, lt }, KEYS_PER_PAGE);
+    const last = keys.at(-1);
+    if (last === undefined) return;
+    yield keys;
+    from = keyAfter(last);
+  }
+}
+
+/** All keys that start with a letter. */
+export function kindRange(letter: string): KeyRange {
+  return { gte: Buffer.from(letter), lt: Buffer.of(letter.charCodeAt(0) + 1) };
+}

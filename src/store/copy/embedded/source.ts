@@ -1,0 +1,170 @@
+import type { StoreFormat } from "../../../domain/store-format.ts";
+import { type CopyMark, copyMarkWrites, describeCopyMark, readCopyMark } from "../../embedded/copy-mark.ts";
+import { bodyLocationOf } from "../../embedded/entry.ts";
+import { PayloadFiles } from "../../embedded/inbox/payload-files.ts";
+import { bodyKey, COPY_KEY, keyAfter, LAYOUT_KEY, LAYOUTS, UPGRADED_KEY } from "../../embedded/keys.ts";
+import { lookUp } from "../../embedded/lookup.ts";
+import type { IndexName } from "../../indexes/port.ts";
+import { readInboxSource } from "../inbox.ts";
+import { type Item, NO_BYTES, PAGE_BYTES, type RecordItem, type RowItem } from "../items.ts";
+import { type Closing, CopyError, type CopySource, emptySurvey, type Page, type SourceMark } from "../port.ts";
+import { noteUnplaced, readRecord, slotIn } from "../records.ts";
+import { sourceRecords, storedSource } from "./inbox-reader.ts";
+import { checkKeyKinds } from "./key-kinds.ts";
+import {
+  type CopyDatabase,
+  type EmbeddedPlace,
+  hasDatabase,
+  inboxDirectory,
+  keyPages,
+  kindRange,
+  openForCopy,
+} from "./open.ts";
+
+/** The first letters of the keys that lead to streams and to records, in the order in which they are read. */
+const [STREAMS, RECORDS] = ["s", "r"];
+
+/** No sidecar can use the store while it is open here. @throws {CopyError} */
+export async function openEmbeddedSource(place: EmbeddedPlace): Promise<CopySource> {
+  const { directory } = place;
+  if (!hasDatabase(directory)) throw new CopyError(`there is no embedded store in ${directory}: check the path`);
+  const records = await openForCopy(place, "records");
+  try {
+    const mark = readCopyMark(records.database);
+    if (mark?.role === "target") throw new CopyError(`${directory} ${describeCopyMark(mark)}`);
+    const inbox = hasDatabase(inboxDirectory(place)) ? await openForCopy(place, "inbox") : undefined;
+    return new EmbeddedSource(place, { records, inbox, mark });
+  } catch (cause) {
+    await records.close();
+    throw cause;
+  }
+}
+
+function rowIn(key: Buffer): RowItem {
+  const end = key.indexOf(0);
+  const index = key.toString("utf8", 1, end) as IndexName; // as `indexKey` wrote it
+  return { kind: "row", index, row: key.toString("utf8", end + 1) };
+}
+
+interface Opened {
+  readonly records: CopyDatabase;
+  readonly inbox: CopyDatabase | undefined;
+  readonly mark: Extract<CopyMark, { role: "source" }> | undefined;
+}
+
+class EmbeddedSource implements CopySource {
+  readonly name: string;
+  readonly format: StoreFormat;
+  readonly slotsKnownSince: number;
+  readonly mark: SourceMark | undefined;
+  readonly isLive = false;
+  readonly hasAllChanges = true;
+  readonly #place: EmbeddedPlace;
+  readonly #records: CopyDatabase;
+  readonly #inbox: CopyDatabase | undefined;
+
+  constructor(place: EmbeddedPlace, { records, inbox, mark }: Opened) {
+    this.#place = place;
+    this.#records = records;
+    this.#inbox = inbox;
+    this.name = `embedded:${place.directory}`;
+    this.format = records.format;
+    this.slotsKnownSince = Number(records.database.read(UPGRADED_KEY) ?? Number.MAX_SAFE_INTEGER);
+    this.mark = mark && { id: mark.id, to: mark.to, isMoved: true };
+  }
+
+  async now(): Promise<number> {
+    return this.#place.clock.now();
+  }
+
+  async survey(onProgress: (seen: number) => void) {
+    const { database } = this.#records;
+    const survey = emptySurvey();
+    const context = { slotsKnownSince: this.slotsKnownSince, now: await this.now() };
+    await checkKeyKinds(database, "records", this.name);
+    for await (const keys of keyPages(database, kindRange(STREAMS))) survey.streams += keys.length;
+    for await (const keys of keyPages(database, kindRange(RECORDS))) {
+      survey.records += keys.length;
+      if (this.slotsKnownSince > 0) for (const key of keys) noteUnplaced(survey, this.#bytesOf(key), context);
+      onProgress(survey.records);
+    }
+    const inbox = this.#inbox?.database;
+    if (inbox === undefined) return survey;
+    await checkKeyKinds(inbox, "inbox", `the inbox of ${this.name}`);
+    for await (const keys of keyPages(inbox, kindRange("i"))) survey.events += keys.length;
+    for await (const { backlogBytes, keptBytes } of sourceRecords(inbox)) survey.inboxBytes += backlogBytes + keptBytes;
+    return survey;
+  }
+
+  start({ id, to }: Omit<SourceMark, "isMoved">): Promise<void> {
+    return this.#records.database.write(copyMarkWrites({ role: "source", layout: LAYOUTS[this.format], id, to }));
+  }
+
+  /** A position is the last key that was read, in hexadecimal. */
+  async *readRecords(position: string): AsyncGenerator<Page> {
+    const { database } = this.#records;
+    const last = Buffer.from(position, "hex");
+    const lastKind = last.toString("latin1", 0, 1);
+    for (const kind of lastKind === RECORDS ? [RECORDS] : [STREAMS, RECORDS]) {
+      const range = { ...kindRange(kind), ...(kind === lastKind && { gte: keyAfter(last) }) };
+      for await (const keys of keyPages(database, range)) {
+        let [items, bytes]: [Item[], number] = [[], 0];
+        for (const key of keys) {
+          const item = kind === RECORDS ? this.#record(key) : this.#stream(key);
+          items.push(item);
+          bytes += item.bytes.length + ("body" in item ? item.body.length : 0);
+          if (bytes < PAGE_BYTES && key !== keys.at(-1)) continue;
+          yield { items, position: key.toString("hex") };
+          [items, bytes] = [[], 0];
+        }
+      }
+    }
+  }
+
+  async *readChanges(): AsyncGenerator<Page> {}
+  async freeze(): Promise<void> {}
+
+  async *readRest(): AsyncGenerator<Page> {
+    for await (const keys of keyPages(this.#records.database, kindRange("i"))) yield { items: keys.map(rowIn) };
+    const database = this.#inbox?.database;
+    if (database === undefined) return;
+    const files = new PayloadFiles(inboxDirectory(this.#place));
+    for await (const record of sourceRecords(database)) {
+      yield* readInboxSource(await storedSource(record, { database, files }));
+    }
+  }
+
+  async closing(): Promise<Closing> {
+    const inboxLosses = this.#inbox?.losses.all.filter(({ what }) => what !== "") ?? [];
+    const token = Math.max(Number(this.#records.lastToken), Number(this.#inbox?.lastToken ?? 0));
+    return { token, losses: [...this.#records.losses.all, ...inboxLosses], mayHaveLeases: true };
+  }
+
+  release(): Promise<void> {
+    const layout = { key: LAYOUT_KEY, value: Buffer.from(LAYOUTS[this.format]) };
+    return this.#records.database.write([layout, { key: COPY_KEY, value: undefined }]);
+  }
+
+  async close(): Promise<void> {
+    await this.#inbox?.close();
+    await this.#records.close();
+  }
+
+  #bytesOf(key: Buffer): Pick<RecordItem, "id" | "bytes"> {
+    const id = key.toString("base64url", 1);
+    return { id, bytes: lookUp(this.#records.database, id)?.bytes ?? NO_BYTES };
+  }
+
+  #record(key: Buffer): RecordItem {
+    const found = this.#bytesOf(key);
+    const unpacked = readRecord(found);
+    const bodyAt = unpacked?.bodyIsSeparate ? bodyKey(...bodyLocationOf(unpacked.record, found.id)) : undefined;
+    const body = (bodyAt && this.#records.database.read(bodyAt)) ?? NO_BYTES;
+    return { kind: "record", ...found, slot: slotIn(found, unpacked), body };
+  }
+
+  #stream(key: Buffer) {
+    const bytes = this.#records.database.read(key) ?? NO_BYTES;
+    return { kind: "stream", id: key.toString("base64url", 1), bytes } as const;
+  }
+}

@@ -1,0 +1,73 @@
+/** Decides from the marks of both sides whether a copy may start or continue. */
+import { utcText } from "../../base/clock.ts";
+import { CopyError, type CopySource, type CopyTarget, type Survey, type TargetMark, type TargetState } from "./port.ts";
+
+export type Plan =
+  | { readonly kind: "finished" }
+  | { readonly kind: "start" }
+  /** The target has data of an earlier copy, which must be deleted. */
+  | { readonly kind: "restart"; readonly reason: string }
+  | { readonly kind: "resume"; readonly mark: TargetMark }
+  /** All data is copied, and some shards of the target are open. */
+  | { readonly kind: "open"; readonly mark: TargetMark };
+
+type Source = Pick<CopySource, "name" | "isLive" | "format" | "backupId" | "mark" | "hasAllChanges">;
+
+/** @throws {CopyError} */
+export function planCopy(source: Source, target: Pick<CopyTarget, "name">, state: TargetState): Plan {
+  const { mark } = source;
+  const id = source.backupId ?? mark?.id;
+  if (state.kind === "in_use") {
+    // A restore that is repeated much later must not look as if it had replaced the data.
+    if (mark !== undefined && state.copyId === id) return { kind: "finished" };
+    throw new CopyError(
+      `${target.name} is not empty: use a new database or directory, and start sidecars on it only after the copy ` +
+        "has begun",
+    );
+  }
+  if (source.isLive && source.format < 2) {
+    throw new CopyError(
+      `${source.name} has format 1, in which changes may go unrecorded: run "onceward upgrade" first`,
+    );
+  }
+  if (state.kind === "importing" && state.mark.id === id) return planUnfinished(source, target, state);
+  if (mark !== undefined && (mark.isMoved || mark.to !== target.name)) {
+    const what = mark.isMoved ? "has been moved" : "is being copied";
+    throw new CopyError(`${source.name} ${what} to ${mark.to}: use that store, or cancel that copy with --abort`);
+  }
+  if (state.kind === "empty") return { kind: "start" };
+  if (state.mark.isAborted) return { kind: "restart", reason: "the earlier copy was aborted" };
+  if (state.mark.from === source.name && !state.isOpening) {
+    return { kind: "restart", reason: "the source has changed since the earlier copy" };
+  }
+  throw new CopyError(`${target.name} holds an unfinished copy of ${state.mark.from}: finish it, or use --abort`);
+}
+
+function planUnfinished(
+  source: Source,
+  target: Pick<CopyTarget, "name">,
+  { mark, isIntact, isOpening }: Extract<TargetState, { kind: "importing" }>,
+): Plan {
+  if (isOpening && isIntact) return { kind: "open", mark };
+  if (isOpening) {
+    throw new CopyError(
+      `a server of ${target.name} was restarted while its shards were opened, and may have lost data: ` +
+        "stop its sidecars, empty all its databases, run this command with --abort, and copy again",
+    );
+  }
+  if (mark.isAborted) return { kind: "restart", reason: "the earlier copy was aborted" };
+  if (!isIntact) return { kind: "restart", reason: "a server of the target was restarted, replaced or emptied" };
+  if (!source.hasAllChanges) return { kind: "restart", reason: "the source stopped recording its changes" };
+  return { kind: "resume", mark };
+}
+
+/** @throws {CopyError} if the target could not find some records again. */
+export function requireSlots({ unplaced }: Survey, target: Pick<CopyTarget, "needsSlots">): void {
+  if (unplaced.count === 0 || !target.needsSlots) return;
+  throw new CopyError(
+    `${unplaced.count} finished records are in format 1, which does not say whether a record had a stream. ` +
+      "On Redis, those with a stream would not be found, and their effects could run again. " +
+      `The last one expires at ${utcText(Math.ceil(unplaced.lastExpiry / 1000))}Z. ` +
+      'Run "onceward upgrade" and wait until then, or pass --accept-lost-streams',
+  );
+}

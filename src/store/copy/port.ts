@@ -1,0 +1,129 @@
+/** The two sides of `onceward copy`. */
+import type { Loss } from "../../domain/loss.ts";
+import type { StoreFormat } from "../../domain/store-format.ts";
+import type { Counts, Item } from "./items.ts";
+
+/** A copy cannot go on. The message names the cause and the fix, and never has a password. */
+export class CopyError extends Error {}
+
+/** A server was lost or replaced. The copy can go on with new connections. */
+export class CopyInterrupted extends CopyError {}
+
+/** What a source holds. */
+export interface Survey extends Counts {
+  inboxBytes: number;
+  /** Records that do not say whether they had a stream, and when the last of them expires, ms. */
+  readonly unplaced: { count: number; lastExpiry: number };
+}
+
+export interface Page {
+  readonly items: readonly Item[];
+  /** Where to continue once these items are written; undefined if that has not changed. */
+  readonly position?: string | undefined;
+}
+
+/** What is known about the data before it is read. */
+export interface Origin {
+  readonly format: StoreFormat;
+  /** Records that ended before this time do not say whether they had a stream, ms; 0 if all slots are known. */
+  readonly slotsKnownSince: number;
+}
+
+/** What is read last, because it must cover all items. */
+export interface Closing {
+  /** The highest fencing token. */
+  readonly token: number;
+  readonly losses: readonly Loss[];
+  /** False only if lease nodes have certainly never been used with this data. */
+  readonly mayHaveLeases: boolean;
+}
+
+/** The copy that a source belongs to. */
+export interface SourceMark {
+  readonly id: string;
+  /** The target without credentials. */
+  readonly to: string;
+  /** True if the source no longer serves, or some of its shards do not. */
+  readonly isMoved: boolean;
+}
+
+export interface CopySource extends Origin {
+  /** Its address without credentials. */
+  readonly name: string;
+  /** True if sidecars may use it during the copy. */
+  readonly isLive: boolean;
+  /** Set for a backup, which is never marked. */
+  readonly backupId?: string;
+  readonly mark: SourceMark | undefined;
+  /** False if some changes since `start` were not recorded. */
+  readonly hasAllChanges: boolean;
+  /** The store's clock, ms. */
+  now(): Promise<number>;
+  /**
+   * Checks all keys, or the whole file. It must run before `readRest`.
+   * @throws {CopyError} if any data cannot be copied.
+   */
+  survey(onProgress: (seen: number) => void): Promise<Survey>;
+  /** Marks the source. From here on it records its changes, or cannot change. */
+  start(mark: Omit<SourceMark, "isMoved">): Promise<void>;
+  /** Streams, then records. @param position of an earlier page; empty to start at the beginning */
+  readRecords(position: string): AsyncIterable<Page>;
+  /** What has changed since it was read. A page counts as copied when the next one is requested. */
+  readChanges(): AsyncIterable<Page>;
+  /** Stops all sidecars from using the source. */
+  freeze(): Promise<void>;
+  /** The data whose changes are not recorded: the inbox, and the console's indexes. */
+  readRest(): AsyncIterable<Page>;
+  closing(): Promise<Closing>;
+  /** Removes the mark, so that the source serves again. */
+  release(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** An unfinished copy, as its target stores it. */
+export interface TargetMark {
+  readonly id: string;
+  /** The source without credentials. */
+  readonly from: string;
+  readonly format: StoreFormat;
+  readonly position: string;
+  readonly counts: Counts;
+  /** The data must be deleted before the target is used again. */
+  readonly isAborted: boolean;
+}
+
+export type TargetState =
+  | { readonly kind: "empty" }
+  /** `copyId` is that of the finished copy that it came from, if any. */
+  | { readonly kind: "in_use"; readonly copyId: string | undefined }
+  /** `isIntact` is false if a server may have lost some of the data. `isOpening` is true if a shard is open already. */
+  | { readonly kind: "importing"; readonly mark: TargetMark; readonly isIntact: boolean; readonly isOpening: boolean };
+
+/** Writes reject once another process has claimed the target. */
+export interface CopyTarget {
+  readonly name: string;
+  /** True if a record is found by its slot, so that a wrong slot loses it. */
+  readonly needsSlots: boolean;
+  readonly formatMin: StoreFormat;
+  /** Changes no data. */
+  inspect(): Promise<TargetState>;
+  /** Takes over the target, which no sidecar serves until `open`. */
+  claim(mark: TargetMark): Promise<void>;
+  /** Deletes all data but the mark. */
+  clear(): Promise<void>;
+  write(items: readonly Item[]): Promise<void>;
+  saveMark(mark: TargetMark): Promise<void>;
+  open(closing: Closing & Pick<Origin, "slotsKnownSince">): Promise<void>;
+  close(): Promise<void>;
+}
+
+export function emptySurvey(): Survey {
+  return { records: 0, streams: 0, events: 0, inboxBytes: 0, unplaced: { count: 0, lastExpiry: 0 } };
+}
+
+export function unknownKey(source: string, key: string): CopyError {
+  return new CopyError(
+    `${source} has the key ${JSON.stringify(key.slice(0, 80))}, which this version cannot copy: ` +
+      "use the version of onceward that wrote it, or delete the key if it is not onceward's",
+  );
+}

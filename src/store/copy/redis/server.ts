@@ -1,0 +1,115 @@
+/** One connection of a copy. Unlike a sidecar's, it is never used again once it is lost: the server may be another. */
+import { OncewardError } from "../../../base/errors.ts";
+import { Connection, type ConnectionDeps, refusalIn } from "../../redis-client/connection.ts";
+import type { Argument } from "../../redis-client/encoded.ts";
+import { checkPermissions, type Permission } from "../../redis-client/permissions.ts";
+import type { Refusal } from "../../redis-client/refusal.ts";
+import type { Script } from "../../redis-client/script.ts";
+import { CopyError, CopyInterrupted } from "../port.ts";
+
+/** Error codes that go away by themselves, or with new connections. */
+const TRANSIENT = /^(|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|READONLY|MASTERDOWN|LOADING|BUSY|UNBLOCKED|E[A-Z]{4,})$/;
+
+export type ServerDeps = Omit<ConnectionDeps, "onReady" | "onDown" | "name">;
+
+export function redisError(address: string, { code, message }: Pick<Refusal, "code" | "message">): CopyError {
+  return new (TRANSIENT.test(code) ? CopyInterrupted : CopyError)(`Redis at ${address}: ${message}`);
+}
+
+export class Server {
+  readonly address: string;
+  readonly #connection: Connection;
+  readonly #ready = Promise.withResolvers<void>();
+  #lost: CopyError | undefined;
+
+  /** @throws {CopyError} */
+  static async connect(deps: ServerDeps): Promise<Server> {
+    const server = new Server(deps);
+    server.#connection.open();
+    await server.#ready.promise;
+    return server;
+  }
+
+  private constructor(deps: ServerDeps) {
+    this.address = deps.endpoint.address;
+    this.#connection = new Connection({
+      ...deps,
+      name: this.address,
+      onReady: this.#ready.resolve,
+      onDown: ({ code, message }) => {
+        if (this.#lost !== undefined) return;
+        this.#lost = this.#error(code, message);
+        this.#ready.reject(this.#lost);
+        // The driver schedules its next attempt after this callback, and closing cancels that.
+        queueMicrotask(() => this.close());
+      },
+    });
+  }
+
+  send(name: string, ...args: readonly Argument[]): Promise<unknown> {
+    return this.#call(() => this.#connection.send(name, ...args));
+  }
+
+  run(script: Script, keys: readonly string[], args: readonly Argument[]): Promise<unknown> {
+    return this.#call(() => this.#connection.run(script, keys, args));
+  }
+
+  /** Empty if the key is missing. */
+  async text(key: string): Promise<string> {
+    return String((await this.send("get", key)) ?? "");
+  }
+
+  /** Reads fields of INFO. */
+  async info(section: string): Promise<(field: string) => string> {
+    const text = String(await this.send("info", section));
+    return (field) => new RegExp(`^${field}:(.*?)\\r?$`, "m").exec(text)?.[1] ?? "";
+  }
+
+  async nowMs(): Promise<number> {
+    const [seconds, micros] = (await this.send("time")) as [Buffer, Buffer]; // as TIME replies
+    return Number(seconds) * 1000 + Math.floor(Number(micros) / 1000);
+  }
+
+  /** One step of SCAN. The cursor is "0" at the start and at the end. */
+  async scan(cursor: string, pattern = "*"): Promise<{ readonly cursor: string; readonly keys: string[] }> {
+    const [next, keys] = (await this.send("scan", cursor, "MATCH", pattern, "COUNT", 1000)) as [Buffer, Buffer[]];
+    return { cursor: String(next), keys: keys.map(String) };
+  }
+
+  async *allKeys(): AsyncGenerator<string[]> {
+    let cursor = "0";
+    do {
+      const step = await this.scan(cursor);
+      cursor = step.cursor;
+      yield step.keys;
+    } while (cursor !== "0");
+  }
+
+  /** Redis does not say which command a script lacked, so they are checked before. @throws {CopyError} */
+  require(permissions: readonly Permission[]): Promise<void> {
+    return this.#call(async () => {
+      const { denied } = await checkPermissions(this.#connection, permissions, Promise.resolve());
+      if (denied !== undefined) throw denied;
+    });
+  }
+
+  close(): void {
+    this.#lost ??= this.#error("", "the connection is closed");
+    this.#connection.close();
+  }
+
+  async #call<Reply>(act: () => Promise<Reply>): Promise<Reply> {
+    if (this.#lost !== undefined) throw this.#lost;
+    try {
+      return await act();
+    } catch (cause) {
+      if (!(cause instanceof OncewardError)) throw cause;
+      const { code = "", message = "it does not respond" } = refusalIn(cause) ?? {};
+      throw code === "" && this.#lost !== undefined ? this.#lost : this.#error(code, message);
+    }
+  }
+
+  #error(code: string, message: string): CopyError {
+    return redisError(this.address, { code, message });
+  }
+}

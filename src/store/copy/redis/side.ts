@@ -1,0 +1,130 @@
+/** The shards or lanes of a Redis store, connected without claiming or serving them. */
+import type { Slot } from "../../../base/units.ts";
+import type { AddressMap } from "../../../config/redis/address-map.ts";
+import { isSeedUrl, parseSeedUrl } from "../../../config/redis/seed-url.ts";
+import { LANE_TABLE, MARKER_TABLE } from "../../redis/cluster/lanes.ts";
+import { ShardKeys } from "../../redis/scripts/keys.ts";
+import { type ShardTable, shardTable } from "../../redis/shards/shard-table.ts";
+import type { Argument } from "../../redis-client/encoded.ts";
+import { resolveEndpoint } from "../../redis-client/endpoint.ts";
+import { ScriptLoader, scriptOf } from "../../redis-client/script.ts";
+import type { RedisEndpoint } from "../../redis-client/url.ts";
+import { connectLanes } from "./cluster.ts";
+import { tagOf } from "./key-kinds.ts";
+import { Server, type ServerDeps } from "./server.ts";
+
+const lua = new ScriptLoader(new URL("../scripts/", import.meta.url), "");
+export const SCRIPTS = {
+  read: scriptOf(lua.composed("read.lua")),
+  write: scriptOf(lua.composed("write.lua")),
+  settle: scriptOf(lua.composed("settle.lua")),
+};
+
+export interface RedisPlace extends Omit<ServerDeps, "endpoint"> {
+  /** The store's address without credentials. */
+  readonly name: string;
+  readonly shards: readonly { readonly name: string; readonly url: string }[];
+  readonly addressMap: AddressMap;
+  readonly sentinelUsername: string;
+}
+
+export interface CopyShard {
+  readonly name: string;
+  readonly keys: ShardKeys;
+  readonly server: Server;
+}
+
+export type Command = readonly [name: string, key: string, ...args: Argument[]];
+
+/** What a shard must hold for a write to happen. */
+export interface Expected {
+  /** The first bytes of the header; empty if it must be missing. */
+  readonly header: Buffer;
+  /** Absent for any mark. */
+  readonly mark?: string;
+}
+
+/** Runs the commands in one atomic step. Returns false, with nothing written, if the shard is in another state. */
+export async function writeIf(shard: CopyShard, expected: Expected, commands: readonly Command[]): Promise<boolean> {
+  const keys = [shard.keys.header, shard.keys.copying];
+  const args: Argument[] = [expected.header, expected.mark ?? ""];
+  for (const [name, key, ...rest] of commands) {
+    keys.push(key);
+    args.push(name, rest.length, ...rest);
+  }
+  return (await shard.server.run(SCRIPTS.write, keys, args)) === 1;
+}
+
+/** What a shard says about itself. Texts are empty, and the header has no bytes, if the key is missing. */
+export async function readShardState({ server, keys }: CopyShard) {
+  const reply = await server.send("mget", keys.header, keys.generation, keys.copying, keys.losses, keys.leases);
+  const [header, ...others] = reply as ReadonlyArray<Buffer | null>; // one value per key
+  const [marker = "", mark = "", losses = "", leases = ""] = others.map((value) => String(value ?? ""));
+  return { header: header ?? Buffer.alloc(0), marker, mark, losses, leases };
+}
+
+export type ShardState = Awaited<ReturnType<typeof readShardState>>;
+
+export class RedisSide {
+  readonly name: string;
+  /** As the markers name it. */
+  readonly table: ShardTable;
+  /** In the table's order. */
+  readonly shards: readonly CopyShard[];
+  readonly byServer: ReadonlyMap<Server, readonly [CopyShard, ...CopyShard[]]>;
+  readonly isCluster: boolean;
+  readonly #byTag: ReadonlyMap<number | undefined, CopyShard>;
+
+  /** @throws {CopyError} */
+  static async connect(place: RedisPlace): Promise<RedisSide> {
+    const servers: Server[] = [];
+    const connect = async (endpoint: RedisEndpoint) => {
+      const server = await Server.connect({ ...place, endpoint });
+      servers.push(server);
+      return server;
+    };
+    try {
+      const url = place.shards[0]?.url ?? "";
+      if (isSeedUrl(url) && parseSeedUrl(url).family === "cluster") {
+        return new RedisSide(place.name, MARKER_TABLE, await connectLanes(parseSeedUrl(url), { place, connect }));
+      }
+      const table = shardTable(place.shards.map(({ name }) => name));
+      const urls = new Map(place.shards.map(({ name, url }) => [name, url]));
+      const shards: CopyShard[] = [];
+      for (const name of table.names) {
+        const server = await connect(await resolveEndpoint(urls.get(name) ?? "", place));
+        shards.push({ name, keys: new ShardKeys(), server });
+      }
+      return new RedisSide(place.name, table, shards);
+    } catch (cause) {
+      for (const server of servers) server.close();
+      throw cause;
+    }
+  }
+
+  private constructor(name: string, table: ShardTable, shards: readonly CopyShard[]) {
+    this.name = name;
+    this.table = table;
+    this.shards = shards;
+    this.byServer = Map.groupBy(shards, ({ server }) => server) as Map<Server, [CopyShard]>; // no group is empty
+    this.isCluster = shards.some(({ keys }) => keys.isLane);
+    this.#byTag = new Map(shards.map((shard) => [tagOf(shard.keys.header), shard]));
+  }
+
+  get first(): CopyShard {
+    return this.shards[0] as CopyShard; // a table has a shard
+  }
+
+  shardOf(slot: Slot): CopyShard {
+    return this.shards[(this.isCluster ? LANE_TABLE : this.table).ownerOf(slot)] as CopyShard; // in the table
+  }
+
+  /** The shard of a key that a server has listed; undefined if a cluster has no lane with its tag. */
+  shardOfKey(key: string, server: Server): CopyShard | undefined {
+    return this.isCluster ? this.#byTag.get(tagOf(key)) : this.byServer.get(server)?.[0];
+  }
+
+  close(): void {
+    for (const server of this.byServer.keys()) server.close();
+  }
+}

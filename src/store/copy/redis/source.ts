@@ -1,0 +1,214 @@
+import type { StoreFormat } from "../../../domain/store-format.ts";
+import { readLosses } from "../../losses.ts";
+import { type CopyMark, copyIdentity, MOVED_STAMP, parseCopyMark } from "../../redis/shards/copy-mark.ts";
+import { stampOfFormat } from "../../redis/shards/format/stamps.ts";
+import { parseShardMarker } from "../../redis/shards/marker.ts";
+import { identifyShard } from "../../redis/shards/probe.ts";
+import { type Closing, CopyError, CopyInterrupted, type CopySource, type Page, type SourceMark } from "../port.ts";
+import { range } from "./read.ts";
+import { KeyFinder } from "./scan.ts";
+import type { Server } from "./server.ts";
+import {
+  type Command,
+  type CopyShard,
+  type RedisPlace,
+  RedisSide,
+  readShardState,
+  SCRIPTS,
+  type ShardState,
+  writeIf,
+} from "./side.ts";
+
+const STAMP_BYTES = MOVED_STAMP.length;
+const CHANGES_PER_PAGE = 500;
+/** How long the replicas have to confirm that the source is moved, ms. */
+const REPLICATION_MS = 2000;
+
+/** A shard as this process has last read or written it. */
+interface SourceShard extends CopyShard {
+  readonly generation: string;
+  readonly format: StoreFormat;
+  stamp: Buffer;
+  mark: string;
+}
+
+/** @param isBackup true if the source is only read @throws {CopyError} */
+export async function openRedisSource(place: RedisPlace, isBackup: boolean): Promise<CopySource> {
+  const side = await RedisSide.connect(place);
+  try {
+    await Promise.all([...side.byServer.values()].map(([shard]) => requirePermissions(shard, isBackup)));
+    const states = side.shards.map(async (shard) => identify(side, shard, await readShardState(shard)));
+    return new RedisSource(side, await Promise.all(states));
+  } catch (cause) {
+    side.close();
+    throw cause;
+  }
+}
+
+async function requirePermissions({ server, keys }: CopyShard, isBackup: boolean): Promise<void> {
+  const fixedPattern = keys.isLane ? "~{ow*" : "~onceward:*";
+  const marking = ["set", "setrange", "del", "zadd", "zrem", "zcard", "zscore"] as const;
+  await server.require([
+    { pattern: "~{ow*", key: keys.unusedRecord, commands: ["get", "mget", "zrange"] },
+    { pattern: fixedPattern, key: keys.unused, commands: ["get", "mget", "zrange", ...(isBackup ? [] : marking)] },
+  ]);
+  const info = await server.info("replication");
+  if (info("role") === "slave" && !isBackup) {
+    throw new CopyInterrupted(`Redis at ${server.address} is a replica: use its master as the source`);
+  }
+  if (!isBackup && Number(info("connected_slaves")) > 0) await server.send("wait", 0, 1);
+}
+
+function identify(side: RedisSide, shard: CopyShard, { header, marker, mark }: ShardState): SourceShard {
+  const where = side.shards.length === 1 || side.isCluster ? side.name : `shard ${shard.name} of ${side.name}`;
+  const stamp = header.subarray(0, STAMP_BYTES);
+  // A moved shard is checked as if it were not. Only a shard in the latest format can be moved.
+  const ownHeader = stamp.equals(MOVED_STAMP)
+    ? Buffer.concat([stampOfFormat(side.table, 2), header.subarray(STAMP_BYTES)])
+    : header;
+  const identity =
+    copyIdentity(ownHeader, mark) ??
+    identifyShard(header.length > 0 ? ownHeader : undefined, marker, side.table, shard.name);
+  if (identity.kind === "foreign") throw new CopyError(`${where} cannot be copied: ${identity.what}`);
+  if (identity.kind === "partial") {
+    throw new CopyError(`${where} has lost data (${identity.lacks.what}): start a sidecar on it first`);
+  }
+  if (identity.kind !== "ours") throw new CopyError(`${where} holds no onceward store: check the address and database`);
+  return { ...shard, generation: identity.generation, format: identity.format ?? 1, stamp, mark };
+}
+
+class RedisSource implements CopySource {
+  readonly name: string;
+  readonly format: StoreFormat;
+  readonly mark: SourceMark | undefined;
+  readonly hasAllChanges: boolean;
+  readonly isLive = true;
+  readonly slotsKnownSince = 0;
+  readonly #side: RedisSide;
+  readonly #shards: readonly SourceShard[];
+  readonly #finder: KeyFinder;
+
+  constructor(side: RedisSide, shards: readonly SourceShard[]) {
+    this.#side = side;
+    this.#shards = shards;
+    this.#finder = new KeyFinder(side);
+    this.name = side.name;
+    this.format = shards.every(({ format }) => format === 2) ? 2 : 1;
+    const moved = shards.find(({ stamp }) => stamp.equals(MOVED_STAMP));
+    const text = (moved ?? shards.find(({ mark }) => mark !== ""))?.mark;
+    const { id = "", to = "" }: CopyMark = parseCopyMark(text ?? "") ?? {};
+    this.mark = text === undefined ? undefined : { id, to, isMoved: moved !== undefined };
+    this.hasAllChanges = shards.every(({ mark }) => mark === text);
+  }
+
+  async now(): Promise<number> {
+    return Math.min(...(await Promise.all([...this.#side.byServer.keys()].map((server) => server.nowMs()))));
+  }
+
+  survey(onProgress: (seen: number) => void) {
+    return this.#finder.survey(onProgress);
+  }
+
+  async start({ id, to }: Omit<SourceMark, "isMoved">): Promise<void> {
+    const mark = JSON.stringify({ id, to });
+    await this.#change(this.#shards, ({ keys }) => [
+      ["DEL", keys.changed],
+      ["SET", keys.copying, mark],
+    ]);
+    for (const shard of this.#shards) shard.mark = mark;
+  }
+
+  readRecords(position: string): AsyncIterable<Page> {
+    return this.#finder.scan(position);
+  }
+
+  /** Reads as many keys as had changed at the start, the oldest first. */
+  async *readChanges(): AsyncGenerator<Page> {
+    const sizes = await Promise.all(this.#shards.map(({ server, keys }) => server.send("zcard", keys.changed)));
+    for (const [n, shard] of this.#shards.entries()) {
+      const { server, keys } = shard;
+      for (let left = Number(sizes[n]); left > 0; left -= CHANGES_PER_PAGE) {
+        const scored = await range(shard, keys.changed, 0, CHANGES_PER_PAGE - 1, "WITHSCORES");
+        const changed = scored.filter((_, at) => at % 2 === 0);
+        yield* this.#finder.read(server, changed, true);
+        const isSettled = await server.run(SCRIPTS.settle, [keys.copying, keys.changed], [shard.mark, ...scored]);
+        if (isSettled !== 1) throw changedMeanwhile(this.#side, shard);
+      }
+    }
+  }
+
+  async freeze(): Promise<void> {
+    const unmarked = this.#shards.find(({ mark }) => mark === "");
+    if (unmarked !== undefined) {
+      throw new CopyError(
+        `shard ${unmarked.name} of ${this.name} has lost the copy's mark: use --abort, and copy again`,
+      );
+    }
+    await this.#change(this.#shards, ({ keys }) => [["SETRANGE", keys.header, 0, MOVED_STAMP]]);
+    for (const shard of this.#shards) shard.stamp = MOVED_STAMP;
+    await Promise.all([...this.#side.byServer.keys()].map(waitForReplicas));
+  }
+
+  readRest(): AsyncIterable<Page> {
+    return this.#finder.readRest();
+  }
+
+  async closing(): Promise<Closing> {
+    const closings = this.#shards.map(async (shard) => {
+      const { header, marker, losses, leases } = await readShardState(shard);
+      const { generation, tellsLeases } = parseShardMarker(marker) ?? {};
+      const hasReopened = shard.stamp.equals(MOVED_STAMP) && !header.subarray(0, STAMP_BYTES).equals(MOVED_STAMP);
+      if (header.length === 0 || generation !== shard.generation || hasReopened)
+        throw changedMeanwhile(this.#side, shard);
+      const token = Number(header.readBigUInt64BE(STAMP_BYTES));
+      return { token, losses: readLosses(losses), mayHaveLeases: leases !== "" || tellsLeases !== true };
+    });
+    const all = await Promise.all(closings);
+    return {
+      token: Math.max(...all.map(({ token }) => token)),
+      losses: all.flatMap(({ losses }) => losses),
+      mayHaveLeases: all.some(({ mayHaveLeases }) => mayHaveLeases),
+    };
+  }
+
+  /** The first shard goes first: without its mark, a `--finish` that still runs can no longer move the source. */
+  async release(): Promise<void> {
+    const marked = this.#shards.filter(({ mark, stamp }) => mark !== "" || stamp.equals(MOVED_STAMP));
+    const stamp = stampOfFormat(this.#side.table, 2);
+    for (const shards of [marked.slice(0, 1), marked.slice(1)]) {
+      await this.#change(shards, ({ keys }) => [
+        ["DEL", keys.changed],
+        ["DEL", keys.copying],
+        ["SETRANGE", keys.header, 0, stamp],
+      ]);
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#side.close();
+  }
+
+  /** Writes to shards that are still as this process knows them. */
+  async #change(shards: readonly SourceShard[], commands: (shard: SourceShard) => readonly Command[]): Promise<void> {
+    const changes = shards.map(async (shard) => {
+      const isWritten = await writeIf(shard, { header: shard.stamp, mark: shard.mark }, commands(shard));
+      if (!isWritten) throw changedMeanwhile(this.#side, shard);
+    });
+    await Promise.all(changes);
+  }
+}
+
+function changedMeanwhile({ name }: RedisSide, shard: CopyShard): CopyError {
+  return new CopyError(
+    `shard ${shard.name} of ${name} has changed: it lost data or ran out of memory, or another "onceward copy" uses ` +
+      "it. Run this command again",
+  );
+}
+
+/** A replica that has not seen the move would serve again after a failover. */
+async function waitForReplicas(server: Server): Promise<void> {
+  const replicas = Number((await server.info("replication"))("connected_slaves"));
+  if (replicas > 0 && Number(await server.send("wait", replicas, REPLICATION_MS)) < replicas) {
+    throw new CopyInterrupted(`a replica of ${server.address} has not confirmed the move: repair or stop it`);
+  }
+}

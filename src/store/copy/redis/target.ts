@@ -1,0 +1,229 @@
+import { randomBytes } from "node:crypto";
+import { invariant } from "../../../base/assert.ts";
+import type { Slot } from "../../../base/units.ts";
+import type { StoreFormat } from "../../../domain/store-format.ts";
+import { writeLosses } from "../../losses.ts";
+import { TOKEN_BYTES } from "../../redis/scripts/keys.ts";
+import { IMPORTING_STAMP, parseCopyMark } from "../../redis/shards/copy-mark.ts";
+import { stampOfFormat } from "../../redis/shards/format/stamps.ts";
+import { newShardMarker, parseShardMarker } from "../../redis/shards/marker.ts";
+import { type Item, NO_BYTES } from "../items.ts";
+import { type Closing, CopyError, type CopyTarget, type TargetMark, type TargetState } from "../port.ts";
+import { commandsOf, removalCommands, slotsOf } from "./commands.ts";
+import { isStoreKey, kindOf } from "./key-kinds.ts";
+import type { Server } from "./server.ts";
+import { type Command, type CopyShard, type RedisPlace, RedisSide, readShardState, writeIf } from "./side.ts";
+import { TOMBSTONE_COMMANDS, tombstoneRemoval } from "./tombstones.ts";
+
+/** Most commands of one script. */
+const COMMANDS_MAX = 1000;
+
+/** `holder` changes if the shard may have lost what was written to it. */
+type StoredMark = TargetMark & { readonly holder: string };
+
+/** @throws {CopyError} */
+export async function openRedisTarget(place: RedisPlace): Promise<CopyTarget> {
+  const side = await RedisSide.connect(place);
+  try {
+    const runs = [...side.byServer.values()].map(async ([{ server, keys }]) => {
+      const commands = ["get", "mget", "set", "del", "zadd", "zrem"] as const;
+      await server.require([
+        { pattern: "~{ow*", key: keys.unusedRecord, commands },
+        { pattern: keys.isLane ? "~{ow*" : "~onceward:*", key: keys.unused, commands },
+      ]);
+      return [server, await runOf(server)] as const;
+    });
+    return new RedisTarget(side, new Map(await Promise.all(runs)), await side.first.server.nowMs());
+  } catch (cause) {
+    side.close();
+    throw cause;
+  }
+}
+
+/** Changes when the server is restarted or replaced, or evicts a key. */
+async function runOf(server: Server): Promise<string> {
+  return `${(await server.info("server"))("run_id")} ${(await server.info("stats"))("evicted_keys")}`;
+}
+
+class RedisTarget implements CopyTarget {
+  readonly name: string;
+  readonly needsSlots = true;
+  readonly formatMin: StoreFormat;
+  readonly #side: RedisSide;
+  readonly #runs: ReadonlyMap<Server, string>;
+  readonly #now: number;
+  /** The header while this process writes. Its random end shuts out an earlier process that still runs. */
+  readonly #header = Buffer.concat([IMPORTING_STAMP, randomBytes(TOKEN_BYTES)]);
+  /** The shards that are not open, each with the start of its header when it was inspected. */
+  readonly #closed = new Map<CopyShard, Buffer>();
+  #mark: TargetMark | undefined;
+
+  constructor(side: RedisSide, runs: ReadonlyMap<Server, string>, now: number) {
+    this.#side = side;
+    this.#runs = runs;
+    this.#now = now;
+    this.name = side.name;
+    this.formatMin = side.isCluster ? 2 : 1;
+  }
+
+  async inspect(): Promise<TargetState> {
+    const { shards } = this.#side;
+    const found = await Promise.all(shards.map(async (shard) => ({ shard, ...(await readShardState(shard)) })));
+    const marks: [CopyShard, StoredMark][] = [];
+    const copyIds: (string | undefined)[] = [];
+    const blank = new Set<CopyShard>();
+    for (const { shard, header, marker, mark } of found) {
+      const isImporting = header.subarray(0, IMPORTING_STAMP.length).equals(IMPORTING_STAMP);
+      if (!isImporting && (header.length > 0 || marker !== "")) {
+        copyIds.push(parseShardMarker(marker)?.copyId);
+        continue;
+      }
+      this.#closed.set(shard, isImporting ? IMPORTING_STAMP : NO_BYTES);
+      const stored = isImporting ? (parseCopyMark(mark) as StoredMark | undefined) : undefined; // see #markOf
+      if (stored === undefined) blank.add(shard);
+      else marks.push([shard, stored]);
+    }
+    const mark = marks[0]?.[1];
+    if (mark === undefined && copyIds.length > 0) return { kind: "in_use", copyId: copyIds[0] };
+    if (copyIds.some((id) => id !== mark?.id) || (await this.#hasData(blank))) {
+      return { kind: "in_use", copyId: undefined };
+    }
+    if (mark === undefined) return { kind: "empty" };
+    const isWhole = marks.every(([shard, { id, holder }]) => id === mark.id && holder === this.#holderOf(shard));
+    return { kind: "importing", mark, isIntact: isWhole && blank.size === 0, isOpening: copyIds.length > 0 };
+  }
+
+  /** The first shard goes first, as in `open`, so that of two processes only one gets on. */
+  async claim(mark: TargetMark): Promise<void> {
+    this.#mark = mark;
+    await this.#firstThenOthers(async (shard) => {
+      const commands: Command[] = [["SET", shard.keys.header, this.#header], this.#markOf(shard)];
+      if (!(await writeIf(shard, { header: this.#closed.get(shard) ?? NO_BYTES }, commands))) throw this.#takenOver();
+    });
+  }
+
+  async clear(): Promise<void> {
+    for (const server of this.#side.byServer.keys()) {
+      for await (const keys of server.allKeys()) {
+        const byShard = Map.groupBy(keys.filter(isStoreKey), (key) => this.#side.shardOfKey(key, server));
+        const deletions = [...byShard].map(async ([shard, own]) => {
+          if (shard === undefined) return;
+          const data = own.filter((key) => key !== shard.keys.header && key !== shard.keys.copying);
+          await this.#run(
+            shard,
+            data.map((key) => ["DEL", key]),
+          );
+        });
+        await Promise.all(deletions);
+      }
+    }
+  }
+
+  async write(items: readonly Item[]): Promise<void> {
+    const placed = items.flatMap((item) => slotsOf(item).map((slot) => ({ item, slot })));
+    const byShard = Map.groupBy(placed, ({ slot }) => this.#side.shardOf(slot));
+    await Promise.all([...byShard].map(([shard, own]) => this.#writeShard(shard, own)));
+  }
+
+  async saveMark(mark: TargetMark): Promise<void> {
+    // The position is only read from the first shard, but sidecars show on each whether the copy is aborted.
+    const shards = mark.isAborted === this.#mark?.isAborted ? [this.#side.first] : this.#side.shards;
+    this.#mark = mark;
+    await Promise.all(shards.map((shard) => this.#run(shard, [this.#markOf(shard)])));
+  }
+
+  async open({ token, losses, mayHaveLeases }: Closing): Promise<void> {
+    const { id: copyId, format } = this.#claimed();
+    const { table } = this.#side;
+    for (const [server, run] of this.#runs) {
+      if ((await runOf(server)) === run) continue;
+      throw new CopyError(
+        `Redis at ${server.address} has evicted keys: raise its maxmemory, and run this command again`,
+      );
+    }
+    const header = Buffer.concat([stampOfFormat(table, format), Buffer.alloc(TOKEN_BYTES)]);
+    header.writeBigUInt64BE(BigInt(token), header.length - TOKEN_BYTES);
+    await this.#firstThenOthers((shard) => {
+      const { name, keys } = shard;
+      const marker = newShardMarker(
+        { table, name },
+        { facts: undefined, acceptLoss: false },
+        { tableWon: true, isFirst: true, format },
+      );
+      return this.#run(shard, [
+        ["SET", keys.losses, writeLosses(losses)],
+        ["SET", keys.generation, JSON.stringify({ ...marker, tellsLeases: !mayHaveLeases, copyId })],
+        ["SET", keys.header, header],
+        ["DEL", keys.copying],
+        ["DEL", keys.acceptLoss],
+      ]);
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#side.close();
+  }
+
+  async #writeShard(shard: CopyShard, placed: readonly { readonly item: Item; readonly slot: Slot }[]): Promise<void> {
+    const { server, keys } = shard;
+    const records = placed.flatMap(({ item, slot }) =>
+      item.kind === "record" || item.kind === "removal" ? [{ slot, id: item.id }] : [],
+    );
+    const reply = await server.send("mget", keys.compact, ...records.map((at) => keys.record(at)));
+    const [hasTombstones, ...before] = reply as ReadonlyArray<Buffer | null>; // one value per key
+    const removals = records.flatMap((at, n) => [
+      ...(before[n] ? removalCommands({ ...at, bytes: before[n] }, keys) : []),
+      ...(hasTombstones ? [tombstoneRemoval(at, keys)] : []),
+    ]);
+    const context = { keys, format: this.#claimed().format, now: this.#now };
+    const commands = placed.flatMap(({ item }) => commandsOf(item, context));
+    if (!hasTombstones && commands.some(([name]) => name === "HSET")) {
+      await server.require([{ pattern: "~{ow*", key: keys.unusedRecord, commands: TOMBSTONE_COMMANDS }]);
+      commands.unshift(["SET", keys.compact, "1"]);
+    }
+    await this.#run(shard, [...removals, ...commands]);
+  }
+
+  async #run(shard: CopyShard, commands: readonly Command[]): Promise<void> {
+    for (let at = 0; at < commands.length; at += COMMANDS_MAX) {
+      if (!(await writeIf(shard, { header: this.#header }, commands.slice(at, at + COMMANDS_MAX))))
+        throw this.#takenOver();
+    }
+  }
+
+  async #firstThenOthers(act: (shard: CopyShard) => Promise<void>): Promise<void> {
+    const [first, ...others] = this.#closed.keys();
+    if (first !== undefined) await act(first);
+    await Promise.all(others.map(act));
+  }
+
+  /** True if any of these shards has keys of a store, or a cluster has some outside its lanes. */
+  async #hasData(shards: ReadonlySet<CopyShard>): Promise<boolean> {
+    for (const server of new Set([...shards].map((shard) => shard.server))) {
+      const isData = (key: string) => {
+        const shard = this.#side.shardOfKey(key, server);
+        return shard === undefined || (shards.has(shard) && kindOf(key, this.#side.isCluster)?.kind !== "transient");
+      };
+      for await (const keys of server.allKeys()) if (keys.filter(isStoreKey).some(isData)) return true;
+    }
+    return false;
+  }
+
+  #markOf(shard: CopyShard): Command {
+    const stored: StoredMark = { ...this.#claimed(), holder: this.#holderOf(shard) };
+    return ["SET", shard.keys.copying, JSON.stringify(stored)];
+  }
+
+  #holderOf({ name, server }: CopyShard): string {
+    return `${this.#runs.get(server)} ${name} ${this.#side.table.stamp.toString("hex")}`;
+  }
+
+  #claimed(): TargetMark {
+    invariant(this.#mark !== undefined, "the target is claimed first");
+    return this.#mark;
+  }
+
+  #takenOver(): CopyError {
+    return new CopyError(`${this.name} was emptied, or taken over by a sidecar or another "onceward copy"`);
+  }
+}

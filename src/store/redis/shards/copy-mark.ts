@@ -1,0 +1,57 @@
+/**
+ * What `onceward copy` writes into a shard. It keeps sidecars out by replacing the stamp in the header, which every
+ * script checks, and explains that in a mark.
+ */
+import type { Finding } from "./server-info.ts";
+
+/** As long as a table's stamp. */
+export const IMPORTING_STAMP: Buffer = Buffer.from("copy: importing ");
+export const MOVED_STAMP: Buffer = Buffer.from("copy: moved away");
+
+/** Stored as JSON. A source has `to`, and a target has `from`. Neither has credentials. */
+export interface CopyMark {
+  readonly id?: string;
+  readonly to?: string;
+  readonly from?: string;
+  readonly isAborted?: boolean;
+}
+
+/** Undefined if there is none, or it is not a JSON object. */
+export function parseCopyMark(text: string): CopyMark | undefined {
+  try {
+    return text.startsWith("{") ? JSON.parse(text) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+interface CopyIdentity {
+  readonly kind: "foreign";
+  readonly copy: "importing" | "moved";
+  readonly what: string;
+}
+
+/** Undefined unless a copy keeps sidecars out. Like any foreign shard, such a shard never fails open. */
+export function copyIdentity(header: Buffer | undefined, markText: string): CopyIdentity | undefined {
+  const stamp = header?.subarray(0, MOVED_STAMP.length);
+  const { to = "another store", from = "another store", isAborted } = parseCopyMark(markText) ?? {};
+  if (stamp?.equals(MOVED_STAMP)) {
+    return {
+      kind: "foreign",
+      copy: "moved",
+      what: `its data has been moved to ${to}: set ONCEWARD_STORE to that store`,
+    };
+  }
+  if (!stamp?.equals(IMPORTING_STAMP)) return undefined;
+  const what = isAborted
+    ? `it holds an aborted copy of ${from}: run "onceward copy" again, or use the source`
+    : `it is receiving a copy of ${from}: waiting for "onceward copy --finish"`;
+  return { kind: "foreign", copy: "importing", what };
+}
+
+export function copyFindings(markText: string): Finding[] {
+  const to = parseCopyMark(markText)?.to;
+  if (to === undefined) return [];
+  const fix = 'it records every changed key until "onceward copy" is run with --finish or --abort';
+  return [{ code: "COPYING", message: `it is being copied to ${to}: ${fix}` }];
+}

@@ -1,0 +1,124 @@
+/** Stores to copy between, sidecars on them, and the command as a user runs it. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Redis } from "ioredis";
+import { expect, onTestFinished } from "vitest";
+import { openOnceward } from "../../clients/typescript/src/index.ts";
+import { startSidecar } from "../../src/app/sidecar.ts";
+import { loadSettings } from "../../src/config/load.ts";
+import { parseYaml } from "../../src/config/yaml.ts";
+import { silentLogger } from "../../src/telemetry/logger.ts";
+import { onceward } from "../cli/process.ts";
+import { RedisServer, type RedisServerOptions } from "../support/redis-server.ts";
+import { freshFolder } from "../support/sidecar.ts";
+
+export const POLL = { timeout: 15_000, interval: 25 };
+type Environment = Readonly<Record<string, string>>;
+
+export function folder(): string {
+  const { path, remove } = freshFolder();
+  onTestFinished(remove);
+  return path;
+}
+
+export const embedded = () => `embedded:${folder()}/store`;
+export const backupFile = () => `file:${folder()}/onceward.backup`;
+
+export async function redis(options?: RedisServerOptions) {
+  const server = await RedisServer.start(options);
+  const clients: Redis[] = [];
+  onTestFinished(() => {
+    for (const client of clients) client.disconnect();
+    return server.remove();
+  });
+  return Object.assign(server, {
+    client(db = 0): Redis {
+      const client = new Redis({ path: server.socket, db }).on("error", () => {});
+      clients.push(client);
+      return client;
+    },
+  });
+}
+
+export type Sidecar = Awaited<ReturnType<typeof sidecarOn>>;
+
+/** @param config the contents of a settings file */
+export async function sidecarOn(store: string, env: Environment = {}, config?: object) {
+  const file = config && join(folder(), "onceward.yaml");
+  if (file) writeFileSync(file, JSON.stringify(config));
+  const environment = {
+    ...{ ONCEWARD_STORE: store, ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0" },
+    ...{ ONCEWARD_REDIS_COMMAND_TIMEOUT: "10s", ...(file && { ONCEWARD_CONFIG: file }), ...env },
+  };
+  const { settings } = loadSettings(environment, parseYaml);
+  const sidecar = await startSidecar(settings, { logger: silentLogger, environment });
+  const client = openOnceward({ address: sidecar.listen, timeoutMs: POLL.timeout });
+  let stopped: Promise<unknown> | undefined;
+  const stop = async () => {
+    client.close();
+    stopped ??= sidecar.stop();
+    await stopped;
+  };
+  onTestFinished(stop);
+  const readiness = async () => {
+    const response = await fetch(`http://${sidecar.ops}/readyz`);
+    return `${response.status} ${await response.text()}`;
+  };
+  const call: typeof client.call = (...given) => client.call(...given);
+  return {
+    ...{ address: sidecar.listen, client, call, stop, readiness },
+    ready: () => expect.poll(readiness, POLL).toMatch(/^200/),
+  };
+}
+
+export async function readySidecar(...given: Parameters<typeof sidecarOn>): Promise<Sidecar> {
+  const sidecar = await sidecarOn(...given);
+  await sidecar.ready();
+  return sidecar;
+}
+
+export function runCopy(args: readonly string[], env: Environment = {}) {
+  return onceward(["copy", ...args], { env });
+}
+
+/** Runs a copy that must succeed, and returns what it prints with `--json`. */
+export async function copy(...args: readonly string[]): Promise<Record<string, string | number>> {
+  const { code, stdout, stderr } = await runCopy([...args, "--json"]);
+  if (code !== 0) throw new Error(`onceward copy exited with ${code}: ${stderr}`);
+  return JSON.parse(stdout);
+}
+
+/** Runs a copy that must fail with status 1, and returns its message. */
+export async function rejection(...args: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await runCopy(args);
+  if (code !== 1) throw new Error(`onceward copy exited with ${code}: ${stdout}${stderr}`);
+  return stderr;
+}
+
+/** Runs the effects `prefix` + 0, 1, ... once. Each one's result is its key. */
+export async function runEffects({ call }: Sidecar, count: number, prefix = "k"): Promise<void> {
+  for (const addresses of inBatches(count, prefix)) {
+    const { items } = await call("IdempotencyService/BeginBatch", { items: addresses.map((address) => ({ address })) });
+    const completions = addresses.map((address, n) => {
+      const fencingToken = items[n]?.response?.attempt?.fencingToken ?? "";
+      return { address, fencingToken, kind: "SUCCEEDED" as const, result: { body: address.key } };
+    });
+    await call("IdempotencyService/CompleteBatch", { items: completions });
+  }
+}
+
+/** The number of those effects that replay their own result. */
+export async function countReplays({ call }: Sidecar, count: number, prefix = "k"): Promise<number> {
+  let replays = 0;
+  for (const addresses of inBatches(count, prefix)) {
+    const { items } = await call("IdempotencyService/BeginBatch", { items: addresses.map((address) => ({ address })) });
+    replays += items.filter(({ response }, n) => response?.record?.result?.body === addresses[n]?.key).length;
+  }
+  return replays;
+}
+
+function* inBatches(count: number, prefix: string) {
+  for (let from = 0; from < count; from += 100) {
+    yield Array.from({ length: Math.min(100, count - from) }, (_, n) => ({ key: `${prefix}${from + n}` }));
+  }
+}

@@ -1,0 +1,104 @@
+import { existsSync } from "node:fs";
+import { ClassicLevel } from "classic-level";
+import { describe, expect, it } from "vitest";
+import { documentedAcl } from "../support/redis-acl.ts";
+import {
+  backupFile,
+  copy,
+  countReplays,
+  embedded,
+  readySidecar,
+  redis,
+  rejection,
+  runCopy,
+  runEffects,
+} from "./lab.ts";
+
+const directoryOf = (store: string) => store.slice("embedded:".length);
+
+describe("onceward copy", { timeout: 180_000 }, () => {
+  it("stops at an unknown kind of key in either store, but ignores the keys of other programs", async () => {
+    const [server, directory] = [await redis(), embedded()];
+    const client = server.client();
+    await (await readySidecar(server.url())).stop();
+    await client.mset("session:1", "other", "onceward:lease:counter", "1", "{ow0001}x-new", "1");
+    await server.client(1).set("session:2", "other");
+    expect(await rejection(server.url(), server.url(1))).toContain('has the key "{ow0001}x-new"');
+    await client.rename("{ow0001}x-new", "onceward:new");
+    expect(await rejection(server.url(), backupFile())).toContain('has the key "onceward:new"');
+    await client.del("onceward:new");
+    await copy(server.url(), server.url(1), "--finish");
+
+    await (await readySidecar(directory)).stop();
+    const level = new ClassicLevel(directoryOf(directory));
+    await level.put("x-new", "1");
+    await level.close();
+    expect(await rejection(directory, server.url(2))).toContain('has the key "x-new"');
+    expect(await server.client(2).dbsize()).toBe(0);
+    await readySidecar(directory);
+  });
+
+  it("rejects a missing, running or wrongly sharded source, and a target in use", async () => {
+    const [server, missing, running] = [await redis(), embedded(), embedded()];
+    await Promise.all([readySidecar(running), readySidecar(`a=${server.url(1)},b=${server.url(2)}`)]);
+    await readySidecar(server.url(3));
+    expect(await rejection(missing, server.url())).toContain("there is no embedded store");
+    expect(existsSync(directoryOf(missing))).toBe(false);
+    expect(await rejection(running, server.url())).toContain("another onceward has");
+    expect(await rejection(server.url(), missing)).toContain("holds no onceward store");
+    expect(await rejection(server.url(1), missing)).toContain("the table of a, b");
+    expect(await rejection(server.url(3), server.url(1), "--check")).toContain("is not empty");
+  });
+
+  it("requires --accept-lost-streams for records that finished in format 1, also through a backup", async () => {
+    const [server, from, file] = [await redis(), embedded(), backupFile()];
+    const sidecar = await readySidecar(from, { ONCEWARD_STORE_FORMAT: "1" });
+    await runEffects(sidecar, 3);
+    await sidecar.call("AdminService/Upgrade", {});
+    await runEffects(sidecar, 2, "later");
+    await sidecar.stop();
+    const message = /3 finished records are in format 1.*The last one expires at 20\d\d-.*--accept-lost-streams/;
+    expect(await rejection(from, server.url())).toMatch(message);
+    await copy(from, file);
+    expect(await rejection(file, server.url())).toMatch(message);
+    await copy(from, server.url(), "--accept-lost-streams");
+    expect(await countReplays(await readySidecar(server.url()), 3)).toBe(3);
+  });
+
+  it("keeps a damaged record, so that its effect stays blocked", async () => {
+    const [server, to] = [await redis(), embedded()];
+    await runEffects(await readySidecar(server.url()), 1);
+    await server.client().setrange((await server.client().keys("{ow*}r*"))[0] ?? "", 1, "\x09");
+    await copy(server.url(), to, "--finish");
+    const begin = (await readySidecar(to)).call("IdempotencyService/Begin", { address: { key: "k0" } });
+    await expect(begin).rejects.toMatchObject({ reason: "STORE_DAMAGED" });
+  });
+
+  it("names missing permissions, and neither prints nor stores a password", async () => {
+    const server = await redis({ tcp: true });
+    const client = server.client();
+    const url = (db: number, password = "hunter2") => `redis://mover:${password}@127.0.0.1:${server.port}/${db}`;
+    const grant = (rules: string) => client.call("acl", "setuser", "mover", "on", ">hunter2", ...rules.split(" "));
+    await runEffects(await readySidecar(server.url()), 3);
+    const printed: string[] = [];
+    const run = async (...args: string[]) => {
+      const { code, stdout, stderr } = await runCopy(args);
+      printed.push(stdout, stderr);
+      return `${code} ${stdout}${stderr}`;
+    };
+    await grant(documentedAcl());
+    expect(await run(url(0), url(1))).toMatch(/^1 .*grant \+zcard \+zscore/);
+    await grant("+zcard +zscore");
+    expect(await run(url(0), url(1))).toMatch(/^1 .*grant \+scan/);
+    expect(await run(url(0), url(1, "hunter2x"))).toMatch(/^1 .*WRONGPASS.*<to>/);
+    expect(await run(url(0, "hunter2#"), url(1))).toMatch(/^2 .*%23/);
+    expect(await run(url(0), `--to=${url(1)}`)).toMatch(/^2 .*unknown option/);
+    expect(await run(url(0), url(1), url(2))).toMatch(/^2 .*too many arguments/);
+    await grant(documentedAcl("copy"));
+    expect(await run(url(0), url(1))).toMatch(/^0 COPIED/);
+    const marks = [await client.get("onceward:copying"), await server.client(1).get("onceward:copying")];
+    expect(marks).toEqual([expect.stringContaining(`${server.port}/1`), expect.stringContaining(`${server.port}/0`)]);
+    expect(await run(url(0), url(1), "--finish")).toMatch(/^0 FINISHED/);
+    expect([...printed, ...marks].join()).not.toContain("hunter2");
+  });
+});

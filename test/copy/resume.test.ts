@@ -1,0 +1,175 @@
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { systemClock } from "../../src/base/clock.ts";
+import { durationMs } from "../../src/base/units.ts";
+import { parseStore } from "../../src/config/store-setting.ts";
+import { abortCopy, copyStore } from "../../src/store/copy/copy.ts";
+import type { CopySource, CopyTarget } from "../../src/store/copy/port.ts";
+import { Server } from "../../src/store/copy/redis/server.ts";
+import { openSource, openTarget } from "../../src/store/copy/sides.ts";
+import { MAIN } from "../cli/process.ts";
+import { spawnSidecar } from "../support/sidecar.ts";
+import {
+  backupFile,
+  copy,
+  countReplays,
+  embedded,
+  folder,
+  POLL,
+  readySidecar,
+  redis,
+  runCopy,
+  runEffects,
+  sidecarOn,
+} from "./lab.ts";
+
+const RECORDS = 12_000;
+
+/** Forwards to a Redis, and stalls once `limit` bytes have passed in both directions. */
+async function throttle(socket: string, limit: number) {
+  const path = `${folder()}/redis.sock`;
+  const valve = { url: `redis+unix://${path}`, limit, bytes: 0, cut: () => {} };
+  const server = createServer((client) => {
+    const upstream = connect(socket);
+    valve.cut = () => void client.destroy();
+    for (const [from, to] of [
+      [client, upstream],
+      [upstream, client],
+    ] as const) {
+      from.on("error", () => {}).on("close", () => to.destroy());
+      from.on("data", (data: Buffer) => {
+        valve.bytes += data.length;
+        if (valve.bytes <= valve.limit) to.write(data);
+      });
+    }
+  }).listen(path);
+  await once(server, "listening");
+  onTestFinished(() => void server.close());
+  return valve;
+}
+
+async function stalledCopy(from: string, to: string, valve: { bytes: number; limit: number }) {
+  const child = spawnSidecar({}, [process.execPath, MAIN, "copy", from, to, "--finish"]);
+  onTestFinished(() => child.signal("SIGKILL"));
+  await expect.poll(() => valve.bytes, POLL).toBeGreaterThan(valve.limit);
+  return child;
+}
+
+async function killedCopy(from: string, to: string, valve: { bytes: number; limit: number }): Promise<void> {
+  const child = await stalledCopy(from, to, valve);
+  child.signal("SIGKILL");
+  await child.exited;
+  Object.assign(valve, { bytes: 0, limit: Infinity });
+}
+
+describe("an interrupted onceward copy", { timeout: 180_000 }, () => {
+  it("continues after SIGKILL from each kind of source, and after a lost connection by itself", async () => {
+    const [server, first, second, file] = [await redis(), embedded(), embedded(), backupFile()];
+    const sidecar = await readySidecar(first);
+    await runEffects(sidecar, RECORDS);
+    await sidecar.stop();
+    await copy(first, file);
+    const resume = async (from: string, to: string) => {
+      const { stdout, stderr } = await runCopy([from, to, "--finish", "--json"]);
+      expect(stderr).toContain("continuing the unfinished copy");
+      expect(JSON.parse(stdout)).toMatchObject({ outcome: "FINISHED", records: RECORDS });
+    };
+
+    const valve = await throttle(server.socket, 4_500_000);
+    await killedCopy(first, valve.url, valve);
+    await expect(sidecarOn(first)).rejects.toThrow("has been moved");
+    await resume(first, valve.url);
+    expect(valve.bytes).toBeLessThan(4_000_000);
+
+    Object.assign(valve, { bytes: 0, limit: 4_500_000 });
+    await killedCopy(valve.url, second, valve);
+    await expect(sidecarOn(second)).rejects.toThrow("holds an unfinished copy");
+    await resume(valve.url, second);
+    expect(await countReplays(await readySidecar(second), RECORDS)).toBe(RECORDS);
+
+    Object.assign(valve, { bytes: 0, limit: 4_500_000 });
+    const child = await stalledCopy(file, `${valve.url}?db=1`, valve);
+    valve.limit = Infinity;
+    valve.cut();
+    expect(await child.exited, child.stderr()).toMatchObject({ code: 0 });
+    expect(child.stderr()).toMatch(/; retrying\n.*continuing the unfinished copy/s);
+    expect(await countReplays(await readySidecar(server.url(1)), RECORDS)).toBe(RECORDS);
+  });
+
+  it("starts again if the target was restarted and may have lost writes", async () => {
+    const [source, target] = [await redis(), await redis()];
+    const old = await readySidecar(source.url());
+    await copy(source.url(), target.url());
+    await target.client().save();
+    await runEffects(old, 20);
+    await copy(source.url(), target.url());
+    await target.restart();
+    expect((await runCopy([source.url(), target.url(), "--finish"])).stderr).toContain("starting again");
+    expect(await countReplays(await readySidecar(target.url()), 20)).toBe(20);
+  });
+});
+
+const DEPS = {
+  ...{ commandTimeout: durationMs(30_000), connectTimeout: durationMs(30_000), random: Math.random },
+  ...{ addressMap: [], sentinelUsername: "", strict: false, clock: systemClock },
+};
+const OPTIONS = { finish: true, acceptLostStreams: false, format: 2, onProgress() {}, onNotice() {} } as const;
+
+async function withSides<Result>(from: string, to: string, act: (a: CopySource, b: CopyTarget) => Promise<Result>) {
+  const [source, target] = [await openSource(parseStore(from), DEPS, false), await openTarget(parseStore(to), DEPS)];
+  return act(source, target).finally(() => Promise.all([source.close(), target.close()]));
+}
+
+describe("the steps of a copy between sharded stores", { timeout: 180_000 }, () => {
+  it.each([false, true])("can stop after any script and never leave both sides open (abort: %s)", async (aborts) => {
+    const server = await redis();
+    const [from, to] = [`a=${server.url(1)},b=${server.url(2)}`, `c=${server.url(3)},d=${server.url(4)}`];
+    const clients = [1, 2, 3, 4].map((db) => server.client(db));
+    const isOpen = async (db: number) => /^(?!copy: )./s.test((await clients[db - 1]?.get("onceward:header")) ?? "");
+    const run = Server.prototype.run;
+    const spy = vi.spyOn(Server.prototype, "run");
+    onTestFinished(() => spy.mockRestore());
+    const seen = new Set<string>();
+    for (let scripts = 0, isComplete = false; !isComplete; scripts++) {
+      await clients[0]?.flushall();
+      const old = await readySidecar(from);
+      await runEffects(old, 20);
+      await old.stop();
+      let left = scripts;
+      spy.mockImplementation(function (this: Server, ...given) {
+        return left-- > 0 ? run.apply(this, given) : Promise.reject(new Error("killed"));
+      });
+      isComplete = await withSides(from, to, (a, b) => copyStore(a, b, OPTIONS)).then(Boolean, () => false);
+      left = Infinity;
+      const open = (await Promise.all([1, 2, 3, 4].map(isOpen))).map(Number).join("");
+      seen.add(open);
+      if (!open.endsWith("00")) await expect(withSides(from, to, abortCopy)).rejects.toThrow("cannot be aborted");
+      else if (aborts) {
+        await withSides(from, to, abortCopy);
+        expect([await isOpen(1), await isOpen(2)]).toEqual([true, true]);
+      }
+      await withSides(from, to, (a, b) => copyStore(a, b, OPTIONS));
+      const next = await readySidecar(to);
+      expect(await countReplays(next, 20), `after ${scripts} scripts`).toBe(20);
+      await next.stop();
+    }
+    expect([...seen]).toEqual(["1100", "0100", "0000", "0010", "0011"]);
+  });
+
+  it("shut out an earlier process that is still running", async () => {
+    const server = await redis();
+    const [from, to] = [server.url(), server.url(1)];
+    await runEffects(await readySidecar(from), 5);
+    const overtaken = withSides(from, to, (source, target) => {
+      const write = target.write.bind(target);
+      target.write = async (items) => {
+        await withSides(from, to, (a, b) => copyStore(a, b, OPTIONS));
+        return write(items);
+      };
+      return copyStore(source, target, OPTIONS);
+    });
+    await expect(overtaken).rejects.toThrow("taken over");
+    expect(await countReplays(await readySidecar(to), 5)).toBe(5);
+  });
+});
