@@ -95,7 +95,7 @@ it("a force-release on a quorum is audited before and after, and works without t
   expect(await call("LeaseService/ForceRelease", lease)).toMatchObject({ outcome: "RELEASED" });
 });
 
-it("the inbox's actions are audited with their counts, and a dry run is not", async () => {
+it("the inbox's actions are audited with their counts, also after a restart, and a dry run is not", async () => {
   const lab = await openLab();
   lab.respond = () => 500;
   await Promise.all([lab.enqueue("a"), lab.enqueue("b")]);
@@ -106,6 +106,7 @@ it("the inbox's actions are audited with their counts, and a dry run is not", as
   await lab.call("Discard", { ...ORDERS, ...WHO });
   await lab.settle();
   await lab.call("Replay", { ...ORDERS, ...WHO, run: "again", key: "a" });
+  await lab.restart();
   const entries = await Array.fromAsync(lab.client().admin.audit({ namespace: lab.namespace }));
   const both = (action: string, key: string, details: object) => [
     { action, key, ...WHO, operation: "orders", outcome: "done", details: { ...details, target: "a", count: "1" } },

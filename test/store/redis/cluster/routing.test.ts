@@ -213,9 +213,13 @@ describe("scripts", () => {
     await subjectOf(live(store)).complete(BigInt(Date.now() - 1000) * 1000n); // reads the losses
     await subject.finish((await subject.start()).record.token, { result: resultOf(2000) });
     await Promise.all([subject.begin(), subject.get()]);
-    await subject.forget();
+    const audit = (namespace: string) => ({ namespace, text: "row", rowsMax: 64 });
+    await subject.forget({ audit: audit("forget") });
     await subject.fail((await subject.start()).record.token);
-    await subject.resolve({ result: resultOf(2000) });
+    await subject.resolve({ result: resultOf(2000), audit: audit("resolve") });
+    const reset = { expectedLast: undefined, to: 1n, epoch: undefined, onlyKnown: false, audit: audit("reset") };
+    await store.sequences.reset({ namespace: "default", stream: "s" }, reset);
+    await store.indexes.audit(0, audit("alone"));
     const queue = new TestQueue(await store.inbox.open());
     await queue.add("event");
     await queue.claim();
@@ -225,7 +229,9 @@ describe("scripts", () => {
     await expect.poll(() => ended, SOON).toBe(3);
     for (const monitor of monitors) monitor.disconnect();
     expect([...undeclared]).toEqual([]);
-    for (const kind of [/}b/, /losses$/, /:due$/]) expect([...used]).toContainEqual(expect.stringMatching(kind));
+    const audits = [/audit:forget$/, /audit:resolve$/, /audit:reset$/, /audit:alone$/];
+    for (const kind of [/}b/, /losses$/, /:due$/, ...audits])
+      expect([...used]).toContainEqual(expect.stringMatching(kind));
   });
 });
 
