@@ -57,7 +57,10 @@ describe.for(VERSIONS)("replicas:1 on %s", (version) => {
     };
     // One store for each call, so that each is sent and waits for its own barrier.
     const stores = await Promise.all(Object.keys(calls).map(() => open(master)));
-    for (const store of stores) await serving(store);
+    for (const store of stores) {
+      await serving(store);
+      await effectOn(store).start(); // confirms the store's earlier writes, for which any WAIT would wait
+    }
     replicas[0]?.hold();
     await finished.finish((await finished.start()).record.token);
     const { token } = (await running.start()).record;
