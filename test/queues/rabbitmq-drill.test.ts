@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DRILL_MS_MAX, PASSED, runKillDrill } from "./drill.ts";
+import { DRILL_MS_MAX, IS_FULL_DRILL, PASSED, runKillDrill } from "./drill.ts";
+import { PROGRAMS } from "./programs.ts";
 import { type Rabbitmq, startRabbitmq } from "./rabbitmq-server.ts";
 
 let rabbitmq: Rabbitmq;
@@ -8,15 +9,18 @@ beforeAll(async () => {
 }, DRILL_MS_MAX);
 afterAll(() => rabbitmq.stop());
 
-const drill = async (...command: [string, ...string[]]) => runKillDrill(await rabbitmq.createQueue(), { command });
+const DRILLS = [
+  ["the Python adapter", PROGRAMS.rabbitmqAdapter],
+  ["the TypeScript recipe", PROGRAMS.rabbitmqRecipe],
+] as const;
 
 describe("the kill drill on RabbitMQ", { timeout: DRILL_MS_MAX }, () => {
-  it("is passed by the TypeScript recipe", async () => {
-    expect(await drill(process.execPath, "examples/queues/rabbitmq.ts")).toEqual(PASSED);
+  it.each(IS_FULL_DRILL ? DRILLS : DRILLS.slice(0, 1))("is passed by %s", async (_name, program) => {
+    expect(await runKillDrill(await rabbitmq.createQueue(), await program())).toEqual(PASSED);
   });
 
   it("is failed by a consumer that acknowledges on later", async () => {
-    const { lost, ...report } = await drill(process.execPath, "test/queues/rabbitmq-control.ts");
+    const { lost, ...report } = await runKillDrill(await rabbitmq.createQueue(), await PROGRAMS.control());
     expect(report).toMatchObject({ kills: PASSED.kills, twice: [], left: 0 });
     expect(lost).not.toEqual([]);
   });

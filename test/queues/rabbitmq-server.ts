@@ -11,7 +11,6 @@ import type { DrillMessage } from "./drill.ts";
 import { kill, whenReady } from "./lab.ts";
 
 export type Rabbitmq = Awaited<ReturnType<typeof startRabbitmq>>;
-export type RabbitmqQueue = Awaited<ReturnType<Rabbitmq["createQueue"]>>;
 
 /** RabbitMQ 4 drops a message of a quorum queue after 20 deliveries. This makes version 3 do the same. */
 const QUORUM = { "x-queue-type": "quorum", "x-delivery-limit": 20 };
@@ -92,6 +91,10 @@ export async function startRabbitmq() {
         },
         backlog: () => count(name),
         countDeadLetters: async () => (await channel.checkQueue(deadLetters)).messageCount,
+        async deadLetterHeaders(): Promise<Record<string, unknown>[]> {
+          const message = await channel.get(deadLetters, { noAck: true });
+          return message ? [{ ...message.properties.headers }, ...(await this.deadLetterHeaders())] : [];
+        },
       };
     },
     async stop() {

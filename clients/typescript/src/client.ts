@@ -13,7 +13,7 @@ import type { Onceward } from "./onceward.ts";
 import { rpcCaller } from "./rpc.ts";
 import { run } from "./run.ts";
 import { sequencesOver } from "./sequences.ts";
-import { activeTrace, type Traceparent } from "./trace.ts";
+import { activeTrace, messageTrace, type Traceparent } from "./trace.ts";
 import { workflow } from "./workflow.ts";
 
 export interface OpenOptions extends CredentialOptions {
@@ -41,7 +41,8 @@ export function openOnceward(options: OpenOptions = {}): Onceward {
   const sources = credentialSources(address, options, checks);
   const wrong = checks.error();
   if (wrong !== undefined) throw wrong;
-  const { traceparent = activeTrace } = options;
+  const { traceparent: ownTrace = activeTrace } = options;
+  const traceparent = () => ownTrace() ?? messageTrace.getStore();
   const credentials = new Credentials(sources);
   const connection = new Connection({ address: sources.target, timeoutMs, credentials, traceparent });
   const call = rpcCaller(connection);

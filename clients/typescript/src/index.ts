@@ -32,6 +32,7 @@ export type {
 } from "./arguments.ts";
 export type { Ask, Fate } from "./ask.ts";
 export { type OpenOptions, openOnceward } from "./client.ts";
+export { type ConsumerOptions, ConsumerStopped, type DeadLetter } from "./consumer.ts";
 export { Fatal, Retryable } from "./effect-errors.ts";
 export type { Enqueued, EnqueueOptions } from "./enqueue.ts";
 export { type Code, OncewardError, type Violation } from "./errors.ts";

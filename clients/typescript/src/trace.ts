@@ -1,5 +1,8 @@
 /** The trace that a call belongs to. */
 
+import { AsyncLocalStorage } from "node:async_hooks";
+import { shared } from "./shared.ts";
+
 /** Says the W3C trace context of the call that is being made, as `traceparent` has it; undefined = there is none. */
 export type Traceparent = () => string | undefined;
 
@@ -20,8 +23,11 @@ export function sampledTrace(get: Traceparent): string | undefined {
 
 /** What a process registers with `@opentelemetry/api`, whichever of its versions 1 and wherever that lies. */
 interface OpenTelemetry {
-  readonly context?: { active(): unknown };
-  readonly propagation?: { inject(context: unknown, carrier: Carrier, setter: Setter): void };
+  readonly context?: { active(): unknown; with<T>(context: unknown, work: () => T): T };
+  readonly propagation?: {
+    inject(context: unknown, carrier: Carrier, setter: Setter): void;
+    extract(context: unknown, carrier: Carrier, getter: typeof GETTER): unknown;
+  };
 }
 
 type Carrier = Record<string, string>;
@@ -37,11 +43,29 @@ const SETTER: Setter = {
   },
 };
 
+const GETTER = { keys: Object.keys, get: (carrier: Carrier, name: string): string | undefined => carrier[name] };
+
+const openTelemetry = () => (globalThis as { readonly [REGISTERED]?: OpenTelemetry })[REGISTERED] ?? {};
+
 /** The trace context of the span that is active, where the process uses OpenTelemetry. */
 export function activeTrace(): string | undefined {
-  const { context, propagation } = (globalThis as { readonly [REGISTERED]?: OpenTelemetry })[REGISTERED] ?? {};
+  const { context, propagation } = openTelemetry();
   if (context === undefined || propagation === undefined) return undefined;
   const carrier: Carrier = {};
   propagation.inject(context.active(), carrier, SETTER);
   return carrier.traceparent;
+}
+
+/** The trace context of the queue message that is being processed. */
+export const messageTrace = shared("messageTrace", () => new AsyncLocalStorage<string>());
+
+/** Continues a message's trace in `work`: in its calls to the sidecar, and in OpenTelemetry if the process uses it. */
+export function inTraceOf<T>(header: (name: string) => string | undefined, work: () => T): T {
+  const traceparent = header("traceparent");
+  if (traceparent === undefined) return work();
+  const traced = () => messageTrace.run(traceparent, work);
+  const { context, propagation } = openTelemetry();
+  if (context === undefined || propagation === undefined) return traced();
+  const carrier = { traceparent, tracestate: header("tracestate") ?? "" };
+  return context.with(propagation.extract(context.active(), carrier, GETTER), traced);
 }

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import math
 import time
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from aio_pika.abc import AbstractIncomingMessage, AbstractQueue, AbstractRobustChannel, DeliveryMode
@@ -169,8 +171,13 @@ class _Run:
         async def pause(verdict: Verdict) -> bool:
             return await self._pause(verdict) and _is_held(message)
 
+        async def pause_while_holding(verdict: Verdict) -> bool:
+            delay = min(verdict.delay, deadline - time.monotonic())
+            return delay > 0 and await pause(replace(verdict, delay=delay))
+
+        deadline = time.monotonic() + self._hold_for
         delivery = Delivery(message, message.body, message.headers, self._operation, message.message_id)
-        decision = await self._consumer.decide(delivery, retry_for=self._hold_for, pause=pause)
+        decision = await self._consumer.decide(delivery, retry_for=math.inf, pause=pause_while_holding)
         if decision.action == "ack":
             return True
         now = int(time.time() * 1000)

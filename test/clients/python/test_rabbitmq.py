@@ -1,0 +1,245 @@
+"""The RabbitMQ adapter, on a real broker."""
+
+import asyncio
+import hashlib
+import os
+from functools import partial
+
+import aio_pika
+import grpc
+import pytest
+from opentelemetry.sdk.trace import TracerProvider
+from rabbit import URL, Rabbit, eventually, relay
+
+import onceward
+from onceward.v1.idempotency_pb2 import GetRequest
+from onceward.v1.idempotency_pb2_grpc import IdempotencyServiceStub
+
+IN_ORDER = {"stream": "order-1", "place": lambda message: int(message.body)}
+
+
+@pytest.fixture
+async def rabbit(aclient):
+    async with await aio_pika.connect(URL) as connection:
+        rabbit = Rabbit(aclient, await connection.channel())
+        await rabbit.declare()
+        yield rabbit
+
+
+def fatal(message):
+    raise onceward.Fatal("no such order")
+
+
+def record_of(rabbit, key):
+    with grpc.insecure_channel(os.environ["ONCEWARD_ADDRESS"]) as channel:
+        address = {"operation": f"/{rabbit.name}", "key": key}
+        return IdempotencyServiceStub(channel).Get(GetRequest(address=address)).record
+
+
+async def test_an_exception_is_retried_in_process_without_a_redelivery(rabbit):
+    def effect(message):
+        if len(rabbit.runs) < 3:
+            raise ConnectionError("reset")
+
+    await rabbit.send("a")
+    async with rabbit.consuming(effect, repeatable=True):
+        await rabbit.applies(1)
+    assert [message.redelivered for message in rabbit.runs] == [False] * 3
+
+
+async def test_the_key_is_the_header_or_the_message_id_and_a_long_key_or_body_is_hashed(rabbit):
+    await rabbit.send("id", "id", message_id="m")
+    await rabbit.send("header", "header", headers={"idempotency-key": 17})
+    await rabbit.send("long", "long", headers={"idempotency-key": "é" * 300})
+    await rabbit.send(b"", b"x" * 5_000_000)
+    async with rabbit.consuming(concurrency=1):
+        await rabbit.applies(5)
+    assert rabbit.applied == ["id", "header", "long", "", "x" * 20]
+    for key in ("m", "17", f"sha256:{hashlib.sha256('é'.encode() * 300).hexdigest()}"):
+        assert record_of(rabbit, key).attempts == 1
+
+
+async def test_16_messages_run_at_a_time_and_each_is_acknowledged_alone(rabbit):
+    gate = asyncio.Event()
+
+    async def effect(message):
+        await gate.wait()
+        if message.body == b"0":
+            raise onceward.Retryable("busy", after=600)
+
+    await rabbit.send(*map(str, range(20)))
+    async with rabbit.consuming(effect, left=1):
+        await eventually(lambda: len(rabbit.runs) == 16)
+        await rabbit.leaves(4)
+        gate.set()
+        await rabbit.applies(19)
+
+
+async def test_poison_messages_are_dead_lettered_with_their_reasons(rabbit):
+    def effect(message):
+        if message.body == b"fatal":
+            raise onceward.Fatal("no such order \udc80" + "x" * 200_000)
+        if message.body == b"raises":
+            raise KeyError("cents")
+
+    headers = {"tenant": "a", "raw": bytearray(b"\xff"), "nested": {"list": [1, 2]}}
+    await rabbit.send("fatal", message_id="f", headers=headers, expiration=600, user_id="guest", correlation_id="c")
+    await rabbit.send("raises")
+    await rabbit.send("good", "reused", message_id="g")
+    await rabbit.send("bad key", headers={"idempotency-key": ""})
+    async with rabbit.consuming(effect, repeatable=True, max_attempts=2, concurrency=1):
+        dead = await rabbit.dead_letters(4)
+    assert rabbit.applied == ["good"]
+    reason = "FAILED: no such order ?".ljust(1000, "x")
+    assert dead["fatal"].headers == headers | {"idempotency-key": "f", "onceward-reason": reason}
+    assert (dead["fatal"].correlation_id, dead["fatal"].expiration, dead["fatal"].delivery_mode) == ("c", None, 2)
+    assert dead["raises"].headers["onceward-reason"].startswith("UNRESOLVED: last error: KeyError('cents')")
+    assert dead["reused"].headers["onceward-reason"].startswith("MISMATCH: ")
+    assert dead["bad key"].headers["onceward-reason"].startswith("BAD_MESSAGE: ")
+
+
+async def test_a_copy_is_not_routed_by_the_cc_header_again(rabbit):
+    await rabbit.send("a", headers={"CC": [rabbit.name]})
+    async with rabbit.consuming(fatal):
+        assert "CC" not in (await rabbit.dead_letters(1))["a"].headers
+
+
+async def test_an_exception_under_hold_is_dead_lettered_without_a_second_run(rabbit):
+    await rabbit.send("a")
+    async with rabbit.consuming(lambda message: 1 / 0):
+        dead = await rabbit.dead_letters(1)
+    assert dead["a"].headers["onceward-reason"] == "UNKNOWN: ZeroDivisionError: division by zero"
+    assert len(rabbit.runs) == 1
+
+
+async def test_a_message_for_which_a_function_fails_is_dead_lettered(rabbit):
+    await rabbit.send("{", "-1", "1", "1")
+    async with rabbit.consuming(key=lambda message: int(message.body), **IN_ORDER):
+        dead = await rabbit.dead_letters(2)
+        await rabbit.applies(1)
+    assert rabbit.applied == ["1"]
+    assert [message.headers["onceward-reason"][:12] for message in dead.values()] == ["BAD_MESSAGE:"] * 2
+
+
+async def test_a_message_ahead_of_its_stream_moves_to_the_tail(rabbit):
+    await rabbit.send("3", "2", "1")
+    async with rabbit.consuming(concurrency=1, **IN_ORDER):
+        await rabbit.applies(3)
+    assert rabbit.applied == ["1", "2", "3"]
+
+
+async def test_a_gap_that_stays_is_dead_lettered(rabbit):
+    await rabbit.send("2")
+    async with rabbit.consuming(hold_for=1.5, **IN_ORDER):
+        headers = (await rabbit.dead_letters(1))["2"].headers
+    assert headers["onceward-reason"].startswith("GAP: ")
+    assert "onceward-gap-since" not in headers
+
+
+async def test_a_message_is_republished_after_hold_for_unless_it_is_running(rabbit):
+    async def effect(message):
+        if "onceward-reason" not in message.headers:
+            raise onceward.Retryable("busy", after=0.001)
+        await asyncio.sleep(1)
+
+    await rabbit.send("a", message_id="m")
+    async with rabbit.consuming(effect, hold_for=0.2):
+        await rabbit.applies(1)
+    assert rabbit.runs[-1].headers == {"idempotency-key": "m", "onceward-reason": "RETRYABLE: busy"}
+
+
+async def test_a_dead_letter_is_acknowledged_only_after_its_copy_has_arrived(rabbit, caplog):
+    async def effect(message):
+        await rabbit.channel.queue_delete(rabbit.dead)
+        fatal(message)
+
+    await rabbit.send("a", "a", message_id="m")
+    async with rabbit.consuming(effect):
+        await eventually(lambda: caplog.text.count("stays unacknowledged") >= 2)
+        await rabbit.declare()
+        await rabbit.dead_letters(2)
+
+
+async def test_dead_letters_go_to_a_function_or_stop_the_consumer(rabbit):
+    await rabbit.send("a", message_id="m")
+    with pytest.raises(onceward.ConsumerStopped, match="FAILED: no such order"):
+        await rabbit.consume(fatal, dead_letters="stop")
+    await rabbit.leaves(1)
+    letters = asyncio.Queue()
+    async with rabbit.consuming(dead_letters=lambda message, why: letters.put((message.body, why.key))):
+        assert await letters.get() == (b"a", "m")
+
+
+@pytest.mark.parametrize(
+    ("options", "text"),
+    [
+        ({"repeatible": True}, "unknown onceward option: repeatible"),
+        ({"lease_time": 0.002}, "lease_ms"),
+        ({"namespace": "Not Valid"}, "namespace"),
+        ({"key": "id"}, "key must be a function"),
+        ({"place": IN_ORDER["place"]}, "needs stream"),
+        ({"dead_letters": None}, "dead_letters must be"),
+        ({"dead_letters": "missing"}, "no queue 'missing'"),
+        ({"concurrency": 0}, "concurrency is 0"),
+    ],
+)
+async def test_a_wrong_option_stops_the_consumer_with_nothing_acknowledged(rabbit, options, text):
+    await rabbit.send("1", "2")
+    with pytest.raises(Exception, match=text):
+        await rabbit.consume(**options)
+    await eventually(lambda: rabbit.has(left=2))
+    assert rabbit.runs == []
+
+
+async def test_a_channel_without_confirms_is_rejected(rabbit):
+    async with await aio_pika.connect(URL) as connection:
+        queue = await (await connection.channel(publisher_confirms=False)).get_queue(rabbit.name)
+        with pytest.raises(ValueError, match="publisher_confirms"):
+            await onceward.rabbitmq.consume(rabbit.client, queue, fatal, dead_letters=rabbit.dead)
+
+
+async def test_cancelling_lets_the_running_effect_finish(rabbit):
+    await rabbit.send("a", "b")
+    task = asyncio.create_task(rabbit.consume(lambda message: task.cancel() and asyncio.sleep(0.5), concurrency=1))
+    await asyncio.wait([task])
+    assert (task.cancelled(), rabbit.applied) == (True, ["a"])
+    await rabbit.leaves(1)
+
+
+async def test_a_deleted_queue_stops_the_consumer(rabbit):
+    await rabbit.send("a")
+    with pytest.raises(onceward.ConsumerStopped, match="cancelled the consumer"):
+        await rabbit.consume(lambda message: rabbit.channel.queue_delete(rabbit.name))
+
+
+async def test_a_lost_connection_interrupts_no_effect_and_a_robust_one_resumes(rabbit):
+    async with relay() as (url, cut):
+
+        def effect(message):
+            return cut() and asyncio.sleep(0.5)
+
+        await rabbit.send("a")
+        with pytest.raises(onceward.ConsumerStopped, match="closed"):
+            await rabbit.consume(effect, url=url)
+        await rabbit.send("b")
+        robust = partial(aio_pika.connect_robust, reconnect_interval=0.1)
+        async with rabbit.consuming(lambda m: m.body == b"b" and effect(m), url=url, connect=robust, concurrency=1):
+            await rabbit.send("c")
+            await rabbit.applies(3)
+    assert sorted(rabbit.applied) == ["a", "b", "c"]
+    assert len(rabbit.runs) == 3
+
+
+async def test_the_trace_of_a_message_continues_into_its_effect(rabbit):
+    trace_id, tracer, traces = "0af7651916cd43dd8448eb211c80319c", TracerProvider().get_tracer("test"), {}
+    traceparent = f"00-{trace_id}-b7ad6b7169203331-01"
+
+    def effect(message):
+        traces[message.body] = f"{tracer.start_span('insert').get_span_context().trace_id:032x}"
+
+    await rabbit.send("a", message_id="m", headers={"traceparent": traceparent})
+    await rabbit.send("b", headers={"traceparent": "not\na trace"})
+    async with rabbit.consuming(effect):
+        await rabbit.applies(2)
+    assert traces[b"a"] == trace_id != traces[b"b"]
+    assert record_of(rabbit, "m").traceparent == traceparent

@@ -1,0 +1,101 @@
+/** Faults that every adapter must survive, for any broker: a killed sidecar, a frozen consumer, a crash under HOLD. */
+import { randomUUID } from "node:crypto";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import type { DrillMessage, DrillQueue } from "./drill.ts";
+import { eventually, kill, type Lab, openLab, type Program } from "./lab.ts";
+
+interface Subject {
+  createQueue(): Promise<DrillQueue & { deadLetterHeaders(): Promise<Record<string, unknown>[]> }>;
+  /** With the variable HOLD, its effect must be a plain insert that is not repeatable. */
+  program(): Promise<Program>;
+}
+
+const TEST_MS_MAX = 300_000;
+
+function orders(count: number): DrillMessage[] {
+  const ids = Array.from({ length: count }, () => randomUUID()).sort();
+  return ids.map((id, lane) => ({ id, lane, body: JSON.stringify({ id }) }));
+}
+
+const idsOf = (messages: readonly DrillMessage[]) => messages.map(({ id }) => id);
+const drained = (queue: DrillQueue) => eventually(async () => expect(await queue.backlog()).toBe(0));
+
+/** Resolves when that many statements wait for a lock of that type. */
+function blocked({ sql }: Lab, type: "relation" | "transactionid", count = 1): Promise<void> {
+  const waiting = () => sql.query("SELECT FROM pg_locks WHERE NOT granted AND locktype = $1", [type]);
+  return eventually(async () => expect((await waiting()).rowCount).toBeGreaterThanOrEqual(count));
+}
+
+/** Blocks the effects that `start` causes at their insert, and lets them go on after `fault`. */
+async function duringEffects<T>(lab: Lab, count: number, start: () => Promise<T>, fault: (started: T) => unknown) {
+  await lab.sql.query("BEGIN; LOCK TABLE orders");
+  const started = await start();
+  await blocked(lab, "relation", count);
+  await fault(started);
+  await lab.sql.query("COMMIT");
+  return started;
+}
+
+async function withoutSidecar(lab: Lab, subject: Subject): Promise<void> {
+  const [queue, sent] = [await subject.createQueue(), orders(4)];
+  await lab.killSidecar();
+  await queue.send(sent);
+  const consumer = await lab.startConsumer(await subject.program(), queue.env);
+  await eventually(() => expect(consumer.stderr()).toContain("NO_ANSWER"));
+  expect([await lab.rows(), await queue.backlog()]).toEqual([[], 4]);
+
+  await duringEffects(lab, 4, lab.restartSidecar, lab.killSidecar);
+  await eventually(async () => expect(await lab.rows()).toHaveLength(4));
+  expect(await queue.backlog()).toBe(4);
+  await lab.restartSidecar();
+  await drained(queue);
+  expect([(await lab.rows()).sort(), await queue.countDeadLetters()]).toEqual([idsOf(sent), 0]);
+}
+
+async function frozen(lab: Lab, subject: Subject): Promise<void> {
+  const [queue, sent, program] = [await subject.createQueue(), orders(3), await subject.program()];
+  const start = () => lab.startConsumer(program, queue.env);
+  await queue.send(sent);
+  const first = await duringEffects(lab, 3, start, (consumer) => consumer.signal("SIGSTOP"));
+  await start();
+  // RabbitMQ does not redeliver what a frozen consumer holds, and fills its prefetch window. So send duplicates.
+  await queue.send(Array.from({ length: 10 }, () => sent).flat());
+  await blocked(lab, "transactionid"); // The second consumer has taken over, and waits for the first one's row.
+  first.signal("SIGCONT");
+  await drained(queue);
+  expect([(await lab.rows()).sort(), await queue.countDeadLetters()]).toEqual([idsOf(sent), 0]);
+  expect(first.hasExited()).toBe(false);
+}
+
+async function crashUnderHold(lab: Lab, subject: Subject): Promise<void> {
+  const [queue, interrupted, others] = [await subject.createQueue(), orders(3), orders(5)];
+  const program = await subject.program();
+  const start = () => lab.startConsumer(program, { ...queue.env, HOLD: "1" });
+  await queue.send(interrupted);
+  await duringEffects(lab, 3, start, kill); // PostgreSQL still commits the inserts.
+  await queue.send([...others, ...others]);
+  await start();
+  await drained(queue);
+  expect((await lab.rows()).sort()).toEqual(idsOf([...interrupted, ...others]).sort());
+  const dead = await queue.deadLetterHeaders();
+  expect(dead.map((headers) => headers["idempotency-key"]).sort()).toEqual(idsOf(interrupted));
+  for (const headers of dead) expect(headers["onceward-reason"]).toMatch(/^UNRESOLVED: .*onceward resolve/);
+}
+
+export function describeFaults(subject: Subject): void {
+  describe("a consumer process", { timeout: TEST_MS_MAX }, () => {
+    let lab: Lab;
+    beforeAll(async () => {
+      lab = await openLab({ ONCEWARD_LEASE: "3s" });
+    });
+    afterEach(async () => {
+      await lab.killConsumers();
+      await lab.sql.query("ROLLBACK; TRUNCATE orders");
+    });
+    afterAll(() => lab.stop());
+
+    it("acknowledges nothing while the sidecar is down, and then finishes", () => withoutSidecar(lab, subject));
+    it("applies nothing twice after it was frozen beyond its lease", () => frozen(lab, subject));
+    it("dead-letters what a crash interrupted under HOLD, and runs nothing twice", () => crashUnderHold(lab, subject));
+  });
+}

@@ -1,0 +1,28 @@
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { CLIENT, execute, PYTHON_MS_MAX, pythonWithTools } from "../clients/python/python.ts";
+import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
+import { describeFaults } from "./faults.ts";
+import { PROGRAMS } from "./programs.ts";
+import { type Rabbitmq, startRabbitmq } from "./rabbitmq-server.ts";
+
+const folder = freshFolder();
+let rabbitmq: Rabbitmq;
+beforeAll(async () => {
+  rabbitmq = await startRabbitmq();
+}, PYTHON_MS_MAX);
+afterAll(async () => {
+  await rabbitmq.stop();
+  await killAll();
+  folder.remove();
+});
+
+it("passes the tests of the Python adapter", { timeout: PYTHON_MS_MAX }, async () => {
+  const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store` });
+  const env = { ...CLIENT, ONCEWARD_ADDRESS: ready.listen, TEST_RABBITMQ: rabbitmq.url };
+  const cwd = join(import.meta.dirname, "../clients/python");
+  const printed = await execute({ cwd, env }, await pythonWithTools(), "-m", "pytest", "-q", "test_rabbitmq.py");
+  expect(printed).toMatch(/^\d+ passed/m);
+});
+
+describeFaults({ createQueue: () => rabbitmq.createQueue(), program: PROGRAMS.rabbitmqAdapter });
