@@ -24,5 +24,5 @@ while queue:
     elif begun.outcome in (Outcome.REPLAY, Outcome.STALE):
         print("drop", number, event)  # a duplicate or stale event: acknowledge it
     else:
-        print("requeue", number, event)  # GAP or another wait: nack it, and process the next message
+        print("requeue", number, event)  # GAP or another wait: send it again, and process the next message
         queue.append((number, event))

@@ -31,7 +31,10 @@ def dead_letter(message: dict[str, Any], key: str, reason: str) -> None:
     added = {"idempotency-key": key, "onceward-reason": reason[:1000].encode("unicode_escape").decode()}
     attributes = message.get("MessageAttributes", {})
     attributes |= {name: {"DataType": "String", "StringValue": value} for name, value in added.items()}
-    fifo = {"MessageGroupId": message["Attributes"].get("MessageGroupId"), "MessageDeduplicationId": message["MessageId"]}
+    fifo = {
+        "MessageGroupId": message["Attributes"].get("MessageGroupId"),
+        "MessageDeduplicationId": message["MessageId"],
+    }
     copy = {"MessageBody": message["Body"], "MessageAttributes": attributes}
     sqs.send_message(QueueUrl=DEAD_LETTERS, **copy, **(fifo if QUEUE.endswith(".fifo") else {}))
 

@@ -51,6 +51,7 @@ describe("everything in Python", () => {
   const PLACES = [
     "clients/python",
     "examples/python/payments.py",
+    "examples/queues/sqs.py",
     "test/clients/python",
     "test/queues/kafka",
     ...globSync("test/contract/*.py", { cwd: ROOT }),
@@ -64,7 +65,7 @@ describe("everything in Python", () => {
 
   it("has its types in order for mypy", { timeout: PYTHON_MS_MAX }, async () => {
     const args = ["--config-file=clients/python/pyproject.toml", "--cache-dir=/dev/null"];
-    await execute({ env: { MYPYPATH: CLIENT.PYTHONPATH } }, python, "-m", "mypy", ...args, ...PLACES.slice(0, 2));
+    await execute({ env: { MYPYPATH: CLIENT.PYTHONPATH } }, python, "-m", "mypy", ...args, ...PLACES.slice(0, 3));
   });
 
   it("has its types in order for pyright", { timeout: PYTHON_MS_MAX }, async () => {

@@ -63,7 +63,7 @@ async def consume(
     `concurrency` becomes the prefetch count of the queue's channel. A message that cannot be finished within
     `hold_for` is republished to the tail of the queue.
 
-    Raises `ConsumerStopped` if the sidecar rejects an option or the channel closes. A robust connection resumes instead.
+    Raises `ConsumerStopped` if the sidecar rejects an option or a channel that is not robust closes.
     """
     if not isinstance(client, AsyncClient):
         raise TypeError("the RabbitMQ consumer needs an AsyncClient")
