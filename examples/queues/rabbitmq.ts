@@ -10,9 +10,10 @@ const database = new pg.Pool({ connectionString: DATABASE_URL, max: 16 });
 const channel = await (await amqp.connect(AMQP_URL)).createConfirmChannel();
 
 async function apply({ content }: Message, attempt: OnceAttempt): Promise<void> {
-  const order = await new Response(content).json().catch(() => Promise.reject(new Fatal("the body is not JSON")));
+  const { id } = Object(await new Response(content).json().catch(() => undefined));
+  if (id === undefined) throw new Fatal("the body is not an order");
   await attempt.inTx(database, async (tx) => {
-    await tx.query("INSERT INTO orders (id) VALUES ($1)", [Object(order).id]);
+    await tx.query("INSERT INTO orders (id) VALUES ($1)", [id]);
   });
 }
 

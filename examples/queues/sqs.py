@@ -17,9 +17,13 @@ ALL = {"MessageAttributeNames": ["All"], "MessageSystemAttributeNames": ["All"]}
 
 
 def apply(body: str) -> None:
+    try:
+        order = json.loads(body)["id"]
+    except (ValueError, LookupError, TypeError) as error:
+        raise onceward.Fatal("the body is not an order") from error
     with psycopg.connect(os.environ["DATABASE_URL"], autocommit=True) as database:
         insert = "INSERT INTO orders (id) VALUES (%s)"
-        onceward.attempt().in_tx(database, lambda: database.execute(insert, [json.loads(body)["id"]]).rowcount)
+        onceward.attempt().in_tx(database, lambda: database.execute(insert, [order]).rowcount)
 
 
 def keep_invisible(receipt: str, done: threading.Event) -> None:

@@ -130,6 +130,18 @@ describe("the TypeScript client, installed from its tarball", () => {
     expect(runs).toEqual(["charging\n100\n", "100\n", "100\n"].map((stdout) => ({ code: 0, stdout, stderr: "" })));
   });
 
+  it("loads the SQS adapter in both module systems, and does not install the AWS SDK", async () => {
+    const sdk = join(project, "node_modules/@aws-sdk");
+    expect(existsSync(join(sdk, "client-sqs"))).toBe(false);
+    rmSync(sdk, { recursive: true, force: true });
+    symlinkSync(join(ROOT, "node_modules/@aws-sdk"), sdk);
+    const both = 'import("@onceward/client/sqs").then((esm) => [esm, require("@onceward/client/sqs")])';
+    const script = `${both}.then((all) => console.log(all.map(({ consume }) => typeof consume).join()))`;
+    const [oldest = OWN_NODE] = nodes;
+    const printed = await succeed({ ...here, node: oldest }, "node", "--input-type=commonjs", "--eval", script);
+    expect(printed).toBe("function,function\n");
+  });
+
   it("keeps request and response bodies readable after a garbage collection", async () => {
     writeFileSync(join(project, "collected.js"), COLLECTED);
     for (const node of nodes) {

@@ -8,6 +8,7 @@ interface Subject {
   createQueue(): Promise<DrillQueue & { deadLetterHeaders(): Promise<Record<string, unknown>[]> }>;
   /** With the variable HOLD, its effect must be a plain insert that is not repeatable. */
   program(): Promise<Program>;
+  recipe(): Promise<Program>;
 }
 
 const TEST_MS_MAX = 300_000;
@@ -27,13 +28,12 @@ function blocked({ sql }: Lab, type: "relation" | "transactionid", count = 1): P
 }
 
 /** Blocks the effects that `start` causes at their insert, and lets them go on after `fault`. */
-async function duringEffects<T>(lab: Lab, count: number, start: () => Promise<T>, fault: (started: T) => unknown) {
+async function duringEffects(lab: Lab, count: number, start: () => Promise<void>, fault: () => unknown): Promise<void> {
   await lab.sql.query("BEGIN; LOCK TABLE orders");
-  const started = await start();
+  await start();
   await blocked(lab, "relation", count);
-  await fault(started);
+  await fault();
   await lab.sql.query("COMMIT");
-  return started;
 }
 
 async function withoutSidecar(lab: Lab, subject: Subject): Promise<void> {
@@ -55,8 +55,8 @@ async function withoutSidecar(lab: Lab, subject: Subject): Promise<void> {
 async function frozen(lab: Lab, subject: Subject): Promise<void> {
   const [queue, sent, program] = [await subject.createQueue(), orders(3), await subject.program()];
   const start = () => lab.startConsumer(program, queue.env);
-  await queue.send(sent);
-  const first = await duringEffects(lab, 3, start, (consumer) => consumer.signal("SIGSTOP"));
+  const [first, send] = [await start(), () => queue.send(sent)];
+  await duringEffects(lab, 3, send, () => first.signal("SIGSTOP"));
   await start();
   // RabbitMQ does not redeliver what a frozen consumer holds, and fills its prefetch window. So send duplicates.
   await queue.send(Array.from({ length: 10 }, () => sent).flat());
@@ -71,15 +71,35 @@ async function crashUnderHold(lab: Lab, subject: Subject): Promise<void> {
   const [queue, interrupted, others] = [await subject.createQueue(), orders(3), orders(5)];
   const program = await subject.program();
   const start = () => lab.startConsumer(program, { ...queue.env, HOLD: "1" });
-  await queue.send(interrupted);
-  await duringEffects(lab, 3, start, kill); // PostgreSQL still commits the inserts.
+  const [first, send] = [await start(), () => queue.send(interrupted)];
+  await duringEffects(lab, 3, send, () => kill(first));
   await queue.send([...others, ...others]);
   await start();
   await drained(queue);
-  expect((await lab.rows()).sort()).toEqual(idsOf([...interrupted, ...others]).sort());
+  // Depending on the driver, PostgreSQL still commits the interrupted inserts.
+  const rows = await lab.rows();
+  expect(rows).toEqual([...new Set(rows)]);
+  expect(rows).toEqual(expect.arrayContaining(idsOf(others)));
   const dead = await queue.deadLetterHeaders();
   expect(dead.map((headers) => headers["idempotency-key"]).sort()).toEqual(idsOf(interrupted));
   for (const headers of dead) expect(headers["onceward-reason"]).toMatch(/^UNRESOLVED: .*onceward resolve/);
+}
+
+async function poisonedRecipe(lab: Lab, subject: Subject): Promise<void> {
+  const [queue, good] = [await subject.createQueue(), orders(1)];
+  const poison = [
+    { id: "no-order", lane: 0, body: "{" },
+    { id: "x".repeat(513), lane: 0, body: "{}" },
+  ];
+  await queue.send([...poison, ...good]);
+  await lab.startConsumer(await subject.recipe(), queue.env);
+  await drained(queue);
+  const reasons = new Map(
+    (await queue.deadLetterHeaders()).map((all) => [all["idempotency-key"], all["onceward-reason"]]),
+  );
+  expect([await lab.rows(), reasons.size]).toEqual([idsOf(good), 2]);
+  expect(reasons.get("no-order")).toMatch(/^failed: .*the body is not an order/i);
+  expect(reasons.get("x".repeat(513))).toContain("512");
 }
 
 export function describeFaults(subject: Subject): void {
@@ -97,5 +117,6 @@ export function describeFaults(subject: Subject): void {
     it("acknowledges nothing while the sidecar is down, and then finishes", () => withoutSidecar(lab, subject));
     it("applies nothing twice after it was frozen beyond its lease", () => frozen(lab, subject));
     it("dead-letters what a crash interrupted under HOLD, and runs nothing twice", () => crashUnderHold(lab, subject));
+    it("from the recipe dead-letters poison messages, and continues", () => poisonedRecipe(lab, subject));
   });
 }

@@ -71,7 +71,6 @@ export async function startRabbitmq() {
   let queues = 0;
   return {
     url,
-    channel,
     /** A new quorum queue, with a queue for its dead letters. */
     async createQueue() {
       const name = `orders-${++queues}`;
@@ -85,7 +84,8 @@ export async function startRabbitmq() {
         isOrdered: false,
         async send(messages: readonly DrillMessage[]) {
           for (const { id, body } of messages) {
-            channel.sendToQueue(name, Buffer.from(body), { persistent: true, headers: { "idempotency-key": id } });
+            const headers = id === "" ? {} : { "idempotency-key": id };
+            channel.sendToQueue(name, Buffer.from(body), { persistent: true, headers });
           }
           await channel.waitForConfirms();
         },

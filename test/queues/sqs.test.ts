@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "@aws-sdk/client-sqs";
 import * as otel from "@opentelemetry/api";
@@ -33,10 +34,10 @@ const keyed = (key: string, more = {}) => ({ MessageAttributes: strings({ "idemp
 const reason = (pattern: RegExp) => ({ "onceward-reason": expect.stringMatching(pattern) });
 const deadLettersOf = async (queue: SqsQueue) =>
   (await queue.deadLetterHeaders()).sort((a, b) => String(a.body).localeCompare(String(b.body)));
-const IN_ORDER: Start = {
-  stream: "order-1",
+const inOrder = (): Start => ({
+  stream: randomUUID(),
   ordering: ({ Body }) => ({ mode: "strictNext", sequence: JSON.parse(Body ?? "") }),
-};
+});
 
 async function queueWith(bodies: readonly string[], options?: Parameters<Sqs["createQueue"]>[0]) {
   const queue = await sqs.createQueue(options);
@@ -140,15 +141,15 @@ describe.concurrent("the SQS adapter", () => {
   it("dead-letters a message whose key, sequence or fingerprint is bad", async () => {
     const queue = await queueWith(['""', "{", "-1", "1", "1.5"]);
     const parsed = ({ Body }: Message) => JSON.parse(Body ?? "");
-    const consumer = start(queue, { ...IN_ORDER, key: (message) => String(parsed(message)), fingerprint: parsed });
+    const consumer = start(queue, { ...inOrder(), key: (message) => String(parsed(message)), fingerprint: parsed });
     expect(await consumer.drain()).toEqual(["1"]);
     expect(await deadLettersOf(queue)).toMatchObject(Array(4).fill(reason(/^BAD_MESSAGE: /)));
   });
 
   it("resends a message that is ahead of its stream, and dead-letters it if the gap stays", async () => {
     const [queue, open] = [await queueWith(["3", "2", "1"], { maxReceiveCount: 2 }), await queueWith(["2"])];
-    const stuck = start(open, { ...IN_ORDER, holdForMs: 1000 }).drain();
-    expect(await start(queue, { ...IN_ORDER, concurrency: 1 }).drain()).toEqual(["1", "2", "3"]);
+    const stuck = start(open, { ...inOrder(), holdForMs: 1000 }).drain();
+    expect(await start(queue, { ...inOrder(), concurrency: 1 }).drain()).toEqual(["1", "2", "3"]);
     expect(await stuck).toEqual([]);
     expect(await deadLettersOf(open)).toEqual([
       { body: "2", "idempotency-key": expect.any(String), ...reason(/^GAP: /) },
@@ -157,7 +158,7 @@ describe.concurrent("the SQS adapter", () => {
 
   it("does not let a gap block a FIFO group indefinitely", async () => {
     const queue = await queueWith(["1", "3", "2"], { fifo: true });
-    expect(await start(queue, { ...IN_ORDER, holdForMs: 2000 }).drain()).toEqual(["1", "2"]);
+    expect(await start(queue, { ...inOrder(), holdForMs: 2000 }).drain()).toEqual(["1", "2"]);
     expect(await deadLettersOf(queue)).toMatchObject([{ body: "3", ...reason(/^GAP: /) }]);
   });
 
@@ -214,8 +215,8 @@ describe.concurrent("the SQS adapter", () => {
     [{ leaseMs: 1 }, "leaseMs must be"],
     [{ namespace: "Not Valid" }, "namespace"],
     [{ key: "id" }, "key must be a function"],
-    [{ ordering: IN_ORDER.ordering }, "ordering needs stream"],
-    [{ ...IN_ORDER, ordering: () => ({ mode: "next", sequence: 1n }) }, "ordering.mode must be one of"],
+    [{ ordering: inOrder().ordering }, "ordering needs stream"],
+    [{ ...inOrder(), ordering: () => ({ mode: "next", sequence: 1n }) }, "ordering.mode must be one of"],
     [{ deadLetters: undefined }, "deadLetters must be"],
     [{ concurrency: 0 }, "concurrency must be"],
   ])("stops on the wrong option %o, and deletes nothing", async (options, text) => {
@@ -242,7 +243,7 @@ describe.concurrent("the SQS adapter", () => {
       stopped = consumer.stop();
       await sleep(300, undefined, { signal });
     };
-    const consumer = start(queue, { effect });
+    const consumer = start(queue, { effect, concurrency: 1 });
     await consumer.ended.then(() => stopped);
     expect(consumer.applied).toEqual(["1"]);
     expect(await start(queue).drain()).toEqual(["2"]);
@@ -268,4 +269,4 @@ it("continues a message's trace, with and without OpenTelemetry", async () => {
   expect(parents).toEqual({ a: traceparent.split("-")[1], b: undefined });
 });
 
-describeFaults({ createQueue: () => sqs.createQueue(), program: PROGRAMS.sqsAdapter });
+describeFaults({ createQueue: () => sqs.createQueue(), program: PROGRAMS.sqsAdapter, recipe: PROGRAMS.sqsRecipe });

@@ -1,8 +1,10 @@
 """Keys, lazy results, ending a lease, sequences and tracing."""
 
 import asyncio
+import math
 import subprocess
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from uuid import uuid4
 
@@ -93,3 +95,22 @@ def test_the_opentelemetry_context_reaches_the_sidecar(key):
     with onceward.Client(traceparent=onceward.otel.traceparent) as client, tracer.start_as_current_span("pay") as span:
         client.once(key, key, lambda: "receipt")
     assert f"{span.get_span_context().trace_id:032x}" in record_of(key, key).traceparent
+
+
+def test_retry_for_backs_off_after_exceptions_until_it_is_stopped(client, key):
+    stop, runs = threading.Event(), []
+
+    def fail():
+        runs.append(True)
+        if len(runs) == 2:
+            stop.set()
+        raise ConnectionError
+
+    verdict = client.handle(key, "m", fail, repeatable=True, retry_for=math.inf, stop=stop)
+    assert (verdict.action, verdict.outcome, verdict.delay, len(runs)) == ("later", "UNKNOWN", 2, 2)
+
+
+async def test_retry_for_does_not_retry_a_wrong_option(aclient, key):
+    verdict = await aclient.handle(key, "m", pytest.fail, retry_for=math.inf, repeatible=True)
+    assert (verdict.action, verdict.outcome) == ("dead", "REFUSED")
+    assert "repeatible" in str(verdict.error)

@@ -6,16 +6,14 @@ import os
 from functools import partial
 
 import aio_pika
-import grpc
 import pytest
 from opentelemetry.sdk.trace import TracerProvider
 from rabbit import URL, Rabbit, eventually, relay
+from support import record_of
 
 import onceward
-from onceward.v1.idempotency_pb2 import GetRequest
-from onceward.v1.idempotency_pb2_grpc import IdempotencyServiceStub
 
-IN_ORDER = {"stream": "order-1", "place": lambda message: int(message.body)}
+IN_ORDER = {"stream": lambda message: message.routing_key, "place": lambda message: int(message.body)}
 
 
 @pytest.fixture
@@ -28,12 +26,6 @@ async def rabbit(aclient):
 
 def fatal(message):
     raise onceward.Fatal("no such order")
-
-
-def record_of(rabbit, key):
-    with grpc.insecure_channel(os.environ["ONCEWARD_ADDRESS"]) as channel:
-        address = {"operation": f"/{rabbit.name}", "key": key}
-        return IdempotencyServiceStub(channel).Get(GetRequest(address=address)).record
 
 
 async def test_an_exception_is_retried_in_process_without_a_redelivery(rabbit):
@@ -56,7 +48,7 @@ async def test_the_key_is_the_header_or_the_message_id_and_a_long_key_or_body_is
         await rabbit.applies(5)
     assert rabbit.applied == ["id", "header", "long", "", "x" * 20]
     for key in ("m", "17", f"sha256:{hashlib.sha256('é'.encode() * 300).hexdigest()}"):
-        assert record_of(rabbit, key).attempts == 1
+        assert record_of(f"/{rabbit.name}", key).attempts == 1
 
 
 async def test_16_messages_run_at_a_time_and_each_is_acknowledged_alone(rabbit):
@@ -96,6 +88,12 @@ async def test_poison_messages_are_dead_lettered_with_their_reasons(rabbit):
     assert dead["raises"].headers["onceward-reason"].startswith("UNRESOLVED: last error: KeyError('cents')")
     assert dead["reused"].headers["onceward-reason"].startswith("MISMATCH: ")
     assert dead["bad key"].headers["onceward-reason"].startswith("BAD_MESSAGE: ")
+
+
+async def test_a_message_without_an_id_is_dead_lettered(rabbit):
+    rabbit.name = os.environ["TEST_NO_ID"]
+    async with rabbit.consuming():
+        assert "the message has no id" in (await rabbit.dead_letters(1))["no id"].headers["onceward-reason"]
 
 
 async def test_a_copy_is_not_routed_by_the_cc_header_again(rabbit):
@@ -242,4 +240,4 @@ async def test_the_trace_of_a_message_continues_into_its_effect(rabbit):
     async with rabbit.consuming(effect):
         await rabbit.applies(2)
     assert traces[b"a"] == trace_id != traces[b"b"]
-    assert record_of(rabbit, "m").traceparent == traceparent
+    assert record_of(f"/{rabbit.name}", "m").traceparent == traceparent

@@ -1,5 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { Fatal, type OnceOptions, openOnceward, Retryable } from "../../../clients/typescript/src/index.ts";
+import { withRetries } from "../../../clients/typescript/src/handle.ts";
+import {
+  Fatal,
+  type OnceOptions,
+  openOnceward,
+  Retryable,
+  type Verdict,
+} from "../../../clients/typescript/src/index.ts";
+import { ofEffect } from "../../../clients/typescript/src/verdict.ts";
 import { SECOND } from "../../support/commands.ts";
 import { type Lab, openLab } from "./lab.ts";
 
@@ -57,6 +65,32 @@ describe("a message", () => {
     }
     const refused = () => lab.client.once("mail", "", () => {});
     expect(await lab.client.handle("apply", "around another", refused)).toMatchObject({ action: "later" });
+  });
+});
+
+describe("retryForMs", () => {
+  const retryForMs = Number.POSITIVE_INFINITY;
+
+  it("doubles the pause after each exception, and ends when the signal aborts", async () => {
+    const caller = new AbortController();
+    const delays: number[] = [];
+    const onRetry = (verdict: Verdict) => {
+      if (verdict.action === "later" && delays.push(verdict.delayMs) === 2) caller.abort();
+    };
+    const fail = async () => ofEffect(new Error("connection reset"));
+    const verdict = await withRetries(fail, { repeatable: true, retryForMs, signal: caller.signal, onRetry });
+    expect([verdict.action, verdict.outcome, delays]).toEqual(["later", "unknown", [1000, 2000]]);
+  });
+
+  it("ends when the client is closed", async () => {
+    const closed = openOnceward({ address: lab.relay.address });
+    closed.close();
+    expect(await closed.handle("apply", "closed", () => {}, { retryForMs })).toMatchObject({ outcome: "noAnswer" });
+  });
+
+  it("must be a duration", async () => {
+    const verdict = await lab.client.handle("apply", "wrong", () => {}, { retryForMs: Number.NaN });
+    expect(verdict).toMatchObject({ action: "dead", outcome: "refused" });
   });
 });
 
