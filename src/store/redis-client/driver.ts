@@ -80,8 +80,12 @@ export function newDriver(deps: DriverDeps): Redis {
       return pauseMs + deps.random() * RECONNECT_JITTER_MS;
     },
   });
+  // The driver handles only a socket's first error. A TLS socket can have more, which would end the process.
+  const ignoreLaterErrors = () => void redis.stream?.off("error", ignore).on("error", ignore);
+  redis.on("connecting", () => setImmediate(ignoreLaterErrors));
   redis.on("error", (error) => {
     fault ??= error;
+    ignoreLaterErrors();
   });
   redis.on("ready", async () => {
     const { stream } = redis; // another one after each reconnection
@@ -104,6 +108,8 @@ export function newDriver(deps: DriverDeps): Redis {
   });
   return redis;
 }
+
+function ignore(): void {}
 
 /** Sends login and database together: if the first is refused, so is the second. */
 async function greet(redis: Redis, { endpoint, secrets, onNeedlessLogin }: DriverDeps): Promise<void> {
