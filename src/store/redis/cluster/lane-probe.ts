@@ -39,6 +39,7 @@ export async function inspectLane(
   // A moved slot is no restart. A promoted replica continues the history of a master that may not know it is deposed.
   const isReplaced = [history, historyBefore].includes(lastRun?.history);
   const wasMoved = lastRun !== undefined && lastRun.id !== runId && !isReplaced && isMasterRun(lastRun.id);
+  if (lastRun !== undefined && lastRun.id !== runId && !wasMoved) master.announce();
   return {
     ...server,
     marker: String(marker ?? ""),

@@ -6,7 +6,7 @@ import { checkPermissions } from "../../redis-client/permissions.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
 import { ReplyTimeout } from "../../redis-client/reply-timer.ts";
 import type { RedisEndpoint } from "../../redis-client/url.ts";
-import type { ShardKeys } from "../scripts/keys.ts";
+import { ENDED_CHANNEL, type ShardKeys } from "../scripts/keys.ts";
 import type { NodeReport } from "../shards/inspect-node.ts";
 import { type NodeDeps, type NodeListener, RedisNode } from "../shards/node.ts";
 import { storePermissions, tombstonePermissions, unconfirmedWrite, writeRefusal } from "../shards/probe.ts";
@@ -18,6 +18,9 @@ const SHARED_MS = 1000;
 const RECONNECT_EVERY_MS = 1000;
 /** Errors that are about one slot, not about the server. */
 const SLOT_ERRORS: readonly string[] = ["MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN"];
+
+/** A message on the channel of ended attempts that is no record id: every sidecar should read the slot map. */
+export const NEW_MASTER = "new-master";
 
 export const FULL_COVERAGE = {
   code: "FULL_COVERAGE",
@@ -39,6 +42,7 @@ export class Master implements NodeListener {
   /** The server's run id, while it is connected and was a master when last inspected; else empty. */
   #runId = "";
   #fullCoverageSince: EpochMs | undefined;
+  #isAnnounced = false;
   #reconnectedAt = Number.NEGATIVE_INFINITY;
   readonly #shared = new Map<string, { readonly result: Promise<unknown>; until: number }>();
 
@@ -60,6 +64,7 @@ export class Master implements NodeListener {
   }
 
   connected(): void {
+    this.#isAnnounced = false;
     this.#shared.clear();
     void this.inspect();
   }
@@ -97,6 +102,16 @@ export class Master implements NodeListener {
     const needed = [...storePermissions(keys), ...(hasTombstones ? [tombstonePermissions(keys)] : [])];
     const check = () => checkPermissions(this.node.connection, needed, Promise.resolve());
     return (await this.#share(`permissions ${hasTombstones}`, check)).denied;
+  }
+
+  /**
+   * Tells all sidecars that this server has replaced another, once per connection. A planned failover closes no
+   * connection, so an idle sidecar would not check its writes in time, and they would be reported as possibly lost.
+   */
+  announce(): void {
+    if (this.#isAnnounced) return;
+    this.#isAnnounced = true;
+    this.node.connection.send("publish", ENDED_CHANNEL, NEW_MASTER).catch(() => {}); // the ACL may forbid it
   }
 
   /** Makes the next probe check the server again, unless the error is about one slot only. */

@@ -2,11 +2,12 @@ import { monotonicMs } from "../../../base/clock.ts";
 import { runAfter } from "../../../base/wait.ts";
 import type { AddressMap } from "../../../config/redis/address-map.ts";
 import { formatHostPort, type SeedUrl } from "../../../config/redis/seed-url.ts";
+import type { Watch } from "../../port.ts";
 import { Refusal } from "../../redis-client/refusal.ts";
 import { announcedEndpoint, type RedisEndpoint, seedEndpoint } from "../../redis-client/url.ts";
 import type { NodeDeps } from "../shards/node.ts";
 import { Subscriber } from "../shards/subscriber.ts";
-import { Master } from "./master.ts";
+import { Master, NEW_MASTER } from "./master.ts";
 import { fetchSlotMap, readSlotMap, type ServerAddress, type SlotMap } from "./slot-map.ts";
 
 /** Shortest time between two readings of the slot map, and the most that is added to it at random, ms. */
@@ -49,6 +50,7 @@ export class Router {
   #replicas: readonly ServerAddress[] = [];
   /** The master that the subscriber uses; undefined = it needs another one. */
   #subscribedAt: Master | undefined;
+  #newMasters: Watch | undefined;
   /** When the last refresh began, and when the next is due, by {@link monotonicMs}. */
   #refreshedAt = Number.NEGATIVE_INFINITY;
   #dueAt = Number.POSITIVE_INFINITY;
@@ -184,6 +186,8 @@ export class Router {
     const usable = this.#masters.filter((master) => !this.#unusedSince.has(master));
     if (this.#subscribedAt !== undefined && usable.includes(this.#subscribedAt)) return;
     this.#subscribedAt = usable[0];
-    if (this.#subscribedAt !== undefined) this.subscriber.moveTo(this.#subscribedAt.endpoint);
+    if (this.#subscribedAt === undefined) return;
+    this.subscriber.moveTo(this.#subscribedAt.endpoint);
+    this.#newMasters ??= this.subscriber.watch(NEW_MASTER, () => this.#refreshAfter(REFRESH_GAP_MS));
   }
 }

@@ -89,12 +89,13 @@ describe("announced addresses", () => {
     });
     const node = firstNode(cluster);
     const url = `rediss-cluster://localhost:${node.port}`;
-    await expectWorking(url, trusting(cluster));
-    await expectReason(cluster.url(), "its certificate is for another host name", trusting(cluster));
-    await cluster.client(node).config("SET", "cluster-preferred-endpoint-type", "hostname");
-    await expectReason(url, "set cluster-announce-hostname", trusting(cluster));
-    await cluster.client(node).config("SET", "cluster-announce-hostname", "other.test");
+    // Every store has the map, so that none looks the announced name up.
     const mapped = { ...trusting(cluster), addressMap: parseAddressMap("other.test=127.0.0.1") };
+    await expectWorking(url, mapped);
+    await expectReason(cluster.url(), "its certificate is for another host name", mapped);
+    await cluster.client(node).config("SET", "cluster-preferred-endpoint-type", "hostname");
+    await expectReason(url, "set cluster-announce-hostname", mapped);
+    await cluster.client(node).config("SET", "cluster-announce-hostname", "other.test");
     await expectReason(url, `not valid for the announced address other.test:${node.port}`, mapped);
   });
 });
