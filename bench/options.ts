@@ -12,9 +12,9 @@ export const SUITES = [
   "process",
   "latency",
   "access",
+  "cluster",
   "inbox",
   "reconcile",
-  "cluster",
   "copy",
   "clients",
 ] as const;
@@ -52,7 +52,7 @@ export class UsageError extends Error {}
 
 const WARM = FULL.warmUp;
 
-export const USAGE = `npm run bench -- [${SUITES.join(" | ")}] [options]
+export const USAGE = `npm run bench -- [suite] [options]
 
   side-by-side    compare all variants within one run (the default, 15 minutes)
   embedded        durable throughput of the embedded store in process, with ${FULL.records} existing records

@@ -115,6 +115,7 @@ async function sendBatch(calls: readonly [AddCall, ...AddCall[]]): Promise<Reado
     scriptKeys.push(keys.head(eventId), ...chunkKeys);
     args.push(head, chunkKeys.length, isMemoryShort ? 1 : 0);
   }
+  scriptKeys.push(shard.shard.keys.copying, shard.shard.keys.changed);
   const chunkErrors: Error[] = [];
   const script = shard.shard.monitor.connection.corked(() => {
     for (const [n, { chunkKeys, firstChunk }] of calls.entries()) {

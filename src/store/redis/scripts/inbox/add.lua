@@ -2,7 +2,7 @@
 add: stores new events of one source, and adds the entries that an event lacks. embedded/inbox/source.ts has the same
 rules.
 KEYS     two for start.lua; the namespace's queues; the source's counts, events and kept; for each target its line,
-         dead, due and parked; for each event its head, then its uploaded chunks
+         dead, due and parked; for each event its head, then its uploaded chunks; a copy's mark and changed keys
 ARGV     two for start.lua; the limits backlog_entries, backlog_bytes, body bytes, keep ms and keep_bytes; the run; the
          number of targets; for each target its name in the namespace's queues; for each event its head (empty for a
          replay), its number of uploaded chunks, and "1" if memory is short
