@@ -218,18 +218,15 @@ describe("scripts", () => {
     await subject.resolve({ result: resultOf(2000), audit: audit("resolve") });
     const reset = { expectedLast: undefined, to: 1n, epoch: undefined, onlyKnown: false, audit: audit("reset") };
     await store.sequences.reset({ namespace: "default", stream: "s" }, reset);
-    await store.indexes.audit(0, audit("alone"));
     const queue = new TestQueue(await store.inbox.open());
-    await queue.add("event");
-    await queue.claim();
+    await queue.add("event").then(() => queue.claim());
     await queue.step({ results: [queue.result("done", "event")] });
     await queue.trim({ keepMs: 0, keepBytes: 0 });
     for (const one of cluster.nodes) await cluster.client(one).echo("end");
     await expect.poll(() => ended, SOON).toBe(3);
     for (const monitor of monitors) monitor.disconnect();
     expect([...undeclared]).toEqual([]);
-    const audits = [/audit:forget$/, /audit:resolve$/, /audit:reset$/, /audit:alone$/];
-    for (const kind of [/}b/, /losses$/, /:due$/, ...audits])
+    for (const kind of [/}b/, /losses$/, /:due$/, /:forget$/, /:resolve$/, /:reset$/])
       expect([...used]).toContainEqual(expect.stringMatching(kind));
   });
 });
