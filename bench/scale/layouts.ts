@@ -1,11 +1,14 @@
 /** Redis CPU per effect for each way to store records, compared with a release that keeps small bodies inline. */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { Redis } from "ioredis";
+import { locationOf, type RecordAddress } from "../../src/domain/address.ts";
 import type { CompleteCommand } from "../../src/domain/complete.ts";
 import type { StoreFormat } from "../../src/domain/store-format.ts";
 import type { StoreCall } from "../../src/store/port.ts";
+import { ShardKeys } from "../../src/store/redis/scripts/keys.ts";
 import { ROOT, treeOf } from "../../test/contract/tree.ts";
-import { FINGERPRINT_ALGORITHM, randomFingerprint, randomResult } from "../load/payloads.ts";
+import { FINGERPRINT_ALGORITHM, RETENTION_MS, randomFingerprint, randomResult } from "../load/payloads.ts";
 import { seeded, shuffled } from "../random.ts";
 import { pairedRatios, type Spread, spread } from "../statistics.ts";
 import type { SuiteDeps } from "../suite.ts";
@@ -64,6 +67,19 @@ export async function measureLayouts(
   });
 }
 
+/** Gives the buckets of these addresses the 32 fields that they have in a store with 60 million tombstones. */
+async function fillBuckets(socket: string, addresses: readonly RecordAddress[]): Promise<void> {
+  const [redis, keys, value] = [new Redis({ path: socket }), new ShardKeys(), Buffer.alloc(40, 0xff)];
+  const pipeline = redis.pipeline();
+  for (const [n, address] of addresses.entries()) {
+    const bucket = keys.bucket(locationOf(address));
+    pipeline.hset(bucket, ...Array.from({ length: 32 }, () => [randomResult(24), value]).flat());
+    // At that load, one write in four has to extend its bucket's expiry.
+    pipeline.pexpire(bucket, n % 4 === 0 ? RETENTION_MS / 2 : 7 * RETENTION_MS);
+  }
+  await pipeline.exec().finally(() => redis.disconnect());
+}
+
 /** Each build is driven with the commands of its own tests, whose interface has not changed. */
 async function start({ layout, tree, format = 2, compact = false }: Layout, index: number, { workspace }: SuiteDeps) {
   const from = <Module>(path: string): Promise<Module> => import(pathToFileURL(join(tree, path)).href);
@@ -75,10 +91,10 @@ async function start({ layout, tree, format = 2, compact = false }: Layout, inde
   const store = await openRedisStore(harness.storeOptions(shards, { format }));
   const retention = { compact };
 
-  async function runEffects(count: number): Promise<void> {
-    const begins = Array.from({ length: count }, () => {
+  async function runEffects(addresses: readonly RecordAddress[]): Promise<void> {
+    const begins = addresses.map((at) => {
       const fingerprints = [{ algorithm: FINGERPRINT_ALGORITHM, digest: randomFingerprint() }];
-      return { at: commands.address(), command: commands.beginCommand({ fingerprints, retention }) };
+      return { at, command: commands.beginCommand({ fingerprints, retention }) };
     });
     const completes = (await store.beginMany(begins)).map((begun): StoreCall<CompleteCommand> => {
       if (begun.status === "rejected" || begun.value.kind !== "started") throw new Error("a Begin did not start");
@@ -92,8 +108,11 @@ async function start({ layout, tree, format = 2, compact = false }: Layout, inde
 
   const us: Record<Mode, number[]> = { single: [], batched: [] };
   async function burst(mode: Mode): Promise<void> {
-    const [{ calls, effects }, before] = [MODES[mode], cpuUsedUs(server.pid)];
-    for (let done = 0; done < effects; done += calls) await runEffects(calls);
+    const { calls, effects } = MODES[mode];
+    const addresses = Array.from({ length: effects }, () => commands.address());
+    if (compact) await fillBuckets(server.address, addresses);
+    const before = cpuUsedUs(server.pid);
+    for (let done = 0; done < effects; done += calls) await runEffects(addresses.slice(done, done + calls));
     us[mode].push((cpuUsedUs(server.pid) - before) / effects);
   }
   return { layout, us, burst, close: () => store.close().then(() => server.end()) };

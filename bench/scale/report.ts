@@ -38,7 +38,8 @@ export function layoutsTable(layouts: readonly LayoutResult[]): string {
     ...[single, batched].flatMap((mode) => [decimals(mode.us.median, 1), ratio(mode.ratio)]),
   ]);
   const header = ["layout", "single calls, µs", "vs the release", "batches of 100, µs", "vs the release"];
-  return `Redis CPU per effect (Begin and Complete) with a 100-byte result.\n\n${table(header, rows)}`;
+  const buckets = "Buckets have the load of 60 million tombstones.";
+  return `Redis CPU per effect (Begin and Complete) with a 100-byte result. ${buckets}\n\n${table(header, rows)}`;
 }
 
 export function sizesTable(sizes: readonly StoreSizeResult[]): string {

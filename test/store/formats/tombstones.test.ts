@@ -65,14 +65,14 @@ describe("on Redis", () => {
     }
   });
 
-  it("a bucket lives as long as its last tombstone, and each write deletes expired ones", async () => {
+  it("a bucket outlives its last tombstone, and each write deletes expired ones", async () => {
     const redis = await redisWithTestClock();
     const [long, last, ...short] = inOneBucket(8);
     const { at, record } = await succeed(redis, long, { tombstone: 3 * DAY });
     for (const one of short) await succeed(redis, one);
     const bucket = keys.bucket(locationOf(at));
     expect(await redis.call("HLEN", bucket)).toBe(7);
-    expect(await redis.call("PEXPIRETIME", bucket)).toBe(record.expiresAt + SWEEP_AFTER_MS + 1000);
+    expect(await redis.call("PEXPIRETIME", bucket)).toBe(record.expiresAt + SWEEP_AFTER_MS + 1000 + (3 * DAY) / 8);
     await redis.advance(DAY);
     await succeed(redis, last);
     expect(await redis.call("HLEN", bucket)).toBe(2);

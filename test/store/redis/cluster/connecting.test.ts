@@ -57,6 +57,7 @@ describe("credentials", () => {
     await expect.poll(() => store.status().reason, SOON).toContain("grant +zadd on ~{ow*");
     await grant("+zadd");
     await allServed(store);
+    await expectReason(cluster.url(), "grant +hget +hset +hdel +hrandfield +pttl on ~{ow*", { compacts: true });
   });
 });
 

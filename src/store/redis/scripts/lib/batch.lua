@@ -24,8 +24,12 @@ local call, sub, byte, format = redis.call, string.sub, string.byte, string.form
 local pack, unpack, band, bor = struct.pack, struct.unpack, bit.band, bit.bor
 local shard_state, call_bytes = ARGV[1], ARGV[3]
 local calls, indexes = (#call_bytes - 1) / 3, byte(call_bytes, -1)
-local key_prefix = sub(KEYS[1], 1, -7)
-local found = call('MGET', key_prefix .. 'copying', key_prefix .. 'compact', spread(KEYS, 1, calls + 1))
+local key_prefix, copying_key, compact_key = 'onceward:', 'onceward:copying', 'onceward:compact'
+if KEYS[1] ~= 'onceward:header' then
+  key_prefix = sub(KEYS[1], 1, -7)
+  copying_key, compact_key = key_prefix .. 'copying', key_prefix .. 'compact'
+end
+local found = call('MGET', copying_key, compact_key, spread(KEYS, 1, calls + 1))
 -- has_tombstones: a record that is missing may have a compact tombstone.
 local is_copying, has_tombstones, header = found[1], found[2], found[3]
 if not header then return false end
@@ -33,9 +37,10 @@ if not header then return false end
 -- @include lib/clock.lua
 -- last_token: the shard's; a transition that gives out a higher one sets it, after writing the record that has it.
 -- entries_by_index, removals_by_index: what each index gets (score, then key) and loses. Written at the end, together.
+-- Tables start with room for one call, which saves growing them.
 -- wrote: true if a transition wrote something that shows in neither of these.
-local token_before = math.max(unpack('>I8', header, 17), (unpack('>I8', shard_state, 17)))
-local last_token, entries_by_index, removals_by_index, wrote = token_before, {}, {}, false
+local token_before = header_token > sent_number and header_token or sent_number
+local last_token, entries_by_index, removals_by_index, wrote = token_before, { false }, { false }, false
 local stream_at = 2 + calls + indexes
 for index = 1, indexes do entries_by_index[index], removals_by_index[index] = {}, {} end
 -- Now, also as text; and the two numbers formatted last, since most calls of a batch use the same ones: the expiry of
@@ -71,13 +76,13 @@ end
 local function run_call(record_key, bytes, stream_key, index_entries, index_removals, arg_offset, arg_count)
 -- @transition
 end
-local replies, seen_keys, arg_offset, length = {}, {}, 3, nil
+local replies, seen_keys, arg_offset, length = { false, false }, {}, 3, nil
 for i = 1, calls do
   local index, has_stream, args = byte(call_bytes, 3 * i - 2, 3 * i)
   local key, bytes, stream_key = KEYS[i + 1], found[i + 3], nil
   -- An earlier call may have changed it.
   if seen_keys[key] then bytes = call('MGET', key)[1] end
-  seen_keys[key] = true
+  if i < calls then seen_keys[key] = true end
   if has_stream > 0 then
     stream_at = stream_at + 1
     stream_key = KEYS[stream_at]
@@ -94,12 +99,13 @@ if last_token ~= token_before then
   wrote = true
 end
 -- An index that cannot be written fails the calls of its own namespace.
-for index, index_entries in ipairs(entries_by_index) do
-  local key, index_removals = KEYS[calls + 2 + index], removals_by_index[index]
+for index = 1, indexes do
+  local key, index_entries, index_removals = KEYS[calls + 2 + index], entries_by_index[index], removals_by_index[index]
   wrote = wrote or #index_entries + #index_removals > 0
   local written = #index_entries == 0 or redis.pcall('ZADD', key, spread(index_entries))
   local removed = #index_removals == 0 or redis.pcall('ZREM', key, spread(index_removals))
-  local fault = type(written) == 'table' and written.err or type(removed) == 'table' and removed.err
+  local fault = written ~= true and type(written) == 'table' and written.err
+    or removed ~= true and type(removed) == 'table' and removed.err
   for i = 1, fault and calls or 0 do
     if byte(call_bytes, 3 * i - 2) == index then replies[i], length = { 'fault', fault }, -1 end
   end
@@ -109,4 +115,5 @@ local number = wrote and math.max(now_us, last_token, (unpack('>I8', shard_state
 if wrote and type(redis.pcall('SETRANGE', KEYS[calls + 2], ARGV[2], pack('>I8', number))) == 'table' then number = 0 end
 replies[calls + 1] = pack('>I8', number)
 if length < 0 then return replies end
+if calls == 1 then return replies[1] .. replies[2] end
 return table.concat(replies)

@@ -1,7 +1,9 @@
--- Reads the store's format from the shard's stamp (format/stamps.ts). Returns 0 if the stamp is that of another table,
--- or of a newer format.
--- Needs header; ARGV[1], which begins with the table's stamp
--- Sets  store_format
-local store_format = (byte(header, 16, 16) or 0) - byte(ARGV[1], 16)
-store_format = store_format % 256 + 1
-if #header ~= 24 or store_format > 2 or sub(header, 1, 15) ~= sub(ARGV[1], 1, 15) then return 0 end
+-- Reads the shard's header, whose stamp tells the store's format (shards/format/stamps.ts). Returns 0 if the stamp is
+-- that of another table, or of a newer format.
+-- Needs header; ARGV[1]: the table's stamp, then a number of 8 bytes
+-- Sets  store_format; header_token: the shard's last token; sent_number: that number
+if #header ~= 24 then return 0 end
+local stamp, stamp_end, header_token = unpack('>c15BI8', header)
+local sent_stamp, sent_stamp_end, sent_number = unpack('>c15BI8', ARGV[1])
+local store_format = (stamp_end - sent_stamp_end) % 256 + 1
+if store_format > 2 or stamp ~= sent_stamp then return 0 end

@@ -3,7 +3,8 @@
 -- Sets  compacts     declared before; false if Redis rejected a command, so that the full record has to stay
 compacts = pcall(function()
   -- @include record/bucket.lua
-  local ttl, sample = call('PTTL', bucket), call('HRANDFIELD', bucket, '8', 'WITHVALUES')
+  local ttl = call('PTTL', bucket)
+  local sample = (ttl ~= -2 or not has_tombstones) and call('HRANDFIELD', bucket, '8', 'WITHVALUES') or {}
   if not has_tombstones then
     -- From now on every call needs these two commands, so check the ACL first. The field '' never exists.
     call('HGET', bucket, '')
@@ -30,7 +31,10 @@ compacts = pcall(function()
   -- Add before pruning: a bucket that became empty would lose its expiry.
   call('HSET', bucket, field, pack('>I6BI7I6I4', record_until, marks, token, now, attempts) .. hashed)
   if #expired > 0 then call('HDEL', bucket, spread(expired)) end
-  -- PTTL and this script read the clock at different moments, so the bucket outlives its last field by a second.
-  local bucket_until = record_until + sweep_after + 1000
-  if ttl < 0 or now_ms + ttl < bucket_until then call('PEXPIREAT', bucket, format('%d', bucket_until)) end
+  -- PTTL and this script read the clock at different moments, so the bucket outlives its last field by a second or
+  -- more. A new expiry adds an eighth of the retention, which spares most later writes this command.
+  local needed = record_until + sweep_after + 1000
+  if ttl < 0 or now_ms + ttl < needed then
+    call('PEXPIREAT', bucket, text_of(needed + (tombstone - tombstone % 8) / 8))
+  end
 end)

@@ -16,7 +16,7 @@ if not header then return false end
 local now_ms = (now_us - now_us % 1000) / 1000
 local function finish(reply, wrote)
   if not wrote then return { 0, reply } end
-  local number = math.max(now_us, (unpack('>I8', header, 17)), (unpack('>I8', ARGV[1], 17)))
+  local number = math.max(now_us, header_token, sent_number)
   if type(redis.pcall('SETRANGE', KEYS[2], ARGV[2], pack('>I8', number))) == 'table' then number = 0 end
   return { number, reply }
 end
