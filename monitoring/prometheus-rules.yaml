@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome
-          description: Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records with `onceward list --state unknown`, then run `onceward resolve`.
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown`. Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records with `onceward list --state unknown`, then run `onceward resolve`."
       - alert: OncewardUnknownRecords
         expr: max by (onceward_namespace, onceward_state) (onceward_unfinished_records{onceward_state=~"unknown"}) > 0
         for: 15m
@@ -17,7 +17,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened"
-          description: No client has retried them for 15 minutes. Check the target system, then run `onceward resolve`.
+          description: "Console: Records > Reconcile. Command: `onceward reconcile`. No client has retried them for 15 minutes. Check the target system, then run `onceward resolve`."
       - alert: OncewardOldestUnfinished
         expr: max by (onceward_namespace) (onceward_unfinished_records_oldest_age_seconds{onceward_state=~"unknown|retryable|dead_lettered"}) > 3600
         for: 5m
@@ -25,7 +25,7 @@ groups:
           severity: warning
         annotations:
           summary: An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour
-          description: "`onceward list` shows the oldest first. A retryable record stays unfinished until a client retries."
+          description: "Console: Records. Command: `onceward list --older-than 1h`. `onceward list` shows the oldest first. A retryable record stays unfinished until a client retries."
       - alert: OncewardZombieCompletions
         expr: sum by (onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Complete",onceward_outcome=~"fenced|superseded"}[15m])) > 0
         for: 0m
@@ -33,7 +33,7 @@ groups:
           severity: warning
         annotations:
           summary: Attempts of {{ $labels.onceward_namespace }} completed after another had taken over
-          description: These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt.
+          description: "Console: Records > Find a key. Command: `onceward find`. These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt."
       - alert: OncewardRetryStorm
         expr: sum by (onceward_namespace) (rate(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"replay|in_progress|mismatch|unresolved|backing_off"}[5m])) / clamp_min(sum by (onceward_namespace) (rate(onceward_starts_total[5m])), 1 / 3600) > 10
         for: 5m
@@ -41,7 +41,7 @@ groups:
           severity: warning
         annotations:
           summary: Clients in {{ $labels.onceward_namespace }} send {{ $value }} duplicates per started effect
-          description: A client retries without backoff. `onceward stats` shows the most retried operations and records.
+          description: "Console: Retries. Command: `onceward stats --retries`. A client retries without backoff. `onceward stats` shows the most retried operations and records."
       - alert: OncewardRecordRetried
         expr: max by (onceward_namespace) (onceward_top_duplicates) > 100
         for: 0m
@@ -49,7 +49,7 @@ groups:
           severity: warning
         annotations:
           summary: One key in {{ $labels.onceward_namespace }} was retried {{ $value }} times within ten minutes
-          description: A caller is in a loop, or uses one key for many effects. `onceward stats` shows the key.
+          description: "Console: Retries. Command: `onceward stats`. A caller is in a loop, or uses one key for many effects. `onceward stats` shows the key."
       - alert: OncewardSequenceGaps
         expr: sum by (onceward_namespace) (rate(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"gap"}[15m])) > 0.1
         for: 15m
@@ -57,7 +57,7 @@ groups:
           severity: info
         annotations:
           summary: Events in {{ $labels.onceward_namespace }} keep arriving out of order
-          description: An earlier event is missing or failed. Find it with `onceward sequence get`; `sequence skip` skips it.
+          description: "Console: Streams. Command: `onceward sequence list`. An earlier event is missing or failed. Find it with `onceward sequence get`; `sequence skip` skips it."
       - alert: OncewardWebhooksRefused
         expr: sum by (onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"unsigned|malformed|wrong_signature|too_old|too_new|id_missing|id_reused|unordered|too_long"}[15m])) / clamp_min(sum by (onceward_webhook_path) (increase(onceward_webhooks_total[15m])), 10) > 0.1
         for: 5m
@@ -65,7 +65,7 @@ groups:
           severity: warning
         annotations:
           summary: More than 10% of webhooks to {{ $labels.onceward_webhook_path }} are rejected
-          description: Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days.
+          description: "Console: Records > Find a key. Command: `onceward find`. Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days."
   - name: onceward store
     rules:
       - alert: OncewardShardDown
@@ -75,7 +75,7 @@ groups:
           severity: critical
         annotations:
           summary: Shard {{ $labels.onceward_shard }} is not served by every sidecar
-          description: Calls for its records return UNAVAILABLE. `/readyz` and `onceward info` give the reason.
+          description: "Console: Health. Command: `onceward info`. Calls for its records return UNAVAILABLE. `/readyz` and `onceward info` give the reason."
       - alert: OncewardLeaseNodeDown
         expr: min by (onceward_node) (onceward_lease_node_up) < 1
         for: 5m
@@ -83,7 +83,7 @@ groups:
           severity: warning
         annotations:
           summary: Lease node {{ $labels.onceward_node }} does not vote
-          description: Leases keep working while a majority votes. `onceward info` gives the reason.
+          description: "Console: Health. Command: `onceward info`. Leases keep working while a majority votes. `onceward info` gives the reason."
       - alert: OncewardGapWindow
         expr: max(onceward_gap_windows) > 0
         for: 0m
@@ -91,7 +91,7 @@ groups:
           severity: critical
         annotations:
           summary: The store has lost acknowledged records
-          description: Effects from the time window shown by `onceward info` may run again. The alert clears when the lost results would have expired (`retention`).
+          description: "Console: Health. Command: `onceward info`. Effects from the time window shown by `onceward info` may run again. The alert clears when the lost results would have expired (`retention`)."
       - alert: OncewardEvictedRecords
         expr: sum by (onceward_shard) (increase(onceward_evicted_records_total[10m])) > 0
         for: 0m
@@ -99,7 +99,7 @@ groups:
           severity: critical
         annotations:
           summary: Redis is evicting keys on shard {{ $labels.onceward_shard }}
-          description: Set maxmemory-policy to noeviction and add memory. The effect of each evicted record may run twice.
+          description: "Console: Health. Command: `onceward info`. Set maxmemory-policy to noeviction and add memory. The effect of each evicted record may run twice."
       - alert: OncewardRestoredCompletions
         expr: sum by (onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"restored_completion"}[15m])) > 0
         for: 0m
@@ -107,7 +107,7 @@ groups:
           severity: warning
         annotations:
           summary: Completions in {{ $labels.onceward_namespace }} restored missing records
-          description: "The store lost records while their attempts ran: look for a flush, a failover or an eviction."
+          description: "Console: Health. Command: `onceward info`. The store lost records while their attempts ran: look for a flush, a failover or an eviction."
       - alert: OncewardUnguardedStarts
         expr: sum by (onceward_namespace) (increase(onceward_notable_events_total{onceward_event=~"unguarded_start"}[15m])) > 0
         for: 0m
@@ -115,7 +115,7 @@ groups:
           severity: critical
         annotations:
           summary: Effects of {{ $labels.onceward_namespace }} run without a record, since the store is unreachable
-          description: "`fail_open` is set. Fix the store, or disable `fail_open` if a duplicate is worse than a failed call."
+          description: "Console: Health. Command: `onceward info`. `fail_open` is set. Fix the store, or disable `fail_open` if a duplicate is worse than a failed call."
       - alert: OncewardConfigurationWarning
         expr: sum by (instance) (onceward_warnings or onceward_gap_windows * 0) > 0
         for: 10m
@@ -123,7 +123,7 @@ groups:
           severity: info
         annotations:
           summary: The store of {{ $labels.instance }} has {{ $value }} active warnings
-          description: "`onceward info` lists the warnings and their fixes."
+          description: "Console: Health. Command: `onceward info`. `onceward info` lists the warnings and their fixes."
       - alert: OncewardStoreSlow
         expr: histogram_quantile(0.99, sum by (le, onceward_transition) (rate(onceward_store_operation_duration_seconds_bucket{onceward_transition=~"begin.*|complete.*|renew|checkpoint|release"}[10m]))) > 0.5
         for: 10m
@@ -131,7 +131,7 @@ groups:
           severity: warning
         annotations:
           summary: The p99 store latency of {{ $labels.onceward_transition }} exceeds 500 ms
-          description: Compare with the RPC latency. If both rise, the store or the network to it is slow.
+          description: "Console: Overview. Command: `onceward info`. Compare with the RPC latency. If both rise, the store or the network to it is slow."
       - alert: OncewardSweepBehind
         expr: max by (instance) (onceward_sweep_lag_seconds) > 600
         for: 15m
@@ -139,7 +139,7 @@ groups:
           severity: info
         annotations:
           summary: The sweep of expired records on {{ $labels.instance }} is more than ten minutes behind
-          description: The sweep runs at most half the time and cannot keep up. Responses stay correct. Keep the retention you need.
+          description: "Console: Health. Command: `onceward info`. The sweep runs at most half the time and cannot keep up. Responses stay correct. Keep the retention you need."
   - name: onceward process
     rules:
       - alert: OncewardErrors
@@ -149,7 +149,7 @@ groups:
           severity: critical
         annotations:
           summary: More than 1% of calls fail with a server error
-          description: errors.md explains each `error_type` of onceward_errors_total. Clients start no effect after an error.
+          description: "Console: Health. Command: `onceward info`. errors.md explains each `error_type` of onceward_errors_total. Clients start no effect after an error."
       - alert: OncewardWaitersSaturated
         expr: max by (instance) (onceward_waiting_calls / onceward_waiting_calls_limit) > 0.8
         for: 5m
@@ -157,7 +157,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} is close to its limit of waiting calls"
-          description: Above the limit, calls return IN_PROGRESS or BUSY immediately. Raise ONCEWARD_WAITERS or wait less.
+          description: "Console: Retries. Command: `onceward stats`. Above the limit, calls return IN_PROGRESS or BUSY immediately. Raise ONCEWARD_WAITERS or wait less."
       - alert: OncewardInFlightSaturated
         expr: max by (instance) (onceward_in_flight_calls / onceward_in_flight_calls_limit) > 0.8
         for: 5m
@@ -165,7 +165,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} is close to its limit of calls in flight"
-          description: Above the limit, calls are rejected as OVERLOADED. Add sidecars, use batches or speed up the store.
+          description: "Console: Health. Command: `onceward stats`. Above the limit, calls are rejected as OVERLOADED. Add sidecars, use batches or speed up the store."
   - name: onceward replication
     rules:
       - alert: OncewardTooFewReplicas
@@ -175,7 +175,7 @@ groups:
           severity: critical
         annotations:
           summary: Calls fail because Redis cannot confirm writes on enough replicas
-          description: "`onceward info` names the master. Restart its replica, or add one. Runbook: docs/redis.md#too-few-replicas"
+          description: "Console: Health. Command: `onceward info`. `onceward info` names the master. Restart its replica, or add one. Runbook: docs/redis.md#too-few-replicas"
       - alert: OncewardNoSpareReplica
         expr: max(onceward_warnings{onceward_warning=~"NO_SPARE_REPLICA"} or onceward_gap_windows * 0) > 0
         for: 15m
@@ -183,7 +183,7 @@ groups:
           severity: warning
         annotations:
           summary: One more failed Redis server would stop calls
-          description: "A master has only the replicas that `durability` requires. Add one. Runbook: docs/redis.md#too-few-replicas"
+          description: "Console: Health. Command: `onceward info`. A master has only the replicas that `durability` requires. Add one. Runbook: docs/redis.md#too-few-replicas"
       - alert: OncewardSentinelUnavailable
         expr: max(onceward_warnings{onceward_warning=~"SENTINEL_UNAVAILABLE"} or onceward_gap_windows * 0) > 0
         for: 5m
@@ -191,7 +191,7 @@ groups:
           severity: warning
         annotations:
           summary: A sentinel is unreachable or rejects the sidecar
-          description: "A failover needs a majority of the sentinels. `onceward info` gives the reason. Runbook: docs/redis.md#a-sentinel-is-unavailable"
+          description: "Console: Health. Command: `onceward info`. A failover needs a majority of the sentinels. `onceward info` gives the reason. Runbook: docs/redis.md#a-sentinel-is-unavailable"
       - alert: OncewardUnsafeFailover
         expr: max(onceward_warnings{onceward_warning=~"UNSAFE_FAILOVER|FULL_COVERAGE"} or onceward_gap_windows * 0) > 0
         for: 30m
@@ -199,7 +199,7 @@ groups:
           severity: warning
         annotations:
           summary: A Redis failover would lose writes or stop every lane
-          description: "`onceward info` names the setting to change. Runbook: docs/redis.md#a-failover-would-be-unsafe"
+          description: "Console: Health. Command: `onceward info`. `onceward info` names the setting to change. Runbook: docs/redis.md#a-failover-would-be-unsafe"
   - name: onceward http
     rules:
       - alert: OncewardHttpUnavailable
@@ -209,7 +209,7 @@ groups:
           severity: critical
         annotations:
           summary: The HTTP proxy at {{ $labels.instance }} rejects more than 1% of requests with 503
-          description: "These requests were not executed. `unavailable`: the store is not responding (see `/readyz`), or http.body_memory is too small. `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM."
+          description: "Console: Health. Command: `onceward info`. These requests were not executed. `unavailable`: the store is not responding (see `/readyz`), or http.body_memory is too small. `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM."
       - alert: OncewardHttpOutcomeUnknown
         expr: sum by (instance) (increase(onceward_http_requests_total{onceward_http_answer=~"outcome_unknown"}[15m])) > 0
         for: 0m
@@ -217,7 +217,7 @@ groups:
           severity: warning
         annotations:
           summary: Clients of {{ $labels.instance }} get 409 because the outcome of their first request is unknown
-          description: The upstream returned 5xx or was killed. List the keys with `onceward list --state unknown`, check the upstream's data, then run `onceward resolve`.
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown`. The upstream returned 5xx or was killed. List the keys with `onceward list --state unknown`, check the upstream's data, then run `onceward resolve`."
       - alert: OncewardHttpNotRecorded
         expr: sum by (instance) (increase(onceward_http_requests_total{onceward_http_answer=~"not_recorded"}[15m])) > 0
         for: 0m
@@ -225,7 +225,7 @@ groups:
           severity: warning
         annotations:
           summary: Responses at {{ $labels.instance }} were sent before they could be recorded
-          description: Their keys are held, and a retry gets 409. Check why the store did not respond.
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown`. Their keys are held, and a retry gets 409. Check why the store did not respond."
       - alert: OncewardHttpInProgress
         expr: sum by (instance) (rate(onceward_http_requests_total{onceward_http_answer=~"in_progress"}[15m])) / clamp_min(sum by (instance) (rate(onceward_http_requests_total{onceward_http_answer=~"carried_out"}[15m])), 1) > 0.05
         for: 15m
@@ -233,7 +233,7 @@ groups:
           severity: info
         annotations:
           summary: Clients of {{ $labels.instance }} retry requests that are still in progress
-          description: The upstream is slower than the clients' timeout. Raise that timeout or the route's `wait`.
+          description: "Console: Records. Command: `onceward list --state in-progress`. The upstream is slower than the clients' timeout. Raise that timeout or the route's `wait`."
       - alert: OncewardHttpNoRequests
         expr: max by (instance) (onceward_uptime_seconds and onceward_http_listening == 1 unless on (job, instance) (onceward_http_requests_total > 0 or onceward_webhooks_total > 0)) > 3600
         for: 0m
@@ -241,7 +241,7 @@ groups:
           severity: warning
         annotations:
           summary: The guard at {{ $labels.instance }} has received no request since it started over an hour ago
-          description: Traffic may be bypassing the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN.
+          description: "Console: Overview. Command: `onceward stats`. Traffic may be bypassing the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN."
   - name: onceward inbox
     rules:
       - alert: OncewardInboxRejecting
@@ -251,7 +251,7 @@ groups:
           severity: critical
         annotations:
           summary: The inbox rejected events for {{ $labels.onceward_inbox_source }}
-          description: "The backlog, the disk or Redis is full, or the store is unavailable: see `onceward inbox status` and `onceward info`. Afterwards, redeliver the events of senders that do not retry, such as GitHub."
+          description: "Console: Inbox. Command: `onceward inbox status`. The backlog, the disk or Redis is full, or the store is unavailable: see `onceward inbox status` and `onceward info`. Afterwards, redeliver the events of senders that do not retry, such as GitHub."
       - alert: OncewardInboxFilling
         expr: max by (job, namespace, onceward_inbox_source) (onceward_inbox_fill_ratio) > 0.8
         for: 2m
@@ -259,7 +259,7 @@ groups:
           severity: warning
         annotations:
           summary: The backlog of {{ $labels.onceward_inbox_source }} is more than 80% full
-          description: At 100%, new events are rejected for all targets. Find the slow target with `onceward inbox status` and fix it, or raise `backlog_bytes` and `backlog_entries`.
+          description: "Console: Inbox. Command: `onceward inbox status`. At 100%, new events are rejected for all targets. Find the slow target with `onceward inbox status` and fix it, or raise `backlog_bytes` and `backlog_entries`."
       - alert: OncewardInboxDeadLetters
         expr: max by (job, namespace, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_entries{onceward_inbox_state=~"dead"}) > 0
         for: 0m
@@ -267,7 +267,7 @@ groups:
           severity: warning
         annotations:
           summary: Events of {{ $labels.onceward_inbox_source }} have no attempts left for {{ $labels.onceward_inbox_target }}
-          description: See their errors with `onceward inbox list --state dead`. Fix the target and run `onceward inbox redrive`, or run `onceward inbox discard`. Dead letters expire with `unfinished_retention`.
+          description: "Console: Inbox. Command: `onceward inbox redrive`. See their errors with `onceward inbox list --state dead`. Fix the target and run `onceward inbox redrive`, or run `onceward inbox discard`. Dead letters expire with `unfinished_retention`."
       - alert: OncewardInboxExpired
         expr: sum by (job, namespace, onceward_inbox_source, onceward_inbox_target) (increase(onceward_inbox_deliveries_total{onceward_inbox_result=~"expired"}[15m])) > 0
         for: 0m
@@ -275,7 +275,7 @@ groups:
           severity: critical
         annotations:
           summary: Dead letters of {{ $labels.onceward_inbox_source }} expired without reaching {{ $labels.onceward_inbox_target }}
-          description: The sidecar's error log names each event. Redrive the remaining dead letters before they expire too.
+          description: "Console: Inbox. Command: `onceward inbox replay`. The sidecar's error log names each event. Redrive the remaining dead letters before they expire too."
       - alert: OncewardInboxLagging
         expr: max by (job, namespace, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_lag_seconds) > 900
         for: 2m
@@ -283,7 +283,7 @@ groups:
           severity: warning
         annotations:
           summary: Deliveries of {{ $labels.onceward_inbox_source }} to {{ $labels.onceward_inbox_target }} are more than 15 minutes behind
-          description: Events arrive faster than the target accepts them. If `onceward inbox status` shows an open breaker, fix the target. Otherwise raise its `concurrency` or `rate`.
+          description: "Console: Inbox. Command: `onceward inbox status`. Events arrive faster than the target accepts them. If `onceward inbox status` shows an open breaker, fix the target. Otherwise raise its `concurrency` or `rate`."
       - alert: OncewardInboxBreakerOpen
         expr: max by (instance, onceward_inbox_target) (onceward_inbox_breaker_open) > 0
         for: 15m
@@ -291,7 +291,7 @@ groups:
           severity: warning
         annotations:
           summary: Deliveries from {{ $labels.instance }} to {{ $labels.onceward_inbox_target }} have been failing for 15 minutes
-          description: Events are kept, and delivery resumes automatically when a probe succeeds. The sidecar's log has the cause. Check the target, its `url` and `ca`, and any NetworkPolicy.
+          description: "Console: Inbox. Command: `onceward inbox status`. Events are kept, and delivery resumes automatically when a probe succeeds. The sidecar's log has the cause. Check the target, its `url` and `ca`, and any NetworkPolicy."
       - alert: OncewardInboxParked
         expr: max by (job, namespace, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_entries{onceward_inbox_state=~"parked"}) > 0
         for: 15m
@@ -299,7 +299,7 @@ groups:
           severity: warning
         annotations:
           summary: Events of {{ $labels.onceward_inbox_source }} for {{ $labels.onceward_inbox_target }} have been waiting for earlier events for 15 minutes
-          description: "`onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the `onceward sequence skip` command that it prints."
+          description: "Console: Inbox. Command: `onceward inbox gaps`. `onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the `onceward sequence skip` command that it prints."
   - name: onceward access
     rules:
       - alert: OncewardCredentialsRejected
@@ -309,7 +309,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} rejected more than 10 calls in 15 minutes: {{ $labels.onceward_rejection }}"
-          description: These calls were not executed; see the sidecar's log. Run `onceward whoami` with the client's environment. After a rotation, check that the client has the new credential and that the access file lists it.
+          description: "Console: Health. Command: `onceward whoami`. These calls were not executed; see the sidecar's log. Run `onceward whoami` with the client's environment. After a rotation, check that the client has the new credential and that the access file lists it."
       - alert: OncewardCertificateExpiring
         expr: min by (instance, onceward_file) (onceward_tls_certificate_validity_seconds) < 604800
         for: 15m
@@ -317,7 +317,7 @@ groups:
           severity: warning
         annotations:
           summary: The {{ $labels.onceward_file }} of {{ $labels.instance }} expires in less than 7 days
-          description: Replace the file; no restart is needed. With cert-manager, check the Certificate's status. If you issue short-lived certificates, silence this alert and rely on OncewardCertificateExpired.
+          description: "Console: Health. Command: `onceward info`. Replace the file; no restart is needed. With cert-manager, check the Certificate's status. If you issue short-lived certificates, silence this alert and rely on OncewardCertificateExpired."
       - alert: OncewardCertificateExpired
         expr: min by (instance, onceward_file) (onceward_tls_certificate_validity_seconds) < 900
         for: 0m
@@ -325,7 +325,7 @@ groups:
           severity: critical
         annotations:
           summary: The {{ $labels.onceward_file }} of {{ $labels.instance }} has expired or expires within 15 minutes
-          description: New connections fail after the expiry. Replace the file; no restart is needed.
+          description: "Console: Health. Command: `onceward info`. New connections fail after the expiry. Replace the file; no restart is needed."
       - alert: OncewardReloadFailed
         expr: max by (instance, onceward_file) (onceward_access_reload_failed) > 0
         for: 5m
@@ -333,7 +333,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} cannot reload its {{ $labels.onceward_file }} file"
-          description: The last valid version stays in use, so removed callers still have access, and a restart would fail. `onceward info` shows what is wrong with the file.
+          description: "Console: Health. Command: `onceward info`. The last valid version stays in use, so removed callers still have access, and a restart would fail. `onceward info` shows what is wrong with the file."
   - name: onceward retries
     rules:
       - alert: OncewardRetryAnomaly
@@ -343,7 +343,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} sees abnormal callers in {{ $labels.onceward_namespace }}"
-          description: Nothing was blocked. The console's Retries page and `onceward stats --retries`, on that sidecar, name each caller and what is abnormal. Many callers together suggest an outage.
+          description: "Console: Retries. Command: `onceward stats --retries`. Nothing was blocked. Look at that sidecar, which names each caller and what is abnormal. Many callers together suggest an outage."
       - alert: OncewardDuplicatesNearExpiry
         expr: sum by (onceward_namespace) (increase(onceward_late_duplicates_total{onceward_retention=~"tombstone"}[1h])) > 0
         for: 0m
@@ -351,4 +351,4 @@ groups:
           severity: warning
         annotations:
           summary: Duplicates in {{ $labels.onceward_namespace }} arrive shortly before their records expire
-          description: A slightly later duplicate would run the effect again. The console's Retries page and `onceward stats --retries` show the operation. Raise the namespace's `tombstone_retention`.
+          description: "Console: Retries. Command: `onceward stats --retries`. A slightly later duplicate would run the effect again. Raise the namespace's `tombstone_retention`."

@@ -22,7 +22,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: More than 1% of attempts in pay end with an unknown outcome
-              description: Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records with `onceward list --state unknown`, then run `onceward resolve`.
+              description: "Console: Records > By cause. Command: `onceward list --group --state unknown`. Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records with `onceward list --state unknown`, then run `onceward resolve`."
   - name: "OncewardUnknownBurn: nobody takes over, and unknown records pile up"
     interval: 1m
     input_series:
@@ -41,7 +41,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: More than 1% of attempts in pay end with an unknown outcome
-              description: Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records with `onceward list --state unknown`, then run `onceward resolve`.
+              description: "Console: Records > By cause. Command: `onceward list --group --state unknown`. Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records with `onceward list --state unknown`, then run `onceward resolve`."
   - name: "OncewardUnknownBurn: one in a thousand is taken over, and unknown records are resolved"
     interval: 1m
     input_series:
@@ -74,7 +74,7 @@ tests:
               onceward_state: unknown
             exp_annotations:
               summary: 3 effects of pay may or may not have happened
-              description: No client has retried them for 15 minutes. Check the target system, then run `onceward resolve`.
+              description: "Console: Records > Reconcile. Command: `onceward reconcile`. No client has retried them for 15 minutes. Check the target system, then run `onceward resolve`."
   - name: "OncewardUnknownRecords: unknown records are taken over before a quarter of an hour"
     interval: 1m
     input_series:
@@ -100,7 +100,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: An effect of pay has been unfinished for more than an hour
-              description: "`onceward list` shows the oldest first. A retryable record stays unfinished until a client retries."
+              description: "Console: Records. Command: `onceward list --older-than 1h`. `onceward list` shows the oldest first. A retryable record stays unfinished until a client retries."
   - name: "OncewardOldestUnfinished: a long effect runs, and renews its lease"
     interval: 1m
     input_series:
@@ -128,7 +128,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: Attempts of pay completed after another had taken over
-              description: These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt.
+              description: "Console: Records > Find a key. Command: `onceward find`. These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt."
   - name: "OncewardZombieCompletions: the last zombie came long ago"
     interval: 1m
     input_series:
@@ -158,7 +158,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: Clients in pay send 20 duplicates per started effect
-              description: A client retries without backoff. `onceward stats` shows the most retried operations and records.
+              description: "Console: Retries. Command: `onceward stats --retries`. A client retries without backoff. `onceward stats` shows the most retried operations and records."
   - name: "OncewardRetryStorm: every effect is asked for twice"
     interval: 1m
     input_series:
@@ -195,7 +195,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: One key in pay was retried 400 times within ten minutes
-              description: A caller is in a loop, or uses one key for many effects. `onceward stats` shows the key.
+              description: "Console: Retries. Command: `onceward stats`. A caller is in a loop, or uses one key for many effects. `onceward stats` shows the key."
   - name: "OncewardRecordRetried: a patient caller retries"
     interval: 1m
     input_series:
@@ -219,7 +219,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: Events in pay keep arriving out of order
-              description: An earlier event is missing or failed. Find it with `onceward sequence get`; `sequence skip` skips it.
+              description: "Console: Streams. Command: `onceward sequence list`. An earlier event is missing or failed. Find it with `onceward sequence get`; `sequence skip` skips it."
   - name: "OncewardSequenceGaps: a few came early once"
     interval: 1m
     input_series:
@@ -245,7 +245,7 @@ tests:
               onceward_webhook_path: /hooks/pay
             exp_annotations:
               summary: More than 10% of webhooks to /hooks/pay are rejected
-              description: Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days.
+              description: "Console: Records > Find a key. Command: `onceward find`. Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days."
   - name: "OncewardWebhooksRefused: a stranger knocks now and then where little comes"
     interval: 1m
     input_series:
@@ -275,7 +275,7 @@ tests:
               onceward_shard: b
             exp_annotations:
               summary: Shard b is not served by every sidecar
-              description: Calls for its records return UNAVAILABLE. `/readyz` and `onceward info` give the reason.
+              description: "Console: Health. Command: `onceward info`. Calls for its records return UNAVAILABLE. `/readyz` and `onceward info` give the reason."
   - name: "OncewardShardDown: a shard is away for a moment"
     interval: 1m
     input_series:
@@ -299,7 +299,7 @@ tests:
               onceward_node: h1:6379
             exp_annotations:
               summary: Lease node h1:6379 does not vote
-              description: Leases keep working while a majority votes. `onceward info` gives the reason.
+              description: "Console: Health. Command: `onceward info`. Leases keep working while a majority votes. `onceward info` gives the reason."
   - name: "OncewardLeaseNodeDown: a lease node restarts"
     interval: 1m
     input_series:
@@ -322,7 +322,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: The store has lost acknowledged records
-              description: Effects from the time window shown by `onceward info` may run again. The alert clears when the lost results would have expired (`retention`).
+              description: "Console: Health. Command: `onceward info`. Effects from the time window shown by `onceward info` may run again. The alert clears when the lost results would have expired (`retention`)."
   - name: "OncewardGapWindow: nothing was lost"
     interval: 1m
     input_series:
@@ -346,7 +346,7 @@ tests:
               onceward_shard: a
             exp_annotations:
               summary: Redis is evicting keys on shard a
-              description: Set maxmemory-policy to noeviction and add memory. The effect of each evicted record may run twice.
+              description: "Console: Health. Command: `onceward info`. Set maxmemory-policy to noeviction and add memory. The effect of each evicted record may run twice."
   - name: "OncewardEvictedRecords: it did before this sidecar came"
     interval: 1m
     input_series:
@@ -370,7 +370,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: Completions in pay restored missing records
-              description: "The store lost records while their attempts ran: look for a flush, a failover or an eviction."
+              description: "Console: Health. Command: `onceward info`. The store lost records while their attempts ran: look for a flush, a failover or an eviction."
   - name: "OncewardRestoredCompletions: completions come late only"
     interval: 1m
     input_series:
@@ -396,7 +396,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: Effects of pay run without a record, since the store is unreachable
-              description: "`fail_open` is set. Fix the store, or disable `fail_open` if a duplicate is worse than a failed call."
+              description: "Console: Health. Command: `onceward info`. `fail_open` is set. Fix the store, or disable `fail_open` if a duplicate is worse than a failed call."
   - name: "OncewardUnguardedStarts: none runs so"
     interval: 1m
     input_series:
@@ -424,7 +424,7 @@ tests:
               instance: a
             exp_annotations:
               summary: The store of a has 2 active warnings
-              description: "`onceward info` lists the warnings and their fixes."
+              description: "Console: Health. Command: `onceward info`. `onceward info` lists the warnings and their fixes."
   - name: "OncewardConfigurationWarning: there is nothing to find"
     interval: 1m
     input_series:
@@ -452,7 +452,7 @@ tests:
               onceward_transition: begin
             exp_annotations:
               summary: The p99 store latency of begin exceeds 500 ms
-              description: Compare with the RPC latency. If both rise, the store or the network to it is slow.
+              description: "Console: Overview. Command: `onceward info`. Compare with the RPC latency. If both rise, the store or the network to it is slow."
   - name: "OncewardStoreSlow: all are quick"
     interval: 1m
     input_series:
@@ -480,7 +480,7 @@ tests:
               instance: a
             exp_annotations:
               summary: The sweep of expired records on a is more than ten minutes behind
-              description: The sweep runs at most half the time and cannot keep up. Responses stay correct. Keep the retention you need.
+              description: "Console: Health. Command: `onceward info`. The sweep runs at most half the time and cannot keep up. Responses stay correct. Keep the retention you need."
   - name: "OncewardSweepBehind: it catches up"
     interval: 1m
     input_series:
@@ -505,7 +505,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: More than 1% of calls fail with a server error
-              description: errors.md explains each `error_type` of onceward_errors_total. Clients start no effect after an error.
+              description: "Console: Health. Command: `onceward info`. errors.md explains each `error_type` of onceward_errors_total. Clients start no effect after an error."
   - name: "OncewardErrors: callers send nonsense"
     interval: 1m
     input_series:
@@ -535,7 +535,7 @@ tests:
               instance: a
             exp_annotations:
               summary: a is close to its limit of waiting calls
-              description: Above the limit, calls return IN_PROGRESS or BUSY immediately. Raise ONCEWARD_WAITERS or wait less.
+              description: "Console: Retries. Command: `onceward stats`. Above the limit, calls return IN_PROGRESS or BUSY immediately. Raise ONCEWARD_WAITERS or wait less."
   - name: "OncewardWaitersSaturated: a wave of waiters comes and goes"
     interval: 1m
     input_series:
@@ -563,7 +563,7 @@ tests:
               instance: a
             exp_annotations:
               summary: a is close to its limit of calls in flight
-              description: Above the limit, calls are rejected as OVERLOADED. Add sidecars, use batches or speed up the store.
+              description: "Console: Health. Command: `onceward stats`. Above the limit, calls are rejected as OVERLOADED. Add sidecars, use batches or speed up the store."
   - name: "OncewardInFlightSaturated: there is room"
     interval: 1m
     input_series:
@@ -591,7 +591,7 @@ tests:
               instance: a
             exp_annotations:
               summary: The HTTP proxy at a rejects more than 1% of requests with 503
-              description: "These requests were not executed. `unavailable`: the store is not responding (see `/readyz`), or http.body_memory is too small. `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM."
+              description: "Console: Health. Command: `onceward info`. These requests were not executed. `unavailable`: the store is not responding (see `/readyz`), or http.body_memory is too small. `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM."
   - name: "OncewardHttpUnavailable: one request met a restart of the service"
     interval: 1m
     input_series:
@@ -617,7 +617,7 @@ tests:
               instance: a
             exp_annotations:
               summary: Clients of a get 409 because the outcome of their first request is unknown
-              description: The upstream returned 5xx or was killed. List the keys with `onceward list --state unknown`, check the upstream's data, then run `onceward resolve`.
+              description: "Console: Records > By cause. Command: `onceward list --group --state unknown`. The upstream returned 5xx or was killed. List the keys with `onceward list --state unknown`, check the upstream's data, then run `onceward resolve`."
   - name: "OncewardHttpOutcomeUnknown: all is well"
     interval: 1m
     input_series:
@@ -643,7 +643,7 @@ tests:
               instance: a
             exp_annotations:
               summary: Responses at a were sent before they could be recorded
-              description: Their keys are held, and a retry gets 409. Check why the store did not respond.
+              description: "Console: Records > By cause. Command: `onceward list --group --state unknown`. Their keys are held, and a retry gets 409. Check why the store did not respond."
   - name: "OncewardHttpNotRecorded: every answer is recorded"
     interval: 1m
     input_series:
@@ -671,7 +671,7 @@ tests:
               instance: a
             exp_annotations:
               summary: Clients of a retry requests that are still in progress
-              description: The upstream is slower than the clients' timeout. Raise that timeout or the route's `wait`.
+              description: "Console: Records. Command: `onceward list --state in-progress`. The upstream is slower than the clients' timeout. Raise that timeout or the route's `wait`."
   - name: "OncewardHttpInProgress: a few are repeated early"
     interval: 1m
     input_series:
@@ -701,7 +701,7 @@ tests:
               instance: a
             exp_annotations:
               summary: The guard at a has received no request since it started over an hour ago
-              description: Traffic may be bypassing the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN.
+              description: "Console: Overview. Command: `onceward stats`. Traffic may be bypassing the guard. On Kubernetes, set the Service's `targetPort` to the name of the guarded port, not its number. Elsewhere, point clients at ONCEWARD_HTTP_LISTEN."
   - name: "OncewardHttpNoRequests: the first hour has not passed"
     interval: 1m
     input_series:
@@ -773,7 +773,7 @@ tests:
               onceward_inbox_source: orders
             exp_annotations:
               summary: The inbox rejected events for orders
-              description: "The backlog, the disk or Redis is full, or the store is unavailable: see `onceward inbox status` and `onceward info`. Afterwards, redeliver the events of senders that do not retry, such as GitHub."
+              description: "Console: Inbox. Command: `onceward inbox status`. The backlog, the disk or Redis is full, or the store is unavailable: see `onceward inbox status` and `onceward info`. Afterwards, redeliver the events of senders that do not retry, such as GitHub."
   - name: "OncewardInboxRejecting: a sender repeats its events"
     interval: 1m
     input_series:
@@ -800,7 +800,7 @@ tests:
               onceward_inbox_source: orders
             exp_annotations:
               summary: The backlog of orders is more than 80% full
-              description: At 100%, new events are rejected for all targets. Find the slow target with `onceward inbox status` and fix it, or raise `backlog_bytes` and `backlog_entries`.
+              description: "Console: Inbox. Command: `onceward inbox status`. At 100%, new events are rejected for all targets. Find the slow target with `onceward inbox status` and fix it, or raise `backlog_bytes` and `backlog_entries`."
   - name: "OncewardInboxFilling: two sidecars report the same half-full backlog"
     interval: 1m
     input_series:
@@ -830,7 +830,7 @@ tests:
               onceward_inbox_target: audit
             exp_annotations:
               summary: Events of orders have no attempts left for audit
-              description: See their errors with `onceward inbox list --state dead`. Fix the target and run `onceward inbox redrive`, or run `onceward inbox discard`. Dead letters expire with `unfinished_retention`.
+              description: "Console: Inbox. Command: `onceward inbox redrive`. See their errors with `onceward inbox list --state dead`. Fix the target and run `onceward inbox redrive`, or run `onceward inbox discard`. Dead letters expire with `unfinished_retention`."
   - name: "OncewardInboxDeadLetters: the dead letter was redriven"
     interval: 1m
     input_series:
@@ -858,7 +858,7 @@ tests:
               onceward_inbox_target: audit
             exp_annotations:
               summary: Dead letters of orders expired without reaching audit
-              description: The sidecar's error log names each event. Redrive the remaining dead letters before they expire too.
+              description: "Console: Inbox. Command: `onceward inbox replay`. The sidecar's error log names each event. Redrive the remaining dead letters before they expire too."
   - name: "OncewardInboxExpired: deliveries fail and are retried"
     interval: 1m
     input_series:
@@ -886,7 +886,7 @@ tests:
               onceward_inbox_target: audit
             exp_annotations:
               summary: Deliveries of orders to audit are more than 15 minutes behind
-              description: Events arrive faster than the target accepts them. If `onceward inbox status` shows an open breaker, fix the target. Otherwise raise its `concurrency` or `rate`.
+              description: "Console: Inbox. Command: `onceward inbox status`. Events arrive faster than the target accepts them. If `onceward inbox status` shows an open breaker, fix the target. Otherwise raise its `concurrency` or `rate`."
   - name: "OncewardInboxLagging: an old event is due for a retry during one scrape"
     interval: 1m
     input_series:
@@ -911,7 +911,7 @@ tests:
               onceward_inbox_target: audit
             exp_annotations:
               summary: Deliveries from a to audit have been failing for 15 minutes
-              description: Events are kept, and delivery resumes automatically when a probe succeeds. The sidecar's log has the cause. Check the target, its `url` and `ca`, and any NetworkPolicy.
+              description: "Console: Inbox. Command: `onceward inbox status`. Events are kept, and delivery resumes automatically when a probe succeeds. The sidecar's log has the cause. Check the target, its `url` and `ca`, and any NetworkPolicy."
   - name: "OncewardInboxBreakerOpen: the target recovers in between"
     interval: 1m
     input_series:
@@ -937,7 +937,7 @@ tests:
               onceward_inbox_target: audit
             exp_annotations:
               summary: Events of orders for audit have been waiting for earlier events for 15 minutes
-              description: "`onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the `onceward sequence skip` command that it prints."
+              description: "Console: Inbox. Command: `onceward inbox gaps`. `onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the `onceward sequence skip` command that it prints."
   - name: "OncewardInboxParked: the missing event arrives late"
     interval: 1m
     input_series:
@@ -962,7 +962,7 @@ tests:
               onceward_rejection: unknown_token
             exp_annotations:
               summary: "a rejected more than 10 calls in 15 minutes: unknown_token"
-              description: These calls were not executed; see the sidecar's log. Run `onceward whoami` with the client's environment. After a rotation, check that the client has the new credential and that the access file lists it.
+              description: "Console: Health. Command: `onceward whoami`. These calls were not executed; see the sidecar's log. Run `onceward whoami` with the client's environment. After a rotation, check that the client has the new credential and that the access file lists it."
   - name: "OncewardCredentialsRejected: a rotation costs two calls, and a load balancer checks the port"
     interval: 1m
     input_series:
@@ -989,7 +989,7 @@ tests:
               onceward_file: tls_certificate
             exp_annotations:
               summary: The tls_certificate of a expires in less than 7 days
-              description: Replace the file; no restart is needed. With cert-manager, check the Certificate's status. If you issue short-lived certificates, silence this alert and rely on OncewardCertificateExpired.
+              description: "Console: Health. Command: `onceward info`. Replace the file; no restart is needed. With cert-manager, check the Certificate's status. If you issue short-lived certificates, silence this alert and rely on OncewardCertificateExpired."
   - name: "OncewardCertificateExpiring: the certificate is renewed"
     interval: 1m
     input_series:
@@ -1014,7 +1014,7 @@ tests:
               onceward_file: tls_certificate
             exp_annotations:
               summary: The tls_certificate of a has expired or expires within 15 minutes
-              description: New connections fail after the expiry. Replace the file; no restart is needed.
+              description: "Console: Health. Command: `onceward info`. New connections fail after the expiry. Replace the file; no restart is needed."
   - name: "OncewardCertificateExpired: a one-hour certificate is renewed halfway"
     interval: 1m
     input_series:
@@ -1039,7 +1039,7 @@ tests:
               onceward_file: access
             exp_annotations:
               summary: a cannot reload its access file
-              description: The last valid version stays in use, so removed callers still have access, and a restart would fail. `onceward info` shows what is wrong with the file.
+              description: "Console: Health. Command: `onceward info`. The last valid version stays in use, so removed callers still have access, and a restart would fail. `onceward info` shows what is wrong with the file."
   - name: "OncewardReloadFailed: the file is fixed within two minutes"
     interval: 1m
     input_series:
@@ -1062,7 +1062,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: Calls fail because Redis cannot confirm writes on enough replicas
-              description: "`onceward info` names the master. Restart its replica, or add one. Runbook: docs/redis.md#too-few-replicas"
+              description: "Console: Health. Command: `onceward info`. `onceward info` names the master. Restart its replica, or add one. Runbook: docs/redis.md#too-few-replicas"
   - name: "OncewardTooFewReplicas: NOT_DURABLE has ended"
     interval: 1m
     input_series:
@@ -1087,7 +1087,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: One more failed Redis server would stop calls
-              description: "A master has only the replicas that `durability` requires. Add one. Runbook: docs/redis.md#too-few-replicas"
+              description: "Console: Health. Command: `onceward info`. A master has only the replicas that `durability` requires. Add one. Runbook: docs/redis.md#too-few-replicas"
   - name: "OncewardNoSpareReplica: NO_SPARE_REPLICA has ended"
     interval: 1m
     input_series:
@@ -1112,7 +1112,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: A sentinel is unreachable or rejects the sidecar
-              description: "A failover needs a majority of the sentinels. `onceward info` gives the reason. Runbook: docs/redis.md#a-sentinel-is-unavailable"
+              description: "Console: Health. Command: `onceward info`. A failover needs a majority of the sentinels. `onceward info` gives the reason. Runbook: docs/redis.md#a-sentinel-is-unavailable"
   - name: "OncewardSentinelUnavailable: SENTINEL_UNAVAILABLE has ended"
     interval: 1m
     input_series:
@@ -1137,7 +1137,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: A Redis failover would lose writes or stop every lane
-              description: "`onceward info` names the setting to change. Runbook: docs/redis.md#a-failover-would-be-unsafe"
+              description: "Console: Health. Command: `onceward info`. `onceward info` names the setting to change. Runbook: docs/redis.md#a-failover-would-be-unsafe"
   - name: "OncewardUnsafeFailover: UNSAFE_FAILOVER has ended"
     interval: 1m
     input_series:
@@ -1162,7 +1162,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: A Redis failover would lose writes or stop every lane
-              description: "`onceward info` names the setting to change. Runbook: docs/redis.md#a-failover-would-be-unsafe"
+              description: "Console: Health. Command: `onceward info`. `onceward info` names the setting to change. Runbook: docs/redis.md#a-failover-would-be-unsafe"
   - name: "OncewardUnsafeFailover: FULL_COVERAGE has ended"
     interval: 1m
     input_series:
@@ -1189,7 +1189,7 @@ tests:
               instance: a
             exp_annotations:
               summary: a sees abnormal callers in pay
-              description: Nothing was blocked. The console's Retries page and `onceward stats --retries`, on that sidecar, name each caller and what is abnormal. Many callers together suggest an outage.
+              description: "Console: Retries. Command: `onceward stats --retries`. Nothing was blocked. Look at that sidecar, which names each caller and what is abnormal. Many callers together suggest an outage."
   - name: "OncewardRetryAnomaly: the caller has stopped"
     interval: 1m
     input_series:
@@ -1213,7 +1213,7 @@ tests:
               onceward_namespace: pay
             exp_annotations:
               summary: Duplicates in pay arrive shortly before their records expire
-              description: A slightly later duplicate would run the effect again. The console's Retries page and `onceward stats --retries` show the operation. Raise the namespace's `tombstone_retention`.
+              description: "Console: Retries. Command: `onceward stats --retries`. A slightly later duplicate would run the effect again. Raise the namespace's `tombstone_retention`."
   - name: "OncewardDuplicatesNearExpiry: duplicates arrive after two days, when only the result is gone"
     interval: 1m
     input_series:

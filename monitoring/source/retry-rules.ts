@@ -13,8 +13,8 @@ export const RETRIES: readonly Rule[] = [
     severity: "warning",
     summary: "{{ $labels.instance }} sees abnormal callers in {{ $labels.onceward_namespace }}",
     remedy:
-      "Nothing was blocked. The console's Retries page and `onceward stats --retries`, on that sidecar, name each " +
-      "caller and what is abnormal. Many callers together suggest an outage.",
+      "Nothing was blocked. Look at that sidecar, which names each caller and what is abnormal. Many callers " +
+      "together suggest an outage.",
   },
   {
     name: "OncewardDuplicatesNearExpiry",
@@ -24,8 +24,6 @@ export const RETRIES: readonly Rule[] = [
     lasts: "0m",
     severity: "warning",
     summary: "Duplicates in {{ $labels.onceward_namespace }} arrive shortly before their records expire",
-    remedy:
-      "A slightly later duplicate would run the effect again. The console's Retries page and " +
-      "`onceward stats --retries` show the operation. Raise the namespace's `tombstone_retention`.",
+    remedy: "A slightly later duplicate would run the effect again. Raise the namespace's `tombstone_retention`.",
   },
 ];

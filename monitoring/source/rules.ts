@@ -20,6 +20,7 @@ import { INBOX } from "./inbox-rules.ts";
 import { REPLICATION } from "./replication-rules.ts";
 import { RETRIES } from "./retry-rules.ts";
 import type { Rule } from "./rule.ts";
+import { withRunbook } from "./runbooks.ts";
 
 /** Errors that are not the caller's mistake. */
 const OURS = Object.keys(ERRORS)
@@ -270,13 +271,13 @@ const GROUPS = {
   "onceward retries": RETRIES,
 } as const;
 
-export const RULES: readonly Rule[] = Object.values(GROUPS).flat();
+export const RULES: readonly Rule[] = Object.values(GROUPS).flat().map(withRunbook);
 
 const HEAD = "# Generated from monitoring/source/rules.ts by `npm run generate`; do not edit.\n";
 
 /** `monitoring/prometheus-rules.yaml`. */
 export function rulesFile(): string {
-  const groups = Object.entries(GROUPS).map(([name, rules]) => ({ name, rules: rules.map(rendered) }));
+  const groups = Object.entries(GROUPS).map(([name, rules]) => ({ name, rules: rules.map(withRunbook).map(rendered) }));
   return HEAD + stringify({ groups }, YAML);
 }
 
