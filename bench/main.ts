@@ -55,6 +55,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { copySuite } = await import("./copy/suite.ts");
       return copySuite(options, deps);
     }
+    case "console": {
+      const { consoleSuite } = await import("./console/suite.ts");
+      return consoleSuite(options, deps);
+    }
     case "clients": {
       const { clients } = await import("./clients/suite.ts");
       return clients(options, deps);

@@ -15,6 +15,7 @@ export const SUITES = [
   "cluster",
   "inbox",
   "reconcile",
+  "console",
   "copy",
   "clients",
 ] as const;
@@ -66,6 +67,7 @@ export const USAGE = `npm run bench -- [suite] [options]
   reconcile       time and memory of onceward reconcile with a million rows
   cluster         a Redis Cluster of three masters beside three independent shards, and its background traffic
   copy            time, memory and pause of onceward copy, with the two highest record counts of scale
+  console         load time and size of the console's overview, and the CPU that it costs the sidecar
   clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
                   --only accepts languages: ${LANGUAGES.join(", ")}
 

@@ -85,8 +85,8 @@ export async function startSidecar(workspace: Workspace, name: string, options: 
   const profile = profileDirectory === undefined ? [] : profileFlags(profileDirectory, name);
   const args = [...flags, ...profile, program, "serve"];
   const started = await workspace.start(name, process.execPath, args, { env, channel, role: "server" });
-  const { listen, ops, http } = await lineOf(started, addressesOf);
-  return { pid: started.pid, address: listen, ops, http, end: started.end, process: started.process };
+  const { listen, ops, http, web } = await lineOf(started, addressesOf);
+  return { pid: started.pid, address: listen, ops, http, web, end: started.end, process: started.process };
 }
 
 /**
@@ -188,8 +188,8 @@ export async function startRedis(
 
 /** The addresses in a sidecar's first line. */
 function addressesOf(line: string) {
-  const { listen, ops, http }: Readonly<Record<string, string | undefined>> = JSON.parse(line);
-  return listen === undefined || ops === undefined ? undefined : { listen, ops, http };
+  const { listen, ops, http, web }: Readonly<Record<string, string | undefined>> = JSON.parse(line);
+  return listen === undefined || ops === undefined ? undefined : { listen, ops, http, web };
 }
 
 /** The address in the first line of any other server. */
