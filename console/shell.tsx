@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { token } from "./lib/api.ts";
-import { formatCount } from "./lib/format.ts";
+import { formatCompact, formatCount } from "./lib/format.ts";
 import { paused, refreshAll } from "./lib/query.ts";
 import { href, navigate, type Params, route } from "./lib/route.ts";
 import { type Session, summaryOf, unfinishedIn, useSession } from "./lib/session.ts";
@@ -105,7 +105,7 @@ export function Shell({ error }: { readonly error: Error | undefined }): VNode {
               {label}
               {count > 0 && (
                 <span class="count" title="Needs attention">
-                  {formatCount(count)}
+                  {count < 10_000 ? formatCount(count) : formatCompact(count)}
                 </span>
               )}
             </a>

@@ -9,7 +9,7 @@
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Page } from "playwright-core";
-import { keepBusy, stageIncident } from "../examples/webhooks/incident.ts";
+import { keepBusy, providerExport, stageIncident } from "../examples/webhooks/incident.ts";
 import {
   addUnknown,
   awkward,
@@ -52,7 +52,7 @@ async function takeSet(into: string, set: string): Promise<void> {
     if (set === "large") await addUnknown(lab.call, 100_000);
     if (set === "readme") {
       await keepBusy(lab.call, AbortSignal.timeout(320_000));
-      const { page } = await openTab(browser, lab.url, { viewport: { width: 1280, height: 990 } });
+      const { page } = await openTab(browser, lab.url, { viewport: { width: 1280, height: 1064 } });
       await settled(page);
       await pause(1000);
       return void (await page.screenshot({ path: join(ROOT, "docs/console.png") }));
@@ -61,6 +61,7 @@ async function takeSet(into: string, set: string): Promise<void> {
     for (const [name, fragment] of Object.entries(pagesOf(text))) {
       await page.goto(lab.url + fragment);
       await takeViews(page, join(into, `${set}-${name}`));
+      if (set !== "empty" && name === "reconcile") await takeComparison(page, join(into, `${set}-comparison`), text);
       if (set === "empty" || DIALOGS[name] === undefined) continue;
       await page.getByRole("button", { name: DIALOGS[name] }).click();
       await takeViews(page, join(into, `${set}-${name}-dialog`));
@@ -70,6 +71,20 @@ async function takeSet(into: string, set: string): Promise<void> {
   } finally {
     await lab.stop();
   }
+}
+
+async function takeComparison(
+  page: Page,
+  name: string,
+  text = (same: string, _bytesMax: number) => same,
+): Promise<void> {
+  const csv = providerExport().replace(/order-\d+/g, (key) => `"${text(key, 512).replaceAll('"', '""')}"`);
+  await page
+    .getByLabel("CSV file")
+    .setInputFiles({ name: text("export.csv", 200), mimeType: "text/csv", buffer: Buffer.from(csv) });
+  await page.getByLabel("Key column").fill("Reference");
+  await page.getByRole("button", { name: "Compare" }).click();
+  await takeViews(page, name);
 }
 
 async function takeViews(page: Page, name: string): Promise<void> {

@@ -42,7 +42,7 @@ export function bulkAction(params: Params, kind: keyof typeof KINDS): Action {
     Operation: params.operation,
     "Error contains": params.error,
     "Unchanged for": params.older,
-    Cause: params.group,
+    "Cause id": params.group,
   };
   return {
     title,

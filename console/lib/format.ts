@@ -1,4 +1,5 @@
 const NUMBER = new Intl.NumberFormat("en-US");
+const COMPACT = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
 const LOCAL_TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
 const TIME_UNITS = [
   ["d", 86_400_000],
@@ -10,6 +11,11 @@ const TIME_UNITS = [
 /** Exact for 64-bit numbers, which arrive as text. */
 export function formatCount(count: number | string): string {
   return NUMBER.format(typeof count === "string" ? BigInt(count) : count);
+}
+
+/** Rounded, such as `12.3K`. */
+export function formatCompact(value: number): string {
+  return COMPACT.format(value);
 }
 
 export function counted(count: number | string, one: string, many = `${one}s`): string {
@@ -39,7 +45,8 @@ export function formatLocalTime(at: string | number): string {
   return LOCAL_TIME.format(new Date(at));
 }
 
-/** Turns the server's lower-case messages into sentences. */
-export function sentence(text: string): string {
+/** Turns the server's lower-case messages, such as `to: must be a number`, into sentences. */
+export function sentence(message: string): string {
+  const text = message.replace(/^([\w.]+): (?=is |must )/, "$1 ");
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.?]$/.test(text) ? "" : "."}`;
 }

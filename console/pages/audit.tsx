@@ -9,7 +9,7 @@ import { ExportButton } from "../ui/export.tsx";
 import { Filters, type Input } from "../ui/form.tsx";
 import { Card, Empty, Loaded, Page } from "../ui/layout.tsx";
 import { type Column, PagedTable } from "../ui/table.tsx";
-import { Text, Time } from "../ui/text.tsx";
+import { LongText, Text, Time } from "../ui/text.tsx";
 
 type Entry = Messages["AuditEntry"];
 
@@ -24,6 +24,7 @@ const ACTIONS: Readonly<Record<string, string>> = {
   discard: "Discard",
   replay: "Replay",
   upgrade: "Upgrade",
+  accept_loss: "Accept loss",
 };
 
 const FILTERS: readonly Input[] = [
@@ -87,7 +88,7 @@ const COLUMNS: readonly Column<Entry>[] = [
   ["Action", "fit", (entry) => <strong>{actionLabel(entry)}</strong>],
   ["Subject", "main", (entry) => <Subject of={entry} />],
   ["Operator", "wide", (entry) => <Actor of={entry} />],
-  ["Reason", "wide", ({ reason }) => <Text of={reason} short />],
+  ["Reason", "wide", ({ reason }) => <LongText of={reason} />],
 ];
 
 const CSV_FIELDS = [

@@ -13,7 +13,7 @@ import { State } from "../ui/badge.tsx";
 import { Body } from "../ui/body.tsx";
 import { Card, Empty, Facts, Loaded, Notice, Page } from "../ui/layout.tsx";
 import { type Column, Table } from "../ui/table.tsx";
-import { Text, Time, Trace } from "../ui/text.tsx";
+import { LongText, Text, Time, Trace } from "../ui/text.tsx";
 
 type StoredEvent = Messages["StoredEvent"];
 
@@ -118,7 +118,7 @@ function Details({ source, event }: EventProps): VNode {
     <Card title="Details">
       <Facts
         of={[
-          ["Key", <Text of={event.key} code />],
+          ["Key", <LongText of={event.key} code />],
           ["Source", <Text of={source} code />],
           event.stream !== "" && ["Stream", <Text of={event.stream} code />],
           event.sequence !== undefined && ["Sequence", event.sequence],

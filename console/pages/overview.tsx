@@ -9,7 +9,7 @@ import {
   storeFindings,
   warningFindings,
 } from "../lib/findings.ts";
-import { formatCount, formatDuration, formatPercent } from "../lib/format.ts";
+import { formatCompact, formatCount, formatDuration, formatPercent } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
 import { stateParam } from "../lib/record-filter.ts";
 import { href } from "../lib/route.ts";
@@ -21,8 +21,6 @@ import { Card, Failure, Loading, Notice, Page, Tile } from "../ui/layout.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { Text, Time } from "../ui/text.tsx";
 import { UNFINISHED } from "./records.tsx";
-
-const COMPACT = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
 
 export function OverviewPage(): VNode {
   const session = useSession();
@@ -91,7 +89,7 @@ const NAMESPACE_COLUMNS: readonly Column<Messages["NamespaceSummary"]>[] = [
 ];
 
 function Attention(): VNode {
-  const { info, namespaces, isListed } = useSession();
+  const { info, namespaces, namespace: selected, isListed } = useSession();
   const names = namespaces.map(({ namespace }) => namespace);
   const more = useQuery<Finding[]>(
     names,
@@ -112,6 +110,7 @@ function Attention(): VNode {
   ];
   findings.sort((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad"));
   const isComplete = isListed && !more.loading && namespaces.every(({ countedAt }) => countedAt !== undefined);
+  const isSpread = findings.some(({ namespace = selected }) => namespace !== selected);
   const failure = more.error && <Failure error={more.error} />;
   if (findings.length === 0) {
     if (!isComplete)
@@ -143,7 +142,7 @@ function Attention(): VNode {
                 <span class="muted">
                   <Text of={detail} short />
                 </span>
-                {namespace && names.length > 1 && <span class="tag">{namespace}</span>}
+                {namespace && isSpread && <span class="tag">{namespace}</span>}
               </span>
               <Icon name="next" />
             </a>
@@ -164,8 +163,11 @@ function Charts(): VNode {
   // The last point agrees with the tile above, whose count is more recent than the sample's.
   const unknown = (sample: Messages["ActivitySample"]) =>
     sample === samples.at(-1) && summary?.countedAt ? unfinishedIn(summary, "UNKNOWN").count : (sample.unknown ?? null);
+  // The first interval also gets a point at its start, so that a single one is a line too.
+  const start = samples.slice(0, 1).map(({ at = "", intervalMs }) => (Date.parse(at) - intervalMs) / 1000);
+  const times = [...start, ...samples.map(({ at = "" }) => Date.parse(at) / 1000)];
   const points = (...lines: ((sample: Messages["ActivitySample"]) => number | null)[]) =>
-    [samples.map(({ at = "" }) => Date.parse(at) / 1000), ...lines.map((line) => samples.map(line))] as const;
+    [times, ...lines.map((line) => [...samples.slice(0, 1), ...samples].map(line))] as const;
   const hitRate = ({ started, replayed }: Messages["ActivitySample"]) =>
     started + replayed === 0 ? null : replayed / (started + replayed);
   return (
@@ -179,11 +181,11 @@ function Charts(): VNode {
         <Chart
           title="Calls per second"
           points={points(({ calls, intervalMs }) => (calls * 1000) / intervalMs)}
-          format={COMPACT.format}
+          format={formatCompact}
           top={1}
         />
         <Chart title="Hit rate" points={points(hitRate)} format={formatPercent} top={0.1} />
-        <Chart title="Unknown records" points={points(unknown)} format={COMPACT.format} top={4} tone="warn" />
+        <Chart title="Unknown records" points={points(unknown)} format={formatCompact} top={4} tone="warn" />
         <Chart
           title="Latency"
           lines={["p50", "p99"]}

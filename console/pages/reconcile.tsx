@@ -1,7 +1,9 @@
 /** Compares unknown records with a provider's CSV export. The file is read in the browser and never uploaded. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { call } from "../lib/api.ts";
 import { formatBytes } from "../lib/format.ts";
+import { useQuery } from "../lib/query.ts";
 import { hrefWith, type Params, redirect } from "../lib/route.ts";
 import { summaryOf, useSession } from "../lib/session.ts";
 import { Fields, Form, type Input, type Values } from "../ui/form.tsx";
@@ -39,11 +41,21 @@ const RARE_INPUTS: readonly Input[] = [
 
 export function ReconcilePage({ params }: { readonly params: Params }): VNode {
   const session = useSession();
-  const operations = summaryOf(session)?.operations ?? [];
-  const [values, setValues] = useState<Values>({
-    operation: params.operation ?? operations.find((name) => !name.includes("#")) ?? "",
+  const { data: affected = [] } = useQuery(
+    session.namespace,
+    async ({ signal }) => {
+      const request = { namespace: session.namespace, states: ["UNKNOWN"] } as const;
+      return (await call("AdminService/GroupRecords", request, { signal })).groups.map(({ operation }) => operation);
+    },
+    "once",
+  );
+  // The operation with the most unknown records comes first.
+  const operations = [...new Set([...affected, ...(summaryOf(session)?.operations ?? [])])];
+  const [typed, setValues] = useState<Values>({
+    ...(params.operation !== undefined && { operation: params.operation }),
     ...Object.fromEntries([...INPUTS, ...RARE_INPUTS].map(({ name }) => [name, params[name] ?? ""])),
   });
+  const values = { operation: operations[0] ?? "", ...typed };
   const [file, setFile] = useState<File>();
   const [job, setJob] = useState<Job>();
   const operation: Input = {
@@ -89,7 +101,9 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
           </div>
         </Form>
       </Card>
-      {job && job.file === file && job.values === values && <Comparison key={job.startedAt} job={job} />}
+      {job && job.file === file && JSON.stringify(job.values) === JSON.stringify(values) && (
+        <Comparison key={job.startedAt} job={job} />
+      )}
     </RecordsFrame>
   );
 }

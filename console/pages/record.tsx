@@ -11,7 +11,7 @@ import { ActionButton } from "../ui/action.tsx";
 import { lookOf, State } from "../ui/badge.tsx";
 import { Body } from "../ui/body.tsx";
 import { Card, Empty, type Fact, Facts, Loaded, Notice, Page } from "../ui/layout.tsx";
-import { CopyButton, Text, Time, Trace } from "../ui/text.tsx";
+import { CopyButton, LongText, Text, Time, Trace } from "../ui/text.tsx";
 import { Timeline } from "./timeline.tsx";
 
 type Stored = Messages["Record"];
@@ -117,7 +117,7 @@ function Details({ record }: { readonly record: Stored }): VNode {
     <Card title="Details" actions={<CopyButton text={address?.key ?? ""} label="Copy the key" />}>
       <Facts
         of={[
-          ["Key", <Text of={address?.key} code />],
+          ["Key", <LongText of={address?.key} code />],
           ["Operation", <Text of={address?.operation} />],
           stream !== "" && [
             "Stream",
@@ -128,7 +128,7 @@ function Details({ record }: { readonly record: Stored }): VNode {
           ["Attempts", record.attempts],
           record.lastError !== "" &&
             record.history.length === 0 &&
-            record.attempts > 1 && ["Last error", <Text of={record.lastError} />],
+            record.attempts > 1 && ["Last error", <LongText of={record.lastError} />],
           ["Duplicates", formatCount(record.duplicates)],
           fencingToken !== "0" && ["Fencing token", <Text of={fencingToken} code />],
           checkpoint && [
@@ -182,8 +182,8 @@ function Result({ record }: { readonly record: Stored }): VNode {
         of={[
           isKept && ["Size", formatBytes(shown.bodySize)],
           shown.contentType !== "" && ["Content type", <Text of={shown.contentType} code />],
-          shown.reference !== "" && ["Reference", <Text of={shown.reference} code />],
-          ...Object.entries(shown.metadata).map(([name, value]): Fact => [name, <Text of={value} code />]),
+          shown.reference !== "" && ["Reference", <LongText of={shown.reference} code />],
+          ...Object.entries(shown.metadata).map(([name, value]): Fact => [name, <LongText of={value} code />]),
         ]}
       />
       <div class="padded">

@@ -91,7 +91,7 @@ const OPERATION_COLUMNS: readonly Column<Operation>[] = [
   ["Begins", "number", ({ begins }) => formatCount(begins)],
   ["Duplicates", "number", ({ duplicates }) => formatCount(duplicates)],
   ["Hit rate", "number", (one) => hitRate([one])],
-  ["Retries succeeded", "number", ({ retriesSucceeded }) => formatCount(retriesSucceeded)],
+  ["Retries OK", "number", ({ retriesSucceeded }) => formatCount(retriesSucceeded)],
   ["Retries failed", "number", ({ retriesFailed }) => formatCount(retriesFailed)],
 ];
 

@@ -6,7 +6,7 @@ import { useSession } from "../lib/session.ts";
 import { lookOf, type Tone } from "../ui/badge.tsx";
 import { Icon, type IconName } from "../ui/icon.tsx";
 import { Card, type Fact, Facts } from "../ui/layout.tsx";
-import { Text, Time, Trace } from "../ui/text.tsx";
+import { LongText, Text, Time, Trace } from "../ui/text.tsx";
 import { Actor, actionLabel } from "./audit.tsx";
 
 interface Step {
@@ -39,13 +39,13 @@ function attemptStep(attempt: Attempt, state: string, ending = ENDINGS[state]): 
   const { number, owner, fencingToken, startedAt, endedAt, error, traceparent } = attempt;
   const [, tone, icon] = lookOf(state);
   const facts: Fact[] = [
-    owner !== "" && ["Owner", <Text of={owner} />],
+    owner !== "" && ["Owner", <LongText of={owner} />],
     fencingToken !== "0" && ["Token", <Text of={fencingToken} code />],
     endedAt !== undefined && [
       state === "IN_PROGRESS" ? "Lease ends" : state === "UNKNOWN" ? "Lapsed" : "Ended",
       <Time at={endedAt} />,
     ],
-    error !== "" && ["Error", <Text of={error} />],
+    error !== "" && ["Error", <LongText of={error} />],
     traceparent !== "" && ["Trace", <Trace of={traceparent} />],
   ];
   return {
@@ -102,7 +102,7 @@ function latestStep(record: Messages["Record"], audit: readonly Messages["AuditE
 function auditStep(entry: Messages["AuditEntry"]): Step {
   const facts: Fact[] = [
     ["By", <Actor of={entry} />],
-    ["Reason", <Text of={entry.reason} />],
+    ["Reason", <LongText of={entry.reason} />],
   ];
   return { title: actionLabel(entry), at: entry.at, tone: "info", icon: "audit", facts };
 }

@@ -30,7 +30,7 @@ export interface RunContext {
 type Run = (context: RunContext) => Promise<Outcome | undefined>;
 
 /** What an action on many items would do. Without `run` it cannot be confirmed. */
-export interface Preview {
+interface Preview {
   readonly content: ComponentChildren;
   readonly run?: Run | undefined;
 }

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { fromBase64 } from "../../src/cli/console/proto-json.ts";
-import { hexDump, indentJson } from "../lib/body.ts";
+import { hexDump, indentJson } from "../lib/readable.ts";
 import { multiline } from "./text.tsx";
 
 /** Bytes as the API returns them: text, or base64 if they are not UTF-8. */

@@ -1,5 +1,6 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useState } from "preact/hooks";
+import { onOneLine } from "../../src/base/text.ts";
 import { refreshAll } from "../lib/query.ts";
 import { hrefWith, navigate, route } from "../lib/route.ts";
 
@@ -39,7 +40,7 @@ export function Field({ input, value, onChange }: FieldProps): VNode {
         <select {...common}>
           {[...options, ...(isListed ? [] : [[value, value]])].map(([option, text]) => (
             <option key={option} value={option}>
-              {text}
+              {onOneLine(text ?? "")}
             </option>
           ))}
         </select>

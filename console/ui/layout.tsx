@@ -143,7 +143,9 @@ export function Facts({ of }: { readonly of: readonly Fact[] }): VNode {
         (fact) =>
           fact && (
             <div key={fact[0]}>
-              <dt>{fact[0]}</dt>
+              <dt>
+                <Text of={fact[0]} />
+              </dt>
               <dd>{fact[1]}</dd>
             </div>
           ),

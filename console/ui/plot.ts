@@ -21,6 +21,12 @@ const HOUR_S = 3600;
 const SPAN_S_MIN = 300;
 const CLOCK = new Intl.DateTimeFormat(undefined, { hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
 
+/** The values without a neighbour, which a line would not show. */
+function isolated({ data }: uPlot, series: number): number[] {
+  const values = Array.from(data[series] ?? [], (value) => typeof value === "number");
+  return values.flatMap((isSet, index) => (isSet && !values[index - 1] && !values[index + 1] ? [index] : []));
+}
+
 export function drawPlot(element: HTMLElement, { lines, top, format, onHover }: PlotOptions): Plot {
   // A canvas cannot use CSS variables, so .plot carries its colours in properties that it does not otherwise need.
   const { color, caretColor, borderTopColor, outlineColor, fontFamily } = getComputedStyle(element);
@@ -29,7 +35,7 @@ export function drawPlot(element: HTMLElement, { lines, top, format, onHover }: 
   const fill = color.replace(/^rgb\((.*)\)$/, "rgba($1, 0.1)");
   const line = (index: number) => ({
     width: 1.5,
-    points: { size: 4 },
+    points: { show: false, size: 5, filter: isolated },
     ...(index === 0 ? { stroke: color, fill } : { stroke: outlineColor }),
   });
   const options: uPlot.Options = {

@@ -29,6 +29,23 @@ export function Text({ of = "", code = false, short = false }: TextProps): VNode
   );
 }
 
+const FOLDED_LENGTH = 160;
+
+/** A text that may be long. Only its start is shown until the user asks for all of it. */
+export function LongText({ of = "", code = false }: Omit<TextProps, "short">): VNode {
+  const [isOpen, setOpen] = useState(false);
+  const characters = [...of];
+  if (characters.length <= FOLDED_LENGTH * 1.25) return <Text of={of} code={code} />;
+  return (
+    <>
+      <Text of={isOpen ? of : `${characters.slice(0, FOLDED_LENGTH).join("")}…`} code={code} />{" "}
+      <button type="button" class="link more" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+        {isOpen ? "Show less" : "Show all"}
+      </button>
+    </>
+  );
+}
+
 /** Like `onOneLine`, but keeps line breaks and tabs. */
 export function multiline(text: string): string {
   return text.replaceAll("\r\n", "\n").replace(/[^\n\t]+/g, onOneLine);
@@ -39,7 +56,7 @@ export function Time({ at, ago = false }: { readonly at: string | undefined; rea
   const now = useNow();
   if (at === undefined) return <span class="muted">–</span>;
   const age = now - Date.parse(at);
-  const distance = formatDuration(Math.abs(age));
+  const distance = formatDuration(Math.abs(age)).split(" ", 2).join(" ");
   const relative = Math.abs(age) < 1000 ? "just now" : age > 0 ? `${distance} ago` : `in ${distance}`;
   const utc = at.replace("T", " ").replace("Z", " UTC");
   return (

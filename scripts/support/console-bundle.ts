@@ -22,7 +22,7 @@ export async function buildConsole(): Promise<BuiltConsole> {
     metafile: true,
     minify: true,
     format: "esm",
-    target: ["chrome120", "firefox121", "safari17.5"],
+    target: ["chrome123", "firefox124", "safari17.5"],
     legalComments: "none", // the licences are in THIRD-PARTY.txt
     logLevel: "warning",
   });

@@ -18,7 +18,18 @@ const FORGET = "onceward.v1.AdminService/Forget";
 /** Every call that changes something. A new RPC must be added here or shown to be a read. */
 const WRITES = [
   ...["Begin", "BeginBatch", "Complete", "CompleteBatch", "Renew", "Checkpoint", "Release", "Advance", "Reset", "Skip"],
-  ...["Acquire", "ForceRelease", "Enqueue", "Redrive", "Discard", "Replay", "Resolve", "Forget", "Upgrade"],
+  ...[
+    "Acquire",
+    "ForceRelease",
+    "Enqueue",
+    "Redrive",
+    "Discard",
+    "Replay",
+    "Resolve",
+    "Forget",
+    "Upgrade",
+    "AcceptLoss",
+  ],
 ];
 
 type Relay = Awaited<ReturnType<typeof startConsole>>;

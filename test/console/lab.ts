@@ -1,7 +1,7 @@
 /** A sidecar with its console, and Chromium to use it. Also used by the screenshot script and the benchmark. */
 import { writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
+import axe from "axe-core";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { openTargets } from "../../examples/webhooks/incident-targets.ts";
@@ -68,15 +68,15 @@ export async function openTab(browser: Browser, url: string, options: BrowserCon
 
 /** Waits until the page shows its data. */
 export async function settled(page: Page): Promise<void> {
-  await page.waitForFunction(`new Promise(requestAnimationFrame).then(() =>
-    document.querySelector("h1") && !document.querySelector(".loading, .plot:empty") &&
-    !/Still checking/.test(document.body.innerText))`);
+  await page.locator("h1").waitFor();
+  await page.evaluate("new Promise(requestAnimationFrame)");
+  const pending = page.locator('.loading, .plot:empty, :text("Still checking")');
+  await pending.first().waitFor({ state: "detached", timeout: 180_000 });
 }
 
 /** What axe-core finds, and whether the page scrolls sideways. */
 export async function flaws(page: Page): Promise<string[]> {
-  const { source } = createRequire(import.meta.url)("axe-core");
-  if (!(await page.evaluate("'axe' in window"))) await page.evaluate(source);
+  if (!(await page.evaluate("'axe' in window"))) await page.evaluate(axe.source);
   const found: string[] =
     await page.evaluate(`axe.run({ resultTypes: ["violations"], preload: false }).then(({ violations }) =>
     violations.map(({ id, impact, nodes }) => impact + " " + id + ": " + nodes[0].html.slice(0, 200)))`);

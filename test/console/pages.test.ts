@@ -133,7 +133,7 @@ describe("the console", () => {
       `https://traces.example/t/${TRACE_ID}`,
     );
     const createdAt = new Date((await lab.call("IdempotencyService/Get", { address })).record?.createdAt ?? "");
-    const created = page.locator("dt:text-is('Created') + dd time");
+    const created = page.locator("dt:has-text('Created') + dd time");
     expect(await created.innerText()).toContain(
       createdAt.toLocaleTimeString("en-US", { timeZone: "Asia/Kolkata" }).slice(0, -3),
     );

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { afterAll, afterEach, describe, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
 import type { RecordAddress__Output } from "../../src/api/gen/onceward/v1/RecordAddress.ts";
+import { fetchConsole } from "../support/console-files.ts";
 import { type Client, openClient } from "../support/grpc.ts";
 import { openSession } from "../support/session.ts";
 import { killAll } from "../support/sidecar.ts";
@@ -112,6 +113,14 @@ describe("a container of the image", () => {
     });
     expect(await container.exited, container.stderr()).toEqual(GOOD_END);
     expect(container.stdout()).toBe("1000720000 0\n");
+  });
+
+  it("serves the console", async () => {
+    const container = await startContainer({
+      env: { ONCEWARD_WEB_LISTEN: "127.0.0.1:0" },
+      volumes: { [DATA]: volume() },
+    });
+    expect(await fetchConsole(`http://${container.ready.web}`)).toContain("/assets/main.js");
   });
 
   it("is every program of onceward", async () => {

@@ -81,7 +81,7 @@ describe("the image", () => {
     const bill = JSON.parse(readInImage("app/sbom.cdx.json"));
     expect(bill).toMatchObject({ bomFormat: "CycloneDX", metadata: { component: { name: "onceward" } } });
     const listed: string[] = bill.components.map(({ name }: { name: string }) => name);
-    const program = sources("src/**/*.ts").map(({ text }) => text);
+    const program = sources("src/**/*.ts", "console/**/*.{ts,tsx}").map(({ text }) => text);
     const loads = String.raw`(from "|(import|[rR]equire|resolve)\("|node_modules/)`;
     const isUsed = (name: string) => program.some((text) => new RegExp(`${loads}${name}["/]`).test(text));
     const known = Object.keys({ ...manifest.dependencies, ...manifest.devDependencies });

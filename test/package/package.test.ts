@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
 import { linesOf, page } from "../docs/followed.ts";
+import { fetchConsole } from "../support/console-files.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { cloneTo } from "./checkout.ts";
 import { environmentOf, execute, nodeFolder, OWN_NODE, oldestNodeFolder, PROGRAM_MS_MAX, succeed } from "./stranger.ts";
@@ -79,6 +80,8 @@ describe.each(WAYS)("onceward, installed %s", (way, argumentsOf, command) => {
       expect((await onceward("begin", ...order)).stdout).toMatch(/REPLAY[\s\S]*charged/);
       const written = await onceward("protos", `protos-${version}`);
       expect(written).toMatchObject({ code: 0, stdout: expect.stringContaining("google/rpc/status.proto") });
+      const relay = await startProcess({ PATH, ...env }, [program, "console", "--json"]);
+      expect(await fetchConsole(Object(relay.ready).url)).toContain("/assets/main.js");
       sidecar.signal("SIGTERM");
       expect(await sidecar.exited).toEqual({ code: 0, signal: null });
       const demo = await onceward("demo", "--act", "once", "--events", "12", "--copies", "1", "--clients", "3");
@@ -106,7 +109,7 @@ describe("the package", () => {
     const notices = read("THIRD-PARTY.txt").matchAll(/(?:-{80}|these packages\.)\n\n(\S+) v?(\S+) \(/g);
     const bundled = [...notices].map(([, name, version]) => `pkg:npm/${name}@${version}`);
     expect(new Set(listed)).toEqual(new Set(bundled));
-    for (const name of ["@grpc/grpc-js", "ioredis", "jose", "redlock"] as const) {
+    for (const name of ["@grpc/grpc-js", "ioredis", "jose", "redlock", "preact", "uplot"] as const) {
       expect(listed).toContain(`pkg:npm/${name}@${manifest.devDependencies[name]}`);
     }
   });

@@ -33,9 +33,3 @@ export function hexDump(bytes: Uint8Array): string {
   });
   return lines.join("\n");
 }
-
-export function download(name: string, parts: BlobPart[]): void {
-  const url = URL.createObjectURL(new Blob(parts, { type: "application/octet-stream" }));
-  Object.assign(document.createElement("a"), { href: url, download: name }).click();
-  setTimeout(() => URL.revokeObjectURL(url), 60_000);
-}
