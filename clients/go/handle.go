@@ -122,7 +122,7 @@ func Handle(
 		select {
 		case <-ctx.Done():
 			return verdict
-		case <-time.After(verdict.Delay):
+		case <-time.After(min(verdict.Delay, backoffMax)): // In steps, because an operator may end a long delay.
 		}
 	}
 }

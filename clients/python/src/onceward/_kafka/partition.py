@@ -119,7 +119,7 @@ class Partition:
             log.warning("could not decode the message %r, and will retry: %r", key, error)
             return Decision("later", key)
         except Exception as error:
-            return Decision("dead", "" if KEY_HEADER in headers else key, reason_of("BAD_MESSAGE", error))
+            return Decision("dead", key if headers.get(KEY_HEADER) is None else "", reason_of("BAD_MESSAGE", error))
         try:
             delivery = Delivery(message, raw, headers, f"{processing.group}/{message.topic()}", key)
             return run_blocking(processing.consumer.decide(delivery, retry_for=math.inf, pause=self._pause))
@@ -158,7 +158,7 @@ class Partition:
 
 def _default_key(message: Message, headers: dict[str, Any]) -> str:
     """The CloudEvents source and ID, or else the position. Its timestamp keeps a re-created topic's records apart."""
-    if KEY_HEADER in headers or not headers.keys() >= {"ce_source", "ce_id"}:
+    if headers.get(KEY_HEADER) is not None or headers.get("ce_source") is None or headers.get("ce_id") is None:
         return f"{message.topic()}/{message.partition()}/{message.offset()}/{message.timestamp()[1]}"
     if not headers["ce_source"] or not headers["ce_id"]:
         raise ValueError("the header ce_source or ce_id is empty")

@@ -78,7 +78,8 @@ public final class Handling extends CallOptions<Handling> {
         if (verdict.delay().compareTo(retryFor.minusNanos(System.nanoTime() - start)) > 0) {
           break;
         }
-        caller.sleep(verdict.delay());
+        // A long delay is taken in steps, because an operator may end it.
+        caller.sleep(Collections.min(List.of(verdict.delay(), BACKOFF_MAX)));
         verdict = runOnce(effect);
       }
     } catch (Caller.LeftException cancelled) {

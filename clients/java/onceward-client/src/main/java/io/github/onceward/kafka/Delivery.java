@@ -93,7 +93,12 @@ public final class Delivery {
     }
     // Their delays are upper bounds: the other attempt may finish at any moment.
     boolean isWaiting = outcome == Verdict.Outcome.IN_PROGRESS || outcome == Verdict.Outcome.GAP;
-    return retry(reason, isWaiting ? PAUSE : verdict.delay());
+    // A long delay is taken in steps, because an operator may end it.
+    long delayMs = Math.min(verdict.delay().toMillis(), BACKOFF_SECONDS_MAX * 1000);
+    Duration delay = isWaiting ? PAUSE : Duration.ofMillis(delayMs);
+    return outcome == Verdict.Outcome.BACKING_OFF && warnedOf != null
+        ? delay
+        : retry(reason, delay);
   }
 
   /**

@@ -66,10 +66,10 @@ public final class KafkaRecords {
 
   private static String textOf(ConsumerRecord<?, ?> record, String name) {
     Header header = record.headers().lastHeader(name);
-    if (header == null) {
+    if (header == null || header.value() == null) {
       return null;
     }
-    if (header.value() == null || header.value().length == 0) {
+    if (header.value().length == 0) {
       throw new IllegalArgumentException("the header " + name + " is empty");
     }
     try {
