@@ -39,6 +39,7 @@ const BUDGETS = {
   P12: less("replay latency in process: largest store / smallest", 2, 1.3),
   "P12-served": less("replay latency through a sidecar: largest store / smallest", 2, 1.3),
   P14: less("caller CPU per pair, worst language: client / generated stub on a Session", 1.3, 1),
+  P15: more("records per second: KafkaOnce on Redis / without deduplication", 0.5, 0.7),
 } as const satisfies Record<string, Budget>;
 
 export type BudgetId = keyof typeof BUDGETS;

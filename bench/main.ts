@@ -43,6 +43,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { cluster } = await import("./cluster/suite.ts");
       return cluster(options, deps);
     }
+    case "kafka": {
+      const { kafka } = await import("./kafka/suite.ts");
+      return kafka(options, deps);
+    }
     case "access": {
       const { access } = await import("./access/suite.ts");
       return access(options, deps);

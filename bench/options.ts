@@ -17,6 +17,7 @@ export const SUITES = [
   "reconcile",
   "console",
   "copy",
+  "kafka",
   "clients",
 ] as const;
 export type SuiteName = (typeof SUITES)[number];
@@ -68,6 +69,7 @@ export const USAGE = `npm run bench -- [suite] [options]
   cluster         a Redis Cluster of three masters beside three independent shards, and its background traffic
   copy            time, memory and pause of onceward copy, with the two highest record counts of scale
   console         load time and size of the console's overview, and the CPU that it costs the sidecar
+  kafka           the Java Kafka adapter's throughput compared with no deduplication, and its memory by backlog
   clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
                   --only accepts languages: ${LANGUAGES.join(", ")}
 

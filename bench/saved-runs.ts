@@ -4,7 +4,7 @@ import type { SuiteResult } from "./suite.ts";
 
 /** Where the last run of a suite is kept, from this folder. */
 export function pageOf(suite: SuiteName): string {
-  return ["latency", "access", "inbox", "reconcile", "console", "cluster", "copy", "clients"].includes(suite)
+  return ["latency", "access", "inbox", "reconcile", "console", "cluster", "copy", "kafka", "clients"].includes(suite)
     ? "../docs/performance.md"
     : "RESULTS.md";
 }

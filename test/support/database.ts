@@ -34,13 +34,14 @@ export function toolPath(name: string): string {
   return realpathSync(file);
 }
 
-export async function startDatabase(kind: DatabaseKind): Promise<RunningDatabase> {
+/** With a port, PostgreSQL also listens on the loopback interface. */
+export async function startDatabase(kind: DatabaseKind, port?: number): Promise<RunningDatabase> {
   const path = mkdtempSync(join(tmpdir(), `onceward-${kind}-`));
   const remove = () => rmSync(path, { recursive: true, force: true });
   if (kind === "sqlite") return { place: { kind, path: join(path, "accounts.db") }, stop: async () => remove() };
   const user = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : undefined;
   if (user !== undefined) chownSync(path, user.uid, user.gid);
-  const child = (kind === "postgres" ? startPostgres : startMariadb)(path, user);
+  const child = kind === "postgres" ? startPostgres(path, user, port) : startMariadb(path, user);
   const ended = new Promise((resolve) => child.once("error", resolve).once("close", resolve));
   const stop = async () => {
     end(child);
@@ -63,13 +64,14 @@ const READY = /ready (to accept|for) connections/;
 /** Whom a server runs as; undefined = whoever runs the tests. */
 type User = { readonly uid: number; readonly gid: number } | undefined;
 
-function startPostgres(folder: string, user: User): ServerProcess {
+function startPostgres(folder: string, user: User, port: number | undefined): ServerProcess {
   const data = join(folder, "data");
   const options = { ...user, cwd: folder, env: { LC_ALL: "C" } };
   const args = ["-D", data, "-U", "test", "--auth", "trust", "--no-sync"];
   const made = spawnSync(toolPath("initdb"), args, { ...options, encoding: "utf8", timeout: START_MS_MAX });
   if (made.status !== 0) throw new Error(`initdb failed: ${made.stdout}${made.stderr}`);
-  const where = ["-D", data, "-k", folder, "-c", "listen_addresses="];
+  const tcp = port === undefined ? ["-c", "listen_addresses="] : ["-h", "127.0.0.1", "-p", String(port)];
+  const where = ["-D", data, "-k", folder, ...tcp];
   return spawn(toolPath("postgres"), where, { ...options, stdio: ["ignore", "ignore", "pipe"] });
 }
 
