@@ -13,6 +13,9 @@ const CONSUMERS = ["orders", "plain", "audit", "held", "keyed", "stopping", "unc
 const TEST_MS_MAX = 300_000;
 const WAITING_FOR_ROW = "SELECT FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted";
 
+/** `npm run drill` runs only the drills. */
+const ordinary = describe.concurrent.skipIf(IS_FULL_DRILL);
+
 let broker: Broker;
 beforeAll(async () => {
   broker = await openBroker();
@@ -83,7 +86,7 @@ function restartCases(context: Context): void {
   });
 }
 
-describe.concurrent.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX }, (name, program) => {
+ordinary.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX }, (name, program) => {
   let setup: Setup;
   let consumer: Consumer;
   const context = () => ({ ...setup, broker });
@@ -92,7 +95,6 @@ describe.concurrent.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: 
     consumer = await setup.start(...CONSUMERS, ...(name === "spring" ? [] : ["ordered"]));
   }, JAVA_MS_MAX);
   afterAll(async () => {
-    if (process.env.KAFKA_LOG !== undefined) process.stdout.write(setup.output());
     await setup?.stop();
   });
 
@@ -107,7 +109,7 @@ describe.concurrent.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: 
   });
 });
 
-describe.concurrent.each(Object.entries(RECIPES))("the %s recipe", { timeout: JAVA_MS_MAX }, (name, program) => {
+ordinary.each(Object.entries(RECIPES))("the %s recipe", { timeout: JAVA_MS_MAX }, (name, program) => {
   it("skips a duplicate, dead-letters what it cannot process, and continues a trace", async () => {
     const { lane, rows, start, deadLetter, collector, stop } = await setUp(broker, name, await program());
     try {
