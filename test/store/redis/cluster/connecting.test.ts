@@ -1,7 +1,10 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { startSidecar } from "../../../../src/app/sidecar.ts";
 import { durationMs } from "../../../../src/base/units.ts";
+import { loadSettings } from "../../../../src/config/load.ts";
 import { parseAddressMap } from "../../../../src/config/redis/address-map.ts";
 import type { RedisStoreOptions } from "../../../../src/store/redis/open.ts";
+import { silentLogger } from "../../../../src/telemetry/logger.ts";
 import { TestQueue } from "../../../support/inbox-queue.ts";
 import { documentedAcl } from "../../../support/redis-acl.ts";
 import type { RedisCluster } from "../../../support/redis-cluster.ts";
@@ -154,6 +157,24 @@ describe("a cluster", () => {
     const cluster = await startCluster();
     await cluster.client(await cluster.masterOf("onceward:generation")).set("onceward:generation", "{}");
     await expect(openStore(cluster.url())).rejects.toThrow("the data of a standalone store");
+  });
+
+  it("has metrics by master, and stays ready while one is down", async () => {
+    const cluster = await startCluster();
+    const listeners = { ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0" };
+    const { settings } = loadSettings({ ...listeners, ONCEWARD_STORE: cluster.url() });
+    const sidecar = await startSidecar(settings, { logger: silentLogger });
+    onTestFinished(async () => void (await sidecar.stop()));
+    const shardsUp = async () => {
+      const text = await (await fetch(`http://${sidecar.ops}/metrics`)).text();
+      return [...text.matchAll(/^onceward_shard_up\{.*"127.0.0.1:(\d+)".*\} (\d)/gm)].map(
+        ([, port, up]) => `${port} ${up}`,
+      );
+    };
+    await expect.poll(shardsUp, SOON).toEqual(cluster.nodes.map(({ port }) => `${port} 1`));
+    await firstNode(cluster).kill();
+    await expect.poll(shardsUp, SOON).toEqual(cluster.nodes.map(({ port }, n) => `${port} ${n === 0 ? 0 : 1}`));
+    expect((await fetch(`http://${sidecar.ops}/readyz`)).status).toBe(200);
   });
 
   it("is served as soon as it is created, and warns once per problem", async () => {
