@@ -19,6 +19,7 @@ import { unpackRecord } from "../../src/store/format/unpack-record.ts";
 import { anyMessage } from "../support/any-message.ts";
 import { anyRecord } from "../support/any-record.ts";
 import { KeyedSender, SENDER_SECRETS, sendAs } from "../support/webhook-senders.ts";
+import { backup } from "./backup.ts";
 import { rejection, type Target, variantOf, withVariant } from "./target.ts";
 
 const samplesOf = (type: string, seed: number) => fc.sample(anyMessage(type), { seed, numRuns: 4 });
@@ -116,7 +117,7 @@ const records: Target = {
   seeds: (seed) =>
     fc.sample(anyRecord, { seed, numRuns: 60 }).map((one, n) => {
       const record = { ...one, extensions: EXTENSIONS, ...("result" in one && n % 2 === 1 && { result: LONG_RESULT }) };
-      return withVariant(n, packRecord(record as typeof one, ID, slot(n)).record);
+      return withVariant(n, packRecord(record as unknown as typeof one, ID, slot(n)).record);
     }),
   run(input) {
     const bytes = Buffer.from(input.subarray(1));
@@ -134,4 +135,4 @@ const records: Target = {
   },
 };
 
-export const TARGETS: Readonly<Record<string, Target>> = { protobuf, json, webhooks, records };
+export const TARGETS: Readonly<Record<string, Target>> = { protobuf, json, webhooks, records, backup };
