@@ -41,11 +41,11 @@ export function startAdapter(onceward: Onceward, queue: SqsQueue, { effect, sqs 
 }
 
 /** Makes a client's calls of one command fail while `isDown` says so. */
-export function failing(sqs: SQSClient, command: string, isDown: () => boolean): SQSClient {
+export function failing(sqs: SQSClient, command: string, isDown: () => boolean, text = "SQS is down"): SQSClient {
   sqs.middlewareStack.add(
     (next, { commandName }) =>
       (args) =>
-        commandName === command && isDown() ? Promise.reject(new Error("SQS is down")) : next(args),
+        commandName === command && isDown() ? Promise.reject(new Error(text)) : next(args),
     { step: "initialize" },
   );
   return sqs;

@@ -54,7 +54,7 @@ function throwsFor(body: string, error: Error, times = Number.POSITIVE_INFINITY)
 
 describe.concurrent("the SQS adapter", () => {
   it("retries an exception in process, without using up the receive count", async () => {
-    const queue = await queueWith(["a"], { maxReceiveCount: 3 });
+    const queue = await queueWith(["a"], { maxReceiveCount: 3, visibilitySeconds: 30 });
     const consumer = start(queue, { repeatable: true, effect: throwsFor("a", new Error("reset"), 3) });
     expect([await consumer.drain(), await queue.countDeadLetters()]).toEqual([["a"], 0]);
     expect(consumer.runs.map(({ Attributes }) => Attributes?.ApproximateReceiveCount)).toEqual(["1", "1", "1", "1"]);
@@ -147,7 +147,8 @@ describe.concurrent("the SQS adapter", () => {
   });
 
   it("resends a message that is ahead of its stream, and dead-letters it if the gap stays", async () => {
-    const [queue, open] = [await queueWith(["3", "2", "1"], { maxReceiveCount: 2 }), await queueWith(["2"])];
+    const queue = await queueWith(["3", "2", "1"], { maxReceiveCount: 1, visibilitySeconds: 30 });
+    const open = await queueWith(["2"]);
     const stuck = start(open, { ...inOrder(), holdForMs: 1000 }).drain();
     expect(await start(queue, { ...inOrder(), concurrency: 1 }).drain()).toEqual(["1", "2", "3"]);
     expect(await stuck).toEqual([]);
@@ -196,6 +197,20 @@ describe.concurrent("the SQS adapter", () => {
     await queue.sendOne("a", { MessageAttributes: strings(full) });
     await start(queue, { effect: throwsFor("a", new Fatal("no")) }).drain();
     expect(await deadLettersOf(queue)).toEqual([{ body: "a", ...full }]);
+  });
+
+  it("leaves a message that its attributes would make too large to the redrive policy", async () => {
+    const queue = await queueWith(["a"], { maxReceiveCount: 1 });
+    // Unlike AWS, ElasticMQ does not count attributes towards the size.
+    const client = failing(
+      sqs.connect(),
+      "SendMessageCommand",
+      () => true,
+      "Message must be shorter than 262144 bytes",
+    );
+    const consumer = start(queue, { sqs: client, effect: throwsFor("a", new Fatal("no")) });
+    await consumer.drain();
+    expect(consumer.warnings.join()).toContain("left to the redrive policy");
   });
 
   it("passes dead letters to a function, or stops", async () => {

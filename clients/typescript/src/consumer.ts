@@ -92,7 +92,7 @@ export class Consumer<Message> {
     const { key, operation, fingerprint, stream, ordering, ask, ...fixed } = setup.options;
     const { maxAttempts = DEFAULTS.maxAttempts, tombstoneRetentionMs = DEFAULTS.tombstoneRetentionMs } = fixed;
     this.#setup = setup;
-    this.#operation = operation ?? shortened(setup.queueName, "operation");
+    this.#operation = shortened(operation ?? setup.queueName, "operation");
     this.#fixed = { ...fixed, maxAttempts, tombstoneRetentionMs };
   }
 

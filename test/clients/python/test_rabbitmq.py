@@ -111,10 +111,9 @@ async def test_an_exception_under_hold_is_dead_lettered_without_a_second_run(rab
 
 
 async def test_a_message_for_which_a_function_fails_is_dead_lettered(rabbit):
-    await rabbit.send("{", "-1", "1", "1")
-    async with rabbit.consuming(key=lambda message: int(message.body), **IN_ORDER):
+    await rabbit.send("1", "1", "{", "-1")
+    async with rabbit.consuming(key=lambda message: int(message.body), concurrency=1, **IN_ORDER):
         dead = await rabbit.dead_letters(2)
-        await rabbit.applies(1)
     assert rabbit.applied == ["1"]
     assert [message.headers["onceward-reason"][:12] for message in dead.values()] == ["BAD_MESSAGE:"] * 2
 

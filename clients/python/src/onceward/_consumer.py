@@ -118,6 +118,8 @@ class Consumer(Generic[Message]):
                 raise TypeError(f"{name} must be a function of the message")
         self._client, self._apply = client, apply
         self._key, self._operation = given.pop("key", None), given.pop("operation", None)
+        if isinstance(self._operation, str):
+            self._operation = _shortened(self._operation, "operation")
         self._functions = {name: given.pop(name) for name in _PLACEHOLDERS if callable(given.get(name))}
         self._options: dict[str, Any] = {**_DEFAULTS, **client._defaults, "wait": 0, **given}
         self._warned_at = -_WARNING_INTERVAL

@@ -119,7 +119,7 @@ export class SqsQueue {
     });
     return this.#setup.sqs.send(command, limited()).then(
       () => true,
-      (error) => (/must be shorter|too long/i.test(messageOf(error)) ? false : Promise.reject(error)),
+      (error) => (/must be shorter|too ?long/i.test(String(error)) ? false : Promise.reject(error)),
     );
   }
 
