@@ -103,6 +103,12 @@ function SignIn({ error }: { readonly error: Error }): VNode {
           This sidecar has access control. Your token stays in this tab's memory, so a reload signs you out. An
           administrator can create one with <code>onceward token</code>.
         </p>
+        {!isSecureContext && (
+          <Notice tone="warn">
+            This connection is not encrypted, so others on the network could read the token. Use HTTPS, or{" "}
+            <code>onceward console</code>.
+          </Notice>
+        )}
         <Field input={TOKEN} value={typed} onChange={setTyped} />
         {token.get() !== "" && (
           <div role="alert">

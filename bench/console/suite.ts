@@ -25,7 +25,8 @@ const NOTE_APPEARANCE = `new MutationObserver((_, observer) => {
   observer.disconnect();
   requestAnimationFrame(() => setTimeout(() => (document.documentElement.dataset.appearedMs = performance.now())));
 }).observe(document, { childList: true, subtree: true })`;
-const TRANSFERRED = `performance.getEntries().filter(({ name, encodedBodySize }) => encodedBodySize && !name.includes("Service/"))
+const TRANSFERRED = `performance.getEntries()
+  .filter(({ name, encodedBodySize }) => encodedBodySize && !name.includes("Service/"))
   .reduce((sum, { encodedBodySize }) => sum + encodedBodySize, 0)`;
 
 /** How fast the console's overview appears over a large backlog, and what an open console costs the sidecar. */

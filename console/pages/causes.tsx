@@ -1,5 +1,6 @@
 /** Unfinished records, one line for each operation and error. */
 import type { VNode } from "preact";
+import { readGroups } from "../../clients/typescript/src/groups.ts";
 import { allPages, call, type Messages } from "../lib/api.ts";
 import { counted, formatCount } from "../lib/format.ts";
 import { type LoadContext, useQuery } from "../lib/query.ts";
@@ -9,42 +10,22 @@ import { Badge, lookOf } from "../ui/badge.tsx";
 import { Card, Loaded, Loading } from "../ui/layout.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { Text, Time } from "../ui/text.tsx";
-import { NoRecords, RecordFilters, RecordLink, RecordsFrame, UNFINISHED } from "./records.tsx";
+import { NoRecords, RecordFilters, RecordLink, RecordsFrame } from "./records.tsx";
 
 const CAUSES_SHOWN_MAX = 100;
 
-interface Cause extends Omit<Messages["RecordGroup"], "count" | "states"> {
-  readonly count: number;
-  readonly states: ReadonlyMap<string, number>;
-}
+type Cause = Messages["RecordGroup"];
 
-function merge(before: Cause | undefined, group: Messages["RecordGroup"]): Cause {
-  const states = new Map(before?.states);
-  for (const { state, count } of group.states) states.set(state, (states.get(state) ?? 0) + Number(count));
-  const times = [before?.firstAt, before?.lastAt, group.firstAt, group.lastAt].filter((at) => at !== undefined);
-  times.sort((a, b) => Date.parse(a) - Date.parse(b));
-  const examples = [...(before?.examples ?? []), ...group.examples].slice(0, 3);
-  return {
-    ...group,
-    count: (before?.count ?? 0) + Number(group.count),
-    states,
-    firstAt: times[0],
-    lastAt: times.at(-1),
-    examples,
-  };
-}
-
+/** Shows the causes so far after each part of the index. */
 async function loadCauses(params: Params, { signal, partial }: LoadContext<Cause[]>): Promise<Cause[]> {
-  const { group: _, ...request } = filterRequest(params);
-  const causes = new Map<string, Cause>();
-  const largestFirst = () => [...causes.values()].sort((a, b) => b.count - a.count);
-  for await (const page of allPages((pageToken) =>
-    call("AdminService/GroupRecords", { ...request, pageToken }, { signal }),
-  )) {
-    for (const group of page.groups) causes.set(group.id, merge(causes.get(group.id), group));
-    if (page.nextPageToken !== "" && causes.size > 0) partial(largestFirst());
+  const read = (pageToken: string) =>
+    call("AdminService/GroupRecords", { ...filterRequest(params), pageToken }, { signal });
+  let causes: Cause[] = [];
+  for await (const { groups, nextPageToken } of allPages(read)) {
+    causes = await readGroups(async () => ({ groups: [...causes, ...groups], nextPageToken: "" }));
+    if (nextPageToken !== "" && causes.length > 0) partial(causes);
   }
-  return largestFirst();
+  return causes;
 }
 
 function columnsFor(params: Params): readonly Column<Cause>[] {
@@ -69,15 +50,9 @@ function columnsFor(params: Params): readonly Column<Cause>[] {
       "fit",
       ({ states }) => (
         <div class="badges">
-          {UNFINISHED.filter((state) => states.has(state)).map((state) => {
+          {states.map(({ state, count }) => {
             const [label, tone, icon] = lookOf(state);
-            return (
-              <Badge
-                key={state}
-                tone={tone}
-                icon={icon}
-              >{`${formatCount(states.get(state) ?? 0)} ${label.toLowerCase()}`}</Badge>
-            );
+            return <Badge key={state} tone={tone} icon={icon}>{`${formatCount(count)} ${label.toLowerCase()}`}</Badge>;
           })}
         </div>
       ),
@@ -102,7 +77,7 @@ export function CausesPage({ params }: { readonly params: Params }): VNode {
   const query = useQuery<Cause[], Cause[]>(params, (context) => loadCauses(params, context), "scan");
   const causes = query.data ?? [];
   const total = counted(
-    causes.reduce((sum, { count }) => sum + count, 0),
+    causes.reduce((sum, { count }) => sum + Number(count), 0),
     "record",
   );
   return (

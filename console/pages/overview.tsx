@@ -26,7 +26,7 @@ export function OverviewPage(): VNode {
   const session = useSession();
   const { namespace, namespaces } = session;
   const summary = summaryOf(session);
-  const isCounting = summary !== undefined && summary.countedAt === undefined;
+  const isCounting = !session.isListed || (summary !== undefined && summary.countedAt === undefined);
   return (
     <Page title="Overview">
       <Attention />

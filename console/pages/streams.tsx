@@ -91,7 +91,7 @@ export function StreamsPage({ params: { stream, after = "" } }: { readonly param
       readPage(
         after,
         (page) => call("SequenceService/ListStreams", { namespace, ...page }, { signal }),
-        ({ streams }) => streams,
+        ({ streams }) => streams.toSorted((a, b) => Date.parse(a.blockedAt ?? "") - Date.parse(b.blockedAt ?? "")),
       ),
     "scan",
   );

@@ -140,6 +140,31 @@ describe("the console", () => {
     expect(await created.getAttribute("title")).toMatch(new RegExp(`${createdAt.toISOString().slice(11, 19)}.* UTC`));
   });
 
+  it("keeps the scope of a search out of the URL", async () => {
+    const user = await visit(`${lab.url}#/find?ns=payments`);
+    await user.type("Key or event id", "k-1");
+    await user.activate(user.page.getByText("The key is an HTTP Idempotency-Key"));
+    await user.type("Scope", "Bearer secret");
+    await user.type("Further scope parts", "header:x-tenant = acme\n");
+    const sent = user.page.waitForRequest("**/FindRecords");
+    await user.press("Find");
+    expect((await sent).postDataJSON()).toMatchObject({
+      key: "k-1",
+      scope: "Bearer secret",
+      scopeParts: { "header:x-tenant": "acme" },
+    });
+    await user.sees("No record found");
+    expect(user.page.url()).toBe(`${lab.url}#/find?ns=payments&key=k-1`);
+  });
+
+  it("remembers the chosen theme", async () => {
+    const user = await visit(lab.url, { colorScheme: "light" });
+    await user.press("Switch to the dark theme");
+    await user.page.reload();
+    await user.sees("Needs attention");
+    expect(await user.page.evaluate("getComputedStyle(document.body).backgroundColor")).toBe("rgb(13, 15, 20)");
+  });
+
   it("updates live, and makes no calls while it is paused", async () => {
     const address = await addRecord("live");
     const user = await visit(lab.url);
