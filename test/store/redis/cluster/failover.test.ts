@@ -1,12 +1,15 @@
 import { expect, it, onTestFinished } from "vitest";
 import { durationMs, slot } from "../../../../src/base/units.ts";
+import { parseAddressMap } from "../../../../src/config/redis/address-map.ts";
 import { newShardSet } from "../../../../src/store/redis/open.ts";
 import { readStoreScripts } from "../../../../src/store/redis/scripts/load.ts";
 import { clusterShards } from "../../../support/cluster-harness.ts";
+import { RedisProxy } from "../../../support/proxy.ts";
 import { storeOptions } from "../../../support/redis-harness.ts";
 import { SOON } from "../../../support/redis-lab.ts";
 import type { RedisServer } from "../../../support/redis-server.ts";
-import { allServed, fillLanes, finishedIn, lane, openStore, startCluster } from "./lab.ts";
+import { openTcp } from "../../../support/tcp.ts";
+import { allServed, fillLanes, finishedIn, lane, openStore, recordIn, startCluster } from "./lab.ts";
 
 const address = ({ port }: RedisServer) => `127.0.0.1:${port}`;
 
@@ -51,4 +54,34 @@ it("a planned failover fails no call, and an idle sidecar follows it at once to 
   // Well before the idle sidecar's next regular refresh.
   await expect.poll(() => idle.status().shards, SOON).toMatchObject([{ name: address(promoted), state: "serving" }]);
   for (const effect of effects) expect(await effect.begin()).toMatchObject({ kind: "replay" });
+});
+
+it("a redirect to the address that is already connected leads to a new connection", async () => {
+  const cluster = await startCluster({ masters: 2 });
+  const [first, second] = cluster.nodes as [RedisServer, RedisServer];
+  // The first master's address leads to the second at first, like a host name whose target has changed.
+  const proxy = await RedisProxy.start(second.socket);
+  const front = await openTcp(new URL(proxy.url()).pathname);
+  onTestFinished(async () => void (await Promise.all([front.stop(), proxy.close()])));
+  const addressMap = parseAddressMap(`${address(first)}=127.0.0.1:${front.port}`);
+  const store = await openStore(cluster.url([second]), { addressMap, firstVerifyTimeout: durationMs(10) });
+  await expect.poll(() => proxy.connections, SOON).toBeGreaterThan(0);
+  proxy.retarget(first.socket);
+  await allServed(store);
+  await finishedIn(store, 0);
+});
+
+it("a full master completes running attempts, starts none, and recovers", async () => {
+  const cluster = await startCluster({ masters: 1 });
+  const client = cluster.client(cluster.nodes[0] as RedisServer);
+  const store = await openStore(cluster.url());
+  const running = recordIn(store, 1);
+  const { token } = (await running.start()).record;
+  await client.config("SET", "maxmemory", "1");
+  await expect(recordIn(store, 2).begin()).rejects.toThrow("out of memory");
+  await running.finish(token);
+  await expect.poll(() => store.status().shards[0]?.reason, SOON).toContain("raise its maxmemory");
+  await client.config("SET", "maxmemory", "0");
+  await allServed(store);
+  await finishedIn(store, 2);
 });
