@@ -17,6 +17,8 @@ const EXTENDED = [
   "test/clients/{go,java,python}/**/*.test.ts",
   "test/clients/released.test.ts",
   "test/contract/{go-client,java,python}.test.ts",
+  "test/copy/{live,resume,tombstones}.test.ts",
+  "test/docs/backup.test.ts",
   "test/docs/{effects,pages}.test.ts",
   "test/proxy/guard/clients.test.ts",
   "test/monitoring/prometheus.test.ts",

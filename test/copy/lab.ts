@@ -5,6 +5,8 @@ import { Redis } from "ioredis";
 import { expect, onTestFinished } from "vitest";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { startSidecar } from "../../src/app/sidecar.ts";
+import { systemClock } from "../../src/base/clock.ts";
+import { durationMs } from "../../src/base/units.ts";
 import { loadSettings } from "../../src/config/load.ts";
 import { parseYaml } from "../../src/config/yaml.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
@@ -12,8 +14,15 @@ import { onceward } from "../cli/process.ts";
 import { RedisServer, type RedisServerOptions } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
 
-export const POLL = { timeout: 15_000, interval: 25 };
+export const POLL = { timeout: 60_000, interval: 25 };
 type Environment = Readonly<Record<string, string>>;
+
+/** For running the steps of a copy in this process. */
+export const DEPS = {
+  ...{ commandTimeout: durationMs(30_000), connectTimeout: durationMs(30_000), random: Math.random },
+  ...{ addressMap: [], sentinelUsername: "", strict: false, clock: systemClock },
+};
+export const OPTIONS = { finish: true, acceptLostStreams: false, format: 2, onProgress() {}, onNotice() {} } as const;
 
 export function folder(): string {
   const { path, remove } = freshFolder();

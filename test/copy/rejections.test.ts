@@ -74,6 +74,19 @@ describe("onceward copy", { timeout: 180_000 }, () => {
     await expect(begin).rejects.toMatchObject({ reason: "STORE_DAMAGED" });
   });
 
+  it("keeps an embedded record blocked whose bytes are lost", async () => {
+    const [from, to] = [embedded(), embedded()];
+    const sidecar = await readySidecar(from);
+    await runEffects(sidecar, 1);
+    await sidecar.stop();
+    const level = new ClassicLevel(directoryOf(from));
+    await level.clear({ gte: "e", lt: "f" });
+    await level.close();
+    await copy(from, to);
+    const begin = (await readySidecar(to)).call("IdempotencyService/Begin", { address: { key: "k0" } });
+    await expect(begin).rejects.toMatchObject({ reason: "STORE_DAMAGED" });
+  });
+
   it("names missing permissions, and neither prints nor stores a password", async () => {
     const server = await redis({ tcp: true });
     const client = server.client();

@@ -1,21 +1,23 @@
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { systemClock } from "../../src/base/clock.ts";
-import { durationMs } from "../../src/base/units.ts";
 import { parseStore } from "../../src/config/store-setting.ts";
 import { abortCopy, copyStore } from "../../src/store/copy/copy.ts";
-import type { CopySource, CopyTarget } from "../../src/store/copy/port.ts";
+import { CopyInterrupted, type CopySource, type CopyTarget } from "../../src/store/copy/port.ts";
 import { Server } from "../../src/store/copy/redis/server.ts";
 import { openSource, openTarget } from "../../src/store/copy/sides.ts";
+import { LANES } from "../../src/store/redis/cluster/lanes.ts";
 import { MAIN } from "../cli/process.ts";
+import { RedisCluster } from "../support/redis-cluster.ts";
 import { spawnSidecar } from "../support/sidecar.ts";
 import {
   backupFile,
   copy,
   countReplays,
+  DEPS,
   embedded,
   folder,
+  OPTIONS,
   POLL,
   readySidecar,
   redis,
@@ -110,18 +112,16 @@ describe("an interrupted onceward copy", { timeout: 180_000 }, () => {
   });
 });
 
-const DEPS = {
-  ...{ commandTimeout: durationMs(30_000), connectTimeout: durationMs(30_000), random: Math.random },
-  ...{ addressMap: [], sentinelUsername: "", strict: false, clock: systemClock },
-};
-const OPTIONS = { finish: true, acceptLostStreams: false, format: 2, onProgress() {}, onNotice() {} } as const;
-
 async function withSides<Result>(from: string, to: string, act: (a: CopySource, b: CopyTarget) => Promise<Result>) {
   const [source, target] = [await openSource(parseStore(from), DEPS, false), await openTarget(parseStore(to), DEPS)];
-  return act(source, target).finally(() => Promise.all([source.close(), target.close()]));
+  try {
+    return await act(source, target);
+  } finally {
+    await Promise.all([source.close(), target.close()]);
+  }
 }
 
-describe("the steps of a copy between sharded stores", { timeout: 180_000 }, () => {
+describe("the steps of a copy", { timeout: 180_000 }, () => {
   it.each([false, true])("can stop after any script and never leave both sides open (abort: %s)", async (aborts) => {
     const server = await redis();
     const [from, to] = [`a=${server.url(1)},b=${server.url(2)}`, `c=${server.url(3)},d=${server.url(4)}`];
@@ -155,6 +155,57 @@ describe("the steps of a copy between sharded stores", { timeout: 180_000 }, () 
       await next.stop();
     }
     expect([...seen]).toEqual(["1100", "0100", "0000", "0010", "0011"]);
+  });
+
+  it("find an audit log that appears between the survey and the recording of changes", async () => {
+    const server = await redis();
+    const old = await readySidecar(server.url());
+    await runEffects(old, 1);
+    await withSides(server.url(), server.url(1), (source, target) => {
+      const start = source.start.bind(source);
+      source.start = async (mark) => {
+        await old.call("AdminService/Forget", { address: { key: "k0" }, reason: "just in time" });
+        return start(mark);
+      };
+      return copyStore(source, target, OPTIONS);
+    });
+    const { entries } = await (await readySidecar(server.url(1))).call("AdminService/ListAudit", {});
+    expect(entries).toMatchObject([{ reason: "just in time" }]);
+  });
+
+  it("scan a lane again that moves to a master whose scan is over", async () => {
+    const [cluster, to] = [await RedisCluster.start(), embedded()];
+    onTestFinished(() => cluster.remove());
+    await runEffects(await readySidecar(cluster.url()), 500);
+    const interrupted = withSides(cluster.url(), to, (source, target) => {
+      const read = source.readRecords.bind(source);
+      source.readRecords = async function* (from) {
+        let hasMoved = false;
+        for await (const page of read(from)) {
+          yield page;
+          const { pass, done } = JSON.parse(page.position ?? "{}");
+          if (hasMoved || pass !== 1 || done.length === 0) continue;
+          hasMoved = true;
+          await cluster.moveSlots([LANES.at(-1)?.clusterSlot ?? 0], await cluster.masterOf(0));
+        }
+      };
+      return copyStore(source, target, OPTIONS);
+    });
+    await expect(interrupted).rejects.toBeInstanceOf(CopyInterrupted);
+    await withSides(cluster.url(), to, (a, b) => copyStore(a, b, OPTIONS));
+    expect(await countReplays(await readySidecar(to), 500)).toBe(500);
+  });
+
+  it("do not begin the pause while a replica of the source is stalled", async () => {
+    const source = await redis({ tcp: true, args: ["--repl-diskless-sync-delay", "0"] });
+    const replica = await redis({ args: ["--replicaof", "127.0.0.1", String(source.port)] });
+    const old = await readySidecar(source.url());
+    const replicated = replica.client();
+    await expect.poll(() => replicated.exists("onceward:header"), POLL).toBe(1);
+    replica.hold();
+    const finishing = withSides(source.url(), source.url(1), (a, b) => copyStore(a, b, OPTIONS));
+    await expect(finishing).rejects.toThrow("does not confirm writes");
+    await runEffects(old, 1);
   });
 
   it("shut out an earlier process that is still running", async () => {

@@ -2,7 +2,7 @@
 import { monotonicMs } from "../../base/clock.ts";
 import { uniqueId } from "../../base/random.ts";
 import type { StoreFormat } from "../../domain/store-format.ts";
-import { type Counts, countItems, noCounts } from "./items.ts";
+import { type Counts, countItems, type Item, noCounts, PAGE_BYTES, sizeOf } from "./items.ts";
 import { type Plan, planCopy, requireSlots } from "./plan.ts";
 import { CopyError, type CopySource, type CopyTarget, type Page, type Survey, type TargetMark } from "./port.ts";
 
@@ -44,7 +44,7 @@ export async function copyStore(source: CopySource, target: CopyTarget, options:
   const { counts } = mark;
   let pausedAt: number | undefined;
   if (plan.kind !== "open") {
-    for await (const { items, position } of source.readRecords(mark.position)) {
+    for await (const { items, position } of inLargePages(source.readRecords(mark.position))) {
       await target.write(items);
       countItems(counts, items);
       if (position !== undefined) await target.saveMark({ ...mark, position });
@@ -62,6 +62,25 @@ export async function copyStore(source: CopySource, target: CopyTarget, options:
   }
   await target.open({ ...(await source.closing()), slotsKnownSince: source.slotsKnownSince });
   return { outcome: "FINISHED", ...counts, ...(pausedAt && { pauseMs: Math.ceil(monotonicMs() - pausedAt) }) };
+}
+
+/** Joins small pages, because a cluster divides each among 64 lanes. Only a record's last version is kept. */
+async function* inLargePages(pages: AsyncIterable<Page>): AsyncGenerator<Page> {
+  const items = new Map<unknown, Item>();
+  let bytes = 0;
+  let position: string | undefined;
+  for await (const page of pages) {
+    for (const item of page.items) {
+      items.set(item.kind === "record" ? item.id : item, item);
+      bytes += sizeOf(item);
+    }
+    position = page.position ?? position;
+    if (bytes < (page.position === undefined ? 2 : 0.5) * PAGE_BYTES) continue;
+    yield { items: [...items.values()], position };
+    items.clear();
+    bytes = 0;
+  }
+  yield { items: [...items.values()], position };
 }
 
 /** Claims the target, which stops any other process that still writes to it, and then marks the source. */

@@ -77,6 +77,11 @@ export const NO_BYTES: Buffer = Buffer.alloc(0);
 /** A page of items is closed once it has this many bytes, which bounds the memory of a copy. */
 export const PAGE_BYTES = 1024 * 1024;
 
+/** About the memory that an item takes. */
+export function sizeOf(item: Item): number {
+  return 100 + ("bytes" in item ? item.bytes.length : 0) + ("body" in item ? item.body.length : 0);
+}
+
 /** The numbers that a user is shown. */
 export interface Counts {
   records: number;

@@ -4,11 +4,11 @@ import { dirname } from "node:path";
 import { invariant } from "../../../base/assert.ts";
 import { uniqueId } from "../../../base/random.ts";
 import { syncDirectory } from "../../embedded/directory.ts";
-import { hasCode, withRemedy } from "../../embedded/leveldb/root-cause.ts";
+import { withRemedy } from "../../embedded/leveldb/root-cause.ts";
 import { ByteWriter } from "../../format/byte-writer.ts";
 import { type Counts, countItems, type Item, noCounts, PAGE_BYTES } from "../items.ts";
 import { CopyError, type CopySource } from "../port.ts";
-import { writeItem } from "./codec.ts";
+import { readItems, writeItem } from "./codec.ts";
 import { BACKUP_VERSION, FRAME, frameHeader, PAYLOAD_BYTES_MAX, SIGNATURE } from "./frames.ts";
 
 /** @throws {CopyError} if a backup must not be written to the path. */
@@ -60,8 +60,7 @@ async function onDisk<Result>(path: string, act: () => Promise<Result>): Promise
   try {
     return await act();
   } catch (cause) {
-    const reason = hasCode(cause, "ENOSPC") ? "the disk is full" : withRemedy(cause);
-    throw new CopyError(`cannot write ${path}: ${reason}`, { cause });
+    throw new CopyError(`cannot write ${path}: ${withRemedy(cause, "or choose another path")}`, { cause });
   }
 }
 
@@ -97,7 +96,10 @@ class FrameWriter {
   }
 
   async #flush(): Promise<void> {
-    if (this.#pending.end > 0) await this.#frame(FRAME.items, this.#pending.buffer.subarray(0, this.#pending.end));
+    const payload = this.#pending.buffer.subarray(0, this.#pending.end);
+    // Data that a restore would reject must fail now, while the source still exists.
+    readItems(payload);
+    if (payload.length > 0) await this.#frame(FRAME.items, payload);
     this.#pending.restart();
   }
 

@@ -61,7 +61,9 @@ export function inboxDirectory({ directory }: EmbeddedPlace): string {
 export function diskFailure(cause: unknown): CopyError | undefined {
   const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
   if (!/^(LEVEL_|E[A-Z]+$)/.test(code)) return undefined;
-  return new CopyError(`cannot read or write the embedded store: ${withRemedy(cause)}`, { cause });
+  return new CopyError(`cannot read or write the embedded store: ${withRemedy(cause, "or use another directory")}`, {
+    cause,
+  });
 }
 
 export async function* keyPages(database: Database, { gte, lt }: KeyRange): AsyncGenerator<readonly Buffer[]> {

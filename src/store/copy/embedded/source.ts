@@ -1,12 +1,13 @@
+import { withLoss } from "../../../domain/loss.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";
 import { type CopyMark, copyMarkWrites, describeCopyMark, readCopyMark } from "../../embedded/copy-mark.ts";
 import { bodyLocationOf } from "../../embedded/entry.ts";
 import { PayloadFiles } from "../../embedded/inbox/payload-files.ts";
-import { bodyKey, COPY_KEY, keyAfter, LAYOUT_KEY, LAYOUTS, UPGRADED_KEY } from "../../embedded/keys.ts";
+import { bodyKey, COPY_KEY, keyAfter, LAYOUT_KEY, LAYOUTS, parseExpiryKey, UPGRADED_KEY } from "../../embedded/keys.ts";
 import { lookUp } from "../../embedded/lookup.ts";
 import type { IndexName } from "../../indexes/port.ts";
 import { readInboxSource } from "../inbox.ts";
-import { type Item, NO_BYTES, PAGE_BYTES, type RecordItem, type RowItem } from "../items.ts";
+import { type Item, NO_BYTES, PAGE_BYTES, type RecordItem, type RowItem, sizeOf } from "../items.ts";
 import { type Closing, CopyError, type CopySource, emptySurvey, type Page, type SourceMark } from "../port.ts";
 import { noteUnplaced, readRecord, slotIn } from "../records.ts";
 import { sourceRecords, storedSource } from "./inbox-reader.ts";
@@ -21,8 +22,14 @@ import {
   openForCopy,
 } from "./open.ts";
 
-/** The first letters of the keys that lead to streams and to records, in the order in which they are read. */
-const [STREAMS, RECORDS] = ["s", "r"];
+/** The first letters of keys. A pointer says under which second its record is stored. */
+const [STREAMS, POINTERS, RECORDS] = ["s", "r", "e"];
+const ID_BYTES = 24;
+
+/** False for the sweep's entry about a body. */
+function isRecordKey(key: Buffer): boolean {
+  return key[0] !== RECORDS.charCodeAt(0) || parseExpiryKey(key).token === undefined;
+}
 
 /** No sidecar can use the store while it is open here. @throws {CopyError} */
 export async function openEmbeddedSource(place: EmbeddedPlace): Promise<CopySource> {
@@ -62,6 +69,8 @@ class EmbeddedSource implements CopySource {
   readonly #place: EmbeddedPlace;
   readonly #records: CopyDatabase;
   readonly #inbox: CopyDatabase | undefined;
+  /** Reading records in their own order is sequential. A damaged store is read by its pointers, which decide. */
+  #order = RECORDS;
 
   constructor(place: EmbeddedPlace, { records, inbox, mark }: Opened) {
     this.#place = place;
@@ -83,11 +92,21 @@ class EmbeddedSource implements CopySource {
     const context = { slotsKnownSince: this.slotsKnownSince, now: await this.now() };
     await checkKeyKinds(database, "records", this.name);
     for await (const keys of keyPages(database, kindRange(STREAMS))) survey.streams += keys.length;
-    for await (const keys of keyPages(database, kindRange(RECORDS))) {
+    // The sum over the ids is 0 if every pointer has its record.
+    let balance = 0;
+    for await (const keys of keyPages(database, kindRange(POINTERS))) {
+      for (const key of keys) balance = (balance + key.readInt32BE(1)) | 0;
       survey.records += keys.length;
-      if (this.slotsKnownSince > 0) for (const key of keys) noteUnplaced(survey, this.#bytesOf(key), context);
       onProgress(survey.records);
     }
+    for await (const keys of keyPages(database, kindRange(RECORDS))) {
+      for (const key of keys.filter(isRecordKey)) {
+        balance = (balance - key.readInt32BE(key.length - ID_BYTES)) | 0;
+        if (this.slotsKnownSince > 0) noteUnplaced(survey, this.#bytesOf(key), context);
+      }
+      onProgress(survey.records);
+    }
+    if (balance !== 0) this.#order = POINTERS;
     const inbox = this.#inbox?.database;
     if (inbox === undefined) return survey;
     await checkKeyKinds(inbox, "inbox", `the inbox of ${this.name}`);
@@ -105,14 +124,15 @@ class EmbeddedSource implements CopySource {
     const { database } = this.#records;
     const last = Buffer.from(position, "hex");
     const lastKind = last.toString("latin1", 0, 1);
-    for (const kind of lastKind === RECORDS ? [RECORDS] : [STREAMS, RECORDS]) {
+    for (const kind of lastKind === this.#order ? [lastKind] : [STREAMS, this.#order]) {
       const range = { ...kindRange(kind), ...(kind === lastKind && { gte: keyAfter(last) }) };
-      for await (const keys of keyPages(database, range)) {
+      for await (const page of keyPages(database, range)) {
+        const keys = page.filter(isRecordKey);
         let [items, bytes]: [Item[], number] = [[], 0];
         for (const key of keys) {
-          const item = kind === RECORDS ? this.#record(key) : this.#stream(key);
+          const item = kind === STREAMS ? this.#stream(key) : this.#record(key);
           items.push(item);
-          bytes += item.bytes.length + ("body" in item ? item.body.length : 0);
+          bytes += sizeOf(item);
           if (bytes < PAGE_BYTES && key !== keys.at(-1)) continue;
           yield { items, position: key.toString("hex") };
           [items, bytes] = [[], 0];
@@ -137,7 +157,7 @@ class EmbeddedSource implements CopySource {
   async closing(): Promise<Closing> {
     const inboxLosses = this.#inbox?.losses.all.filter(({ what }) => what !== "") ?? [];
     const token = Math.max(Number(this.#records.lastToken), Number(this.#inbox?.lastToken ?? 0));
-    return { token, losses: [...this.#records.losses.all, ...inboxLosses], mayHaveLeases: true };
+    return { token, losses: inboxLosses.reduce(withLoss, this.#records.losses.all), mayHaveLeases: true };
   }
 
   release(): Promise<void> {
@@ -151,7 +171,7 @@ class EmbeddedSource implements CopySource {
   }
 
   #bytesOf(key: Buffer): Pick<RecordItem, "id" | "bytes"> {
-    const id = key.toString("base64url", 1);
+    const id = key.toString("base64url", key.length - ID_BYTES);
     return { id, bytes: lookUp(this.#records.database, id)?.bytes ?? NO_BYTES };
   }
 

@@ -44,7 +44,9 @@ export class EmbeddedTarget implements CopyTarget {
   }
 
   async inspect(): Promise<TargetState> {
-    if (!hasDatabase(this.#place.directory)) return { kind: "empty" };
+    const hasInbox = hasDatabase(inboxDirectory(this.#place));
+    if (!hasDatabase(this.#place.directory))
+      return hasInbox ? { kind: "in_use", copyId: undefined } : { kind: "empty" };
     this.#records ??= await openForCopy(this.#place, "records");
     const { database, losses } = this.#records;
     const mark = readCopyMark(database);
@@ -58,7 +60,7 @@ export class EmbeddedTarget implements CopyTarget {
       ...(await database.keys({ ...keys.EVERY_KEY, gte: lt }, 1)),
     ];
     const isUsed = data.length > 0 || mark !== undefined || database.read(keys.TOKEN_KEY) !== undefined;
-    if (!isUsed && !hasDatabase(inboxDirectory(this.#place))) return { kind: "empty" };
+    if (!isUsed && !hasInbox) return { kind: "empty" };
     return { kind: "in_use", copyId: database.read(keys.COPIED_KEY)?.toString() };
   }
 

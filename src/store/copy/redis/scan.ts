@@ -9,9 +9,14 @@ import { readBuckets } from "./tombstones.ts";
 
 /**
  * Streams, records and buckets each have a scan. Buckets come last, because a record that expires before its scan
- * reaches it is then found in its bucket.
+ * reaches it is then found in its bucket. The first scan sees all keys, so that it finds an inbox or index that has
+ * appeared between the survey and the recording of changes.
  */
-const PASSES = ["{ow????}s*", "{ow????}r*", "{ow????}t*"] as const;
+const PASSES = [
+  { pattern: "*", wanted: "stream" },
+  { pattern: "{ow????}r*", wanted: "record" },
+  { pattern: "{ow????}t*", wanted: "bucket" },
+] as const;
 /** Buckets that are read to estimate the number of compact tombstones. */
 const SAMPLE_BUCKETS = 200;
 
@@ -70,7 +75,7 @@ export class KeyFinder {
 
   async *scan(from: string): AsyncGenerator<Page> {
     let at: ScanPosition = from === "" ? { pass: 0, done: [], server: "", cursor: "0" } : JSON.parse(from);
-    for (const [pass, pattern] of PASSES.entries()) {
+    for (const [pass, { pattern, wanted }] of PASSES.entries()) {
       if (pass < at.pass) continue;
       if (pass > at.pass) at = { pass, done: [], server: "", cursor: "0" };
       for (const [server, shards] of this.#side.byServer) {
@@ -81,7 +86,8 @@ export class KeyFinder {
         do {
           const step = await server.scan(cursor, pattern);
           cursor = step.cursor;
-          yield* this.read(server, step.keys, false);
+          const found = this.#classify(server, step.keys).filter(({ kind }) => kind === wanted);
+          yield* this.#read(found, false);
           if (cursor === "0") await this.#requireUnchanged(shards, identity);
           at = { pass, done: cursor === "0" ? [...at.done, ...names] : at.done, server: identity, cursor };
           if (step.keys.length > 0 || cursor === "0") yield { items: [], position: JSON.stringify(at) };
@@ -90,15 +96,18 @@ export class KeyFinder {
     }
   }
 
-  /** Reads the streams and records among the keys, and keeps the keys that are read last. */
-  async *read(server: Server, keys: readonly string[], isChange: boolean): AsyncGenerator<Page> {
-    const byShard = Map.groupBy(this.#classify(server, keys), ({ shard }) => shard);
-    for (const [shard, all] of byShard) {
+  /** A changed tombstone is read through the key of its record. */
+  readChanged(server: Server, keys: readonly string[]): AsyncIterable<Page> {
+    const found = this.#classify(server, keys).filter(({ kind }) => kind !== "bucket");
+    return this.#read(found, true);
+  }
+
+  async *#read(found: readonly ShardKey[], isChange: boolean): AsyncGenerator<Page> {
+    for (const [shard, all] of Map.groupBy(found, (one) => one.shard)) {
       const { stream = [], record = [], bucket = [] } = Object.groupBy(all, ({ kind }) => kind);
       yield* readStreamKeys(shard, stream);
       yield* readRecordKeys(this.#side, shard, { found: record, isChange });
-      // A changed tombstone is read through the key of its record.
-      for (let at = 0; at < bucket.length && !isChange; at += BUCKETS_PER_PAGE) {
+      for (let at = 0; at < bucket.length; at += BUCKETS_PER_PAGE) {
         const keys = bucket.slice(at, at + BUCKETS_PER_PAGE).map(({ key }) => key);
         yield { items: await readBuckets(shard, keys) };
       }
@@ -111,6 +120,7 @@ export class KeyFinder {
     }
   }
 
+  /** Also keeps the keys that are read last. @throws {CopyError} for an unknown key. */
   #classify(server: Server, keys: readonly string[]): ShardKey[] {
     const side = this.#side;
     return keys.filter(isStoreKey).map((key) => {

@@ -1,3 +1,4 @@
+import { withLoss } from "../../../domain/loss.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";
 import { readLosses } from "../../losses.ts";
 import { type CopyMark, copyIdentity, MOVED_STAMP, parseCopyMark } from "../../redis/shards/copy-mark.ts";
@@ -130,7 +131,7 @@ class RedisSource implements CopySource {
       for (let left = Number(sizes[n]); left > 0; left -= CHANGES_PER_PAGE) {
         const scored = await range(shard, keys.changed, 0, CHANGES_PER_PAGE - 1, "WITHSCORES");
         const changed = scored.filter((_, at) => at % 2 === 0);
-        yield* this.#finder.read(server, changed, true);
+        yield* this.#finder.readChanged(server, changed);
         const isSettled = await server.run(SCRIPTS.settle, [keys.copying, keys.changed], [shard.mark, ...scored]);
         if (isSettled !== 1) throw changedMeanwhile(this.#side, shard);
       }
@@ -144,9 +145,13 @@ class RedisSource implements CopySource {
         `shard ${unmarked.name} of ${this.name} has lost the copy's mark: use --abort, and copy again`,
       );
     }
+    const servers = [...this.#side.byServer.keys()];
+    // A write that changes nothing comes first, so that a stalled replica is found before the pause.
+    await this.#change(this.#shards, ({ keys, mark }) => [["SET", keys.copying, mark]]);
+    await Promise.all(servers.map(waitForReplicas));
     await this.#change(this.#shards, ({ keys }) => [["SETRANGE", keys.header, 0, MOVED_STAMP]]);
     for (const shard of this.#shards) shard.stamp = MOVED_STAMP;
-    await Promise.all([...this.#side.byServer.keys()].map(waitForReplicas));
+    await Promise.all(servers.map(waitForReplicas));
   }
 
   readRest(): AsyncIterable<Page> {
@@ -166,7 +171,7 @@ class RedisSource implements CopySource {
     const all = await Promise.all(closings);
     return {
       token: Math.max(...all.map(({ token }) => token)),
-      losses: all.flatMap(({ losses }) => losses),
+      losses: all.flatMap(({ losses }) => losses).reduce(withLoss, []),
       mayHaveLeases: all.some(({ mayHaveLeases }) => mayHaveLeases),
     };
   }
@@ -209,6 +214,6 @@ function changedMeanwhile({ name }: RedisSide, shard: CopyShard): CopyError {
 async function waitForReplicas(server: Server): Promise<void> {
   const replicas = Number((await server.info("replication"))("connected_slaves"));
   if (replicas > 0 && Number(await server.send("wait", replicas, REPLICATION_MS)) < replicas) {
-    throw new CopyInterrupted(`a replica of ${server.address} has not confirmed the move: repair or stop it`);
+    throw new CopyInterrupted(`a replica of ${server.address} does not confirm writes: repair or stop it`);
   }
 }

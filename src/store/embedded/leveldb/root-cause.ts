@@ -5,9 +5,8 @@ function rootCauseMessage(cause: unknown): string {
 }
 
 /** Says why a directory cannot be used, in the words of Node or LevelDB, and what can be done about it. */
-export function withRemedy(cause: unknown): string {
+export function withRemedy(cause: unknown, orElse = "or set ONCEWARD_STORE to another directory"): string {
   const message = rootCauseMessage(cause);
-  const orElse = "or set ONCEWARD_STORE to another directory";
   if (/EROFS|read-only file system/i.test(message)) {
     return `the file system is read-only: mount a volume there, ${orElse}`;
   }
