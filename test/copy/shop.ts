@@ -27,8 +27,6 @@ const OTHERS = [
 ];
 const LARGE_EVENT = noise(600_000);
 
-export type Shop = Awaited<ReturnType<typeof openShop>>;
-
 /** Target `a` takes every event but "poison". Target `b` fails until `verify` runs. */
 export async function openShop() {
   const receiver = await openReceiver({ onTestFinished });

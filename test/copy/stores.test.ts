@@ -1,15 +1,17 @@
 import { describe, expect, it, onTestFinished } from "vitest";
+import { openReceiver } from "../proxy/inbox/lab.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
-import { backupFile, copy, embedded, redis, rejection, sidecarOn } from "./lab.ts";
+import { AOF_ALWAYS } from "../support/redis-server.ts";
+import { backupFile, copy, embedded, POLL, readySidecar, redis, rejection, type Sidecar, sidecarOn } from "./lab.ts";
 import { openShop } from "./shop.ts";
 
 describe("onceward copy", { timeout: 180_000 }, () => {
   it("moves an embedded store to Redis, and keeps sidecars out of the old directory", async () => {
-    const [shop, from, to] = [await openShop(), embedded(), (await redis()).url()];
+    const [shop, from, to] = [await openShop(), embedded(), (await redis({ args: AOF_ALWAYS })).url()];
     const filled = await shop.fill(from);
     expect(await copy(from, to)).toMatchObject({ outcome: "FINISHED", events: 6 });
     await expect(sidecarOn(from)).rejects.toThrow(`has been moved to ${to}`);
-    const sidecar = await shop.start(to);
+    const sidecar = await shop.start(to, { ONCEWARD_STRICT: "true" });
     await shop.verify(sidecar, filled);
     expect(await sidecar.call("AdminService/GetServerInfo", {})).toMatchObject({ gapWindows: [], storeFormat: 2 });
     expect(await copy(from, to)).toMatchObject({ outcome: "ALREADY_FINISHED" });
@@ -29,6 +31,33 @@ describe("onceward copy", { timeout: 180_000 }, () => {
     expect(await copy(shards(4, 5), file)).toMatchObject({ outcome: "BACKED_UP", ...counts });
     expect(await copy(file, last)).toMatchObject({ outcome: "FINISHED", ...counts });
     await shop.verify(await shop.start(last), filled);
+  });
+
+  it("keeps the order of a backlog that spans several pages, in both directions", async () => {
+    const [receiver, server, directory] = [await openReceiver({ onTestFinished }), await redis(), embedded()];
+    const delivered: string[] = [];
+    receiver.respond = async ({ body }) => delivered.push(body.toString()) && 200;
+    const config = {
+      topics: [{ name: "orders", targets: ["a"], order: "next" }],
+      targets: { a: { url: `http://${receiver.address}/a`, sign: "none" } },
+    };
+    const [streams, sequences] = [["x", "y", "z"], Array.from({ length: 180 }, (_, n) => n + 1)];
+    const enqueue = ({ client }: Sidecar, numbers: readonly number[]) =>
+      Promise.all(
+        streams.flatMap((stream) =>
+          numbers.map((sequence) => client.enqueue("orders", `${sequence}`, stream + sequence, { stream, sequence })),
+        ),
+      );
+    const old = await readySidecar(server.url(), {}, config);
+    await enqueue(old, sequences.slice(1));
+    await old.stop();
+    await copy(server.url(), directory, "--finish");
+    expect(await copy(directory, server.url(1))).toMatchObject({ events: 537 });
+    await enqueue(await readySidecar(server.url(1), {}, config), [1]);
+    await expect.poll(() => delivered.length, POLL).toBe(540);
+    for (const stream of streams) {
+      expect(delivered.filter((body) => body.startsWith(stream))).toEqual(sequences.map((n) => stream + n));
+    }
   });
 
   it("restores an embedded store's backup into a cluster, with a gap window from the backup's start", async () => {

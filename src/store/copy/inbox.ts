@@ -13,7 +13,7 @@ const EVENTS_PER_PAGE = 250;
 const LAST = "~";
 
 /** The entries from `from` up to, but not including, `before`. */
-export interface EntryRange {
+interface EntryRange {
   readonly from: string;
   readonly before: string;
 }

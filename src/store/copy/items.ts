@@ -21,7 +21,7 @@ export interface RemovalItem {
   readonly id: string;
 }
 
-export interface StreamItem {
+interface StreamItem {
   readonly kind: "stream";
   readonly id: string;
   readonly bytes: Buffer;
@@ -54,7 +54,7 @@ export interface ChunkItem extends InboxSource {
 }
 
 /** A pending delivery. Due times are not copied: the delivery's record says how long it still has to wait. */
-export interface EntryItem extends InboxSource {
+interface EntryItem extends InboxSource {
   readonly kind: "entry";
   readonly target: string;
   readonly entry: Entry;

@@ -14,7 +14,7 @@ import { type OpenedDatabase, openChecked, openDirectory } from "../../embedded/
 import { StoreOpenError } from "../../port.ts";
 import { CopyError } from "../port.ts";
 
-export const KEYS_PER_PAGE = 1000;
+const KEYS_PER_PAGE = 1000;
 /** Open tables count as resident memory, so as few as possible are kept. */
 const RECORDS_TUNING = { ...TUNING, maxFileSize: 2 * 1024 * 1024, writeBufferSize: 12 * 1024 * 1024 };
 
