@@ -17,7 +17,7 @@ export interface FormatCheck {
 }
 
 /** A sidecar that wrote recently, has not shut down, and does not support the latest format. */
-export interface OldSidecar {
+interface OldSidecar {
   readonly shard: string;
   readonly lastWriteAt: EpochMs;
 }
