@@ -8,8 +8,8 @@ const RESUME_MS_MAX = 5000;
 const PAUSE_MS = 250;
 const VIOLATIONS_SHOWN_MAX = 20;
 
-export const STORE_USAGE = `npm run chaos -- store [--store ${STORE_KINDS.join("|")}] [--durability ${DURABILITIES.join("|")}]
-                       [--faults a,b] [--rounds 1] [--seed n]
+export const STORE_USAGE = `npm run chaos -- store [--store ${STORE_KINDS.join("|")}]
+                       [--durability ${DURABILITIES.join("|")}] [--faults a,b] [--rounds 1] [--seed n]
 
 Runs effects and inbox events through two sidecars while their store fails. Each master has AOF and one replica.
 With replicas:1 no acknowledged write may be lost, and with none every loss must be reported. An effect may only start
