@@ -115,7 +115,7 @@ export function Comparison({ job }: { readonly job: Job }): VNode {
   });
   return (
     <>
-      <div class="page-head">
+      <div class="page-head" ref={scrollIntoView}>
         <p role="status">
           Compared {formatCount(selectedRows)} of {counted(rows, "row")}.{" "}
           {isApplied && "This report is from before you resolved: compare again to see what is left."}
@@ -176,6 +176,11 @@ export function Comparison({ job }: { readonly job: Job }): VNode {
       <Part title="In the file" rows={found} columns={FOUND} />
     </>
   );
+}
+
+/** The report appears below the form, often outside the window. */
+function scrollIntoView(element: HTMLElement | null): void {
+  element?.scrollIntoView({ block: "center" });
 }
 
 function Part<Row>({

@@ -126,9 +126,7 @@ function Details({ record }: { readonly record: Stored }): VNode {
             </a>,
           ],
           ["Attempts", record.attempts],
-          record.lastError !== "" &&
-            record.history.length === 0 &&
-            record.attempts > 1 && ["Last error", <LongText of={record.lastError} />],
+          record.lastError !== "" && ["Last error", <LongText of={record.lastError} />],
           ["Duplicates", formatCount(record.duplicates)],
           fencingToken !== "0" && ["Fencing token", <Text of={fencingToken} code />],
           checkpoint && [

@@ -83,15 +83,14 @@ function latestStep(record: Messages["Record"], audit: readonly Messages["AuditE
   const decidedAt = audit.find(({ action }) => action === "resolve")?.at ?? "";
   const isResolved = history.length === 0 && Math.abs(Date.parse(decidedAt) - Date.parse(updatedAt)) < 1000;
   const hasOwnEnding = !isResolved && state !== "DEAD_LETTERED";
-  // A record keeps its last error until another attempt reports one.
-  const isOwnError =
-    attempts <= 1 || (lastError !== history.at(-1)?.error && history.length > 0) || state === "RETRYABLE";
+  // A record keeps its last error through later attempts that are running, lapse, succeed or are released.
+  const isOwnError = state === "FAILED" || (state === "RETRYABLE" && attempts > 0);
   const latest = {
     ...record,
     number: attempts,
     startedAt: record.startedAt ?? (attempts <= 1 ? record.createdAt : undefined),
     endedAt: hasOwnEnding ? (record.leaseUntil ?? updatedAt) : undefined,
-    error: isOwnError ? lastError : "",
+    error: hasOwnEnding && isOwnError ? lastError : "",
     traceparent: record.attemptTraceparent || (attempts === 1 ? record.traceparent : ""),
   };
   const ending = attempts === 0 && state === "RETRYABLE" ? "was released before its effect ran" : ENDINGS[state];

@@ -15,6 +15,8 @@ export async function buildConsole(): Promise<BuiltConsole> {
     absWorkingDir: ROOT,
     entryPoints: ["main.tsx", "index.html", "icon.svg"].map((name) => join(ROOT, "console", name)),
     loader: { ".html": "copy", ".svg": "copy" },
+    // The image is built without the project's tsconfig.json, which console/tsconfig.json extends.
+    tsconfigRaw: { compilerOptions: { jsx: "react-jsx", jsxImportSource: "preact" } },
     outdir: "assets",
     write: false,
     bundle: true,

@@ -71,6 +71,9 @@ describe("with the longest texts, HTML and right-to-left text in every field", (
       }
       await user.press("Skip…", user.row("account-42"));
       expect(await flaws(page)).toEqual([]);
+      // The history cuts a long error, which must not make it look like that of the next attempt.
+      await page.goto(lab.url + pagesOf(awkward).record);
+      expect(await page.locator(".timeline > li").nth(1).innerText()).not.toContain("timed out");
     },
   );
 

@@ -1,6 +1,8 @@
+import { execFileSync } from "node:child_process";
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { providerExport, stageIncident, UNKNOWN_CHARGES } from "../../examples/webhooks/incident.ts";
+import { parseCommandLine } from "../support/command-line.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { addUnknown, type Lab, launchChromium, openTab, startConsole, startLab } from "./lab.ts";
 import { User } from "./user.ts";
@@ -44,7 +46,13 @@ describe.each([
     await user.page.keyboard.press("Escape");
     await user.open("Overview");
   });
-  afterEach(() => expect(problems).toEqual([]));
+  afterEach(async () => {
+    expect(problems).toEqual([]);
+    for (const command of user.commands.splice(0)) {
+      const printed = execFileSync("bash", ["-c", `printf '%s\\n' ${command}`], { encoding: "utf8" });
+      expect((await parseCommandLine(printed.split("\n").slice(1, -1))).unknown, command).toEqual([]);
+    }
+  });
 
   async function recordOf(key: string, operation = "charge") {
     return (await lab.call("IdempotencyService/Get", { address: { namespace, operation, key } })).record;
@@ -241,6 +249,13 @@ describe.each([
   });
 
   it("sees who holds a lease, and force-releases it", async () => {
+    // On a slow machine the staged lease may have expired by now.
+    await lab.call("LeaseService/Acquire", {
+      namespace,
+      resource: "nightly-payout",
+      owner: "scheduler-0",
+      ttlMs: 300_000,
+    });
     await user.open("Leases");
     await user.sees("scheduler-0", user.row("nightly-payout"));
     await user.press("Force-release…", user.row("nightly-payout"));
@@ -263,7 +278,7 @@ describe.each([
   });
 
   it("sees how callers retry, and who behaves abnormally", async () => {
-    await user.follow(/retry anomal/);
+    await user.open("Retries");
     await user.sees(/\d+ keys for one request/, user.row("merchant-77"));
     await user.sees("Counted by this sidecar only");
     await user.sees("charge", user.page.getByRole("table", { name: "Operations" }));

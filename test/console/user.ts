@@ -7,6 +7,8 @@ const TABS_MAX = 300;
 export class User {
   readonly page: Page;
   readonly dialog: Locator;
+  /** The equivalent command of each action that was confirmed. */
+  readonly commands: string[] = [];
   readonly #isKeyboard: boolean;
 
   constructor(page: Page, device: "mouse" | "keyboard" = "mouse") {
@@ -48,6 +50,7 @@ export class User {
   async choose(label: string, option: string): Promise<void> {
     const list = this.page.getByLabel(label, { exact: true });
     if (!this.#isKeyboard) return void (await list.selectOption({ label: option }));
+    await list.getByRole("option", { name: option, exact: true }).waitFor({ state: "attached" });
     await this.#reach(list);
     await this.page.keyboard.type(option);
   }
@@ -89,6 +92,7 @@ export class User {
   async confirm(button: string, reason: string): Promise<void> {
     await this.type("Reason", reason, this.dialog);
     await this.type("Your name", "on-call", this.dialog);
+    this.commands.push((await this.dialog.locator(".command code").textContent()) ?? "");
     await this.press(button, this.dialog);
   }
 

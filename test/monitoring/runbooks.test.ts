@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { RULES } from "../../monitoring/source/rules.ts";
 import { RUNBOOKS } from "../../monitoring/source/runbooks.ts";
-import { program } from "../../src/cli/run.ts";
+import { parseCommandLine } from "../support/command-line.ts";
 import { sources } from "../support/tree.ts";
 
 describe("the runbooks", () => {
@@ -12,12 +12,6 @@ describe("the runbooks", () => {
   it.each([...new Set(Object.values(RUNBOOKS))])("name a page and a command that exist: %s, %s", async (page, line) => {
     const navigation = sources("console/shell.tsx", "console/pages/records.tsx").map(({ text }) => text);
     for (const label of page.split(" > ")) expect(navigation.join()).toContain(`"${label}",`);
-    const words = line.split(" ");
-    let command = await program(words);
-    while (command.commands.length > 0) {
-      const name = words.shift();
-      command = command.commands.find((one) => one.name() === name) ?? expect.fail(`no command ${name}`);
-    }
-    expect(command.parseOptions(words)).toEqual({ operands: [], unknown: [] });
+    expect(await parseCommandLine(line.split(" "))).toEqual({ operands: [], unknown: [] });
   });
 });
