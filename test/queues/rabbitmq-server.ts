@@ -65,7 +65,7 @@ export async function startRabbitmq() {
   const count = async (name: string) =>
     Number(
       await evaluate(`{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, <<"${name}">>)),
-        {ok, {_, N}, _} = ra:consistent_query(amqqueue:get_pid(Q), fun(S) -> {n, rabbit_fifo:query_messages_total(S)} end),
+        {ok, N, _} = ra:consistent_query(amqqueue:get_pid(Q), fun rabbit_fifo:query_messages_total/1),
         N`),
     );
   let queues = 0;
