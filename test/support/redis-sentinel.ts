@@ -12,7 +12,7 @@ export interface SentinelOptions extends GroupOptions {
   readonly sentinelConfig?: readonly string[];
 }
 
-export const MASTER_NAME = "payments";
+const MASTER_NAME = "payments";
 const SENTINELS = 3;
 const QUORUM = 2;
 /** A failed election is repeated after twice this time, ms. */
