@@ -202,7 +202,8 @@ func (s *settings) traced(ctx context.Context) context.Context {
 		return ctx
 	}
 	traceparent := strings.TrimSpace(s.traceparent(ctx))
-	if traceparent == "" {
+	// It may come from a message's header, and gRPC fails a call whose metadata is not printable ASCII.
+	if traceparent == "" || strings.ContainsFunc(traceparent, func(r rune) bool { return r < ' ' || r > '~' }) {
 		return ctx
 	}
 	outgoing, _ := metadata.FromOutgoingContext(ctx)

@@ -115,8 +115,9 @@ ordinary.each(Object.entries(RECIPES))("the %s recipe", { timeout: JAVA_MS_MAX }
     try {
       const { traceId, metadata } = trace();
       const [garbled, keyless] = [{ key: "k", value: "{not json" }, order("keyless", { "idempotency-key": "" })];
+      const last = order("b", { traceparent: "é\n1" });
       const reused = order("other", { "idempotency-key": "a" });
-      await lane("orders").send(order("a", metadata), order("a"), garbled, keyless, reused, order("flaky"), order("b"));
+      await lane("orders").send(order("a", metadata), order("a"), garbled, keyless, reused, order("flaky"), last);
       await start();
       await lane("orders").drained();
       expect(await rows(/./)).toEqual(["a", "flaky", "b"]);
