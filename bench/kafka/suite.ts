@@ -17,11 +17,15 @@ import type { Started } from "../support/workspace.ts";
 import { ratio, table, whole } from "../table.ts";
 
 const WARM_UP_ROUNDS = 2;
+/** Each is compared with the variant at the index `base`. `delayMs` is added to each insert. */
 const VARIANTS = [
-  { name: "without deduplication", mode: "plain", store: "redis" },
-  { name: "KafkaOnce, Redis", mode: "once", store: "redis" },
-  { name: "KafkaOnce, embedded store", mode: "once", store: "embedded" },
-  { name: "KafkaOnce with inTx, Redis", mode: "in-tx", store: "redis" },
+  { name: "without deduplication", mode: "plain", store: "redis", delayMs: 0, base: 0 },
+  { name: "KafkaOnce, Redis", mode: "once", store: "redis", delayMs: 0, base: 0 },
+  { name: "KafkaOnce, embedded store", mode: "once", store: "embedded", delayMs: 0, base: 0 },
+  { name: "KafkaOnce with inTx, Redis", mode: "in-tx", store: "redis", delayMs: 0, base: 0 },
+  { name: "without deduplication, one thread", mode: "serial", store: "redis", delayMs: 0, base: 0 },
+  { name: "5 ms effect, without deduplication", mode: "plain", store: "redis", delayMs: 5, base: 5 },
+  { name: "5 ms effect, KafkaOnce, Redis", mode: "once", store: "redis", delayMs: 5, base: 5 },
 ] as const;
 
 type Command = (...words: readonly (string | number)[]) => Promise<number>;
@@ -32,15 +36,15 @@ export async function kafka({ size, suite }: Options, deps: SuiteDeps): Promise<
   const machine = describeMachine(workspace.directory);
   await using servers = new AsyncDisposableStack();
   const { command, sidecars } = await startServers(servers, deps);
-  const records = Math.max(size.backlog / 5, 8000);
+  const records = size.backlog / 10;
   await command("fill", "rounds", records);
   const rates = VARIANTS.map((): number[] => []);
   for (let round = -WARM_UP_ROUNDS; round < size.rounds; round++) {
     progress.show(round < 0 ? "warming up" : `round ${round + 1} of ${size.rounds}`);
     const order = [...VARIANTS.entries()];
-    for (const [index, { mode, store }] of round % 2 === 0 ? order : order.reverse()) {
+    for (const [index, { mode, store, delayMs }] of round % 2 === 0 ? order : order.reverse()) {
       signal.throwIfAborted();
-      const rate = await command(mode, "rounds", records, sidecars[store]);
+      const rate = await command(mode, "rounds", records, sidecars[store], delayMs);
       if (round >= 0) rates[index]?.push(rate);
     }
   }
@@ -50,9 +54,9 @@ export async function kafka({ size, suite }: Options, deps: SuiteDeps): Promise<
     await command("fill", `backlog-${backlog}`, backlog);
     heaps.push({ backlog, heapMb: await command("heap", `backlog-${backlog}`, backlog, sidecars.redis) });
   }
-  const variants = VARIANTS.map(({ name }, index) => {
+  const variants = VARIANTS.map(({ name, base }, index) => {
     const own = rates[index] ?? [];
-    return { name, perSecond: spread(own), share: spread(pairedRatios(own, rates[0] ?? [])) };
+    return { name, perSecond: spread(own), share: spread(pairedRatios(own, rates[base] ?? [])) };
   });
   const budgets: Checked[] = [{ id: "P15", measured: variants[1]?.share ?? spread([]) }];
   return {

@@ -36,6 +36,7 @@ public final class Throughput {
   private static final String BROKERS = System.getenv("KAFKA_BROKERS");
 
   private final HikariDataSource database = new HikariDataSource();
+  private volatile long delayMs;
 
   private Throughput() throws SQLException {
     database.setJdbcUrl(System.getenv("JDBC_URL"));
@@ -50,6 +51,7 @@ public final class Throughput {
     for (String line = commands.readLine(); line != null; line = commands.readLine()) {
       String[] words = line.split(" ");
       int count = Integer.parseInt(words[2]);
+      bench.delayMs = words.length > 4 ? Long.parseLong(words[4]) : 0;
       double result =
           switch (words[0]) {
             case "fill" -> fill(words[1], count);
@@ -61,7 +63,10 @@ public final class Throughput {
   }
 
   private static int fill(String topic, int count) throws Exception {
-    Map<String, Object> config = Map.of("bootstrap.servers", BROKERS, "batch.size", 65536);
+    // With several requests in flight, a topic that is still being created can reject the first
+    // batch after it has accepted the second.
+    Map<String, Object> config =
+        Map.of("bootstrap.servers", BROKERS, "max.in.flight.requests.per.connection", 1);
     try (Admin admin = Admin.create(config)) {
       admin.createTopics(List.of(new NewTopic(topic, PARTITIONS, (short) 1))).all().get();
     }
@@ -101,7 +106,7 @@ public final class Throughput {
             times[n == 1 ? 0 : 1] = System.nanoTime();
           }
         };
-    if (variant.equals("plain")) {
+    if (variant.equals("plain") || variant.equals("serial")) {
       var consumer =
           new KafkaConsumer<>(newGroup(), new ByteArrayDeserializer(), new ByteArrayDeserializer());
       PartitionWorker.Processor processor =
@@ -111,7 +116,8 @@ public final class Throughput {
                 tick.run();
                 return Duration.ZERO;
               };
-      new PollLoop(consumer, processor, PARTITIONS).run(List.of(topic), () -> done.get() >= count);
+      new PollLoop(consumer, processor, variant.equals("plain") ? PARTITIONS : 1)
+          .run(List.of(topic), () -> done.get() >= count);
     } else {
       consumeOnce(
           variant.equals("in-tx"),
@@ -175,7 +181,10 @@ public final class Throughput {
   private void insert(String body) {
     try (Connection connection = database.getConnection()) {
       insert(connection, body);
-    } catch (SQLException e) {
+      if (delayMs > 0) {
+        Thread.sleep(delayMs);
+      }
+    } catch (SQLException | InterruptedException e) {
       throw new IllegalStateException(e);
     }
   }
