@@ -2,6 +2,7 @@
 import { parseArgs } from "node:util";
 import { type ChaosReport, runLeaseChaos } from "../test/simulation/lease-chaos.ts";
 import { runStoreCommand, STORE_USAGE } from "./support/store-chaos.ts";
+import { runSystemCommand, SYSTEM_USAGE } from "./support/system-chaos.ts";
 
 const USAGE = `npm run chaos -- [--minutes 2] [--seed n] [--nodes 3|5]
 
@@ -9,7 +10,8 @@ Runs leases on private Redis nodes while a minority of the nodes is harmed, agai
 The time is divided between runs on 3 and on 5 nodes, that keep or lose their data, with and without clocks that jump.
 The seed fixes what is done, not when exactly.
 
-${STORE_USAGE}`;
+${STORE_USAGE}
+${SYSTEM_USAGE}`;
 /** What one run must have acquired in a second, or it has shown nothing. */
 const ACQUISITIONS_PER_SECOND_MIN = 10;
 const FAULTS_SHOWN_MAX = 20;
@@ -69,7 +71,8 @@ async function runAll({ seconds, seed, nodes }: Options): Promise<boolean> {
 
 async function run([first, ...rest]: readonly string[]): Promise<boolean> {
   if (first === "store" && !rest.includes("--help")) return runStoreCommand(rest);
-  const options = first === "store" ? undefined : readOptions();
+  if (first === "system" && !rest.includes("--help")) return runSystemCommand(rest);
+  const options = first === "store" || first === "system" ? undefined : readOptions();
   if (options !== undefined) return runAll(options);
   process.stdout.write(USAGE);
   return true;

@@ -104,7 +104,7 @@ class FaultySentinel extends FaultyStore {
   protected move = () => Promise.reject(new TypeError("slots can only move in a cluster"));
 }
 
-class FaultyCluster extends FaultyStore {
+export class FaultyCluster extends FaultyStore {
   readonly url: string;
   readonly faults = Object.keys(FAULTS) as Fault[];
   protected readonly group: ServerGroup;

@@ -1,0 +1,67 @@
+/** `npm run chaos -- system`: the installed product, with all its paths into one ledger, while everything fails. */
+import { parseArgs } from "node:util";
+import { type CampaignResult, runCampaign } from "../../test/simulation/system/campaign.ts";
+import { countPath, findShortfalls, findViolations, PATHS } from "../../test/simulation/system/check.ts";
+import { PLANTS, type Plant } from "../../test/simulation/system/deployment.ts";
+import { freshFolder } from "../../test/support/sidecar.ts";
+
+const SHOWN_PER_KIND_MAX = 5;
+
+export const SYSTEM_USAGE = `npm run chaos -- system [--minutes 15] [--seed n] [--plant name]...
+
+Installs the package, and runs three sidecars with TLS and tokens on a Redis Cluster with replicas:1. The four clients,
+the guard and the inbox write to one PostgreSQL ledger while processes are killed and frozen, connections are cut and
+slots move. Every acknowledged request must be in the ledger once, none twice, and every unknown outcome must be listed.
+The run also fails if a path or fault did too little, as it will in under 6 minutes. It needs the tools that
+npm run test:all installs. --plant adds a defect that the check must find:
+${Object.entries(PLANTS)
+  .map(([name, what]) => `  ${name.padEnd(15)}${what}`)
+  .join("\n")}
+`;
+
+const print = (line: string) => void process.stdout.write(`${line}\n`);
+
+/** @throws {TypeError} for an invalid option. */
+export async function runSystemCommand(args: readonly string[]): Promise<boolean> {
+  const options = readOptions(args);
+  const folder = freshFolder();
+  const log = (line: string) => print(`${new Date().toISOString()} ${line}`);
+  print(`seed ${options.seed}, ${options.minutes} minutes, logs in ${folder.path}`);
+  process.once("SIGINT", () => process.exit(130)).once("SIGTERM", () => process.exit(143)); // exit hooks stop the servers
+  const isGood = await runCampaign({ ...options, folder: folder.path, log }).then(report, (error) => {
+    console.error(error);
+    return false;
+  });
+  if (isGood) folder.remove();
+  print(`${isGood ? "nothing went wrong" : `FAILED, logs in ${folder.path}`}; repeat with --seed ${options.seed}`);
+  return isGood;
+}
+
+function readOptions(args: readonly string[]) {
+  const text = { type: "string" } as const;
+  const options = { minutes: text, seed: text, plant: { ...text, multiple: true } } as const;
+  const { values } = parseArgs({ args: [...args], options });
+  const [minutes, seed] = [Number(values.minutes ?? 15), Number(values.seed ?? Math.floor(Math.random() * 2 ** 31))];
+  if (!(minutes > 0 && Number.isFinite(minutes))) throw new TypeError("--minutes must be a positive number");
+  if (!Number.isSafeInteger(seed)) throw new TypeError("--seed must be an integer");
+  const plants = values.plant ?? [];
+  const isPlant = (name: string): name is Plant => Object.hasOwn(PLANTS, name);
+  if (!plants.every(isPlant)) throw new TypeError(`--plant must be one of ${Object.keys(PLANTS).join(", ")}`);
+  return { minutes, seed, plants };
+}
+
+/** Prints the result, and returns whether the run passed. */
+function report(result: CampaignResult): boolean {
+  console.table(Object.fromEntries(PATHS.map((path) => [path, countPath(result, path)])));
+  console.table(Object.fromEntries(result.faults));
+  print(
+    `ledger rows ${result.ledger.length}  listed as unknown ${result.listed.size}  gap windows ${result.gapWindows}`,
+  );
+  const [violations, shortfalls] = [[...result.incidents, ...findViolations(result)], findShortfalls(result)];
+  for (const [kind, lines] of Map.groupBy(violations, (line) => line.split(":")[0])) {
+    for (const line of lines.slice(0, SHOWN_PER_KIND_MAX)) print(line);
+    if (lines.length > SHOWN_PER_KIND_MAX) print(`${kind}: ${lines.length - SHOWN_PER_KIND_MAX} more`);
+  }
+  for (const line of shortfalls) print(`too little: ${line}`);
+  return violations.length + shortfalls.length === 0;
+}

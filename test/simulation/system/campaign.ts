@@ -1,0 +1,86 @@
+/** Installs and deploys the whole product, injects faults under load, and collects what the check needs. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "../../support/redis-group.ts";
+import type { Observed } from "./check.ts";
+import { type Deployment, deploy, LEASE_MS, type Plant, PROXY_NAMESPACE } from "./deployment.ts";
+import { injectFaults } from "./faults.ts";
+import { install } from "./install.ts";
+import { Traffic } from "./traffic.ts";
+
+export interface CampaignOptions {
+  /** Fixes the order of the faults and their victims, but not their timing. */
+  readonly seed: number;
+  readonly minutes: number;
+  readonly plants: readonly Plant[];
+  /** An empty directory for the installation and the logs. */
+  readonly folder: string;
+  readonly log: (line: string) => void;
+}
+
+export interface CampaignResult extends Observed {
+  /** Crashes, unexpected responses and undelivered events. */
+  readonly incidents: readonly string[];
+  readonly gapWindows: number;
+}
+
+interface Listed {
+  readonly address: { readonly key: string; readonly operation: string };
+}
+
+const WARM_UP_MS = 5000;
+
+export async function runCampaign(options: CampaignOptions): Promise<CampaignResult> {
+  const { seed, plants, folder, log } = options;
+  await using cleanup = new AsyncDisposableStack();
+  log("installing the sidecar and the clients");
+  const installed = await install(folder);
+  log("starting PostgreSQL, Redis, the sidecars and the workers");
+  const deployment = await deploy({ installed, folder, plants, cleanup });
+  const traffic = cleanup.adopt(new Traffic(deployment, seed), (started) => started.stop(0));
+  await sleep(WARM_UP_MS);
+  const faults = await injectFaults(deployment, traffic, options);
+  log("waiting for the open requests and the inbox");
+  await traffic.stop();
+  const undelivered = await drainInbox(deployment);
+  await sleep(LEASE_MS); // every abandoned attempt lapses
+  log("repeating the guarded requests, and checking");
+  await traffic.repeatGuarded();
+  if (plants.includes("forget")) await forgetOne(deployment, traffic);
+  const listed = [...(await listUnknown(deployment, "default")), ...(await listUnknown(deployment, PROXY_NAMESPACE))];
+  writeFileSync(join(folder, "unknown.json"), JSON.stringify(listed, undefined, 2));
+  const [info] = await deployment.onceward<{ gapWindows?: unknown[] }>("info");
+  return {
+    ...(await deployment.ledger.read()),
+    requests: traffic.requests,
+    listed: new Set(listed.map(keyOf)),
+    faults,
+    incidents: [...deployment.members.flatMap(({ crashes }) => crashes), ...traffic.violations, ...undelivered],
+    gapWindows: info?.gapWindows?.length ?? 0,
+  };
+}
+
+/** The guard puts a hash of the scope and a colon before the sender's key. */
+function keyOf({ address }: Listed): string {
+  return address.key.slice(address.key.indexOf(":") + 1);
+}
+
+function listUnknown({ onceward }: Deployment, namespace: string): Promise<Listed[]> {
+  return onceward<Listed>("list", "--namespace", namespace, "--state", "unknown");
+}
+
+/** Returns a line for each delivery that stays in the inbox. */
+async function drainInbox({ onceward }: Deployment): Promise<string[]> {
+  const list = () => onceward<unknown>("inbox", "list", "--namespace", PROXY_NAMESPACE);
+  await waitFor("the inbox to drain", async () => (await list()).length === 0).catch(() => {});
+  return (await list()).map((delivery) => `undelivered: ${JSON.stringify(delivery)}`);
+}
+
+async function forgetOne(deployment: Deployment, { requests }: Traffic): Promise<void> {
+  const unknown = requests.find(({ isUnknown, receipts }) => isUnknown && receipts.length === 0);
+  const record = (await listUnknown(deployment, PROXY_NAMESPACE)).find((one) => keyOf(one) === unknown?.key);
+  if (record === undefined) return;
+  const address = [record.address.key, "--namespace", PROXY_NAMESPACE, "--operation", record.address.operation];
+  await deployment.onceward("forget", ...address, "--reason", "planted fault");
+}

@@ -1,0 +1,130 @@
+/** The campaign's faults, and their schedule. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { seeded, shuffled } from "../../../examples/webhooks/webhooks.ts";
+import { CLIENTS, type FaultCount } from "./check.ts";
+import { type Deployment, LEASE_MS } from "./deployment.ts";
+import type { Link } from "./link.ts";
+import type { Member } from "./member.ts";
+import type { Traffic } from "./traffic.ts";
+
+interface Fault {
+  readonly name: string;
+  /** Injects and repairs the fault. A cut returns its hits, because clients may hide it from the senders. */
+  readonly inject: (random: () => number) => Promise<number | undefined>;
+}
+
+const DOWN_MS = 1000;
+const DROP_MS = 1500;
+const PAUSE_MS = 1500;
+/** How long a fault waits for a request to strike. */
+const AIM_MS_MAX = 10_000;
+const POLL_MS = 20;
+/** About as long as a request takes. */
+const REQUEST_MS = 400;
+
+async function aim(isReady: () => boolean): Promise<void> {
+  for (const until = Date.now() + AIM_MS_MAX; !isReady() && Date.now() < until; ) await sleep(POLL_MS);
+}
+
+/** `fronts` are the members at which the senders reach `members`. */
+function processFaults(kind: string, members: readonly Member[], traffic: Traffic, fronts = members): Fault[] {
+  const pick = async (random: () => number) => {
+    const index = Math.floor(random() * members.length);
+    await sleep(random() * REQUEST_MS);
+    await aim(() => traffic.isBusy(fronts[index] as Member)); // an index of both lists
+    return members[index] as Member;
+  };
+  const kill = async (random: () => number) => {
+    const victim = await pick(random);
+    await victim.kill();
+    await sleep(DOWN_MS);
+    return void (await victim.start());
+  };
+  const freeze = async (random: () => number) => {
+    const victim = await pick(random);
+    victim.signal("SIGSTOP");
+    await sleep((0.6 + 1.4 * random()) * LEASE_MS);
+    return void victim.signal("SIGCONT");
+  };
+  return [
+    { name: `kill ${kind}`, inject: kill },
+    { name: `freeze ${kind}`, inject: freeze },
+  ];
+}
+
+function cut(what: string, links: readonly Link[]): Fault {
+  const dropped = () => links.reduce((sum, link) => sum + link.dropped, 0);
+  const inject = async () => {
+    const before = dropped();
+    for (const link of links) link.dropResponses();
+    await sleep(DROP_MS);
+    for (const link of links) link.cut();
+    return dropped() - before;
+  };
+  return { name: `cut ${what}`, inject };
+}
+
+function storeFaults({ store }: Deployment, traffic: Traffic): Fault[] {
+  return store.faults.map((fault) => ({
+    name: fault === "move" ? "move slots" : `${fault} master`,
+    async inject(random) {
+      await store.settled(); // every master's replica has synced
+      const before = traffic.disturbed;
+      // Few requests go to a moving lane, so the move stays half done until one has.
+      const during = (lanes: readonly number[]) => {
+        return fault === "move" && lanes.length > 0 ? aim(() => traffic.disturbed > before) : sleep(DOWN_MS);
+      };
+      return void (await store.inject(fault, { random, during }));
+    },
+  }));
+}
+
+function otherFaults({ sidecars, services, workers, redisLinks, ledger }: Deployment, traffic: Traffic): Fault[] {
+  const linksOf = (members: readonly Member[], port: "http" | "grpc") => members.map((member) => member[port]);
+  return [
+    ...processFaults("sidecar", sidecars, traffic),
+    ...processFaults("service", services, traffic, sidecars),
+    ...CLIENTS.flatMap((client) => processFaults(`${client} worker`, workers[client], traffic)),
+    cut("sender to proxy", linksOf(sidecars, "http")),
+    cut("proxy to service", linksOf(services, "http")),
+    cut("worker to sidecar", linksOf(sidecars, "grpc")),
+    cut("sidecar to Redis", redisLinks),
+    cut("handler to PostgreSQL", [ledger.link]),
+  ];
+}
+
+interface Schedule {
+  readonly seed: number;
+  readonly minutes: number;
+  readonly log: (line: string) => void;
+}
+
+/**
+ * Injects all faults in a random order, round after round. In every other round the store's faults overlap the others.
+ * The remaining rounds inject one fault at a time, which shows what each one hits.
+ */
+export async function injectFaults(deployment: Deployment, traffic: Traffic, { seed, minutes, log }: Schedule) {
+  const [random, until] = [seeded(seed), Date.now() + minutes * 60_000];
+  const groups = [storeFaults(deployment, traffic), otherFaults(deployment, traffic)];
+  const counts = new Map<string, FaultCount>(groups.flat().map(({ name }) => [name, { injected: 0, hits: 0 }]));
+  const injectAll = async (faults: readonly Fault[], own: () => number, isAlone: boolean) => {
+    for (const { name, inject } of shuffled(faults, own)) {
+      if (Date.now() > until) return;
+      log(name);
+      const before = traffic.disturbed;
+      const dropped = await inject(own);
+      await sleep(PAUSE_MS);
+      const count = counts.get(name) as FaultCount; // every fault has one
+      count.injected++;
+      if (isAlone) count.hits += dropped ?? traffic.disturbed - before;
+    }
+  };
+  for (let isAlone = false; Date.now() < until; isAlone = !isAlone) {
+    const tracks = isAlone ? [groups.flat()] : groups;
+    const ends = await Promise.allSettled(
+      tracks.map((faults) => injectAll(faults, seeded(random() * 2 ** 32), isAlone)),
+    );
+    for (const end of ends) if (end.status === "rejected") throw end.reason;
+  }
+  return counts;
+}

@@ -1,0 +1,125 @@
+/** Senders on every path. They retry until they get a final response, and send some requests twice. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { seeded } from "../../../examples/webhooks/webhooks.ts";
+import { sendAs } from "../../support/webhook-senders.ts";
+import { PATHS, type Path, type Request } from "./check.ts";
+import type { Deployment } from "./deployment.ts";
+import type { Member } from "./member.ts";
+
+/** The average pause between two new requests of a path. */
+const PAUSE_MS = 330;
+/** A path sends nothing new while this many of its requests are being retried. */
+const OPEN_MAX = 20;
+const DUPLICATE_SHARE = 0.3;
+/** Half of the duplicates are concurrent, and the others follow within this time. */
+const DUPLICATE_DELAY_MS_MAX = 20_000;
+const TIMEOUT_MS = 20_000;
+const RETRY_MS = 500;
+/** A first attempt that takes longer was delayed by a fault. */
+const SLOW_MS = 2000;
+/** How long the senders keep retrying after the last fault. */
+const DRAIN_MS = 120_000;
+
+export class Traffic {
+  readonly requests: Request[] = [];
+  /** Responses that no fault explains. */
+  readonly violations: string[] = [];
+  /** The number of first attempts that failed or were slow. */
+  disturbed = 0;
+  readonly #deployment: Deployment;
+  readonly #senders: Promise<unknown>;
+  readonly #inFlight = new Map<Member, number>();
+  #isStopping = false;
+  #giveUpAt = Number.POSITIVE_INFINITY;
+
+  constructor(deployment: Deployment, seed: number) {
+    this.#deployment = deployment;
+    this.#senders = Promise.all(PATHS.map((path, n) => this.#run(path, seeded(seed + n + 1))));
+  }
+
+  isBusy(member: Member): boolean {
+    return (this.#inFlight.get(member) ?? 0) > 0;
+  }
+
+  /** Starts no more requests, and waits for the open ones. */
+  async stop(drainMs = DRAIN_MS): Promise<void> {
+    this.#isStopping = true;
+    this.#giveUpAt = Date.now() + drainMs;
+    await this.#senders;
+  }
+
+  /** Sends each guarded request again. Only its record keeps it from the service, so a lost record shows as a row. */
+  async repeatGuarded(): Promise<void> {
+    this.#giveUpAt = Date.now() + DRAIN_MS;
+    const guarded = this.requests.filter(({ path }) => path === "guard").values();
+    const repeats = this.#deployment.sidecars.map(async (_, instance) => {
+      for (const request of guarded) await this.#send(request, instance);
+    });
+    await Promise.all(repeats);
+  }
+
+  async #run(path: Path, random: () => number): Promise<void> {
+    const sends: Promise<void>[] = [];
+    let open = 0;
+    const send = async (request: Request, instance: number) => {
+      open++;
+      await this.#send(request, instance);
+      open--;
+    };
+    for (let n = 0; !this.#isStopping; await sleep(2 * random() * PAUSE_MS)) {
+      if (open >= OPEN_MAX) continue;
+      const request: Request = { path, key: `${path}-${n++}`, receipts: [], failures: 0, isUnknown: false };
+      const instance = n;
+      this.requests.push(request);
+      sends.push(send(request, instance));
+      if (random() >= DUPLICATE_SHARE) continue;
+      const delayMs = Math.max(0, 2 * random() - 1) * DUPLICATE_DELAY_MS_MAX;
+      sends.push(sleep(delayMs).then(() => send(request, instance + 1)));
+    }
+    await Promise.all(sends);
+  }
+
+  /** Each retry goes to the path's next instance. */
+  async #send(request: Request, first: number): Promise<void> {
+    const { sidecars, workers } = this.#deployment;
+    const members = request.path === "guard" || request.path === "webhook" ? sidecars : workers[request.path];
+    for (let n = first; ; n++) {
+      const member = members[n % members.length] as Member; // an index of the list
+      const sentAt = Date.now();
+      this.#inFlight.set(member, (this.#inFlight.get(member) ?? 0) + 1);
+      const response = await post(member, request).catch(() => undefined);
+      this.#inFlight.set(member, (this.#inFlight.get(member) ?? 0) - 1);
+      const isFinal = response !== undefined && this.#record(request, response);
+      if (n === first && (!isFinal || Date.now() - sentAt > SLOW_MS)) this.disturbed++;
+      if (isFinal) return;
+      request.failures++;
+      if (Date.now() > this.#giveUpAt) return void this.violations.push(`stuck: ${request.key}: ${response?.body}`);
+      await sleep(RETRY_MS);
+    }
+  }
+
+  /** Returns false if the sender should retry. */
+  #record(request: Request, { status, body }: { status: number; body: string }): boolean {
+    const row = /^\{"row":(\d+)\}/.exec(body)?.[1];
+    if (status >= 500 || (status === 409 && body.includes("in-progress"))) return false;
+    if (status === 200 && request.path === "webhook") request.receipts.push(undefined);
+    else if (status === 200 && row !== undefined) request.receipts.push(Number(row));
+    else if (status === 409 && body.includes("outcome-unknown")) request.isUnknown = true;
+    else this.violations.push(`unexpected response: ${request.key} got ${status} ${body}`);
+    return true;
+  }
+}
+
+async function post({ http }: Member, request: Request) {
+  const { url, ...message } = messageOf(request);
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const response = await fetch(`http://${http.address}${url}`, { method: "POST", signal, ...message });
+  return { status: response.status, body: await response.text() };
+}
+
+function messageOf({ path, key }: Request) {
+  const body = JSON.stringify({ id: key });
+  if (path === "guard") return { url: "/payments", body, headers: { authorization: "shop", "idempotency-key": key } };
+  if (path !== "webhook") return { url: `/payments/${key}` };
+  return { url: "/hooks/stripe", body, headers: sendAs("stripe", { body, at: Math.floor(Date.now() / 1000) }).headers };
+}
