@@ -14,6 +14,7 @@ import type { ServiceDeps } from "./context.ts";
 import { MARKED_OWNER, withOldAddress } from "./old-address.ts";
 import { RPCS } from "./rpcs.ts";
 import type { ErrorStatus } from "./status.ts";
+import { releasingUnusedAttempt } from "./unused-attempt.ts";
 
 /** How long a Begin is repeated while the store does not answer, ms: as long as clients do. */
 const BEGIN_MS_MAX = 5000;
@@ -98,7 +99,8 @@ interface BeginCall extends Pick<AttemptRequest, "oldAddress"> {
 
 /** Repeats a Begin until it is answered, since one without an answer may have begun. */
 async function askBegin(deps: ServiceDeps, begin: BeginCall, forMs: number): Promise<CallResult<BeginResponse>> {
-  const store = begin.oldAddress === undefined ? deps.store : withOldAddress(deps.store, begin.oldAddress);
+  const addressed = begin.oldAddress === undefined ? deps.store : withOldAddress(deps.store, begin.oldAddress);
+  const store = releasingUnusedAttempt(addressed, deps.store);
   const rpc: Rpc<BeginRequest__Output, BeginResponse> = {
     ...RPC.Begin,
     run: (_, request, caller) => RPC.Begin.run(deps, request, caller, { store, isQueued: begin.isQueued }),

@@ -108,6 +108,34 @@ describe("a guarded request", () => {
     expect(service.seen).toHaveLength(1);
   });
 
+  it.for([
+    { when: "while its caller waits", retryAfterMs: 1, statuses: [200] },
+    { when: "after its caller got 503", retryAfterMs: 6000, statuses: [503, 200] },
+  ])("is not held if its Begin was written and the store returns after the lease, $when", async (outage) => {
+    const { store } = guard.deps;
+    const begin = store.begin.bind(store);
+    vi.spyOn(store, "begin").mockImplementationOnce(async (...call) => {
+      await begin(...call);
+      await guard.advance(LAPSE_MS);
+      throw new OncewardError("STORE_UNAVAILABLE", "no answer", { retryAfterMs: outage.retryAfterMs });
+    });
+    service.server.on("request", (_, response) => response.end("a receipt"));
+    for (const status of outage.statuses) expect((await guard.post("/charges", "k")).status).toBe(status);
+    expect(service.seen).toHaveLength(1);
+  });
+
+  it("stays held after a store outage if an earlier request may have executed", async () => {
+    const first = guard.post("/charges", "k");
+    await vi.waitUntil(() => held.length === 1, BOUND);
+    held[0]?.destroy();
+    expect(await reasonOf(await first)).toBe("service-broke-off");
+    expect(await reasonOf(await guard.post("/charges", "k"))).toBe("outcome-unknown");
+    const unavailable = new OncewardError("STORE_UNAVAILABLE", "no answer", { retryAfterMs: 1 });
+    vi.spyOn(guard.deps.store, "begin").mockRejectedValueOnce(unavailable);
+    expect(await reasonOf(await guard.post("/charges", "k"))).toBe("outcome-unknown");
+    expect(service.seen).toHaveLength(1);
+  });
+
   it("gets its answer though it cannot be recorded, and the recording is repeated", async () => {
     const first = guard.post("/charges", "k");
     await vi.waitUntil(() => held.length === 1, BOUND);
