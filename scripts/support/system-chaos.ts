@@ -12,7 +12,7 @@ export const SYSTEM_USAGE = `npm run chaos -- system [--minutes 15] [--seed n] [
 Installs the package, and runs three sidecars with TLS and tokens on a Redis Cluster with replicas:1. The four clients,
 the guard and the inbox write to one PostgreSQL ledger while processes are killed and frozen, connections are cut and
 slots move. Every acknowledged request must be in the ledger once, none twice, and every unknown outcome must be listed.
-The run also fails if a path or fault did too little, as it will in under 6 minutes. It needs the tools that
+The run also fails if a path or fault did too little, as it will in under 7 minutes. It needs the tools that
 npm run test:all installs. --plant adds a defect that the check must find:
 ${Object.entries(PLANTS)
   .map(([name, what]) => `  ${name.padEnd(15)}${what}`)
@@ -27,7 +27,7 @@ export async function runSystemCommand(args: readonly string[]): Promise<boolean
   const folder = freshFolder();
   const log = (line: string) => print(`${new Date().toISOString()} ${line}`);
   print(`seed ${options.seed}, ${options.minutes} minutes, logs in ${folder.path}`);
-  process.once("SIGINT", () => process.exit(130)).once("SIGTERM", () => process.exit(143)); // exit hooks stop the servers
+  process.once("SIGINT", () => process.exit(130)).once("SIGTERM", () => process.exit(143)); // runs the exit hooks
   const isGood = await runCampaign({ ...options, folder: folder.path, log }).then(report, (error) => {
     console.error(error);
     return false;
@@ -54,9 +54,13 @@ function readOptions(args: readonly string[]) {
 function report(result: CampaignResult): boolean {
   console.table(Object.fromEntries(PATHS.map((path) => [path, countPath(result, path)])));
   console.table(Object.fromEntries(result.faults));
-  print(
-    `ledger rows ${result.ledger.length}  listed as unknown ${result.listed.size}  gap windows ${result.gapWindows}`,
+  const executed = new Set(result.ledger.map(({ key }) => key));
+  const kinds = Map.groupBy(
+    result.listed,
+    ([key, state]) => `${state} ${executed.has(key) ? "with" : "without"} a row`,
   );
+  for (const [kind, { length }] of kinds) print(`listed as ${kind}: ${length}`);
+  print(`ledger rows ${result.ledger.length}  gap windows ${result.gapWindows}`);
   const [violations, shortfalls] = [[...result.incidents, ...findViolations(result)], findShortfalls(result)];
   for (const [kind, lines] of Map.groupBy(violations, (line) => line.split(":")[0])) {
     for (const line of lines.slice(0, SHOWN_PER_KIND_MAX)) print(line);

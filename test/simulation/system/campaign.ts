@@ -26,6 +26,7 @@ export interface CampaignResult extends Observed {
 }
 
 interface Listed {
+  readonly state: string;
   readonly address: { readonly key: string; readonly operation: string };
 }
 
@@ -46,7 +47,7 @@ export async function runCampaign(options: CampaignOptions): Promise<CampaignRes
   const undelivered = await drainInbox(deployment);
   await sleep(LEASE_MS); // every abandoned attempt lapses
   log("repeating the guarded requests, and checking");
-  await traffic.repeatGuarded();
+  await traffic.repeatGuarded(new Set((await deployment.ledger.read()).ledger.map(({ key }) => key)));
   if (plants.includes("forget")) await forgetOne(deployment, traffic);
   const listed = [...(await listUnknown(deployment, "default")), ...(await listUnknown(deployment, PROXY_NAMESPACE))];
   writeFileSync(join(folder, "unknown.json"), JSON.stringify(listed, undefined, 2));
@@ -54,7 +55,7 @@ export async function runCampaign(options: CampaignOptions): Promise<CampaignRes
   return {
     ...(await deployment.ledger.read()),
     requests: traffic.requests,
-    listed: new Set(listed.map(keyOf)),
+    listed: new Map(listed.map((record) => [keyOf(record), record.state])),
     faults,
     incidents: [...deployment.members.flatMap(({ crashes }) => crashes), ...traffic.violations, ...undelivered],
     gapWindows: info?.gapWindows?.length ?? 0,
@@ -66,8 +67,9 @@ function keyOf({ address }: Listed): string {
   return address.key.slice(address.key.indexOf(":") + 1);
 }
 
+/** A record is retryable if its sidecar found out, after the sender was told, that it never forwarded the request. */
 function listUnknown({ onceward }: Deployment, namespace: string): Promise<Listed[]> {
-  return onceward<Listed>("list", "--namespace", namespace, "--state", "unknown");
+  return onceward<Listed>("list", "--namespace", namespace, "--state", "unknown", "--state", "retryable");
 }
 
 /** Returns a line for each delivery that stays in the inbox. */

@@ -2,26 +2,33 @@ import { describe, expect, it } from "vitest";
 import { ACKNOWLEDGED_MIN, findShortfalls, findViolations, type Observed, PATHS, type Request } from "./check.ts";
 
 const PAYMENT: Request = { path: "guard", key: "a", receipts: [], failures: 0, isUnknown: false };
-const NOTHING: Observed = { requests: [], ledger: [], listed: new Set(), recoveries: {}, faults: new Map() };
+const NOTHING: Observed = { requests: [], ledger: [], listed: new Map(), recoveries: {}, faults: new Map() };
 
 describe("the guarantees", () => {
-  it.for<[string, Partial<Request>, rows: number[], listed: string[], violations: string[]]>([
-    ["a replayed payment", { receipts: [1, 1] }, [1], [], []],
-    ["a delivered event", { receipts: [undefined] }, [1], [], []],
-    ["a listed unknown outcome with a row", { isUnknown: true }, [1], ["a"], []],
-    ["a listed unknown outcome without a row", { isUnknown: true }, [], ["a"], []],
-    ["an unknown outcome that completed late", { isUnknown: true, receipts: [1] }, [1], [], []],
-    ["a lost payment", { receipts: [1] }, [], [], ["lost"]],
-    ["a lost event", { receipts: [undefined] }, [], [], ["lost"]],
-    ["two rows", { receipts: [1] }, [1, 2], [], ["duplicate"]],
-    ["two rows of an unknown outcome", { isUnknown: true }, [1, 2], ["a"], ["duplicate"]],
-    ["a replay that names another row", { receipts: [1, 2] }, [1], [], ["wrong receipt"]],
-    ["an unlisted unknown outcome", { isUnknown: true }, [1], ["b"], ["not listed"]],
-    ["a request that never finished", { failures: 9 }, [], ["a"], ["stuck"]],
-    ["a row that nobody sent", { key: "b", isUnknown: true }, [1], ["b"], ["never sent"]],
+  it.for<[string, Partial<Request>, rows: number[], listed: Record<string, string>, violations: string[]]>([
+    ["a replayed payment", { receipts: [1, 1] }, [1], {}, []],
+    ["a delivered event", { receipts: [undefined] }, [1], {}, []],
+    ["a listed unknown outcome with a row", { isUnknown: true }, [1], { a: "UNKNOWN" }, []],
+    ["a listed unknown outcome without a row", { isUnknown: true }, [], { a: "UNKNOWN" }, []],
+    ["an unknown outcome that completed late", { isUnknown: true, receipts: [1] }, [1], {}, []],
+    ["a lost payment", { receipts: [1] }, [], {}, ["lost"]],
+    ["a lost event", { receipts: [undefined] }, [], {}, ["lost"]],
+    ["two rows", { receipts: [1] }, [1, 2], {}, ["duplicate"]],
+    ["two rows of an unknown outcome", { isUnknown: true }, [1, 2], { a: "UNKNOWN" }, ["duplicate"]],
+    ["a replay that names another row", { receipts: [1, 2] }, [1], {}, ["wrong receipt"]],
+    ["an unlisted unknown outcome", { isUnknown: true }, [1], { b: "UNKNOWN" }, ["not listed"]],
+    ["a request that never finished", { failures: 9 }, [], { a: "UNKNOWN" }, ["stuck"]],
+    ["a request that was released unexecuted", { isUnknown: true }, [], { a: "RETRYABLE" }, []],
+    ["a request that was released although executed", { isUnknown: true }, [1], { a: "RETRYABLE" }, ["not held"]],
+    ["a row that nobody sent", { key: "b", isUnknown: true }, [1], { b: "UNKNOWN" }, ["never sent"]],
   ])("are checked for %s", ([, request, rows, listed, violations]) => {
     const ledger = rows.map((id) => ({ id, key: "a" }));
-    const observed = { ...NOTHING, requests: [{ ...PAYMENT, ...request }], ledger, listed: new Set(listed) };
+    const observed = {
+      ...NOTHING,
+      requests: [{ ...PAYMENT, ...request }],
+      ledger,
+      listed: new Map(Object.entries(listed)),
+    };
     expect(findViolations(observed).map((line) => line.split(":")[0])).toEqual(violations);
   });
 });

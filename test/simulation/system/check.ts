@@ -26,8 +26,8 @@ export interface FaultCount {
 export interface Observed {
   readonly requests: readonly Request[];
   readonly ledger: readonly { readonly id: number; readonly key: string }[];
-  /** The keys that `onceward list --state unknown` printed. */
-  readonly listed: ReadonlySet<string>;
+  /** The keys that `onceward list` printed, with their states. */
+  readonly listed: ReadonlyMap<string, string>;
   /** By path, how often a handler ran again and found its effect row or event id. */
   readonly recoveries: Readonly<Partial<Record<Path, number>>>;
   readonly faults: ReadonlyMap<string, FaultCount>;
@@ -53,6 +53,7 @@ export function findViolations({ requests, ledger, listed }: Observed): string[]
     if (isAcknowledged(request)) continue;
     if (!request.isUnknown) violations.push(`stuck: ${key} got no final response`);
     else if (!listed.has(key)) violations.push(`not listed: the outcome of ${key} is unknown`);
+    else if (ids.length > 0 && listed.get(key) !== "UNKNOWN") violations.push(`not held: ${key} has a row`);
   }
   return violations;
 }

@@ -26,6 +26,11 @@ async function aim(isReady: () => boolean): Promise<void> {
   for (const until = Date.now() + AIM_MS_MAX; !isReady() && Date.now() < until; ) await sleep(POLL_MS);
 }
 
+/** Waits for the aftermath of the previous fault to pass, such as a client's delay before it reconnects. */
+async function calm(traffic: Traffic): Promise<void> {
+  await aim(() => Date.now() - traffic.disturbedAt > PAUSE_MS);
+}
+
 /** `fronts` are the members at which the senders reach `members`. */
 function processFaults(kind: string, members: readonly Member[], traffic: Traffic, fronts = members): Fault[] {
   const pick = async (random: () => number) => {
@@ -110,6 +115,7 @@ export async function injectFaults(deployment: Deployment, traffic: Traffic, { s
   const injectAll = async (faults: readonly Fault[], own: () => number, isAlone: boolean) => {
     for (const { name, inject } of shuffled(faults, own)) {
       if (Date.now() > until) return;
+      if (isAlone) await calm(traffic);
       log(name);
       const before = traffic.disturbed;
       const dropped = await inject(own);

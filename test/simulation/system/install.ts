@@ -1,5 +1,5 @@
 /** Installs the sidecar and the four clients from this checkout into a project, and builds the workers. */
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../scripts/support/run.ts";
 import * as go from "../../clients/go/go.ts";
@@ -24,7 +24,7 @@ export async function install(folder: string): Promise<Installed> {
     installPackages(project),
     installPython(project),
     buildGo(project),
-    buildJava(),
+    buildJava(project),
   ]);
   return { onceward: join(project, "node_modules/.bin/onceward"), workers: { typescript, python, go, java } };
 }
@@ -53,8 +53,9 @@ async function buildGo(project: string): Promise<Program> {
   return { command: [program] };
 }
 
-async function buildJava(): Promise<Program> {
+async function buildJava(project: string): Promise<Program> {
   await maven({}, "package", "--projects", ":onceward-tests", "--also-make");
-  const classPath = ["classes", "lib/*"].map((name) => join(TARGET, name)).join(":");
+  for (const name of ["classes", "lib"]) cpSync(join(TARGET, name), join(project, name), { recursive: true });
+  const classPath = ["classes", "lib/*"].map((name) => join(project, name)).join(":");
   return { command: ["java", ...QUICK_JVM, "-Xmx192m", "-cp", classPath, "io.github.onceward.test.LedgerWorker"] };
 }

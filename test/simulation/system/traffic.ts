@@ -24,8 +24,9 @@ export class Traffic {
   readonly requests: Request[] = [];
   /** Responses that no fault explains. */
   readonly violations: string[] = [];
-  /** The number of first attempts that failed or were slow. */
+  /** The number of first attempts that failed or were slow, and when the last one ended. */
   disturbed = 0;
+  disturbedAt = 0;
   readonly #deployment: Deployment;
   readonly #senders: Promise<unknown>;
   readonly #inFlight = new Map<Member, number>();
@@ -48,10 +49,10 @@ export class Traffic {
     await this.#senders;
   }
 
-  /** Sends each guarded request again. Only its record keeps it from the service, so a lost record shows as a row. */
-  async repeatGuarded(): Promise<void> {
+  /** Sends each executed guarded request again. Only its record stops it, so a lost record shows as a second row. */
+  async repeatGuarded(executed: ReadonlySet<string>): Promise<void> {
     this.#giveUpAt = Date.now() + DRAIN_MS;
-    const guarded = this.requests.filter(({ path }) => path === "guard").values();
+    const guarded = this.requests.filter(({ path, key }) => path === "guard" && executed.has(key)).values();
     const repeats = this.#deployment.sidecars.map(async (_, instance) => {
       for (const request of guarded) await this.#send(request, instance);
     });
@@ -90,7 +91,10 @@ export class Traffic {
       const response = await post(member, request).catch(() => undefined);
       this.#inFlight.set(member, (this.#inFlight.get(member) ?? 0) - 1);
       const isFinal = response !== undefined && this.#record(request, response);
-      if (n === first && (!isFinal || Date.now() - sentAt > SLOW_MS)) this.disturbed++;
+      if (n === first && (!isFinal || Date.now() - sentAt > SLOW_MS)) {
+        this.disturbed++;
+        this.disturbedAt = Date.now();
+      }
       if (isFinal) return;
       request.failures++;
       if (Date.now() > this.#giveUpAt) return void this.violations.push(`stuck: ${request.key}: ${response?.body}`);
