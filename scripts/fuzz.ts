@@ -11,8 +11,8 @@ import { TARGETS } from "../test/fuzz/targets.ts";
 
 const USAGE = `npm run fuzz -- [${Object.keys(TARGETS).join(" | ")}]... [--minutes 3] [--seed n] [--input file]
 
-Fuzzes the named parsers, or all, for that many minutes each. A finding is an unexpected error, an input that takes over 2
-seconds of CPU, or excessive memory. Its input is saved to a file, which --input runs again.
+Fuzzes the named parsers, or all, for that many minutes each. A finding is an unexpected error, an input that takes
+over 2 seconds of CPU, or excessive memory. Its input is saved to a file, which --input runs again.
 `;
 const HANG_CPU_US = 2_000_000;
 const HEAP_MB_MAX = 256;

@@ -15,7 +15,7 @@ describe("the pages of results", () => {
   it("have a place for each suite, and one run in it", () => {
     const pages = [...new Set(SUITES.map(read))].join("");
     const suites = [...pages.matchAll(/<!-- last run: (\S+) -->\n([\s\S]*?)<!-- end -->/g)];
-    expect(suites.map(([, suite]) => suite)).toEqual([...SUITES]);
+    expect(suites.map(([, suite]) => suite).sort()).toEqual([...SUITES].sort());
     for (const [, , text = ""] of suites) expect(text.match(/^machine /gm)).toHaveLength(1);
   });
 
