@@ -4,10 +4,9 @@ import type { PayloadFiles } from "../../embedded/inbox/payload-files.ts";
 import type { SourceRecord } from "../../embedded/inbox/source.ts";
 import type { Database } from "../../embedded/leveldb/database.ts";
 import type { StoredSource } from "../inbox.ts";
-import { keyPages } from "./open.ts";
 
 export async function* sourceRecords(database: Database): AsyncGenerator<SourceRecord> {
-  for await (const page of keyPages(database, keys.rangeOf(keys.KIND.source))) {
+  for await (const page of database.keyPages(keys.rangeOf(keys.KIND.source))) {
     for (const key of page) yield JSON.parse(String(database.read(key)));
   }
 }
@@ -29,7 +28,7 @@ export async function storedSource(
     },
     async entries(target, set, { from, before }) {
       const keyOf = (entry: Entry) => keys.toKey(keys.entryKey(set, { sourceId, target, entry }));
-      const pages = await Array.fromAsync(keyPages(database, { gte: keyOf(from), lt: keyOf(before) }));
+      const pages = await Array.fromAsync(database.keyPages({ gte: keyOf(from), lt: keyOf(before) }));
       return pages.flat().map((key) => keys.parseEntryKey(key).entry);
     },
     heads: async (positions) => positions.map((position) => read(keys.headKey(sourceId, eventIdIn(position)))),

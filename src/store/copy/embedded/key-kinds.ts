@@ -5,7 +5,7 @@
 import { EVERY_KEY } from "../../embedded/keys.ts";
 import type { Database } from "../../embedded/leveldb/database.ts";
 import { unknownKey } from "../port.ts";
-import { keyPages, kindRange } from "./open.ts";
+import { kindRange } from "./open.ts";
 
 const KINDS = { records: "beimrsu", inbox: "deikmnpq" } as const;
 const NAMES = new Set(["mlayout", "mtoken", "mlosses", "mupgraded", "mcopy", "mcopied"]);
@@ -19,7 +19,7 @@ export async function checkKeyKinds(database: Database, which: keyof typeof KIND
     if (key === "" || !KINDS[which].includes(key.charAt(0))) throw unknownKey(source, key);
     gte = kindRange(key.charAt(0)).lt;
   }
-  for await (const keys of keyPages(database, kindRange("m"))) {
+  for await (const keys of database.keyPages(kindRange("m"))) {
     const unknown = keys.map(String).find((name) => !NAMES.has(name));
     if (unknown !== undefined) throw unknownKey(source, unknown);
   }

@@ -6,15 +6,14 @@ import { RETENTION_MS_MAX } from "../../../base/limits.ts";
 import { durationMs } from "../../../base/units.ts";
 import { silentLogger } from "../../../telemetry/logger.ts";
 import { TUNING } from "../../embedded/inbox/open.ts";
-import { type KeyRange, keyAfter } from "../../embedded/keys.ts";
-import { type Database, type OpenDatabase, openDatabase } from "../../embedded/leveldb/database.ts";
+import type { KeyRange } from "../../embedded/keys.ts";
+import { type OpenDatabase, openDatabase } from "../../embedded/leveldb/database.ts";
 import { withRemedy } from "../../embedded/leveldb/root-cause.ts";
 import { KnownLosses } from "../../embedded/losses.ts";
 import { type OpenedDatabase, openChecked, openDirectory } from "../../embedded/open-database.ts";
 import { StoreOpenError } from "../../port.ts";
 import { CopyError } from "../port.ts";
 
-const KEYS_PER_PAGE = 1000;
 /** Open tables count as resident memory, so as few as possible are kept. */
 const RECORDS_TUNING = { ...TUNING, maxFileSize: 2 * 1024 * 1024, writeBufferSize: 12 * 1024 * 1024 };
 
@@ -64,16 +63,6 @@ export function diskFailure(cause: unknown): CopyError | undefined {
   return new CopyError(`cannot read or write the embedded store: ${withRemedy(cause, "or use another directory")}`, {
     cause,
   });
-}
-
-export async function* keyPages(database: Database, { gte, lt }: KeyRange): AsyncGenerator<readonly Buffer[]> {
-  for (let from = gte; ; ) {
-    const keys = await database.keys({ gte: from, lt }, KEYS_PER_PAGE);
-    const last = keys.at(-1);
-    if (last === undefined) return;
-    yield keys;
-    from = keyAfter(last);
-  }
 }
 
 /** All keys that start with a letter. */

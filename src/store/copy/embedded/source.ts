@@ -12,15 +12,7 @@ import { type Closing, CopyError, type CopySource, emptySurvey, type Page, type 
 import { noteUnplaced, readRecord, slotIn } from "../records.ts";
 import { sourceRecords, storedSource } from "./inbox-reader.ts";
 import { checkKeyKinds } from "./key-kinds.ts";
-import {
-  type CopyDatabase,
-  type EmbeddedPlace,
-  hasDatabase,
-  inboxDirectory,
-  keyPages,
-  kindRange,
-  openForCopy,
-} from "./open.ts";
+import { type CopyDatabase, type EmbeddedPlace, hasDatabase, inboxDirectory, kindRange, openForCopy } from "./open.ts";
 
 /** The first letters of keys. A pointer says under which second its record is stored. */
 const [STREAMS, POINTERS, RECORDS] = ["s", "r", "e"];
@@ -91,15 +83,15 @@ class EmbeddedSource implements CopySource {
     const survey = emptySurvey();
     const context = { slotsKnownSince: this.slotsKnownSince, now: await this.now() };
     await checkKeyKinds(database, "records", this.name);
-    for await (const keys of keyPages(database, kindRange(STREAMS))) survey.streams += keys.length;
+    for await (const keys of database.keyPages(kindRange(STREAMS))) survey.streams += keys.length;
     // The sum over the ids is 0 if every pointer has its record.
     let balance = 0;
-    for await (const keys of keyPages(database, kindRange(POINTERS))) {
+    for await (const keys of database.keyPages(kindRange(POINTERS))) {
       for (const key of keys) balance = (balance + key.readInt32BE(1)) | 0;
       survey.records += keys.length;
       onProgress(survey.records);
     }
-    for await (const keys of keyPages(database, kindRange(RECORDS))) {
+    for await (const keys of database.keyPages(kindRange(RECORDS))) {
       for (const key of keys.filter(isRecordKey)) {
         balance = (balance - key.readInt32BE(key.length - ID_BYTES)) | 0;
         if (this.slotsKnownSince > 0) noteUnplaced(survey, this.#bytesOf(key), context);
@@ -110,7 +102,7 @@ class EmbeddedSource implements CopySource {
     const inbox = this.#inbox?.database;
     if (inbox === undefined) return survey;
     await checkKeyKinds(inbox, "inbox", `the inbox of ${this.name}`);
-    for await (const keys of keyPages(inbox, kindRange("i"))) survey.events += keys.length;
+    for await (const keys of inbox.keyPages(kindRange("i"))) survey.events += keys.length;
     for await (const { backlogBytes, keptBytes } of sourceRecords(inbox)) survey.inboxBytes += backlogBytes + keptBytes;
     return survey;
   }
@@ -126,7 +118,7 @@ class EmbeddedSource implements CopySource {
     const lastKind = last.toString("latin1", 0, 1);
     for (const kind of lastKind === this.#order ? [lastKind] : [STREAMS, this.#order]) {
       const range = { ...kindRange(kind), ...(kind === lastKind && { gte: keyAfter(last) }) };
-      for await (const page of keyPages(database, range)) {
+      for await (const page of database.keyPages(range)) {
         const keys = page.filter(isRecordKey);
         let [items, bytes]: [Item[], number] = [[], 0];
         for (const key of keys) {
@@ -145,7 +137,7 @@ class EmbeddedSource implements CopySource {
   async freeze(): Promise<void> {}
 
   async *readRest(): AsyncGenerator<Page> {
-    for await (const keys of keyPages(this.#records.database, kindRange("i"))) yield { items: keys.map(rowIn) };
+    for await (const keys of this.#records.database.keyPages(kindRange("i"))) yield { items: keys.map(rowIn) };
     const database = this.#inbox?.database;
     if (database === undefined) return;
     const files = new PayloadFiles(inboxDirectory(this.#place));

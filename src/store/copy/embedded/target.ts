@@ -18,15 +18,7 @@ import { headIn } from "../inbox.ts";
 import { type ChunkItem, type InboxItem, type Item, NO_BYTES, type RecordItem } from "../items.ts";
 import type { Closing, CopyTarget, Origin, TargetMark, TargetState } from "../port.ts";
 import { bodyExpiry, bytesToStore, hasEnded, readRecord } from "../records.ts";
-import {
-  type CopyDatabase,
-  type EmbeddedPlace,
-  hasDatabase,
-  inboxDirectory,
-  keyPages,
-  kindRange,
-  openForCopy,
-} from "./open.ts";
+import { type CopyDatabase, type EmbeddedPlace, hasDatabase, inboxDirectory, kindRange, openForCopy } from "./open.ts";
 
 /** LevelDB's lock keeps sidecars and other copies out while it is open here. */
 export class EmbeddedTarget implements CopyTarget {
@@ -72,7 +64,7 @@ export class EmbeddedTarget implements CopyTarget {
   async clear(): Promise<void> {
     const { database } = this.#claimed();
     await rm(inboxDirectory(this.#place), { recursive: true, force: true });
-    for await (const page of keyPages(database, keys.EVERY_KEY)) {
+    for await (const page of database.keyPages(keys.EVERY_KEY)) {
       const data = page.filter((key) => !key.equals(keys.COPY_KEY) && !key.equals(keys.LAYOUT_KEY));
       await database.write(data.map((key) => ({ key, value: undefined })));
     }

@@ -19,6 +19,8 @@ export interface Database {
   snapshot(): Snapshot;
   /** Reads the first keys of a range, or in reverse its last, outside the event loop. */
   keys(range: KeyRange & { readonly reverse?: boolean }, limit: number): Promise<readonly Buffer[]>;
+  /** Reads a whole range with one iterator. A closed one keeps its last page until a full garbage collection. */
+  keyPages(range: KeyRange): AsyncIterable<readonly Buffer[]>;
   /** Writes all entries or none. They are on disk when it resolves. */
   write(writes: readonly Write[]): Promise<void>;
   /** Moves entries from memory and the log into tables, so that the next start need not do it. */
@@ -58,6 +60,7 @@ const LEVEL_OPTIONS = {
   compression: false,
 } as const;
 
+const PAGE_KEYS = 1000;
 const NO_KEY = Buffer.alloc(0);
 
 /** Opens a LevelDB. */
@@ -75,6 +78,16 @@ export const openDatabase: OpenDatabase = async (directory, { create, tuning }) 
       return { readMany: (keys) => level.getMany([...keys], { snapshot }), close: () => snapshot.close() };
     },
     keys: (range, limit) => level.keys({ ...range, limit }).all(),
+    async *keyPages(range) {
+      const iterator = level.keys({ ...range });
+      try {
+        for (let page = await iterator.nextv(PAGE_KEYS); page.length > 0; page = await iterator.nextv(PAGE_KEYS)) {
+          yield page;
+        }
+      } finally {
+        await iterator.close();
+      }
+    },
     write: async (writes) => {
       const batch = level.batch();
       for (const { key, value } of writes) {
