@@ -9,6 +9,7 @@ const QUICK = [
   "test/{base,config,csv,domain,injector,reconcile,scripts,telemetry}/**/*.test.ts",
   "test/{store,conformance}/embedded*{.test.ts,/**/*.test.ts}",
   "test/store/format/record.test.ts",
+  "test/simulation/system/check.test.ts",
   "test/monitoring/{definitions,metric-names}.test.ts",
 ];
 
@@ -55,7 +56,7 @@ export default defineConfig({
         extends: true,
         test: { name: "servers", include: ["test/**/*.test.ts"], exclude: NOT_SERVERS },
       },
-      { extends: true, test: { name: "extended", include: EXTENDED } },
+      { extends: true, test: { name: "extended", include: EXTENDED, exclude: QUICK } },
       { extends: true, test: { name: "chart", include: CHART } },
       { extends: true, test: { name: "proxy", include: PROXY } },
       { extends: true, test: { name: "admission", include: ADMISSION } },

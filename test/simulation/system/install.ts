@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../scripts/support/run.ts";
-import * as go from "../../clients/go/go.ts";
+import { execute } from "../../clients/go/go.ts";
 import { maven, QUICK_JVM, TARGET } from "../../clients/java/java.ts";
 import { pythonWithTools } from "../../clients/python/python.ts";
 import { cloneTo } from "../../package/checkout.ts";
@@ -49,7 +49,7 @@ async function installPython(project: string): Promise<Program> {
 
 async function buildGo(project: string): Promise<Program> {
   const program = join(project, "go-worker");
-  await go.execute({ folder: "test/clients/go" }, "go", "build", "-o", program, "./ledger");
+  await execute({ folder: "test/clients/go" }, "go", "build", "-o", program, "./ledger");
   return { command: [program] };
 }
 

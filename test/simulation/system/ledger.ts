@@ -31,8 +31,6 @@ const TABLES = `${SCHEMA};
   CREATE TRIGGER recovery BEFORE INSERT ON webhook_events FOR EACH ROW EXECUTE FUNCTION count_recovery();
   ${PATHS.map((path) => `CREATE ROLE ${path} LOGIN SUPERUSER; CREATE SEQUENCE recoveries_${path};`).join("\n")}`;
 
-export type Ledger = Awaited<ReturnType<typeof openLedger>>;
-
 export async function openLedger(cleanup: AsyncDisposableStack) {
   const { place, stop } = await startDatabase("postgres");
   cleanup.defer(stop);

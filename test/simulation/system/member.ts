@@ -32,7 +32,9 @@ export class Member {
     this.#process = started;
     void started.exited.then(({ code, signal }) => {
       appendFileSync(this.#logFile, `${started.stdout()}${started.stderr()}exited with ${code ?? signal}\n`);
-      if (this.#process === started) this.crashes.push(`crash: exit with ${code ?? signal}, see ${this.#logFile}`);
+      if (this.#process !== started) return;
+      this.crashes.push(`crash: exit with ${code ?? signal}, see ${this.#logFile}`);
+      void this.kill(); // closes the links
     });
     const http = await waitFor(`the start of ${this.#logFile}`, () => HTTP_PORT.exec(started.stdout())?.[1]);
     const grpc = GRPC_PORT.exec(started.stdout())?.[1];
