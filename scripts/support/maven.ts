@@ -1,7 +1,7 @@
 /** Servers that are published as Maven artifacts: fetches one with its dependencies into the tests' cache. */
-import { existsSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CACHE, DONE, makeOnce } from "./cache.ts";
+import { CACHE, makeOnce } from "./cache.ts";
 import { run } from "./run.ts";
 
 const FETCH_MINUTES_MAX = 10;
@@ -14,8 +14,6 @@ const folderOf = (artifact: Artifact) => join(CACHE, artifact.split(":").slice(1
 
 /** The value for `java -cp`, after {@link fetchJars}. */
 export const jarsClassPath = (artifact: Artifact) => join(folderOf(artifact), "lib", "*");
-
-export const hasJars = (artifact: Artifact) => existsSync(join(folderOf(artifact), DONE));
 
 /** Does nothing if the jars are cached. Rejects with Maven's output if it fails. */
 export function fetchJars(artifact: Artifact): Promise<void> {

@@ -14,7 +14,7 @@ const TEST_MS_MAX = 300_000;
 const WAITING_FOR_ROW = "SELECT FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted";
 
 /** `npm run drill` runs only the drills. */
-const ordinary = describe.concurrent.skipIf(IS_FULL_DRILL);
+const ordinary = describe.skipIf(IS_FULL_DRILL).concurrent;
 
 let broker: Broker;
 beforeAll(async () => {
