@@ -15,6 +15,8 @@ export interface ExportRow {
   readonly key: string;
   readonly result: string;
   readonly isSelected: boolean;
+  /** A cell that reports no success, in a status column that the conditions do not cover. */
+  readonly failure: { readonly column: string; readonly value: string } | undefined;
   /** The file ends within this row, so its cells may be incomplete. */
   readonly isCutOff: boolean;
 }
@@ -27,6 +29,7 @@ interface Condition {
 }
 
 const STATUS_COLUMN = /(status|state|outcome)$|^(paid|captured|success|succeeded)$/;
+const NO_SUCCESS = /fail|declin|cancel|denied|reject|refus|error|expired|void|pending|unpaid|false/i;
 const VALUES_SHOWN_MAX = 8;
 
 export class ExportRows {
@@ -34,6 +37,8 @@ export class ExportRows {
   readonly #key: number;
   readonly #result: number | undefined;
   readonly #conditions: readonly Condition[];
+  /** Columns that seem to tell failed rows from successful ones. Empty if a condition uses one of them. */
+  readonly #unusedStatuses: readonly number[];
 
   /** @throws {CsvError} if a column is missing. */
   constructor(header: readonly string[], { keyColumn, resultColumn, where = [] }: Columns) {
@@ -45,11 +50,12 @@ export class ExportRows {
       values: new Set(pairs.map(([, value]) => foldedValue(value))),
       seen: new Set(),
     }));
+    const statuses = header.flatMap((name, index) => (STATUS_COLUMN.test(foldedName(name)) ? [index] : []));
+    this.#unusedStatuses = this.#conditions.some(({ index }) => statuses.includes(index)) ? [] : statuses;
   }
 
-  /** A column that seems to tell failed rows from successful ones, if no condition was given. */
   get unusedStatusColumn(): string | undefined {
-    return this.#conditions.length > 0 ? undefined : this.#header.find((name) => STATUS_COLUMN.test(foldedName(name)));
+    return this.#header.find((_, index) => this.#unusedStatuses.includes(index));
   }
 
   /** Undefined for a repeated header, as in files that were joined. @throws {CsvError} */
@@ -71,11 +77,13 @@ export class ExportRows {
       if (seen.size < VALUES_SHOWN_MAX) seen.add(value.slice(0, 60));
       return values.has(value);
     });
+    const failed = this.#unusedStatuses.find((index) => NO_SUCCESS.test(cells[index] ?? ""));
     return {
       number,
       key: cellAt(this.#key),
       result: this.#result === undefined ? "" : cellAt(this.#result),
       isSelected: !matches.includes(false),
+      failure: failed === undefined ? undefined : { column: header[failed] ?? "", value: cells[failed] ?? "" },
       isCutOff: !isTerminated && cells.length < header.length,
     };
   }

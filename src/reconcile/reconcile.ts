@@ -48,7 +48,7 @@ export interface Reconciliation {
   readonly found: readonly Found[];
   /** Unknown records that the file lacks. The note is empty unless the conditions excluded their row. */
   readonly missing: readonly Noted[];
-  /** Unknown records about which the file proves nothing; the note says why. */
+  /** Unknown records about which the file proves nothing, and other unfinished ones that it has. The note says why. */
   readonly undecided: readonly Noted[];
   /** Keys in more than one selected row: possible double charges. */
   readonly repeated: readonly RepeatedKey[];
@@ -66,7 +66,7 @@ interface Evidence {
 }
 
 /**
- * @param records all unfinished records of the operation. Those that are not unknown can make a key ambiguous.
+ * @param records all unfinished records of the operation. Those that are not unknown are never in `found`.
  * @throws {CsvError}
  */
 export async function reconcile(
@@ -146,8 +146,12 @@ class Comparison {
     const doubts = this.#changedKeys.doubts();
     const [found, missing, undecided]: [Found[], Noted[], Noted[]] = [[], [], []];
     for (const { record, ...evidence } of this.#all) {
-      if (record.state !== "UNKNOWN") continue;
       const doubt = evidence.doubt ?? doubts(record.address.key, evidence.found !== undefined);
+      if (record.state !== "UNKNOWN") {
+        // Unreported, it would be retried with the records that the provider does not have.
+        if (evidence.found !== undefined) undecided.push({ record, note: doubt ?? notUnknown(evidence.found) });
+        continue;
+      }
       const excluded = `row ${evidence.excludedRow} has this key, but does not match the conditions`;
       if (doubt !== undefined) undecided.push({ record, note: doubt });
       else if (evidence.found !== undefined) found.push(evidence.found);
@@ -156,7 +160,7 @@ class Comparison {
     return { ...this.#counts, found, missing, undecided, repeated: [...this.#repeated.values()] };
   }
 
-  #note(evidence: Evidence, { number: row, isSelected, result: cell }: ExportRow, matches: number): void {
+  #note(evidence: Evidence, { number: row, isSelected, failure, result: cell }: ExportRow, matches: number): void {
     if (!isSelected) {
       evidence.excludedRow ??= row;
       return;
@@ -165,7 +169,10 @@ class Comparison {
     if (isScientific(result)) throw digitsLost(row, "result", result);
     evidence.found ??= { record: evidence.record, row, result };
     if (matches > 1) evidence.doubt ??= `the key in row ${row} matches ${matches} records`;
-    else if (evidence.found.result !== result) {
+    else if (failure !== undefined) {
+      const status = `${failure.column.trim()} "${failure.value.trim().slice(0, 60)}"`;
+      evidence.doubt ??= detached(`row ${row} has ${status}: select the successful rows by that column`);
+    } else if (evidence.found.result !== result) {
       evidence.doubt ??= `rows ${evidence.found.row} and ${row} have this key with different results`;
     }
   }
@@ -187,6 +194,14 @@ function detached(cell: string): string {
   return JSON.parse(JSON.stringify(cell));
 }
 
+function notUnknown({ record, row }: Found): string {
+  const advice =
+    record.state === "IN_PROGRESS"
+      ? "in progress: compare again after its attempt has ended"
+      : `${record.state.toLowerCase().replace("_", "-")}: a retry may repeat the effect, so resolve it by its key`;
+  return `row ${row} has this key, but the record is ${advice}`;
+}
+
 function digitsLost(row: number, what: string, cell: string): CsvError {
   const cause = `row ${row} has the ${what} ${cell}: a spreadsheet has read it as a number and dropped digits`;
   return new CsvError(`${cause}. Use the provider's original file, or import that column as text`);
@@ -201,7 +216,7 @@ function warningsOf(result: Omit<Reconciliation, "warnings">, statusColumn: stri
   }
   if (statusColumn !== undefined) {
     const fix = `If the file includes failed operations, select the successful ones by "${statusColumn.trim()}".`;
-    warnings.push(`Every row counts as a success. ${fix}`);
+    warnings.push(`Every selected row counts as a success. ${fix}`);
   }
   return warnings;
 }

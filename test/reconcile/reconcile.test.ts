@@ -135,7 +135,35 @@ describe("matching", () => {
 
   it("leaves a key undecided that several records have, even if only one is unknown", async () => {
     const { result } = await compare([unknown("1", "a"), unknown("1", "b", "IN_PROGRESS")], "key\n1\n");
-    expect(result).toMatchObject({ found: [], undecided: [{ note: "the key in row 2 matches 2 records" }] });
+    const ambiguous = { note: "the key in row 2 matches 2 records" };
+    expect(result).toMatchObject({ found: [], undecided: [ambiguous, ambiguous] });
+  });
+
+  it.each([
+    ["DEAD_LETTERED", /^row 2 has this key, but the record is dead-lettered: a retry may repeat the effect/],
+    ["RETRYABLE", /the record is retryable: a retry may repeat the effect/],
+    ["IN_PROGRESS", /the record is in progress: compare again/],
+  ])("reports a record in the state %s only if the provider has its effect", async (state, note) => {
+    const records = ["o-1", "o-2", "o-3"].map((key) => unknown(key, "", state));
+    const { result, ...keys } = await compare(records, "key,status\no-1,paid\no-2,failed\n", PAID);
+    expect(keys).toEqual({ found: [], missing: [], undecided: ["o-1"] });
+    expect(result.undecided[0]?.note).toMatch(note);
+  });
+
+  it.each<[string, Partial<ReconcileOptions>]>([
+    ["no condition", {}],
+    ["a condition on another column", { where: [["currency", "eur"]] }],
+  ])("does not take a failed row for a success with %s", async (_how, options) => {
+    const file = "key,currency,Status\no-1,eur,Paid\no-2,eur,Declined\n";
+    const { result, ...keys } = await compare(["o-1", "o-2"], file, options);
+    expect(keys).toEqual({ found: ["o-1"], missing: [], undecided: ["o-2"] });
+    expect(result.undecided[0]?.note).toBe('row 3 has Status "Declined": select the successful rows by that column');
+    expect(result.warnings).toEqual([expect.stringMatching(/by "Status"/)]);
+  });
+
+  it("trusts a condition on a status column, whatever other status columns say", async () => {
+    const { found } = await compare(["o-1"], "key,status,refund status\no-1,paid,failed\n", PAID);
+    expect(found).toEqual(["o-1"]);
   });
 
   it("reports repeated keys, also of finished effects, but not a failed try before a success", async () => {

@@ -22,7 +22,8 @@ export function reportJson(result: Reconciliation, applied: Applied<Found> | und
 
 export function reportText(result: Reconciliation, applied: Applied<Found> | undefined): string {
   const { rows, selectedRows, found, missing, undecided } = result;
-  const unknown = records(found.length + missing.length + undecided.length, "unknown");
+  const undecidedUnknown = undecided.filter(({ record }) => record.state === "UNKNOWN");
+  const unknown = records(found.length + missing.length + undecidedUnknown.length, "unknown");
   const notes = (all: readonly Noted[]) => all.map(({ record, note }) => [record, note] as const);
   const section = (title: string, all: Parameters<typeof recordTable>[0], column: string) =>
     all.length === 0 ? `${title}: 0` : `${title}: ${all.length}\n${recordTable(all, column, ROWS_SHOWN_MAX)}`;
@@ -50,7 +51,7 @@ function repeatedText({ repeated, repeatedRows }: Reconciliation): string {
 function outcomeText({ found, missing }: Reconciliation, applied: Applied<Found> | undefined): string {
   const period =
     missing.length === 0 ? [] : ["Before you retry a missing record, check that the file covers its time."];
-  const skippedWork = found.length === 0 ? [] : [SKIPPED_WORK_WARNING];
+  const skippedWork = (applied?.done ?? found.length) === 0 ? [] : [SKIPPED_WORK_WARNING];
   if (applied !== undefined) {
     const changed = changedText(applied.changed.map(({ record }) => record));
     return [`Resolved ${records(applied.done)} as succeeded.`, ...skippedWork, ...changed, ...period].join("\n");
