@@ -94,6 +94,23 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
     expect(await client.once("charge", "order-1", () => "charged again", { namespace: "b" })).toBe("ch_1");
   });
 
+  it("resolves neither a failed row nor a retryable record, and reports both", async () => {
+    const [declined, retryable] = [at("f", "declined"), at("f", "retryable")];
+    const [, fencingToken] = await crash(declined, retryable);
+    await client.call("IdempotencyService/Complete", { address: retryable, fencingToken, kind: "RETRYABLE" });
+    const ended = await reconcile("key,status\ndeclined,failed\nretryable,paid\n", "-n", "f", "--apply", "--reason=r");
+    expect(ended).toMatchObject({ code: 1, stdout: expect.stringContaining("Undecided, left unchanged: 2") });
+    expect(ended.stdout).toMatch(/^Compared 1 unknown record /);
+    expect(ended.stdout).not.toContain("after the provider call");
+    expect(await Promise.all([declined, retryable].map(stateAt))).toEqual(["UNKNOWN", "RETRYABLE"]);
+  });
+
+  it("does not advise to repeat a rejected bulk action unchanged", async () => {
+    await crash(at("g", "order-1"));
+    const ended = await beside.onceward("forget", "--all", "-n", "g", "--reason", "r".repeat(10_000), "--yes");
+    expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining("1 record left. Fix the error above") });
+  });
+
   it("changes nothing if a later row is damaged", async () => {
     await crash(at("c", "order-1"));
     const ended = await reconcile("key\norder-1\n1.2E+15\n", "-n", "c", "--apply", "--reason", "r");
@@ -123,6 +140,8 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
     });
     expect(new Set(await Promise.all(lapsed.map(stateAt)))).toEqual(new Set(["RETRYABLE"]));
     expect(await Promise.all([live, refund].map(stateAt))).toEqual(["IN_PROGRESS", "UNKNOWN"]);
+
+    expect((await beside.onceward(...all, "--dry-run")).stdout).not.toContain("may run twice");
 
     const forgot = await beside.onceward("forget", "--all", "-n", "d", "--reason", "r", "--yes");
     expect(forgot).toMatchObject({ code: 0, stdout: "Forgot 41 records.\n" });
@@ -176,6 +195,7 @@ it.each([
   ["forget --all --error= --reason r", /must not be empty/],
   ["forget --reason r", /missing required argument 'key'/],
   ["reconcile f.csv -o charge --key-column k --apply", /--reason is required with --apply/],
+  ["reconcile f.csv -o charge --key-column k --apply --reason=", /--reason is required with --apply/],
 ])("rejects onceward %s", async (line, message) => {
   const { code, stderr } = await onceward([...line.split(" "), "--address", "unix:/nonexistent/onceward.sock"]);
   expect([code, stderr]).toEqual([2, expect.stringMatching(message)]);

@@ -98,7 +98,7 @@ function previewText({ targets, live, unknown, deadLettered }: Preview, action: 
     "",
     `This would ${action.describe(records(targets.length))}.`,
     ...spared,
-    risk,
+    ...(unknown + deadLettered > 0 ? [risk] : []),
     ...(deadLettered > 0 ? [dead] : []),
   ].join("\n");
 }

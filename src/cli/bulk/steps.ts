@@ -60,7 +60,9 @@ export async function applyToAll<Target>(
     for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
   }
   const { done, changed, left } = tally;
-  if (left > 0) printError(`stopped with ${records(left)} left. Run the command again to continue`);
+  // A rejected request, such as one without the role, would be rejected again.
+  const next = exit === EXIT_CODE.usage ? "Fix the error above, and run the command again" : "Run the command again";
+  if (left > 0) printError(`stopped with ${records(left)} left. ${next} to continue`);
   return { done, changed, left, exit: exit || (left + changed.length > 0 ? EXIT_CODE.no : EXIT_CODE.done) };
 }
 

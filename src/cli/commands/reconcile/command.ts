@@ -64,7 +64,7 @@ function condition(text: string, before: readonly (readonly [string, string])[] 
 
 async function run(path: string, options: Options): Promise<ExitCode> {
   const { apply, reason, actor, tombstoneRetention } = options;
-  if (apply && reason === undefined) throw usageError("--reason is required with --apply");
+  if (apply && !reason?.trim()) throw usageError("--reason is required with --apply");
   // By default V8 lets the garbage of a large file grow to 200 MB.
   tuneV8("embedded");
   const result = await compare(await listSeen(options), path, options);
