@@ -144,6 +144,22 @@ async def test_a_forgotten_await(places: dict[str, str], aclient: onceward.Async
     await aclient.once("charge", key, effect)
 
 
+@pytest.mark.parametrize("method", ["in_tx", "once_in", "first_time"])
+async def test_a_call_that_is_never_awaited_is_not_a_success(
+    places: dict[str, str], aclient: onceward.AsyncClient, key: str, method: str
+) -> None:
+    """A consumer would acknowledge a message whose transaction never ran."""
+
+    async def effect() -> None:
+        async with ASYNC["psycopg"](places) as connection:
+            getattr(onceward.attempt(), method)(connection, *([] if method == "first_time" else [print]))
+
+    verdict = await aclient.handle("charge", key, effect, repeatable=True)
+    assert verdict.action == "later"
+    assert "did not await" in str(verdict.error)
+    assert await aclient.once("charge", key, lambda: "ran", repeatable=True) == "ran"
+
+
 def test_a_database_without_the_table(tmp_path: Path, client: onceward.Client, key: str) -> None:
     """Nothing has happened, and the error names the table."""
     connection = BLOCKING["sqlite3"]({"sqlite": str(tmp_path / "empty.db")})

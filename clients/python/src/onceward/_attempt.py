@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from time import monotonic
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar, overload
 
-from ._db.drivers import is_async
+from ._db.drivers import TransactionMisuse, is_async
 from ._db.transactions import Transactions
 from ._errors import LeaseLost
 from ._results.codec import Codec, codec_for
@@ -80,17 +80,19 @@ class _Asked(Awaitable[T]):
 
     def __init__(self, work: Coroutine[Any, Any, T]) -> None:
         self._work = work
+        self.is_forgotten = True
 
     def __await__(self) -> Generator[Any, Any, T]:
+        self.is_forgotten = False
         return self._work.__await__()
 
     def __bool__(self) -> bool:
-        self._work.close()
+        self.discard()
         raise TypeError("this connection is async: await the result")
 
-
-def _asked(tx: Any, work: Coroutine[Any, Any, T]) -> Awaitable[T] | T:
-    return _Asked(work) if is_async(tx) else run_blocking(work)
+    def discard(self) -> None:
+        self.is_forgotten = False
+        self._work.close()
 
 
 class Attempt:
@@ -124,6 +126,7 @@ class Attempt:
         self._codec = codec or codec_for(Any)
         self._repeatable = settings.begin.lapse_policy == BeginRequest.TAKE_OVER
         self._transactions = Transactions(settings.begin.address.operation, self._repeatable, self._codec)
+        self._awaitables: list[_Asked[Any]] = []
 
     @property
     def downstream_key(self) -> str:
@@ -158,7 +161,7 @@ class Attempt:
         It writes a row into the table of `SCHEMA`. Name the parts of an effect that happen in one transaction but may
         each have happened before: `first_time(tx, "mail")`.
         """
-        return _asked(tx, self._transactions.first_time(tx, self.downstream_key_of(*part)))
+        return self._asked(tx, self._transactions.first_time(tx, self.downstream_key_of(*part)))
 
     @overload
     def once_in(
@@ -172,7 +175,7 @@ class Attempt:
         If it has, returns what was kept: the number of a receipt survives a crash. Where it raises, the transaction has
         to be rolled back.
         """
-        return _asked(tx, self._transactions.once_in(tx, self._id_of(part), effect, args))
+        return self._asked(tx, self._transactions.once_in(tx, self._id_of(part), effect, args))
 
     @overload
     def in_tx(
@@ -190,7 +193,20 @@ class Attempt:
         `ambiguous_from_here`; otherwise the outcome is unknown. After `Fatal` no attempt runs the effect again. Do not
         commit or roll back inside `effect`, and give each transaction of one effect its own `part`.
         """
-        return _asked(connection, self._transactions.in_tx(connection, self._id_of(part), effect, args))
+        return self._asked(connection, self._transactions.in_tx(connection, self._id_of(part), effect, args))
+
+    def _asked(self, tx: Any, work: Coroutine[Any, Any, T]) -> Awaitable[T] | T:
+        if not is_async(tx):
+            return run_blocking(work)
+        self._awaitables.append(asked := _Asked(work))
+        return asked
+
+    def _require_awaited(self) -> None:
+        """Otherwise success would be stored for a transaction that never ran."""
+        if forgotten := [asked for asked in self._awaitables if asked.is_forgotten]:
+            for asked in forgotten:
+                asked.discard()
+            raise TransactionMisuse("the effect did not await in_tx, once_in or first_time on its async connection")
 
     def _id_of(self, part: str) -> str:
         return self.downstream_key_of(part) if part else self.downstream_key

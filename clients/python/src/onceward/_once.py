@@ -170,6 +170,7 @@ async def run_attempt(attempt: Attempt, effect: Callable[..., Any], args: tuple[
         ):
             attempt.keep_alive(stop)
             value = transactions.typed(await runtime.perform(effect, args))
+            attempt._require_awaited()
     except Exception as error:
         attempt.end()
         await store_error(attempt, error)
