@@ -1,12 +1,30 @@
 import { describe, expect, it, onTestFinished } from "vitest";
+import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { documentedAcl } from "../support/redis-acl.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { RedisSentinel } from "../support/redis-sentinel.ts";
-import { copy, countReplays, POLL, readySidecar, redis, rejection, runEffects, sidecarOn } from "./lab.ts";
+import {
+  copy,
+  countReplays,
+  POLL,
+  readySidecar,
+  redis,
+  rejection,
+  runEffects,
+  type Sidecar,
+  sidecarOn,
+} from "./lab.ts";
 import { startLoad } from "./load.ts";
 import { openShop } from "./shop.ts";
 
 const FAIL_OPEN = { ONCEWARD_FAIL_OPEN: "true" };
+
+/** Uses a short timeout, because the client retries until then. */
+async function expectNoBegin({ address }: Sidecar): Promise<void> {
+  const client = openOnceward({ address, timeoutMs: 1000 });
+  onTestFinished(() => client.close());
+  await expect(client.call("IdempotencyService/Begin", { address: { key: "k0" } })).rejects.toThrow();
+}
 
 describe("onceward copy from a Redis in use", { timeout: 180_000 }, () => {
   it("moves to a cluster under load: nothing runs twice, fails open or is served by both", async () => {
@@ -67,6 +85,31 @@ describe("onceward copy from a Redis in use", { timeout: 180_000 }, () => {
     expect(await copy(from, to, "--finish")).toMatchObject({ outcome: "FINISHED", records: 14 });
     await next.ready();
     expect([await countReplays(next, 10), await countReplays(next, 5, "later")]).toEqual([9, 5]);
+  });
+
+  it("keeps running sidecars from serving a target or a moved source that is emptied", async () => {
+    const server = await redis();
+    const [from, to] = [server.url(), server.url(1)];
+    const old = await readySidecar(from, FAIL_OPEN);
+    await runEffects(old, 3);
+    await copy(from, to);
+    const next = await sidecarOn(to, FAIL_OPEN);
+    await expect.poll(next.readiness, POLL).toContain("is receiving a copy");
+    await server.client(1).flushdb();
+    await expect.poll(next.readiness, POLL).not.toContain("is receiving a copy");
+    expect(await next.readiness()).toMatch(/^503 .*was emptied while it received a copy/s);
+    await expectNoBegin(next);
+
+    await copy(from, to, "--finish");
+    await next.ready();
+    expect(await countReplays(next, 3)).toBe(3);
+    await expectNoBegin(old);
+    await expect.poll(old.readiness, POLL).toContain(`moved to ${to}`);
+    await server.client().flushdb();
+    await expect.poll(old.readiness, POLL).not.toContain(`moved to ${to}`);
+    expect(await old.readiness()).toMatch(/^503 .*was then deleted/s);
+    await expectNoBegin(old);
+    expect(await server.client().dbsize()).toBe(0);
   });
 
   it("fails no call when the source cannot record a change, and then starts again", async () => {

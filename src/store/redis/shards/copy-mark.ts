@@ -2,6 +2,7 @@
  * What `onceward copy` writes into a shard. It keeps sidecars out by replacing the stamp in the header, which every
  * script checks, and explains that in a mark.
  */
+import type { ShardIdentity } from "./probe.ts";
 import type { Finding } from "./server-info.ts";
 
 /** As long as a table's stamp. */
@@ -47,6 +48,22 @@ export function copyIdentity(header: Buffer | undefined, markText: string): Copy
     ? `it holds an aborted copy of ${from}: run "onceward copy" again, or use the source`
     : `it is receiving a copy of ${from}: waiting for "onceward copy --finish"`;
   return { kind: "foreign", copy: "importing", what };
+}
+
+const EMPTIED = {
+  importing:
+    'it was emptied while it received a copy: run "onceward copy" again, or restart this sidecar to use an empty store',
+  moved: "its data has been moved to another store, and was then deleted: set ONCEWARD_STORE to that store",
+};
+
+/**
+ * Keeps a shard closed that was emptied after a copy had closed it. The records are on the other side of the copy, so
+ * serving it as a new store would run finished effects again.
+ */
+export function keepClosed(before: ShardIdentity, found: ShardIdentity): ShardIdentity {
+  const isEmptied = found.kind === "empty" || found.kind === "partial";
+  if (!isEmptied || before.kind !== "foreign" || before.copy === undefined) return found;
+  return { ...before, what: EMPTIED[before.copy] };
 }
 
 export function copyFindings(markText: string): Finding[] {

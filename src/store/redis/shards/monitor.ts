@@ -5,6 +5,7 @@ import type { GapWindow, Warning } from "../../port.ts";
 import type { Connection } from "../../redis-client/connection.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
 import { OTHER_STAMP, type WrongStamp } from "../scripts/reply-values.ts";
+import { keepClosed } from "./copy-mark.ts";
 import { decideShardState, type ShardDecision } from "./decide-state.ts";
 import { ShardFormat } from "./format/shard-format.ts";
 import { LastServed } from "./last-served.ts";
@@ -180,7 +181,8 @@ export class ShardMonitor implements NodeListener {
     try {
       const deps = { ...this.#deps, node: this.node, sidecarIndex: this.sidecarIndex };
       const probe = await (deps.lane?.probe(deps, lastWrite) ?? probeShard(deps));
-      if (epoch === this.#epoch) await this.#decide(probe, lastWrite, epoch);
+      const identity = keepClosed(this.#identity, probe.identity);
+      if (epoch === this.#epoch) await this.#decide({ ...probe, identity }, lastWrite, epoch);
     } catch (fault) {
       if (epoch === this.#epoch) this.#probeFailed(fault);
     } finally {
