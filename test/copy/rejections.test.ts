@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
 import { ClassicLevel } from "classic-level";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { documentedAcl } from "../support/redis-acl.ts";
+import { RedisCluster } from "../support/redis-cluster.ts";
 import {
   backupFile,
   copy,
@@ -48,6 +49,24 @@ describe("onceward copy", { timeout: 180_000 }, () => {
     expect(await rejection(server.url(), missing)).toContain("holds no onceward store");
     expect(await rejection(server.url(1), missing)).toContain("the table of a, b");
     expect(await rejection(server.url(3), server.url(1), "--check")).toContain("is not empty");
+  });
+
+  it("backs up a source during a copy, but not once it has moved", async () => {
+    const [server, directory] = [await redis(), embedded()];
+    await (await readySidecar(server.url())).stop();
+    await copy(server.url(), directory);
+    expect(await copy(server.url(), backupFile())).toMatchObject({ outcome: "BACKED_UP" });
+    await copy(server.url(), directory, "--finish");
+    expect(await rejection(server.url(), backupFile())).toContain(`has been moved to ${directory}`);
+    await copy(directory, server.url(1));
+    expect(await rejection(directory, backupFile())).toContain("back up that store instead");
+  });
+
+  it("names the scheme of a cluster node", async () => {
+    const cluster = await RedisCluster.start();
+    onTestFinished(() => cluster.remove());
+    const standalone = cluster.url().replace("redis-cluster:", "redis:").replace(/,.*/, "");
+    expect(await rejection(standalone, backupFile())).toContain("write redis-cluster:// in <from>");
   });
 
   it("requires --accept-lost-streams for records that finished in format 1, also through a backup", async () => {

@@ -9,7 +9,7 @@ import type { StoreSetting } from "../../config/store-setting.ts";
 import { checkBackupPath, writeBackup } from "../../store/copy/backup/write.ts";
 import { estimate } from "../../store/copy/check.ts";
 import { abortCopy, type CopyOptions, copyStore } from "../../store/copy/copy.ts";
-import { planCopy, requireSlots } from "../../store/copy/plan.ts";
+import { planCopy, requireCurrent, requireSlots } from "../../store/copy/plan.ts";
 import { CopyError, type CopySource } from "../../store/copy/port.ts";
 import { nameOf, openSource, openTarget, type Side, type SideDeps, withRetries } from "../../store/copy/sides.ts";
 import { secretsFrom } from "../../store/redis-client/files.ts";
@@ -68,6 +68,7 @@ export async function runCopy({ from, to, flags, settings }: CopyRequest): Promi
     const source = await openSource(from, deps, to === undefined || to.kind === "file");
     try {
       const run = { source, deps, options };
+      if (to?.kind === "file") requireCurrent(source);
       if (flags.check || to === undefined) return await check(run, to);
       if (to.kind === "file") return await backUp(run, resolve(to.path));
       return await (flags.abort ? abort(run, to) : copy(run, to));

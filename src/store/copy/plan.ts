@@ -61,6 +61,15 @@ function planUnfinished(
   return { kind: "resume", mark };
 }
 
+/** @throws {CopyError} if a backup would silently lack the effects that have finished on another store. */
+export function requireCurrent({ name, mark }: Pick<Source, "name" | "mark">): void {
+  if (!mark?.isMoved) return;
+  throw new CopyError(
+    `${name} has been moved to ${mark.to}, so its data may be out of date: back up that store instead, ` +
+      "after finishing the copy if it was interrupted",
+  );
+}
+
 /** @throws {CopyError} if the target could not find some records again. */
 export function requireSlots({ unplaced }: Survey, target: Pick<CopyTarget, "needsSlots">): void {
   if (unplaced.count === 0 || !target.needsSlots) return;

@@ -90,7 +90,8 @@ const TLS_ALERT = "21";
 
 function notStandalone(code: string, { setting, endpoint }: ServerRef): string {
   const scheme = endpoint.options.tls === undefined ? "redis-cluster://" : "rediss-cluster://";
-  const fix = setting === "ONCEWARD_STORE" ? `write ${scheme} in ${setting}` : `set ${setting} to a standalone Redis`;
+  const fix =
+    setting === "ONCEWARD_LEASE_NODES" ? `set ${setting} to a standalone Redis` : `write ${scheme} in ${setting}`;
   return `it is a node of a Redis Cluster (${code}): ${fix}`;
 }
 
