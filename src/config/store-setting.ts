@@ -62,7 +62,8 @@ function parseShards(text: string): ShardSetting[] {
     const equals = part.indexOf("=");
     if (equals < 0) {
       throw new Error(
-        "must be embedded:<directory>, redis://…, rediss://…, or shards such as a=redis://h1:6379,b=redis://h2:6379",
+        "must be embedded:<directory>, redis://…, rediss://…, redis-sentinel://…, redis-cluster://…, " +
+          "or shards such as a=redis://h1:6379,b=redis://h2:6379",
       );
     }
     const name = part.slice(0, equals).trim();

@@ -88,8 +88,8 @@ export class RedisNode {
 
   /** What an acknowledged write survives on this server, for an operator. */
   describeDurability(facts: ServerFacts | undefined): string {
-    const persistence = facts === undefined ? "not known yet" : DURABILITY[facts.persistence];
-    return this.#deps.durable?.describe(persistence) ?? persistence;
+    const persistence = facts && DURABILITY[facts.persistence];
+    return this.#deps.durable?.describe(persistence) ?? persistence ?? "not known yet";
   }
 
   get isConnected(): boolean {

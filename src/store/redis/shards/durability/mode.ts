@@ -22,11 +22,12 @@ export class DurableMode {
   }
 
   /** The text for `onceward info`. `persistence` describes the master alone. */
-  describe(persistence: string): string {
+  describe(persistence: string | undefined): string {
     const { kind, replicas } = this.#durability;
     const level = `${formatDurability(this.#durability)}: every acknowledged write is`;
     const others = `${replicas} ${replicas === 1 ? "replica" : "replicas"}`;
-    if (kind === "replicas") return `${level} also on ${others}; the master alone has ${persistence}`;
+    const alone = persistence === undefined ? "" : `; the master alone has ${persistence}`;
+    if (kind === "replicas") return `${level} also on ${others}${alone}`;
     return `${level} on the disk of the master${replicas === 0 ? "" : ` and of ${others}`}`;
   }
 
