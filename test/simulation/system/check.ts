@@ -19,7 +19,7 @@ export interface Request {
 
 export interface FaultCount {
   injected: number;
-  /** Requests that it failed or delayed, or responses that it dropped, while no other fault was in effect. */
+  /** Requests or responses that it affected while no other fault was in effect. */
   hits: number;
 }
 

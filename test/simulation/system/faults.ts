@@ -9,7 +9,7 @@ import type { Traffic } from "./traffic.ts";
 
 interface Fault {
   readonly name: string;
-  /** Injects and repairs the fault. A cut returns its hits, because clients may hide it from the senders. */
+  /** Injects and repairs the fault. Returns its hits if the senders may not notice it. */
   readonly inject: (random: () => number) => Promise<number | undefined>;
 }
 
@@ -74,12 +74,14 @@ function storeFaults({ store }: Deployment, traffic: Traffic): Fault[] {
     name: fault === "move" ? "move slots" : `${fault} master`,
     async inject(random) {
       await store.settled(); // every master's replica has synced
-      const before = traffic.disturbed;
+      const [before, sent] = [traffic.disturbed, traffic.requests.length];
       // Few requests go to a moving lane, so the move stays half done until one has.
       const during = (lanes: readonly number[]) => {
         return fault === "move" && lanes.length > 0 ? aim(() => traffic.disturbed > before) : sleep(DOWN_MS);
       };
-      return void (await store.inject(fault, { random, during }));
+      await store.inject(fault, { random, during });
+      // A planned failover should disturb nobody, so it counts the requests that were sent meanwhile.
+      return fault === "failover" ? traffic.requests.length - sent : undefined;
     },
   }));
 }
@@ -118,11 +120,11 @@ export async function injectFaults(deployment: Deployment, traffic: Traffic, { s
       if (isAlone) await calm(traffic);
       log(name);
       const before = traffic.disturbed;
-      const dropped = await inject(own);
+      const hits = await inject(own);
       await sleep(PAUSE_MS);
       const count = counts.get(name) as FaultCount; // every fault has one
       count.injected++;
-      if (isAlone) count.hits += dropped ?? traffic.disturbed - before;
+      if (isAlone) count.hits += hits ?? traffic.disturbed - before;
     }
   };
   for (let isAlone = false; Date.now() < until; isAlone = !isAlone) {
