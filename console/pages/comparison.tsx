@@ -65,11 +65,16 @@ async function compare(ns: string, job: Job, { signal, partial }: LoadContext<st
       "A record that has changed since the comparison is skipped.",
     warning: [library.SKIPPED_WORK_WARNING, ...report.warnings].join(" "),
     confirm: "Resolve as succeeded",
-    command: () => ({ name: "reconcile", argument: file.name, options: { namespace: ns, ...values, apply: true } }),
+    command: () => ({
+      // Empty options are left out, but this one is required.
+      name: values.operation ? "reconcile" : "reconcile --operation ''",
+      argument: file.name,
+      options: { namespace: ns, ...values, apply: true },
+    }),
     run: (context) =>
       runOnAll(
         report.found,
-        (found) => call("AdminService/Resolve", { ...library.resolutionOf(found), ...tombstone, ...context.audit }),
+        (found) => call("AdminService/Resolve", { ...library.resolutionOf(found, context.audit), ...tombstone }),
         context,
         "resolved as succeeded",
       ),

@@ -170,7 +170,7 @@ function Question({ action, error, onConfirm, onCancel }: QuestionProps): VNode 
   const command = action.command(values);
   const line = commandLine({
     ...command,
-    options: { ...command.options, reason: reason || "…", address: settings.address },
+    options: { ...command.options, reason: reason || "…", actor, address: settings.address },
   });
   return (
     <Form class="stack" onSubmit={confirm}>

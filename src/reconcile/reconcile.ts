@@ -89,14 +89,15 @@ export async function reconcile(
   return { ...result, warnings: warningsOf(result, exported?.unusedStatusColumn) };
 }
 
-/** The Resolve request for a record that the provider has, without actor and tombstone. */
-export function resolutionOf({ record, result }: Found) {
+/** The Resolve request for a record that the provider has, without the tombstone. */
+export function resolutionOf({ record, row, result }: Found, { reason, actor }: { reason: string; actor: string }) {
   // A size without a body means "not kept". An empty result would be replayed as if the effect had returned nothing.
   const stored =
     result === ""
       ? { bodySize: "1" }
       : { body: new TextEncoder().encode(JSON.stringify(result)), contentType: "application/json" };
-  return { ...onlyIfUnchanged(record), resolution: "SUCCEEDED", result: stored } as const;
+  const audited = { reason: `${reason} (row ${row} of the export)`, actor };
+  return { ...onlyIfUnchanged(record), ...audited, resolution: "SUCCEEDED", result: stored } as const;
 }
 
 /** The key that the clients give an effect for its provider. */

@@ -51,6 +51,7 @@ describe.each([
     for (const command of user.commands.splice(0)) {
       const printed = execFileSync("bash", ["-c", `printf '%s\\n' ${command}`], { encoding: "utf8" });
       expect((await parseCommandLine(printed.split("\n").slice(1, -1))).unknown, command).toEqual([]);
+      expect(command).toContain(" --actor on-call");
     }
   });
 
@@ -193,6 +194,8 @@ describe.each([
     await user.close("30 records resolved as succeeded.");
     expect(await recordOf("order-1001")).toMatchObject({ state: "SUCCEEDED", resultOmitted: true });
     expect(await recordOf("order-1031")).toMatchObject({ state: "UNKNOWN" });
+    const { entries } = await lab.call("AdminService/ListAudit", { namespace, subject: "order-1001" });
+    expect(entries[0]?.reason).toMatch(/^in the provider's export \(row \d+ of the export\)$/);
   });
 
   it("sees what blocks a stream, and skips or resets it", async () => {

@@ -63,8 +63,8 @@ function condition(text: string, before: readonly (readonly [string, string])[] 
 }
 
 async function run(path: string, options: Options): Promise<ExitCode> {
-  const { apply, reason, actor, tombstoneRetention } = options;
-  if (apply && !reason?.trim()) throw usageError("--reason is required with --apply");
+  const { apply, reason = "", actor, tombstoneRetention } = options;
+  if (apply && reason.trim() === "") throw usageError("--reason is required with --apply");
   // By default V8 lets the garbage of a large file grow to 200 MB.
   tuneV8("embedded");
   const result = await compare(await listSeen(options), path, options);
@@ -74,10 +74,9 @@ async function run(path: string, options: Options): Promise<ExitCode> {
   };
   const applied =
     apply &&
-    (await applyToAll(options, result.found, (call, found) => {
-      const audited = { reason: `${reason} (row ${found.row} of the export)`, actor };
-      return call("AdminService/Resolve", { ...resolutionOf(found), ...tombstone, ...audited });
-    }));
+    (await applyToAll(options, result.found, (call, found) =>
+      call("AdminService/Resolve", { ...resolutionOf(found, { reason, actor }), ...tombstone }),
+    ));
   printAnswer(reportJson(result, applied), options, () => reportText(result, applied));
   for (const warning of result.warnings) printError(`warning: ${printable(warning)}`);
   return applied?.exit || (result.undecided.length > 0 ? EXIT_CODE.no : EXIT_CODE.done);
