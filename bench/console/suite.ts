@@ -37,8 +37,10 @@ export async function consoleSuite(options: Options, deps: SuiteDeps): Promise<S
   buildBundle();
   ensureRedis();
   await using browser = await launchChromium();
-  const variants: Awaited<ReturnType<typeof measure>>[] = [];
-  for (const name of ["embedded", "redis"]) variants.push(await measure(name, { ...deps, browser, openMs }));
+  const embedded = await measureLoads("embedded", { ...deps, browser, openMs });
+  const redis = await measureLoads("redis", { ...deps, browser, openMs });
+  deps.progress.show("measuring the CPU");
+  const variants = await Promise.all([embedded(), redis()]);
   const row = (title: string, cell: (variant: (typeof variants)[number]) => string) => [title, ...variants.map(cell)];
   const rows = [
     row("overview with its counts, empty browser cache, median, ms", ({ appearedMs }) => whole(appearedMs)),
@@ -57,7 +59,8 @@ export async function consoleSuite(options: Options, deps: SuiteDeps): Promise<S
   };
 }
 
-async function measure(name: string, deps: SuiteDeps & { readonly browser: Browser; readonly openMs: number }) {
+/** Returns a function that measures the CPU. That is mostly waiting, so both stores do it concurrently. */
+async function measureLoads(name: string, deps: SuiteDeps & { readonly browser: Browser; readonly openMs: number }) {
   const { workspace, progress, signal, browser, openMs } = deps;
   progress.show(`${name}: writing ${whole(RECORDS)} records`);
   const store =
@@ -91,11 +94,11 @@ async function measure(name: string, deps: SuiteDeps & { readonly browser: Brows
     times.push(ms);
     await page.close();
   }
-  progress.show(`${name}: measuring the CPU`);
-  const idle = await cpuShare(openMs / 2);
-  const { page, bytes } = await load();
-  const open = await cpuShare(openMs);
-  await page.close();
-  await workspace.reset();
-  return { name, firstMs: times[0] ?? 0, appearedMs: spread(times.slice(1)).median, bytes, idle, open };
+  return async () => {
+    const idle = await cpuShare(openMs / 2);
+    const { page, bytes } = await load();
+    const open = await cpuShare(openMs);
+    await page.close();
+    return { name, firstMs: times[0] ?? 0, appearedMs: spread(times.slice(1)).median, bytes, idle, open };
+  };
 }
