@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { LANGUAGES } from "./clients/languages.ts";
 import { BUILD_VARIANT_NAMES, buildVariants, QUICK_NAMES, VARIANT_NAMES } from "./side-by-side/variants.ts";
-import { ACCESS, AGAINST, AGAINST_QUICK, CLIENTS, FULL, LATENCY, QUICK, type RunSize } from "./size.ts";
+import { ACCESS, AGAINST, AGAINST_QUICK, CLIENTS, FULL, KAFKA, LATENCY, QUICK, type RunSize } from "./size.ts";
 
 export const SUITES = [
   "side-by-side",
@@ -164,6 +164,7 @@ function sizeOf(suite: SuiteName, builds: boolean, quick = false): RunSize {
   if (builds) return quick ? AGAINST_QUICK : AGAINST;
   if (quick) return QUICK;
   if (suite === "latency") return LATENCY;
+  if (suite === "kafka") return KAFKA;
   if (suite === "access" || suite === "cluster") return ACCESS;
   return suite === "clients" ? CLIENTS : FULL;
 }

@@ -95,6 +95,9 @@ export const LATENCY: RunSize = { ...FULL, rounds: 7, burstMs: 500, redisRoom: 1
 /** For sidecars with and without access control, which differ by little more than two copies do. */
 export const ACCESS: RunSize = { ...FULL, rounds: 45, sets: 3, burstMs: 300, redisRoom: 1 / 4 };
 
+/** For the Kafka adapter: a round is a tenth of the backlog, and each takes about 20 s for all variants. */
+export const KAFKA: RunSize = { ...FULL, rounds: 5, backlog: 80_000 };
+
 /** For two builds beside each other: sets of processes count for more than rounds. */
 export const AGAINST: RunSize = {
   ...FULL,
