@@ -208,6 +208,20 @@ describe("the steps of a copy", { timeout: 180_000 }, () => {
     await runEffects(old, 1);
   });
 
+  it("do not open the target while one of its replicas is stalled", async () => {
+    const [source, target] = [await redis(), await redis({ tcp: true, args: ["--repl-diskless-sync-delay", "0"] })];
+    const replica = await redis({ args: ["--replicaof", "127.0.0.1", String(target.port)] });
+    const master = target.client();
+    await expect.poll(() => master.info("replication"), POLL).toContain("state=online");
+    await runEffects(await readySidecar(source.url()), 5);
+    const finish = () => withSides(source.url(), target.url(), (a, b) => copyStore(a, b, OPTIONS));
+    replica.hold();
+    await expect(finish()).rejects.toThrow("does not confirm writes");
+    replica.letGo();
+    await finish();
+    expect(await countReplays(await readySidecar(target.url()), 5)).toBe(5);
+  });
+
   it("shut out an earlier process that is still running", async () => {
     const server = await redis();
     const [from, to] = [server.url(), server.url(1)];

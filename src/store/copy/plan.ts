@@ -52,7 +52,8 @@ function planUnfinished(
   if (isOpening) {
     throw new CopyError(
       `a server of ${target.name} was restarted while its shards were opened, and may have lost data: ` +
-        "stop its sidecars, empty all its databases, run this command with --abort, and copy again",
+        "stop its sidecars, empty all its databases, run this command with --abort, and copy again. " +
+        "Effects that have finished on the target since it opened can then run again",
     );
   }
   if (mark.isAborted) return { kind: "restart", reason: "the earlier copy was aborted" };

@@ -7,8 +7,8 @@ import { parseShardMarker } from "../../redis/shards/marker.ts";
 import { identifyShard } from "../../redis/shards/probe.ts";
 import { type Closing, CopyError, CopyInterrupted, type CopySource, type Page, type SourceMark } from "../port.ts";
 import { range } from "./read.ts";
+import { waitForReplicas } from "./replicas.ts";
 import { KeyFinder } from "./scan.ts";
-import type { Server } from "./server.ts";
 import {
   type Command,
   type CopyShard,
@@ -22,8 +22,6 @@ import {
 
 const STAMP_BYTES = MOVED_STAMP.length;
 const CHANGES_PER_PAGE = 500;
-/** How long the replicas have to confirm that the source is moved, ms. */
-const REPLICATION_MS = 2000;
 
 /** A shard as this process has last read or written it. */
 interface SourceShard extends CopyShard {
@@ -208,12 +206,4 @@ function changedMeanwhile({ name }: RedisSide, shard: CopyShard): CopyError {
     `shard ${shard.name} of ${name} has changed: it lost data or ran out of memory, or another "onceward copy" uses ` +
       "it. Run this command again",
   );
-}
-
-/** A replica that has not seen the move would serve again after a failover. */
-async function waitForReplicas(server: Server): Promise<void> {
-  const replicas = Number((await server.info("replication"))("connected_slaves"));
-  if (replicas > 0 && Number(await server.send("wait", replicas, REPLICATION_MS)) < replicas) {
-    throw new CopyInterrupted(`a replica of ${server.address} does not confirm writes: repair or stop it`);
-  }
 }

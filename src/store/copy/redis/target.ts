@@ -11,6 +11,7 @@ import { type Item, NO_BYTES } from "../items.ts";
 import { type Closing, CopyError, type CopyTarget, type TargetMark, type TargetState } from "../port.ts";
 import { commandsOf, removalCommands, slotsOf } from "./commands.ts";
 import { isStoreKey, kindOf } from "./key-kinds.ts";
+import { waitForReplicas } from "./replicas.ts";
 import type { Server } from "./server.ts";
 import { type Command, type CopyShard, type RedisPlace, RedisSide, readShardState, writeIf } from "./side.ts";
 import { TOMBSTONE_COMMANDS, tombstoneRemoval } from "./tombstones.ts";
@@ -141,6 +142,7 @@ class RedisTarget implements CopyTarget {
         `Redis at ${server.address} has evicted keys: raise its maxmemory, and run this command again`,
       );
     }
+    await Promise.all([...this.#runs.keys()].map(waitForReplicas));
     const header = Buffer.concat([stampOfFormat(table, format), Buffer.alloc(TOKEN_BYTES)]);
     header.writeBigUInt64BE(BigInt(token), header.length - TOKEN_BYTES);
     await this.#firstThenOthers((shard) => {
