@@ -17,8 +17,8 @@ const QUICK = [
 const EXTENDED = [
   "test/clients/{go,java,python}/**/*.test.ts",
   "test/clients/released.test.ts",
-  "test/contract/{go-client,java,python}.test.ts",
-  "test/copy/{live,resume,tombstones}.test.ts",
+  "test/contract/{go-client,java,python,upgrade}.test.ts",
+  "test/copy/*.test.ts",
   "test/docs/backup.test.ts",
   "test/docs/{effects,pages}.test.ts",
   "test/proxy/guard/clients.test.ts",
@@ -27,7 +27,7 @@ const EXTENDED = [
   "test/{bench,console,examples,package,simulation}/**/*.test.ts",
   "test/**/drill.test.ts",
   "test/conformance/redis-{cluster,sentinel}.test.ts",
-  "test/store/redis/cluster/connecting.test.ts",
+  "test/store/redis/{cluster/*,durability-cluster,sentinel}.test.ts",
   "test/queues/**/*.test.ts",
 ];
 
