@@ -7,3 +7,5 @@ export class RetryTracker extends real.RetryTracker {
     if (counts()) super.duplicate(address);
   }
 }
+
+export const { RETRY_WINDOW_MS } = real;

@@ -12,11 +12,21 @@
       <artifactId>japicmp</artifactId>
       <version>0.27.0</version>
     </dependency>
-    <!-- An internal class of the client implements one of its interfaces. -->
+    <!-- Internal classes of the client implement interfaces of these libraries. -->
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-tx</artifactId>
       <version>6.2.19</version>
+    </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-context</artifactId>
+      <version>1.68.0</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-clients</artifactId>
+      <version>4.1.2</version>
     </dependency>
   </dependencies>
 </project>
