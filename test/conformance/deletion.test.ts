@@ -1,5 +1,5 @@
 /** Looks for a result's body in the stored bytes. Responses would hide a body that outlives its retention. */
-import { randomUUID } from "node:crypto";
+import { randomBytes, randomUUID } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { StoredResult } from "../../src/domain/result.ts";
 import { EVERY_KEY } from "../../src/store/embedded/keys.ts";
@@ -95,7 +95,8 @@ describe.each(Object.entries({ embedded, redis, redisInBatches }))("a result's b
   /** Stores a result, checks that its body is replayed for `retentionMs`, and waits until the body is deleted. */
   async function expectDeleted(finish: Finish, size: number, retentionMs: number): Promise<Subject> {
     const [subject, marker] = [subjectOf(harness), randomUUID()];
-    const body = Buffer.alloc(size, marker);
+    // A random body is not compressed, so the marker can be found in the store.
+    const body = Buffer.concat([Buffer.from(marker), randomBytes(size - marker.length)]);
     await finish(subject, result({ body }), harness);
     await harness.advance(retentionMs - 1);
     expect(narrow("replay", await subject.begin()).record.result?.body).toEqual(body);

@@ -32,8 +32,10 @@ const PREVIEW_ROWS = 10;
 
 /** Lets a command for one record take `--all` in place of its key. */
 export function withAll(command: Command): Command {
-  for (const argument of command.registeredArguments) argument.argOptional();
-  for (const option of command.options) if (option.long === "--reason") option.makeOptionMandatory(false);
+  // Commander checks what is required after it has read all options.
+  command.usage("[options] <key | --all>").on("option:all", () => command.registeredArguments[0]?.argOptional());
+  const reason = command.options.find((option) => option.long === "--reason");
+  command.on("option:dry-run", () => reason?.makeOptionMandatory(false));
   const options = [
     new Option("--all", "all unfinished records that match the filters and -o, except live attempts"),
     ...filterOptions(),
@@ -46,14 +48,12 @@ export function withAll(command: Command): Command {
 }
 
 function checkUsage(command: Command): void {
-  const { all, dryRun, reason } = command.opts<BulkOptions>();
+  const { all } = command.opts<BulkOptions>();
   const [key] = command.args;
   const given = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === "cli");
   const bulkOnly = given.find((option) => option.helpGroupHeading === GROUP);
   if (!all && bulkOnly !== undefined) command.error(`error: option '${bulkOnly.flags}' needs --all`);
   if (all && key !== undefined) command.error("error: pass either a key or --all");
-  if (reason === undefined && !dryRun) command.error("error: required option '--reason <text>' not specified");
-  if (!all && key === undefined) command.error("error: missing required argument 'key'");
 }
 
 export async function actOnMatching(command: Command, action: BulkAction): Promise<ExitCode> {
