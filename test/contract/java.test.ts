@@ -56,7 +56,9 @@ for (const release of RELEASES) {
       await maven({}, "--file", pom, COPY_DEPENDENCIES, `-DoutputDirectory=${folder.path}/japicmp`);
       const jars = ["--old", "released.jar", "--new", currentJars().join(";")];
       const checks = ["--error-on-binary-incompatibility", "--error-on-source-incompatibility"];
-      const path = [...libraries(), ...globSync(join(folder.path, "japicmp/{spring,opentelemetry,kafka}-*.jar"))].join(":");
+      const path = [...libraries(), ...globSync(join(folder.path, "japicmp/{spring,opentelemetry,kafka}-*.jar"))].join(
+        ":",
+      );
       const paths = ["--old-classpath", path, "--new-classpath", path];
       const report = await java({}, "-cp", "japicmp/*", "japicmp.JApiCmp", ...jars, ...checks, ...paths);
       expect(report).toContain("io.github.onceward.servlet.IdempotencyKeyFilter");
