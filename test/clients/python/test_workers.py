@@ -60,6 +60,27 @@ def test_a_fork_works_between_calls_and_is_rejected_during_one(key):
     assert "make the first call after the fork" in output
 
 
+GEVENT_FORKS = """
+from gevent import get_hub, monkey
+monkey.patch_all()
+import os, sys
+tasks = []
+os.register_at_fork(before=lambda: tasks.append(len(get_hub().threadpool)))  # Runs after the client's hook.
+import onceward
+client = onceward.Client()
+for _ in range(20):
+    client.once("charge", sys.argv[1], os.getpid)
+    if os.fork() == 0:  # Not waited for: gevent's waitpid can miss a child that exits this early.
+        os._exit(0)
+print(max(tasks), flush=True)
+os._exit(0)
+"""
+
+
+def test_a_fork_under_gevent_waits_for_the_thread_that_takes_grpcs_lock(key):
+    assert subprocess.check_output([sys.executable, "-c", GEVENT_FORKS, key], timeout=120, text=True) == "0\n"
+
+
 @pytest.fixture(scope="module")
 def tasks():
     with running("celery", "-A", "worker_celery", "worker", "-c", "1", "--without-mingle", "--without-gossip"):

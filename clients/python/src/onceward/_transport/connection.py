@@ -6,6 +6,7 @@ import functools
 import importlib
 import os
 import sys
+import time
 import weakref
 from typing import Any
 
@@ -21,6 +22,8 @@ _OPTIONS: list[tuple[str, Any]] = [
     ("grpc.max_reconnect_backoff_ms", 2000),
 ]
 
+_GEVENT_WAIT_SECONDS = 1.0
+"""The pool may also have the application's own tasks, so the wait for it is bounded."""
 
 _channels: dict[int, int] = {}
 """The ids of the open blocking channels, each with the process that opened it."""
@@ -40,6 +43,19 @@ def check_process() -> None:
 @functools.cache
 def _init_gevent() -> None:
     importlib.import_module("grpc.experimental.gevent").init_gevent()
+
+
+def wait_for_gevent_threads() -> None:
+    """Closing the last channel wakes a thread of gevent's pool, which takes a lock in gRPC.
+
+    A fork at that moment would leave the lock held in the child, whose first call would then hang.
+    """
+    if _init_gevent.cache_info().currsize == 0:
+        return
+    pool = importlib.import_module("gevent").get_hub().threadpool
+    end = time.monotonic() + _GEVENT_WAIT_SECONDS
+    while len(pool) > 0 and time.monotonic() < end:
+        time.sleep(0.001)
 
 
 def open_channel(target: str, tls: Tls | None) -> grpc.Channel:

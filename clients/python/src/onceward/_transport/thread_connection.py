@@ -16,7 +16,7 @@ from google.protobuf.message import Message
 from ..v1.idempotency_pb2 import SessionRequest, SessionResponse
 from ..v1.idempotency_pb2_grpc import IdempotencyServiceStub
 from .calls import call_alone, goes_alone, metadata_of, unary_method
-from .connection import check_process, close_channel, open_channel
+from .connection import check_process, close_channel, open_channel, wait_for_gevent_threads
 from .credentials import Tls
 from .endpoint import Credentials, Endpoint
 from .mailbox import Call, Mailbox
@@ -133,11 +133,13 @@ class ThreadConnection:
             self._is_closed = True
             self._disconnect()
 
-    def disconnect_if_idle(self) -> None:
-        """Closes the channel unless a call is using it. The next call opens a new one."""
+    def disconnect_if_idle(self) -> bool:
+        """Closes the channel unless a call is using it, and returns whether it did. The next call opens a new one."""
         with self._lock:
-            if self._link is not None and self._link.calls == 0:
-                self._disconnect()
+            if self._link is None or self._link.calls > 0:
+                return False
+            self._disconnect()
+            return True
 
     def _disconnect(self) -> None:
         if self._link is not None:
@@ -149,8 +151,9 @@ _connections: WeakSet[ThreadConnection] = WeakSet()
 
 
 def _before_fork() -> None:
-    for connection in list(_connections):
-        connection.disconnect_if_idle()
+    closed = [connection.disconnect_if_idle() for connection in list(_connections)]
+    if any(closed):
+        wait_for_gevent_threads()
 
 
 if hasattr(os, "register_at_fork"):
