@@ -63,6 +63,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { consoleSuite } = await import("./console/suite.ts");
       return consoleSuite(options, deps);
     }
+    case "soak": {
+      const { soak } = await import("./soak/suite.ts");
+      return soak(options, deps);
+    }
     case "clients": {
       const { clients } = await import("./clients/suite.ts");
       return clients(options, deps);
@@ -87,7 +91,8 @@ async function main(args: readonly string[]): Promise<void> {
     process.stdout.write(`${heading.join("\n")}\n\n${tables.join("\n\n")}\n`);
     const { jsonFile, save, suite } = options;
     if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(results, null, 2)}\n`);
-    if (save) saveRun(suite, run);
+    if (save) for (const [section, part] of run.sections ?? [[suite, run]]) saveRun(section, part);
+    if (run.failures?.length) throw new Error(`the run failed:\n${run.failures.join("\n")}`);
   } catch (error) {
     progress.clear();
     if (!interrupted.signal.aborted) throw error;

@@ -19,11 +19,15 @@ export const SUITES = [
   "copy",
   "kafka",
   "clients",
+  "soak",
 ] as const;
 export type SuiteName = (typeof SUITES)[number];
 
 /** The comparison, and the backlog on each store. */
 export const INBOX_PARTS = ["bullmq", "redis", "embedded"] as const;
+
+export const SOAK_STORES = ["embedded", "redis"] as const;
+const SOAK_MINUTES = { full: 20, quick: 1 } as const;
 
 /** Two copies of one build differ by a tenth for as long as they run: fewer sets of processes tell of these alone. */
 const SETS_MIN = 5;
@@ -40,6 +44,8 @@ export interface Options {
   readonly loops: number | undefined;
   /** Calls a second that are offered for the latencies. Undefined = half of what the slowest variant served. */
   readonly rate: number | undefined;
+  /** Length of the soak on each store. */
+  readonly minutes: number;
   /** Whether processes are kept on cores of their own where that is possible. */
   readonly pin: boolean;
   readonly jsonFile: string | undefined;
@@ -72,6 +78,8 @@ export const USAGE = `npm run bench -- [suite] [options]
   kafka           the Java Kafka adapter's throughput compared with no deduplication, and its memory by backlog
   clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
                   --only accepts languages: ${LANGUAGES.join(", ")}
+  soak            whether memory, file descriptors, store size and p99 latency level off under gRPC, guard and
+                  inbox traffic; --only accepts stores: ${SOAK_STORES.join(", ")}
 
   --against DIR   compare this build with the built checkout in DIR, and that build with itself to show the noise.
                   Takes ${minutes(AGAINST)} minutes, ${minutes(AGAINST_QUICK)} with --quick, longer on a busy machine.
@@ -82,6 +90,7 @@ export const USAGE = `npm run bench -- [suite] [options]
   --only a,b      run only these variants, and the echo baseline
   --records a,b   record counts for scale and copy, in ascending order; 10000000 is slow
   --rate N        calls per second for open-loop latency (default: half the slowest variant's throughput)
+  --minutes N     length of the soak on each store (${SOAK_MINUTES.full})
   --rounds N      bursts per variant (${FULL.rounds}); removes the time limit
   --sets N        spread the rounds over N sets of fresh processes (${FULL.sets}; ${AGAINST.sets} with --against)
   --burst N       length of a burst in ms (${FULL.burstMs})
@@ -117,6 +126,7 @@ function wrapNames(names: readonly string[]): string {
 /** What `--only` chooses from. */
 function namesOf(suite: SuiteName): readonly string[] {
   if (suite === "inbox") return INBOX_PARTS;
+  if (suite === "soak") return SOAK_STORES;
   return suite === "clients" ? LANGUAGES : VARIANT_NAMES;
 }
 
@@ -153,6 +163,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
     only: only ?? (values.quick && suite === "side-by-side" && against === undefined ? QUICK_NAMES : undefined),
     loops: integer("loops", values.loops),
     rate: integer("rate", values.rate),
+    minutes: integer("minutes", values.minutes) ?? SOAK_MINUTES[values.quick ? "quick" : "full"],
     pin: !values["no-pin"],
     jsonFile: values.json,
     save: values.save ?? false,
@@ -195,6 +206,7 @@ function parse(args: readonly string[]) {
         only: { type: "string" },
         records: { type: "string" },
         rate: { type: "string" },
+        minutes: { type: "string" },
         rounds: { type: "string" },
         sets: { type: "string" },
         burst: { type: "string" },

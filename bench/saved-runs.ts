@@ -1,9 +1,17 @@
 import { readFileSync, writeFileSync } from "node:fs";
-import type { SuiteName } from "./options.ts";
+import { SOAK_STORES, SUITES, type SuiteName } from "./options.ts";
 import type { SuiteResult } from "./suite.ts";
 
+/** A place for a saved run. Each suite has one, except that the soak has one per store. */
+export type Section = SuiteName | `soak-${(typeof SOAK_STORES)[number]}`;
+
+export const SECTIONS: readonly Section[] = SUITES.flatMap((suite): Section[] =>
+  suite === "soak" ? SOAK_STORES.map((store) => `soak-${store}` as const) : [suite],
+);
+
 /** Where the last run of a suite is kept, from this folder. */
-export function pageOf(suite: SuiteName): string {
+export function pageOf(suite: Section): string {
+  if (suite.startsWith("soak")) return "../docs/performance.md";
   return ["latency", "access", "inbox", "reconcile", "console", "cluster", "copy", "kafka", "clients"].includes(suite)
     ? "../docs/performance.md"
     : "RESULTS.md";
@@ -15,7 +23,7 @@ type Run = Pick<SuiteResult, "heading" | "tables" | "figures">;
 const QUOTING_PAGES = ["../README.md", "../docs/performance.md"];
 
 /** Writes a run into its page, in place of the last one of its suite. */
-export function saveRun(suite: SuiteName, run: Run): void {
+export function saveRun(suite: Section, run: Run): void {
   const page = new URL(pageOf(suite), import.meta.url);
   writeFileSync(page, replaceRun(readFileSync(page, "utf8"), suite, run));
   for (const path of QUOTING_PAGES) {
@@ -32,7 +40,7 @@ export function replaceFigures(page: string, figures: Run["figures"]): string {
 }
 
 /** The page with that run in place of the last one of its suite. All else on it stays. */
-export function replaceRun(page: string, suite: SuiteName, { heading, tables }: Run): string {
+export function replaceRun(page: string, suite: Section, { heading, tables }: Run): string {
   const section = new RegExp(`(<!-- last run: ${suite} -->\\n)[\\s\\S]*?(<!-- end -->)`);
   if (!section.test(page)) throw new Error(`${pageOf(suite)} has no place for ${suite}`);
   const parts = ["```text", ...heading, "```", "", tables.filter(Boolean).join("\n\n"), ""].join("\n");

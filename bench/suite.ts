@@ -1,5 +1,6 @@
 import type { Progress } from "./progress.ts";
 import type { Results } from "./results.ts";
+import type { Section } from "./saved-runs.ts";
 import type { Workspace } from "./support/workspace.ts";
 
 export interface SuiteDeps {
@@ -15,6 +16,10 @@ export interface SuiteResult {
   readonly tables: readonly string[];
   /** Values that the README and the manual quote, by name. */
   readonly figures?: Readonly<Record<string, string>>;
+  /** What `--save` writes instead of the heading and tables, if the suite's parts can run separately. */
+  readonly sections?: ReadonlyMap<Section, Pick<SuiteResult, "heading" | "tables">>;
+  /** Why the run failed. It is still printed and saved. */
+  readonly failures?: readonly string[];
   /** For programs. */
   readonly results: Results;
 }

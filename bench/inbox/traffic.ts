@@ -56,22 +56,9 @@ export class Traffic implements Disposable {
     const body = jsonOf(bytes);
     await repeat(events, senders, async () => {
       this.#signal.throwIfAborted();
-      const id = randomUUID();
-      const start = `{"id":"${id}",`;
-      const signature = createHmac("sha256", SECRET).update(start).update(body).digest("hex");
-      const headers = {
-        "content-type": "application/json",
-        "content-length": start.length + body.length,
-        "x-github-event": "push",
-        "x-github-delivery": id,
-        "x-hub-signature-256": `sha256=${signature}`,
-      };
-      this.#pending.set(id, headers["content-length"]);
-      const outgoing = request(`http://${address}${path}`, { method: "POST", headers, agent });
-      outgoing.write(start);
-      const [response] = (await once(outgoing.end(body), "response")) as [IncomingMessage]; // the event's argument
-      const text = Buffer.concat(await response.toArray());
-      if (response.statusCode !== 200) throw new Error(`an event got status ${response.statusCode}: ${text}`);
+      const event = { id: randomUUID(), body };
+      this.#pending.set(event.id, sizeOf(event));
+      await postEvent(`http://${address}${path}`, event, agent);
     }).finally(() => agent.destroy());
   }
 
@@ -113,8 +100,39 @@ export class Traffic implements Disposable {
   }
 }
 
+export interface WebhookEvent {
+  readonly id: string;
+  /** From {@link jsonOf}. */
+  readonly body: Buffer;
+}
+
+const startOf = (id: string): string => `{"id":"${id}",`;
+
+/** Bytes of the event's payload. */
+export function sizeOf({ id, body }: WebhookEvent): number {
+  return startOf(id).length + body.length;
+}
+
+/** Signs and sends an event. Rejects unless it is acknowledged. */
+export async function postEvent(url: string, event: WebhookEvent, agent: Agent): Promise<void> {
+  const { id, body } = event;
+  const signature = createHmac("sha256", SECRET).update(startOf(id)).update(body).digest("hex");
+  const headers = {
+    "content-type": "application/json",
+    "content-length": sizeOf(event),
+    "x-github-event": "push",
+    "x-github-delivery": id,
+    "x-hub-signature-256": `sha256=${signature}`,
+  };
+  const outgoing = request(url, { method: "POST", headers, agent });
+  outgoing.write(startOf(id));
+  const [response] = (await once(outgoing.end(body), "response")) as [IncomingMessage]; // the event's argument
+  const text = Buffer.concat(await response.toArray());
+  if (response.statusCode !== 200) throw new Error(`an event got status ${response.statusCode}: ${text}`);
+}
+
 /** The rest of a JSON object of about this size, with short fields like a real payload. */
-function jsonOf(bytes: number): Buffer {
+export function jsonOf(bytes: number): Buffer {
   const item = '{"name":"example","url":"https://git.example/repos/example/commits","size":1234},';
   return Buffer.from(`"items":[${item.repeat(Math.round((bytes - 60) / item.length))}null]}`);
 }

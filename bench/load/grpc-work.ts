@@ -43,10 +43,16 @@ export function grpcReplays(address: string, next: () => EffectRequest): Work {
   return { step: (stopwatch) => begin(connection, stopwatch, next(), "replay") };
 }
 
+/** Unary calls whose results are kept for `retentionMs`. */
+export function grpcGuard(address: string, retentionMs: number): Guard<EffectRequest> {
+  return { ...unary(new Http2Connection(address)), newRequest: () => ({ ...newRequest(), retentionMs }) };
+}
+
 /** An effect. */
 interface EffectRequest {
   readonly key: string;
   readonly digest: Uint8Array;
+  readonly retentionMs?: number;
 }
 
 const newRequest = (): EffectRequest => ({ key: randomKey(), digest: randomFingerprint() });
@@ -115,11 +121,11 @@ function tokenOf(outcome: BeginOutcome | undefined, wanted: BeginOutcome["kind"]
   return outcome?.kind === "started" ? outcome.attempt.token : 0n;
 }
 
-function beginning({ key, digest }: EffectRequest): EncodedMessage {
+function beginning({ key, digest, retentionMs = RETENTION_MS }: EffectRequest): EncodedMessage {
   const options = {
     fingerprint: { digest, algorithm: FINGERPRINT_ALGORITHM },
     leaseMs: LEASE_MS,
-    retentionMs: RETENTION_MS,
+    retentionMs,
   };
   return written(() => encodeBegin(sheet, { namespace: "default", operation: "charge", key }, options, randomKey));
 }

@@ -5,7 +5,7 @@ import type { GuardCalls } from "./protocol.ts";
 const FINISHED_RECORDS = 500;
 const PREPARE_LOOPS = 32;
 /** In a mix every so many-th call is a duplicate: 5 %. */
-const MIX_DUPLICATE_EVERY = 20;
+export const MIX_DUPLICATE_EVERY = 20;
 
 /** Something that keeps an effect from running twice. A wrong answer rejects. */
 export interface Guard<Request> {

@@ -1,11 +1,15 @@
 import { Agent, type IncomingMessage, request } from "node:http";
-import { guardWork } from "./guard.ts";
+import { type Guard, guardWork } from "./guard.ts";
 import { expectAnswer, type Stopwatch, type Work } from "./loops.ts";
 import { DEADLINE_MS, randomKey, randomTextResult } from "./payloads.ts";
 import type { GuardCalls } from "./protocol.ts";
 
 /** POST requests with an `Idempotency-Key` over keep-alive connections, to the guard or directly to its upstream. */
 export function httpWork(address: string, calls: GuardCalls): Work {
+  return guardWork(httpGuard(address), calls);
+}
+
+export function httpGuard(address: string): Guard<string> {
   // With a timeout, the agent also closes an idle connection before the server's keep-alive period ends.
   const agent = new Agent({ keepAlive: true, timeout: DEADLINE_MS });
   const body = randomTextResult();
@@ -25,5 +29,5 @@ export function httpWork(address: string, calls: GuardCalls): Work {
     expectAnswer("POST", response.statusCode, 200);
     expectAnswer("Idempotent-Replayed", response.headers["idempotent-replayed"] === "true", isReplay);
   };
-  return guardWork({ newRequest: randomKey, firstCall: send(false), duplicate: send(true) }, calls);
+  return { newRequest: randomKey, firstCall: send(false), duplicate: send(true) };
 }

@@ -13,6 +13,16 @@ export function peakResidentMb(pid: number): number {
   return statusMb(pid, "VmHWM");
 }
 
+/** The part of {@link residentMb} that is not backed by a file, so the kernel cannot reclaim it. */
+export function anonymousMb(pid: number): number {
+  return statusMb(pid, "RssAnon");
+}
+
+/** The part of {@link residentMb} that maps files: the Node binary and LevelDB's tables. */
+export function mappedMb(pid: number): number {
+  return statusMb(pid, "RssFile");
+}
+
 function statusMb(pid: number, field: string): number {
   try {
     const kib = new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];

@@ -23,6 +23,10 @@ export class RedisInfo {
     return this.#number("memory", "used_memory");
   }
 
+  keys(): Promise<number> {
+    return this.#redis.dbsize();
+  }
+
   expiredKeys(): Promise<number> {
     return this.#number("stats", "expired_keys");
   }

@@ -1,0 +1,101 @@
+/** Starts the sidecar of a soak and its store, and reads what they use. */
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { ROOT } from "../../scripts/support/run.ts";
+import { SECRET } from "../inbox/traffic.ts";
+import type { Options, SOAK_STORES } from "../options.ts";
+import { anonymousMb, mappedMb } from "../process/memory.ts";
+import { RedisInfo } from "../scale/redis-info.ts";
+import { copyBundle } from "../support/bundle.ts";
+import { bytesIn } from "../support/files.ts";
+import { startRedis, startSidecar, untilServed } from "../support/servers.ts";
+import type { Workspace } from "../support/workspace.ts";
+
+export type Store = (typeof SOAK_STORES)[number];
+export type SoakSidecar = Awaited<ReturnType<typeof startSoakSidecar>>;
+
+export interface Usage {
+  readonly anonymousMb: number;
+  readonly mappedMb: number;
+  readonly descriptors: number;
+  readonly recordsMb?: number;
+  /** Including the payload files. */
+  readonly inboxMb?: number;
+  readonly payloadFiles?: number;
+  readonly redisMb?: number;
+  readonly redisKeys?: number;
+}
+
+const MB = 1e6;
+/** How often the records are replaced in a run that is long enough. */
+const TURNOVERS = 30;
+const RECORD_SECONDS_MIN = 10;
+const DELIVERY_CONCURRENCY = 64;
+/** The lower limit of a webhook's `remember` in the minified bundle. */
+const REMEMBER_MIN = /min:[\w$]+(?=,max:[\w$]+\}\),"30d","How long an event is deduplicated)/;
+
+export async function startSoakSidecar(workspace: Workspace, store: Store, upstream: string, options: Options) {
+  const recordMs = Math.max(RECORD_SECONDS_MIN, (options.minutes * 60) / TURNOVERS) * 1000;
+  const retention = { recordMs, resultMs: recordMs / 2 };
+  const [result, record] = [`${retention.resultMs}ms`, `${recordMs}ms`];
+  const webhook = { path: "/hooks", scheme: "github", secrets: "env:GITHUB_SECRET", targets: ["upstream"] };
+  const settings = {
+    retention: result,
+    tombstone_retention: record,
+    webhooks: [{ ...webhook, remember: record, inbox: { keep: result } }],
+    targets: { upstream: { concurrency: DELIVERY_CONCURRENCY } },
+  };
+  const file = join(workspace.directory, "soak.yaml");
+  writeFileSync(file, JSON.stringify(settings));
+  const directory = join(workspace.directory, "store");
+  const redis = store === "redis" ? await startRedis(workspace, "redis") : undefined;
+  const sidecar = await startSidecar(workspace, `soak-${store}`, {
+    store: redis ? `redis+unix://${redis.address}` : `embedded:${directory}`,
+    program: bundleWithShortRemember(join(workspace.directory, "program")),
+    flags: [],
+    profileDirectory: options.profileDirectory,
+    env: {
+      GITHUB_SECRET: SECRET,
+      ONCEWARD_CONFIG: file,
+      ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+      ONCEWARD_HTTP_UPSTREAM: upstream,
+    },
+  });
+  await untilServed("the sidecar", sidecar.ops);
+  const info = redis && new RedisInfo(redis.address);
+  const usage = async (): Promise<Usage> => ({
+    anonymousMb: anonymousMb(sidecar.pid),
+    mappedMb: mappedMb(sidecar.pid),
+    descriptors: readdirSync(`/proc/${sidecar.pid}/fd`).length,
+    ...(info ? { redisMb: (await info.usedMemory()) / MB, redisKeys: await info.keys() } : diskUsage(directory)),
+  });
+  const close = () => info?.close();
+  return { ...sidecar, http: sidecar.http ?? "", retention, redis: redis?.version, usage, [Symbol.dispose]: close };
+}
+
+function diskUsage(directory: string): Partial<Usage> {
+  const inbox = join(directory, "inbox");
+  const payloads = join(inbox, "payloads");
+  if (!existsSync(payloads)) return {};
+  return {
+    recordsMb: bytesIn(directory) / MB,
+    inboxMb: (bytesIn(inbox) + bytesIn(payloads)) / MB,
+    payloadFiles: readdirSync(payloads).length,
+  };
+}
+
+/**
+ * Copies the bundle, and lets the copy accept a `remember` of seconds. With the real minimum of an hour, no record of a
+ * delivery would expire during the run.
+ */
+function bundleWithShortRemember(folder: string): string {
+  const program = copyBundle(ROOT, folder);
+  const modules = readdirSync(dirname(program)).filter((name) => name.endsWith(".mjs"));
+  for (const path of modules.map((name) => join(dirname(program), name))) {
+    const code = readFileSync(path, "utf8");
+    if (!REMEMBER_MIN.test(code)) continue;
+    writeFileSync(path, code.replace(REMEMBER_MIN, "min:1000"));
+    return program;
+  }
+  throw new Error("cannot find the limit of `remember` in the bundle: update REMEMBER_MIN in bench/soak/sidecar.ts");
+}
