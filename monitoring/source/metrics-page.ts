@@ -68,7 +68,7 @@ ${Object.values(METRICS).map(metricSection).join("\n")}
 
 In Prometheus, dots become underscores: \`onceward.namespace\` is
 \`${prometheusLabel("onceward.namespace")}\`. The namespace is the only attribute that
-clients control. No metric, span or log line at \`info\` contains a key or a payload.
+clients control. No metric or span contains a key or a payload; for logs, see [Security](security.md#logs-and-audit).
 
 | attribute | meaning |
 |---|---|

@@ -223,7 +223,8 @@ const STORE: readonly Rule[] = [
     severity: "info",
     summary: "The sweep of expired records on {{ $labels.instance }} is more than ten minutes behind",
     remedy:
-      "The sweep runs at most half the time and cannot keep up. Responses stay correct. Keep the retention you need.",
+      "The sweep runs at most half the time and cannot keep up. Expired records use disk space until it catches up. " +
+      "Responses stay correct, so do not shorten the retention.",
   },
 ];
 

@@ -35,5 +35,6 @@ export function headline(outcome: string, { tone, meaning }: OutcomeText): strin
 /** Lists for a command's help the outcomes that exit with 0. All others exit with 1. */
 export function exitHelp(texts: Readonly<Record<string, OutcomeText>>): string {
   const good = Object.keys(texts).filter((outcome) => texts[outcome]?.exit === EXIT_CODE.done);
-  return `\nExit status: 0 for ${good.join(" and ")}, 1 for any other outcome.`;
+  const list = [good.slice(0, -1).join(", "), good.at(-1)].filter(Boolean).join(" and ");
+  return `\nExit status: 0 for ${list}, 1 for any other outcome.`;
 }

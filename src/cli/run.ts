@@ -23,7 +23,7 @@ Environment:
   ONCEWARD_CALLER_CERTIFICATE  PEM file of the client certificate
   ONCEWARD_CALLER_PRIVATE_KEY  PEM file of its private key
   ONCEWARD_CALLER_PLAINTEXT    true allows a token without TLS to another host
-  NO_COLOR                     disables colours, which are also off in a pipe
+  NO_COLOR                     disables colors, which are also off in a pipe
   ONCEWARD_*                   settings of the sidecar itself: see "onceward config"
 
 Example:

@@ -58,7 +58,7 @@ namespaces:
     backoff_cap: 1m
 \`\`\`
 
-Webhooks are also configured in the file: [webhooks.md](webhooks.md#settings).
+The guard's [routes](guard.md#routes) and [webhooks](webhooks.md#settings) are also configured in the file.
 
 ## The inbox
 

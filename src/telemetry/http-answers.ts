@@ -8,7 +8,7 @@ export const HTTP_ANSWERS = {
   in_progress: "409: the first request is still in progress",
   outcome_unknown: "409: the outcome of the first request is unknown",
   answer_not_kept: "409: the response was not stored",
-  key_reused: "422",
+  key_reused: "422: the key was used for a different request",
   refused: "any other 4xx from the proxy itself",
   service_unreachable: "503: the upstream is unreachable",
   service_broke_off: "502: the upstream did not respond",

@@ -28,7 +28,7 @@ export interface Metric {
 
 /** All attributes of metrics, with their meaning for `docs/metrics.md`. */
 export const ATTRIBUTES = {
-  "onceward.namespace": "The record's namespace; `(other)` from the hundredth namespace on.",
+  "onceward.namespace": "The record's namespace; `(other)` after the first 100 namespaces.",
   "onceward.call": "The call, such as `Begin`, whether sent alone, in a batch or on a Session.",
   "onceward.outcome": "The call's outcome, in lowercase.",
   "onceward.attempt": "Number of the attempt that started: `1` to `5`, `6-10` or `11+`.",

@@ -139,7 +139,7 @@ groups:
           severity: info
         annotations:
           summary: The sweep of expired records on {{ $labels.instance }} is more than ten minutes behind
-          description: "Console: Health. Command: `onceward info`. The sweep runs at most half the time and cannot keep up. Responses stay correct. Keep the retention you need."
+          description: "Console: Health. Command: `onceward info`. The sweep runs at most half the time and cannot keep up. Expired records use disk space until it catches up. Responses stay correct, so do not shorten the retention."
   - name: onceward process
     rules:
       - alert: OncewardErrors
