@@ -13,7 +13,7 @@ const less = (what: string, floor: number, goal: number): Budget => ({ what, bet
 const more = (what: string, floor: number, goal: number): Budget => ({ what, better: "more", floor, goal });
 
 const BUDGETS = {
-  P1: more("calls per core: Begin on Redis / empty echo", 0.7, 0.8),
+  P1: more("calls per core: Begin on Redis / empty echo", 0.7, 0.85),
   P2: more("items per core: BeginBatch(100) / bare script with 10 keys", 0.5, 0.7),
   /** Stricter than what was promised: the barest script does best with so many. */
   "P2-hundred": more("items per core: BeginBatch(100) / bare script with 100 keys", 0.5, 0.7),
@@ -40,6 +40,7 @@ const BUDGETS = {
   "P12-served": less("replay latency through a sidecar: largest store / smallest", 2, 1.3),
   P14: less("caller CPU per pair, worst language: client / generated stub on a Session", 1.3, 1),
   P15: more("records per second: KafkaOnce on Redis / without deduplication", 0.5, 0.7),
+  P16: less("CPU per request: guard on Redis / plain Node proxy", 1.5, 1.5),
 } as const satisfies Record<string, Budget>;
 
 export type BudgetId = keyof typeof BUDGETS;

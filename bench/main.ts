@@ -35,6 +35,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { latency } = await import("./latency/suite.ts");
       return latency(options, deps);
     }
+    case "guard": {
+      const { guard } = await import("./guard/suite.ts");
+      return guard(options, deps);
+    }
     case "inbox": {
       const { inbox } = await import("./inbox/suite.ts");
       return inbox(options, deps);

@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { LANGUAGES } from "./clients/languages.ts";
 import { BUILD_VARIANT_NAMES, buildVariants, QUICK_NAMES, VARIANT_NAMES } from "./side-by-side/variants.ts";
-import { ACCESS, AGAINST, AGAINST_QUICK, CLIENTS, FULL, KAFKA, LATENCY, QUICK, type RunSize } from "./size.ts";
+import { ACCESS, AGAINST, AGAINST_QUICK, CLIENTS, FULL, GUARD, KAFKA, LATENCY, QUICK, type RunSize } from "./size.ts";
 
 export const SUITES = [
   "side-by-side",
@@ -11,6 +11,7 @@ export const SUITES = [
   "scale",
   "process",
   "latency",
+  "guard",
   "access",
   "cluster",
   "inbox",
@@ -67,7 +68,8 @@ export const USAGE = `npm run bench -- [suite] [options]
   scale           latency and record size with ${FULL.scaleRecords.join(", ")} records; expiry; one to three shards;
                   bytes per effect over a week, beside Powertools; Redis CPU of each record layout
   process         the sidecar's memory, idle and under load, and its startup time
-  latency         latency and throughput of the client, gRPC and the guard
+  latency         latency and throughput of the client and gRPC
+  guard           the guard's added latency and CPU, beside a plain proxy and node-idempotency in the service
   access          the sidecar's CPU per call with a token and with TLS
   inbox           the inbox's CPU per event compared with BullMQ, and its CPU and memory with a large backlog;
                   --only accepts parts: ${INBOX_PARTS.join(", ")}
@@ -175,6 +177,7 @@ function sizeOf(suite: SuiteName, builds: boolean, quick = false): RunSize {
   if (builds) return quick ? AGAINST_QUICK : AGAINST;
   if (quick) return QUICK;
   if (suite === "latency") return LATENCY;
+  if (suite === "guard") return GUARD;
   if (suite === "kafka") return KAFKA;
   if (suite === "access" || suite === "cluster") return ACCESS;
   return suite === "clients" ? CLIENTS : FULL;

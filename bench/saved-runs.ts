@@ -11,10 +11,7 @@ export const SECTIONS: readonly Section[] = SUITES.flatMap((suite): Section[] =>
 
 /** Where the last run of a suite is kept, from this folder. */
 export function pageOf(suite: Section): string {
-  if (suite.startsWith("soak")) return "../docs/performance.md";
-  return ["latency", "access", "inbox", "reconcile", "console", "cluster", "copy", "kafka", "clients"].includes(suite)
-    ? "../docs/performance.md"
-    : "RESULTS.md";
+  return ["side-by-side", "embedded", "scale", "process"].includes(suite) ? "RESULTS.md" : "../docs/performance.md";
 }
 
 type Run = Pick<SuiteResult, "heading" | "tables" | "figures">;

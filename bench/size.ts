@@ -92,6 +92,9 @@ export const CLIENTS: RunSize = { ...FULL, rounds: 30, sets: 3, burstMs: 300 };
 /** For latency and throughput, which run every round twice: with one caller and with many. */
 export const LATENCY: RunSize = { ...FULL, rounds: 7, burstMs: 500, redisRoom: 1 / 4 };
 
+/** For the guard beside other HTTP servers. Every round runs twice, as for latency. */
+export const GUARD: RunSize = { ...LATENCY, rounds: 15, sets: 3, burstMs: 400 };
+
 /** For sidecars with and without access control, which differ by little more than two copies do. */
 export const ACCESS: RunSize = { ...FULL, rounds: 45, sets: 3, burstMs: 300, redisRoom: 1 / 4 };
 
@@ -107,7 +110,8 @@ export const AGAINST: RunSize = {
   // Less than elsewhere: one process answers the batches and the single calls of a store.
   warmUp: { batches: 200_000, single: 60_000, embedded: 60_000 },
   secondsMax: 720,
-  redisRoom: 1 / 2,
+  redisRoom: 1 / 4,
+  starts: 15,
 };
 
 export const AGAINST_QUICK: RunSize = {
@@ -116,4 +120,5 @@ export const AGAINST_QUICK: RunSize = {
   burstMs: 300,
   warmUp: { batches: 100_000, single: 30_000, embedded: 30_000 },
   secondsMax: 300,
+  starts: 5,
 };

@@ -1,12 +1,9 @@
 import { describeMachine, machineLines } from "../machine.ts";
 import type { Options } from "../options.ts";
 import { resultsOf } from "../results.ts";
-import { type Measurement, runRounds } from "../side-by-side/run.ts";
-import { startVariants } from "../side-by-side/running-variants.ts";
-import { byRound, callsPerServerCore } from "../side-by-side/summary.ts";
+import { describeSets, runSets } from "../side-by-side/sets.ts";
+import { relativeCpu } from "../side-by-side/summary.ts";
 import type { Variant } from "../side-by-side/variants.ts";
-import { warmUpAll } from "../side-by-side/warm-up.ts";
-import { pairedRatios, spread } from "../statistics.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { decimals, table } from "../table.ts";
 
@@ -27,22 +24,14 @@ const VARIANTS: readonly Variant[] = SIDECARS.flatMap(({ name, title, secured })
 );
 
 /** The sidecar's CPU per call with a token and with TLS, relative to a sidecar without access control. */
-export async function access(options: Options, { workspace, progress, signal }: SuiteDeps): Promise<SuiteResult> {
+export async function access(options: Options, deps: SuiteDeps): Promise<SuiteResult> {
   const { size, seed, loops = LOOPS } = options;
-  const { burstMs, warmUp } = size;
-  const rounds = Math.ceil(size.rounds / size.sets);
-  const machine = describeMachine(workspace.directory);
-  const sets: (readonly Measurement[])[] = [];
-  while (sets.length < size.sets) {
-    if (sets.length > 0) await workspace.reset();
-    const { runningVariants } = await startVariants(workspace, VARIANTS, options);
-    await warmUpAll(runningVariants, { warmUp, loops, signal, progress });
-    const run = { before: sets.length * rounds, inAll: size.sets * rounds, rounds, burstMs, loops, signal, progress };
-    sets.push(await runRounds(runningVariants, { ...run, seed: seed + sets.length, endsAt: Number.POSITIVE_INFINITY }));
-  }
+  const { rounds, sets, burstMs, warmUp } = size;
+  const machine = describeMachine(deps.workspace.directory);
+  const [measured = []] = await runSets(VARIANTS, [loops], options, deps);
   const rows = SIDECARS.slice(1).map(({ name, title }) => ({
     title,
-    ratios: SERVES.map((serves) => relativeCpu(sets, `${name}-${serves}`, `open-${serves}`)),
+    ratios: SERVES.map((serves) => relativeCpu(measured, `${name}-${serves}`, `open-${serves}`)),
   }));
   const cells = rows.map(({ title, ratios }) => [
     title,
@@ -52,23 +41,14 @@ export async function access(options: Options, { workspace, progress, signal }: 
     ]),
   ]);
   return {
-    heading: [
-      ...machineLines(machine),
-      `run       ${size.sets} sets of ${rounds} rounds of ${burstMs} ms, ${loops} callers, seed ${seed}`,
-    ],
+    heading: [...machineLines(machine), `run       ${describeSets(options)}, ${loops} callers, seed ${seed}`],
     tables: [table(["Sidecar", ...SERVES.flatMap((serves) => [CALLERS[serves], "quartiles"])], cells)],
     results: resultsOf({
       suite: options.suite,
       machine,
       budgets: [],
       variants: rows,
-      run: { rounds, sets: size.sets, burstMs, warmUp, loops, seed },
+      run: { rounds, sets, burstMs, warmUp, loops, seed },
     }),
   };
-}
-
-/** Over the rounds of all sets, each paired with the same round of the baseline. */
-function relativeCpu(sets: readonly (readonly Measurement[])[], name: string, baseline: string) {
-  const rates = (set: readonly Measurement[], variant: string) => byRound(set, variant, callsPerServerCore);
-  return spread(sets.flatMap((set) => pairedRatios(rates(set, baseline), rates(set, name))));
 }

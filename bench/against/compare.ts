@@ -7,6 +7,8 @@ import { table } from "../table.ts";
 /** Who takes part: this build, the other one, and the other one again, which shows how far two copies lie apart. */
 export const SIDES = ["this", "other", "copy"] as const;
 export type Side = (typeof SIDES)[number];
+/** The program that each side runs. */
+export type Programs = Readonly<Record<Side, string>>;
 
 /** What the measurements of one side are called. */
 export function nameOf(side: Side, variant: string): string {
@@ -25,7 +27,7 @@ export interface Comparison {
   /** What both were in each set. */
   readonly sets: readonly { readonly builds: number; readonly copies: number }[];
   /** What this build is. "same" = it lies no further from the other than that from itself in most sets. */
-  readonly result: "dearer" | "cheaper" | "same";
+  readonly result: "slower" | "faster" | "same";
 }
 
 const CORES: readonly (readonly [of: Comparison["of"], measure: Measure])[] = [
@@ -64,11 +66,11 @@ function costRatio(set: readonly Measurement[], measure: Measure, name: string, 
 function resultOf(builds: Spread, copies: readonly number[]): Comparison["result"] {
   const distance = (ratio: number) => Math.abs(Math.log(ratio));
   if (distance(builds.median) <= spread(copies.map(distance)).upperQuartile) return "same";
-  return builds.median > 1 ? "dearer" : "cheaper";
+  return builds.median > 1 ? "slower" : "faster";
 }
 
 export function comparisonTable(all: readonly Comparison[]): string {
-  const header = ["CPU an item", "of", "this build : the other", "sets", "the other : itself", "sets", "this build is"];
+  const header = ["CPU per item", "of", "this build / other", "range", "other / its copy", "range", "this build is"];
   const cells = ({ median, confidence: [from, to] }: Spread) => [
     median.toFixed(2),
     `${from.toFixed(2)}–${to.toFixed(2)}`,

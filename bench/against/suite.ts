@@ -13,15 +13,14 @@ import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { buildBundle, checkBuilt, copyBundle } from "../support/bundle.ts";
 import { describePins } from "../support/pin.ts";
 import { NODE_FLAGS } from "../support/servers.ts";
-import { compare, comparisonTable, nameOf, SIDES, type Side } from "./compare.ts";
+import { compare, comparisonTable, nameOf, type Programs, SIDES } from "./compare.ts";
+import { compareStarts, startsTable } from "./starts.ts";
 
 const LOOPS = 64;
 const MINUTE_MS = 60_000;
 
-const NOTES = `1.10 = this build takes a tenth more CPU for an item. Medians of the sets, beside between what these lie.
-Copies of one build differ as well: "same" is what differs by no more than they do in three sets of four.`;
-
-type Programs = Readonly<Record<Side, string>>;
+const NOTES = `1.10 means that this build takes 10% more. Each ratio is the median of the sets, followed by their range.
+"same" is a difference within what two copies of the other build show in three out of four sets.`;
 
 /** This build and the one in another checkout, in turns, and the other one beside a copy of itself. */
 export async function against(checkout: string, options: Options, deps: SuiteDeps): Promise<SuiteResult> {
@@ -55,6 +54,8 @@ export async function compareBuilds(
     progress.note(`set ${sets.length + 1} of ${size.sets}, ${minutesPassed()} min after the start`);
     sets.push(await measureSet(variants, programs, { ...options, loops, seed: seed + sets.length }, deps, sets.length));
   }
+  await workspace.reset();
+  const starts = await compareStarts(programs, size.starts, deps);
   const comparisons = compare(variants, sets);
   const rounds = sets.map((set) => Math.max(...set.map(({ round }) => round)));
   const { burstMs, warmUp } = size;
@@ -69,13 +70,13 @@ export async function compareBuilds(
   const noise = Object.fromEntries(comparisons.map(({ variant, of, copies }) => [`${variant}, ${of}`, copies]));
   return {
     heading,
-    tables: [comparisonTable(comparisons), NOTES],
+    tables: [comparisonTable(comparisons), NOTES, startsTable(starts)],
     results: resultsOf({
       suite: "against",
       machine,
       noise,
       budgets: [],
-      variants: comparisons,
+      variants: [...comparisons, ...starts],
       run: { against: commit, rounds, burstMs, warmUp, loops, seed, flags: NODE_FLAGS, pins: workspace.pins ?? null },
     }),
   };
@@ -92,9 +93,9 @@ async function measureSet(
   const { size, loops, seed } = options;
   const setEndsAt = shareOfTime(size.secondsMax * 1000, size.sets - before);
   const sides = variants.flatMap((variant) =>
-    SIDES.map((side): Variant => {
-      const shared = `${side}-${variant.serves === "embedded" ? "embedded" : redisOf(variant)}`;
-      return { ...variant, name: nameOf(side, variant.name), shared, program: programs[side] };
+    SIDES.map((side, database): Variant => {
+      const shared = `${side}-${["embedded", "guard"].includes(variant.serves) ? variant.serves : redisOf(variant)}`;
+      return { ...variant, name: nameOf(side, variant.name), shared, database, program: programs[side] };
     }),
   );
   progress.show("starting");

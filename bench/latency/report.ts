@@ -12,18 +12,15 @@ export const PATHS: Readonly<Record<string, string>> = {
   "redis-batch": "Batches of 100, Redis",
   embedded: "Unary gRPC, embedded",
   "embedded-batch": "Batches of 100, embedded",
-  guard: "Guard, Redis",
-  "guard-replay": "Guard, Redis, duplicate",
-  upstream: "The guard's upstream alone",
 };
 
 /** Figures per operation: a Begin and its Complete, or one duplicate. NaN where a figure does not apply. */
-interface PathSummary {
+export interface PathSummary {
   readonly name: string;
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly perSecond: number;
-  readonly sidecarUs: number;
+  readonly serverUs: number;
   readonly redisUs: number;
 }
 
@@ -32,8 +29,7 @@ export function summarizePaths(
   variants: readonly Variant[],
   { alone, loaded }: Readonly<Record<"alone" | "loaded", readonly Measurement[]>>,
 ): PathSummary[] {
-  const inOrder = Object.keys(PATHS).flatMap((name) => variants.filter((variant) => variant.name === name));
-  return inOrder.flatMap((variant) => {
+  return variants.flatMap((variant) => {
     const calls = makesPairs(variant) ? 2 : 1;
     const latency = summarize([variant], alone)[0]?.latencies[WHOLE_STEP];
     return summarize([variant], loaded).map((summary) => ({
@@ -41,31 +37,24 @@ export function summarizePaths(
       p50Ms: latency?.p50 ?? Number.NaN,
       p99Ms: latency?.p99 ?? Number.NaN,
       perSecond: summary.callsPerSecond.median / calls,
-      sidecarUs: variant.serves === "upstream" ? Number.NaN : summary.serverUsPerCall.median * calls,
+      serverUs: summary.serverUsPerCall.median * calls,
       redisUs: summary.redisUsPerCall.median * calls,
     }));
   });
 }
 
 export function latencyTable(paths: readonly PathSummary[]): string {
-  const rows = paths.map(({ name, p50Ms, p99Ms, perSecond, sidecarUs, redisUs }) => [
+  const rows = paths.map(({ name, p50Ms, p99Ms, perSecond, serverUs, redisUs }) => [
     PATHS[name] ?? name,
     decimals(p50Ms, 2),
     decimals(p99Ms, 2),
-    ...[perSecond, sidecarUs, redisUs].map(whole),
+    ...[perSecond, serverUs, redisUs].map(whole),
   ]);
   return table(["Path", "p50, ms", "p99, ms", "Operations/s", "Sidecar CPU, µs", "Redis CPU, µs"], rows);
 }
 
-/** The figures that the README quotes. */
-export function latencyFigures(paths: readonly PathSummary[]): Record<string, string> {
-  const of = (name: string, figure: "p50Ms" | "perSecond") =>
-    paths.find((path) => path.name === name)?.[figure] ?? Number.NaN;
-  const rate = (name: string) => whole(Number(of(name, "perSecond").toPrecision(2)));
-  return {
-    "client-ms": decimals(of("client", "p50Ms"), 1),
-    "guard-ms": decimals(of("guard", "p50Ms") - of("upstream", "p50Ms"), 1),
-    "client-rate": rate("client"),
-    "guard-rate": rate("guard"),
-  };
+/** The figures of one path that the README quotes. */
+export function quotedFigures(paths: readonly PathSummary[], name: "client" | "guard"): Record<string, string> {
+  const { p50Ms = Number.NaN, perSecond = Number.NaN } = paths.find((path) => path.name === name) ?? {};
+  return { [`${name}-ms`]: decimals(p50Ms, 1), [`${name}-rate`]: whole(Number(perSecond.toPrecision(2))) };
 }

@@ -3,10 +3,10 @@ import type { Options } from "../options.ts";
 import { resultsOf } from "../results.ts";
 import { runRounds } from "../side-by-side/run.ts";
 import { startVariants } from "../side-by-side/running-variants.ts";
-import { chooseVariants, isSingle } from "../side-by-side/variants.ts";
+import { isSingle, variantsNamed } from "../side-by-side/variants.ts";
 import { warmUpAll } from "../side-by-side/warm-up.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
-import { latencyFigures, latencyTable, PATHS, summarizePaths } from "./report.ts";
+import { latencyTable, PATHS, quotedFigures, summarizePaths } from "./report.ts";
 
 const LOOPS = 64;
 
@@ -15,7 +15,7 @@ export async function latency(options: Options, { workspace, progress, signal }:
   const { size, seed, loops = LOOPS } = options;
   const { rounds, burstMs, warmUp } = size;
   const machine = describeMachine(workspace.directory);
-  const variants = chooseVariants(undefined).filter(({ name }) => name in PATHS);
+  const variants = variantsNamed(Object.keys(PATHS));
   const { runningVariants, redisVersion } = await startVariants(workspace, variants, options);
   await warmUpAll(runningVariants, { warmUp, loops, signal, progress });
   const run = { before: 0, inAll: rounds, rounds, burstMs, seed, endsAt: Number.POSITIVE_INFINITY, signal, progress };
@@ -30,7 +30,7 @@ export async function latency(options: Options, { workspace, progress, signal }:
       `run       ${rounds} rounds of ${burstMs} ms in random order, with 1 and ${loops} callers, seed ${seed}`,
     ],
     tables: [latencyTable(paths)],
-    figures: { ...latencyFigures(paths), hardware: `${machine.cores} cores (${machine.cpu.trim()})` },
+    figures: { ...quotedFigures(paths, "client"), hardware: `${machine.cores} cores (${machine.cpu.trim()})` },
     results: resultsOf({
       suite: options.suite,
       machine,

@@ -4,7 +4,7 @@ import { expectAnswer, type Stopwatch, type Work } from "./loops.ts";
 import { DEADLINE_MS, randomKey, randomTextResult } from "./payloads.ts";
 import type { GuardCalls } from "./protocol.ts";
 
-/** POST requests with an `Idempotency-Key` over keep-alive connections, to the guard or directly to its upstream. */
+/** POST requests of 100 bytes with an `Idempotency-Key`, on keep-alive connections, to a proxy or directly to a service. */
 export function httpWork(address: string, calls: GuardCalls): Work {
   return guardWork(httpGuard(address), calls);
 }
@@ -12,10 +12,10 @@ export function httpWork(address: string, calls: GuardCalls): Work {
 export function httpGuard(address: string): Guard<string> {
   // With a timeout, the agent also closes an idle connection before the server's keep-alive period ends.
   const agent = new Agent({ keepAlive: true, timeout: DEADLINE_MS });
-  const body = randomTextResult();
+  const body = JSON.stringify({ note: randomTextResult(89) });
   const post = (key: string) =>
     new Promise<IncomingMessage>((resolve, reject) => {
-      const headers = { authorization: "Bearer bench", "idempotency-key": key };
+      const headers = { authorization: "Bearer bench", "content-type": "application/json", "idempotency-key": key };
       const sent = request(`http://${address}/charges`, { method: "POST", agent, headers }, (response) => {
         response.on("error", reject).on("end", () => resolve(response));
         response.resume();

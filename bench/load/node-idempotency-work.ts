@@ -1,16 +1,12 @@
 import { type Guard, guardWork } from "./guard.ts";
 import { expectAnswer, type Work } from "./loops.ts";
-import { RETENTION_MS, randomFingerprint, randomKey, randomTextResult } from "./payloads.ts";
-import { loadNodeIdempotency, loadNodeIdempotencyRedis } from "./peers.ts";
+import { randomFingerprint, randomKey, randomTextResult } from "./payloads.ts";
+import { openNodeIdempotency } from "./peers.ts";
 import type { GuardCalls } from "./protocol.ts";
 
 /** @node-idempotency/core with its own Redis adapter, called as its middleware calls it. */
 export async function nodeIdempotencyWork(socket: string, calls: GuardCalls): Promise<Work> {
-  const { Idempotency } = loadNodeIdempotency();
-  const { RedisStorageAdapter } = loadNodeIdempotencyRedis();
-  const storage = new RedisStorageAdapter({ socket: { path: socket } });
-  await storage.connect();
-  const idempotency = new Idempotency(storage, { cacheTTLMS: RETENTION_MS });
+  const idempotency = await openNodeIdempotency(socket);
   const newRequest = () => ({
     headers: { "idempotency-key": randomKey() },
     method: "POST",

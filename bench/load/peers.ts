@@ -1,4 +1,6 @@
+import type { IncomingHttpHeaders } from "node:http";
 import { createRequire } from "node:module";
+import { RETENTION_MS } from "./payloads.ts";
 
 /**
  * Libraries of others, as far as we call them: what they declare does not compile beside ours. They stay out of every
@@ -26,7 +28,7 @@ interface PowertoolsCache {
 }
 
 interface Incoming {
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers: IncomingHttpHeaders;
   readonly method: string;
   readonly path: string;
   /** Fingerprinted by it. */
@@ -59,5 +61,12 @@ interface NodeIdempotencyRedis {
 // Each require gives `any`: what is called of it is what stands above.
 export const loadPowertools = (): Powertools => require("@aws-lambda-powertools/idempotency");
 export const loadPowertoolsCache = (): PowertoolsCache => require("@aws-lambda-powertools/idempotency/cache");
-export const loadNodeIdempotency = (): NodeIdempotency => require("@node-idempotency/core");
-export const loadNodeIdempotencyRedis = (): NodeIdempotencyRedis => require("@node-idempotency/storage-adapter-redis");
+
+/** @node-idempotency/core with its own Redis adapter. */
+export async function openNodeIdempotency(socket: string): Promise<InstanceType<NodeIdempotency["Idempotency"]>> {
+  const { Idempotency }: NodeIdempotency = require("@node-idempotency/core");
+  const { RedisStorageAdapter }: NodeIdempotencyRedis = require("@node-idempotency/storage-adapter-redis");
+  const storage = new RedisStorageAdapter({ socket: { path: socket } });
+  await storage.connect();
+  return new Idempotency(storage, { cacheTTLMS: RETENTION_MS });
+}

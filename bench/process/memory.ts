@@ -1,5 +1,8 @@
 import { readFileSync } from "node:fs";
 
+/** Time from ready until idle memory is read, ms. */
+export const IDLE_AFTER_MS = 2000;
+
 const BYTES_PER_KIB = 1024;
 const BYTES_PER_MB = 1e6;
 

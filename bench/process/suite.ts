@@ -11,11 +11,9 @@ import { cpuUsedUs } from "../support/cpu.ts";
 import { Loader } from "../support/loader.ts";
 import { ensureRedis, type SidecarOptions, startRedis, startSidecar } from "../support/servers.ts";
 import { decimals, table, whole } from "../table.ts";
-import { residentMb } from "./memory.ts";
+import { IDLE_AFTER_MS, residentMb } from "./memory.ts";
 
 const LOOPS = 64;
-/** After a start, ms, until what was needed for it only may be gone. */
-const IDLE_AFTER_MS = 2000;
 /** How often memory is looked at under load, ms. */
 const LOOK_EVERY_MS = 200;
 

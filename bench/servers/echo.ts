@@ -1,15 +1,18 @@
-/** The empty echo: a process that does with a call what every gRPC server has to, and nothing else. */
+/** The upper limit of a unary call: a gRPC server with the sidecar's runtime tuning that decodes and does nothing. */
 import * as grpc from "@grpc/grpc-js";
 import { MESSAGE_BYTES_MAX } from "../../src/base/limits.ts";
-import { echoService } from "./echo-protos.ts";
+import { useHighChurnTables } from "../../src/server/grpc/http2-stream-tables.ts";
+import { announce } from "./announce.ts";
 
 const server = new grpc.Server({
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
   "grpc.max_send_message_length": MESSAGE_BYTES_MAX,
 });
-const echo: grpc.handleUnaryCall<unknown, object> = (_call, callback) => callback(null, {});
-server.addService(echoService().service, { Echo: echo });
+const unchanged = (bytes: Buffer): Buffer => bytes;
+const echo: grpc.handleUnaryCall<Buffer, Buffer> = (call, callback) => callback(null, call.request);
+server.register("/onceward.bench.EchoService/Echo", echo, unchanged, unchanged, "unary");
 server.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (error, port) => {
   if (error !== null) throw error;
-  process.stdout.write(`${JSON.stringify({ listen: `127.0.0.1:${port}` })}\n`);
+  useHighChurnTables(server);
+  announce(port);
 });

@@ -7,8 +7,7 @@ import {
   ensureRedis,
   type RedisServer,
   type Server,
-  startCollector,
-  startEcho,
+  startProgram,
   startRedis,
   startSidecar,
   startSwitched,
@@ -56,7 +55,8 @@ export async function startVariants(
   const needs = (which: ReturnType<typeof redisOf>) => variants.some((variant) => redisOf(variant) === which);
   const pairs = await start("redis", needs("pairs"));
   const begins = await start("redis-begins", needs("begins"));
-  if (pairs !== undefined) await SteadyRedis.start(pairs.address, redisRoom);
+  for (const database of new Set(variants.map((variant) => variant.database)))
+    if (pairs !== undefined) await SteadyRedis.start(pairs.address, redisRoom, database);
   const steady = begins && (await SteadyRedis.start(begins.address, redisRoom));
   const three = await Promise.all(SHARDS.map((name) => start(`redis-${name}`, needs("three"))));
   const redis: Redises = { pairs, begins, three: three.filter((server) => server !== undefined) };
@@ -121,7 +121,7 @@ interface Redises {
 
 /** Which Redis, or which three, a variant's calls end at. */
 export function redisOf({ serves, calls }: Variant): "none" | keyof Redises {
-  if (serves === "echo" || serves === "embedded" || serves === "upstream") return "none";
+  if (["echo", "embedded", "proxy", "service"].includes(serves)) return "none";
   if (serves === "redis-3") return "three";
   return calls === "begins" || calls === "begins-100" ? "begins" : "pairs";
 }
@@ -145,21 +145,24 @@ async function startServer(workspace: Workspace, variant: Variant, { redis, prof
   };
   switch (variant.serves) {
     case "echo":
-      return startEcho(workspace, name);
+      return startProgram(workspace, "echo", "server");
     case "embedded":
       return sidecar(`embedded:${join(workspace.directory, name)}`);
     case "redis":
     case "session":
     case "library": {
       const secured = variant.secured && secure(workspace.directory, name, variant.secured);
-      return { ...(await sidecar(urlOf(redis[0]), secured?.env)), credentials: secured?.credentials };
+      return { ...(await sidecar(urlOf(redis[0], variant.database), secured?.env)), credentials: secured?.credentials };
     }
-    case "upstream":
-      return startCollector(workspace);
+    case "service":
+    case "service-idempotency":
+      return startProgram(workspace, "service", "server", ...redis.flatMap((server) => server?.address ?? []));
+    case "proxy":
+      return startProgram(workspace, "proxy", "server", (await startProgram(workspace, "service", "caller")).address);
     case "guard": {
-      const upstream = await startCollector(workspace);
+      const upstream = await startProgram(workspace, "service", "caller");
       const env = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream.address };
-      const { pid, http } = await sidecar(urlOf(redis[0]), env);
+      const { pid, http } = await sidecar(urlOf(redis[0], variant.database), env);
       return http === undefined ? undefined : { pid, address: http };
     }
     case "redis-3":
@@ -173,8 +176,8 @@ async function startServer(workspace: Workspace, variant: Variant, { redis, prof
   }
 }
 
-function urlOf(redis: Server | undefined): string {
-  return `redis+unix://${redis?.address}`;
+function urlOf(redis: Server | undefined, database = 0): string {
+  return `redis+unix://${redis?.address}?db=${database}`;
 }
 
 function workloadOf(
@@ -196,7 +199,9 @@ function workloadOf(
     case "library":
       return { client: variant.serves, address, calls: variant.calls, ...credentials };
     case "guard":
-    case "upstream":
+    case "proxy":
+    case "service":
+    case "service-idempotency":
       return { client: "http", address, calls: variant.calls };
     default:
       return { client: "grpc", address, calls: variant.calls, ...credentials };

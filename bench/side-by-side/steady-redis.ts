@@ -34,15 +34,17 @@ const BEGUN_MAX = 20_000;
 /** A Redis whose tables have room for whatever comes, and in which never much is begun. */
 export class SteadyRedis {
   readonly #socket: string;
+  readonly #database: number;
   #begun = 0;
 
-  private constructor(socket: string) {
+  private constructor(socket: string, database: number) {
     this.#socket = socket;
+    this.#database = database;
   }
 
   /** `socket`: where Redis listens; `share`: of the room that a run needs, a power of two. */
-  static async start(socket: string, share = 1): Promise<SteadyRedis> {
-    const steady = new SteadyRedis(socket);
+  static async start(socket: string, share = 1, database = 0): Promise<SteadyRedis> {
+    const steady = new SteadyRedis(socket, database);
     await steady.#evaluate(FILL, FILLER_PREFIX, ROOMY_FILLERS * share, FILLER_MS);
     await steady.#evaluate(DROP, FILLER_PREFIX, FILLERS * share, ROOMY_FILLERS * share);
     return steady;
@@ -57,7 +59,7 @@ export class SteadyRedis {
   }
 
   async #evaluate(script: string, ...args: ReadonlyArray<string | number>): Promise<void> {
-    const redis = new Redis({ path: this.#socket });
+    const redis = new Redis({ path: this.#socket, db: this.#database });
     try {
       await redis.eval(script, 0, ...args);
     } finally {

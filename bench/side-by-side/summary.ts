@@ -57,6 +57,11 @@ export function byRound(all: readonly Measurement[], name: string, measure: Meas
   });
 }
 
+/** The server's CPU per call as a multiple of the baseline's, paired by round. */
+export function relativeCpu(all: readonly Measurement[], name: string, baseline: string): Spread {
+  return spread(pairedRatios(byRound(all, baseline, callsPerServerCore), byRound(all, name, callsPerServerCore)));
+}
+
 export function summarize(variants: readonly Variant[], all: readonly Measurement[]): Summary[] {
   const rounds = Math.max(0, ...all.map(({ round }) => round));
   const spreadOf = (name: string, measure: Measure) => spread(byRound(all, name, measure).filter(Number.isFinite));

@@ -13,6 +13,8 @@ export type Variant = {
   readonly telemetry?: Level;
   /** A packaged sidecar that answers, instead of the sources. */
   readonly program?: string;
+  /** The Redis database of that sidecar, by default 0. Builds with different store formats cannot share one. */
+  readonly database?: number;
   /** The sidecar requires a token, or a token and TLS. */
   readonly secured?: "token" | "tls" | undefined;
 } & Served;
@@ -21,8 +23,8 @@ type Served =
   | { readonly serves: "echo" | "embedded" | "redis" | "redis-3"; readonly calls: Calls }
   /** A sidecar on Redis, called on one stream or through our TypeScript client. */
   | { readonly serves: "session" | "library"; readonly calls: GuardCalls }
-  /** An empty HTTP service, called through the guard of a sidecar on Redis or directly. */
-  | { readonly serves: "guard" | "upstream"; readonly calls: GuardCalls }
+  /** An HTTP service: behind the guard on Redis, behind a plain proxy, alone, or with node-idempotency inside. */
+  | { readonly serves: "guard" | "proxy" | "service" | "service-idempotency"; readonly calls: GuardCalls }
   /** Without a sidecar, straight from the load process: the only server is Redis. */
   | { readonly serves: "script" | Peer; readonly calls: GuardCalls }
   | { readonly serves: "packed"; readonly keys: 10 | 100; readonly calls: "begins-100" }
@@ -99,7 +101,9 @@ const VARIANTS: readonly Variant[] = [
   ...each("redis-3-batch", "redis-3", "onceward, three shards, batches of 100", 100),
   ...each("client", "library", "onceward, Redis, TypeScript client"),
   ...each("guard", "guard", "onceward, Redis, HTTP guard"),
-  { name: "upstream", title: "the guard's upstream alone", serves: "upstream", calls: "pairs" },
+  { name: "proxy", title: "plain Node proxy", serves: "proxy", calls: "pairs" },
+  { name: "service", title: "the HTTP service alone", serves: "service", calls: "pairs" },
+  ...each("service-idempotency", "service-idempotency", "node-idempotency in the HTTP service"),
   ...each("powertools", "powertools", "AWS Powertools in process"),
   ...each("node-idempotency", "node-idempotency", "node-idempotency in process"),
 ];
@@ -127,10 +131,15 @@ export function chooseVariants(names: readonly string[] | undefined): readonly V
   return VARIANTS.filter(({ name }) => names === undefined || name === ECHO || names.includes(name));
 }
 
+/** Exactly the named variants, in that order. */
+export function variantsNamed(names: readonly string[]): readonly Variant[] {
+  return names.flatMap((name) => VARIANTS.filter((variant) => variant.name === name));
+}
+
 /** The variants that compare two builds by default: pairs in batches and singly, on either store. */
 export const BUILD_VARIANT_NAMES: readonly string[] = ["redis-batch", "redis", "embedded-batch", "embedded"];
 
-const SERVED_BY_SIDECAR: readonly Served["serves"][] = ["embedded", "redis", "redis-3", "session", "library"];
+const SERVED_BY_SIDECAR: readonly Served["serves"][] = ["embedded", "redis", "redis-3", "session", "library", "guard"];
 
 /** Those of them that any build of the sidecar serves as it is. */
 export function buildVariants(names: readonly string[] = BUILD_VARIANT_NAMES): readonly Variant[] {

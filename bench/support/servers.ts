@@ -4,6 +4,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { run } from "../../scripts/support/run.ts";
 import { type Level, type Message, SEND_SPANS } from "../servers/switched/levels.ts";
+import type { Role } from "./pin.ts";
 import { lineOf, type Workspace } from "./workspace.ts";
 
 /** A process that is measured. */
@@ -54,9 +55,7 @@ const LOADED_MS_MAX = 300_000;
 export const NODE_FLAGS = ["--min-semi-space-size=8", "--max-semi-space-size=8"] as const;
 
 const SIDECAR = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
-const COLLECTOR = fileURLToPath(new URL("../servers/collector.ts", import.meta.url));
 const SWITCHED = fileURLToPath(new URL("../servers/switched/hooks.ts", import.meta.url));
-const ECHO = fileURLToPath(new URL("../servers/echo.ts", import.meta.url));
 
 export interface SidecarOptions {
   readonly store: string;
@@ -107,9 +106,15 @@ function profileFlags(directory: string, name: string): string[] {
   return ["--cpu-prof", `--cpu-prof-dir=${directory}`, `--cpu-prof-name=${name}.cpuprofile`];
 }
 
-/** The least that a gRPC server can do. */
-export async function startEcho(workspace: Workspace, name: string): Promise<Server> {
-  const started = await workspace.start(name, process.execPath, [...NODE_FLAGS, ECHO], { role: "server" });
+/** Starts one of the programs in bench/servers. */
+export async function startProgram(
+  workspace: Workspace,
+  name: "echo" | "proxy" | "service" | "collector",
+  role: Role,
+  ...args: readonly string[]
+): Promise<Server> {
+  const program = fileURLToPath(new URL(`../servers/${name}.ts`, import.meta.url));
+  const started = await workspace.start(name, process.execPath, [...NODE_FLAGS, program, ...args], { role });
   return { pid: started.pid, address: await lineOf(started, listenOf) };
 }
 
@@ -141,9 +146,8 @@ export async function startSwitched(workspace: Workspace, name: string, options:
 }
 
 /** An HTTP server that responds to every request with an empty 200. */
-export async function startCollector(workspace: Workspace): Promise<Server> {
-  const started = await workspace.start("collector", process.execPath, [COLLECTOR], { role: "caller" });
-  return { pid: started.pid, address: await lineOf(started, listenOf) };
+export function startCollector(workspace: Workspace): Promise<Server> {
+  return startProgram(workspace, "collector", "caller");
 }
 
 /** Makes sure that a Redis can be started. */

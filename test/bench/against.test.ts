@@ -51,8 +51,8 @@ describe("two builds", () => {
   });
 
   it.each([
-    ["dearer", [10.7, 10.7, 10.7, 10.7, 10.7]],
-    ["cheaper", [9, 9.1, 9, 9.2, 10]],
+    ["slower", [10.7, 10.7, 10.7, 10.7, 10.7]],
+    ["faster", [9, 9.1, 9, 9.2, 10]],
     ["same", [10.4, 10.4, 10.4, 10.4, 10.4]],
     ["same", [10, 10, 20, 10, 20]],
   ])("are told to be %s only where they differ by more than copies do", (result, these) => {
@@ -65,7 +65,7 @@ describe("a run against another checkout", () => {
   async function runBriefly() {
     const options = readOptions(["--against", ROOT, "--burst", "50", "--warm-up", "1", "--no-pin"]);
     if (options === undefined) throw new Error("no options");
-    const size = { ...options.size, sets: 2, rounds: 2, redisRoom: 1 / 1024 };
+    const size = { ...options.size, sets: 2, rounds: 2, starts: 1, redisRoom: 1 / 1024 };
     const sources = join(ROOT, "src/main.ts"); // dist/ belongs to the tests of the package
     const programs = { this: sources, other: sources, copy: sources };
     const notes: string[] = [];
@@ -80,7 +80,7 @@ describe("a run against another checkout", () => {
 
   it("measures both stores, in batches and singly, and says how far it is", { timeout: 240_000 }, async () => {
     const { results, tables, notes } = await runBriefly();
-    const variants = results.variants as ReturnType<typeof compare>; // results of any suite are objects to their type
+    const variants = results.variants.filter((one) => "variant" in one) as ReturnType<typeof compare>;
     expect(variants.map(({ variant, of }) => `${variant}, ${of}`)).toEqual([
       "embedded, sidecar",
       "embedded-batch, sidecar",
@@ -91,6 +91,10 @@ describe("a run against another checkout", () => {
     ]);
     for (const { builds, copies } of variants) expect(builds.median * copies.median).toBeGreaterThan(0);
     expect(tables[0]).toContain("| redis-batch ");
+    for (const figure of ["start to ready, ms", "idle memory, MB"]) {
+      for (const store of ["embedded", "redis"])
+        expect(tables[2]).toMatch(new RegExp(`${figure} +\\| ${store} +\\| +\\d+ \\| +\\d+ \\| +\\d\\.\\d\\d `));
+    }
     expect(notes).toEqual([expect.stringContaining("set 1 of 2"), expect.stringContaining("set 2 of 2")]);
   });
 

@@ -1,10 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { latencyFigures, summarizePaths } from "../../bench/latency/report.ts";
+import { addedTo } from "../../bench/guard/suite.ts";
+import { type PathSummary, quotedFigures, summarizePaths } from "../../bench/latency/report.ts";
 import { WHOLE_STEP } from "../../bench/load/protocol.ts";
 import { replaceFigures } from "../../bench/saved-runs.ts";
 import { weekFigures } from "../../bench/scale/report.ts";
 import type { Measurement } from "../../bench/side-by-side/run.ts";
-import { chooseVariants } from "../../bench/side-by-side/variants.ts";
+import { variantsNamed } from "../../bench/side-by-side/variants.ts";
 
 function burst(variant: string, { calls = 2, ms = 99 }): Measurement {
   const latencies = { [WHOLE_STEP]: Float64Array.of(ms) };
@@ -12,29 +13,33 @@ function burst(variant: string, { calls = 2, ms = 99 }): Measurement {
 }
 
 describe("the figures that the docs quote", () => {
-  const paths = summarizePaths(chooseVariants(["client", "client-replay", "guard", "upstream"]), {
-    alone: [burst("client", { ms: 0.7 }), burst("guard", { ms: 1.5 }), burst("upstream", { ms: 0.4 })],
+  const paths = summarizePaths(variantsNamed(["client", "client-replay", "guard", "service", "service-idempotency"]), {
+    alone: [burst("client", { ms: 0.7 }), burst("guard", { ms: 1.5 }), burst("service", { ms: 0.4 })],
     loaded: [
       burst("client", { calls: 20_000 }),
       burst("client-replay", { calls: 20_000 }),
-      burst("guard", { calls: 4680 }),
+      burst("guard", { calls: 5000 }),
+      burst("service", { calls: 40_000 }),
+      burst("service-idempotency", { calls: 25_000 }),
     ],
   });
+  const [, , guard, service, library] = paths as [PathSummary, PathSummary, PathSummary, PathSummary, PathSummary];
 
   it("count two calls for a new key and one for a duplicate", () => {
     expect(paths.slice(0, 2)).toMatchObject([
-      { name: "client", perSecond: 10_000, sidecarUs: 100, redisUs: 10 },
-      { name: "client-replay", perSecond: 20_000, sidecarUs: 50, redisUs: 5 },
+      { name: "client", perSecond: 10_000, serverUs: 100, redisUs: 10 },
+      { name: "client-replay", perSecond: 20_000, serverUs: 50, redisUs: 5 },
     ]);
+    expect(quotedFigures(paths, "client")).toEqual({ "client-ms": "0.7", "client-rate": "10,000" });
   });
 
-  it("subtract the upstream's latency from the guard's", () => {
-    expect(latencyFigures(paths)).toEqual({
-      "client-ms": "0.7",
-      "guard-ms": "1.1",
-      "client-rate": "10,000",
-      "guard-rate": "2,300",
-    });
+  it("subtract the service's latency from the guard's", () => {
+    expect(quotedFigures([addedTo(service, guard)], "guard")).toEqual({ "guard-ms": "1.1", "guard-rate": "2,500" });
+  });
+
+  it("subtract the service's CPU from a library inside it, but not from a proxy", () => {
+    expect(addedTo(service, library).serverUs).toBe(80 - 50);
+    expect(addedTo(service, guard).serverUs).toBe(400);
   });
 
   it("size a week of 100 effects per second", () => {

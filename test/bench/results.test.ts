@@ -38,7 +38,7 @@ describe("the results as JSON", () => {
 
   it("hold a budget against its floor and its goal", () => {
     const { budgets } = results([{ id: "P1", measured: spread([0.6, 0.7, 0.9]) }]);
-    expect(budgets.P1).toMatchObject({ value: 0.7, floor: 0.7, goal: 0.8, held: true, better: "more" });
+    expect(budgets.P1).toMatchObject({ value: 0.7, floor: 0.7, goal: 0.85, held: true, better: "more" });
     expect(budgets.P1?.iqr).toEqual([0.6 + 0.05, 0.7 + 0.1].map((value) => expect.closeTo(value)));
   });
 
