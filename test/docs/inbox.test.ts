@@ -1,9 +1,12 @@
 import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { DatabaseSync } from "node:sqlite";
+import { json } from "node:stream/consumers";
 import { expect, it, onTestFinished } from "vitest";
 import { freePort } from "../support/redis-server.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
-import { follow, page, stepsOf } from "./followed.ts";
+import { follow, page, run, sqlOf, statementsOf, stepsOf } from "./followed.ts";
 import { followQuickStart } from "./quick-start.ts";
 
 const PAGE = page("docs/inbox.md");
@@ -26,4 +29,54 @@ it("enqueues an event and shows its gap with the page's settings", async () => {
   const steps = stepsOf(PAGE);
   expect(steps).toHaveLength(3);
   for await (const { asked, printed, prints } of follow(steps, sidecar.ready)) expect(printed, asked).toContain(prints);
+});
+
+/** A target that runs the page's transaction. It loses the response to each first attempt, after the commit. */
+async function startTarget() {
+  const [table = "", transaction = ""] = sqlOf(PAGE);
+  const [begin = "", insert = "", update = "", commit = ""] = statementsOf(transaction);
+  const database = new DatabaseSync(":memory:");
+  database.exec(`${table} CREATE TABLE accounts (id, balance); INSERT INTO accounts VALUES (1, 0)`);
+  let acknowledged = 0;
+  const server = createServer(async (request, response) => {
+    const { headers } = request;
+    const { cents } = (await json(request)) as { cents: number }; // the test's own body
+    database.exec(begin);
+    const { changes } = database
+      .prepare(insert)
+      .run({ id: `${headers["webhook-id"]}${headers["onceward-replay"] ?? ""}` });
+    if (changes === 1) database.prepare(update).run({ cents, account: 1 });
+    database.exec(commit);
+    if (headers["onceward-attempt"] === "1") response.destroy();
+    else response.end(() => acknowledged++);
+  });
+  const port = await freePort();
+  await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
+  onTestFinished(() => void server.close());
+  const state = () => ({ acknowledged, ...database.prepare("SELECT balance FROM accounts").get() });
+  return { url: `http://127.0.0.1:${port}/events`, state };
+}
+
+it("processes a repeated event once, and once more per replay run", { timeout: 180_000 }, async () => {
+  const target = await startTarget();
+  const folder = freshFolder();
+  onTestFinished(() => killAll().finally(folder.remove));
+  const settings = {
+    topics: [{ name: "credits", targets: ["bank"] }],
+    targets: { bank: { url: target.url, sign: "none", backoff_base: "100ms" } },
+  };
+  writeFileSync(`${folder.path}/inbox.yaml`, JSON.stringify(settings));
+  const { ready } = await startProcess({
+    ONCEWARD_CONFIG: `${folder.path}/inbox.yaml`,
+    ONCEWARD_STORE: `embedded:${folder.path}/store`,
+  });
+  const inbox = (...args: readonly string[]) =>
+    run(process.execPath, ["src/main.ts", "inbox", ...args], { ONCEWARD_ADDRESS: ready.listen });
+  const poll = () => expect.poll(target.state, { timeout: 60_000 });
+
+  await inbox("enqueue", "credits", "first", "--body", '{"cents":100}');
+  await inbox("enqueue", "credits", "second", "--body", '{"cents":5}');
+  await poll().toEqual({ acknowledged: 2, balance: 105 });
+  await inbox("replay", "credits", "--target", "bank", "--key", "first", "--run", "again", "--reason", "test");
+  await poll().toEqual({ acknowledged: 3, balance: 205 });
 });
