@@ -1,8 +1,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { createServer as createHttpServer } from "node:http";
 import { createServer } from "node:net";
-import { afterEach, expect, it, vi } from "vitest";
+import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { PROBLEMS } from "../../src/proxy/http/problem.ts";
-import { freshFolder } from "../support/sidecar.ts";
+import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { linesOf, page, ROOT, run } from "./followed.ts";
 
 const text = page("docs/guard.md");
@@ -49,6 +50,33 @@ it("a stranger comes from nothing to a replayed answer in five commands", async 
   expect(answers.map((answer) => answer.endsWith("receipt 1\n"))).toEqual([true, true]);
   expect(answers.map((answer) => answer.includes("Idempotent-Replayed: true"))).toEqual([false, true]);
   folder.remove();
+});
+
+it("replays the response that an operator stores for a held key", { timeout: 120_000 }, async () => {
+  const folder = freshFolder();
+  onTestFinished(() => killAll().finally(folder.remove));
+  const port = await freePort();
+  const upstream = createHttpServer((_, response) => response.writeHead(500).end());
+  await new Promise<void>((resolve) => upstream.listen(Number(port), "127.0.0.1", resolve));
+  onTestFinished(() => void upstream.close());
+  const { ready } = await startProcess({
+    ONCEWARD_STORE: `embedded:${folder.path}`,
+    ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
+    ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${port}`,
+  });
+  const shell = (command: string) => run("bash", ["-c", command], { ONCEWARD_ADDRESS: ready.listen });
+  const headers = { authorization: "Bearer alice", "idempotency-key": "order-17" };
+  const post = () => fetch(`http://${ready.http}/charges`, { method: "POST", headers });
+
+  expect(await (await post()).text()).toBe("");
+  const [key = ""] = /\w+:order-17/.exec(await shell("npx onceward list --state unknown")) ?? [];
+  expect(await shell(linesOf(text, "resolve").join("\n").replace("<key>", key))).toContain("RESOLVED");
+  const retry = await post();
+  expect([retry.status, retry.headers.get("content-type"), await retry.text()]).toEqual([
+    201,
+    "application/json",
+    '{"id":17}',
+  ]);
 });
 
 it("the page has every error, with its status", () => {
