@@ -2,6 +2,7 @@
  * Tunes V8's memory and compiler for a process that serves calls. V8 reads sizes only when it starts, so a running
  * program can only set how much they may grow.
  */
+import { executionAsyncResource } from "node:async_hooks";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 
@@ -33,6 +34,18 @@ export function tuneV8(store: keyof typeof HEAP_GROWTH_PERCENT): void {
   optimizeSooner();
   setHeapGrowth(store);
   limitYoungGeneration();
+  keepNextTickFast();
+}
+
+const keptTicks: object[] = [];
+
+/**
+ * Keeps one of the objects that `process.nextTick` queues. Once garbage collections have found none alive, as in an
+ * idle process, V8 discards their hidden class and permanently creates them on a path that is seven times slower.
+ * Node's streams queue over ten per call.
+ */
+export function keepNextTickFast(): void {
+  process.nextTick(() => keptTicks.push(executionAsyncResource()));
 }
 
 /**

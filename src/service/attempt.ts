@@ -65,8 +65,16 @@ function call<Request extends object, Response>(
 export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, caller: Caller): Promise<BeginResult> {
   const { address, oldAddress, fingerprint, lapsePolicy, ordering = null, queued } = wanted;
   const request: BeginRequest__Output = {
-    ...{ address, fingerprint, lapsePolicy, ordering, attemptId: uniqueId(), owner: MARKED_OWNER },
-    ...{ leaseMs: String(wanted.leaseMs), waitMs: "0", retentionMs: "0", maxAttempts: queued?.maxAttempts ?? 0 },
+    address,
+    fingerprint,
+    lapsePolicy,
+    ordering,
+    attemptId: uniqueId(),
+    owner: MARKED_OWNER,
+    leaseMs: String(wanted.leaseMs),
+    waitMs: "0",
+    retentionMs: "0",
+    maxAttempts: queued?.maxAttempts ?? 0,
   };
   const begin = { request, caller, oldAddress, isQueued: queued !== undefined };
   // Most requests are the first of their key: to look first costs less than to prepare a wait.
@@ -75,7 +83,8 @@ export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, ca
   if ("response" in result && result.response.outcome === "IN_PROGRESS" && waitMs > 0 && !caller.signal().aborted) {
     result = await askBegin(deps, { ...begin, request: { ...request, waitMs: String(waitMs) } }, BEGIN_MS_MAX);
   }
-  if ("response" in result) return { ...result, attempt: startedAttempt(deps, address, result.response, caller) };
+  if ("response" in result)
+    return { response: result.response, attempt: startedAttempt(deps, address, result.response, caller) };
   if (isPassing(result.error)) void giveUp(deps, begin);
   return result;
 }
@@ -174,10 +183,18 @@ export class GuardedAttempt {
    * `bodySize`: of a body that is not kept. `rememberMs`: how long no other request runs; 0 = as the namespace says.
    */
   succeed(
-    result: Pick<Result__Output, "body" | "contentType" | "metadata">,
+    { body, contentType, metadata }: Pick<Result__Output, "body" | "contentType" | "metadata">,
     { bodySize = 0, rememberMs = 0 }: { readonly bodySize?: number; readonly rememberMs?: number } = {},
   ): Promise<boolean> {
-    const whole = { ...result, reference: "", bodySize: String(bodySize), bodySha256: NOTHING, omitted: [] };
+    const whole = {
+      body,
+      contentType,
+      metadata,
+      reference: "",
+      bodySize: String(bodySize),
+      bodySha256: NOTHING,
+      omitted: [],
+    };
     return this.#complete({ kind: "SUCCEEDED", result: whole, tombstoneRetentionMs: String(rememberMs) });
   }
 
@@ -219,7 +236,17 @@ export class GuardedAttempt {
   async #complete(ended: Partial<CompleteRequest__Output> & Pick<CompleteRequest__Output, "kind">): Promise<boolean> {
     const { token, address, caller } = this.#started;
     if (token === undefined) return true;
-    const request = { ...NO_ENDING, ...ended, address, fencingToken: token };
+    const { kind, result: stored = null, error = "", retryAfterMs = "0", tombstoneRetentionMs = "0" } = ended;
+    const request = {
+      address,
+      fencingToken: token,
+      kind,
+      result: stored,
+      error,
+      retryAfterMs,
+      retentionMs: "0",
+      tombstoneRetentionMs,
+    };
     // What has happened is recorded even while the process stops.
     const again = () => call(this.#deps, ["Complete", RPC.Complete], { request, caller });
     const result = await untilAnswered(again, { forMs: COMPLETE_MS_MAX });
@@ -250,7 +277,6 @@ export class GuardedAttempt {
 }
 
 const NOTHING = Buffer.alloc(0);
-const NO_ENDING = { result: null, error: "", retryAfterMs: "0", retentionMs: "0", tombstoneRetentionMs: "0" };
 
 function isPassing({ retryAfterMs }: ErrorStatus): boolean {
   return retryAfterMs !== undefined;

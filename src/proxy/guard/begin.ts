@@ -37,23 +37,24 @@ export async function beginRequest(deps: ServiceDeps, keyed: KeyedRequest, calle
   const first = route.preset === "acp" ? `${scope.first}\n${target.split("?", 1)[0]}` : scope.first;
   const scopeHash = hashScope({ first, further: scope.further });
   const addressOf = (hop: number) => addressAt(hop === 0 ? scopeHash : `${scopeHash}.${hop}`);
-  const options = {
+  const attemptAt = (hop: number, oldAddress?: AttemptRequest["address"]): AttemptRequest => ({
+    address: addressOf(hop),
+    oldAddress,
     fingerprint,
     lapsePolicy: route.ambiguous === "retry" ? "TAKE_OVER" : "HOLD",
     waitMs: route.wait,
     leaseMs: Math.min(policiesOf(deps.settings, namespace).lease, LEASE_MS_MAX),
-  } as const;
+  });
 
   // Released builds hashed only the first part.
   const oldAddress = scope.further === "" ? undefined : addressAt(hashScope({ first, further: "" }));
-  let begun = await beginAttempt(deps, { ...options, address: addressOf(0), oldAddress }, caller);
+  let begun = await beginAttempt(deps, attemptAt(0, oldAddress), caller);
   for (let hop = 0; hop < HOPS_MAX && "response" in begun && begun.response.outcome === "MISMATCH"; hop++) {
     const found = await getRecord(deps, addressOf(hop), caller);
     if ("error" in found) return found;
     const location = storedRedirect(found.response.record?.result);
     if (location === undefined) break;
-    if (leadsTo({ location, target }))
-      begun = await beginAttempt(deps, { ...options, address: addressOf(hop + 1) }, caller);
+    if (leadsTo({ location, target })) begun = await beginAttempt(deps, attemptAt(hop + 1), caller);
   }
   return begun;
 }

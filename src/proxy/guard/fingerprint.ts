@@ -1,7 +1,8 @@
-import { createHash, type Hash, hash } from "node:crypto";
+import { createHash, type Hash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import type { BeginRequest__Output } from "../../api/gen/onceward/v1/BeginRequest.ts";
 import { FINGERPRINT_JSON_BYTES_MAX } from "../../base/limits.ts";
+import { sha256 } from "../../base/sha256.ts";
 import { canonicalJson } from "../../domain/canonical-json.ts";
 import { BoundaryFilter, countedType } from "./form-boundary.ts";
 
@@ -39,9 +40,7 @@ export class RequestDigest {
   /** Ends it. */
   fingerprint(): Fingerprint {
     if (this.#form !== undefined) this.#add(this.#form.end());
-    return payload(
-      this.#hash?.digest() ?? hash("sha256", Buffer.concat([this.#head, this.#first ?? NOTHING]), "buffer"),
-    );
+    return payload(this.#hash?.digest() ?? sha256(Buffer.concat([this.#head, this.#first ?? NOTHING])));
   }
 }
 

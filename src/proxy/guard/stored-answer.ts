@@ -67,9 +67,19 @@ export function toHttpResult({ status, headers, body }: EndedAnswer): HttpResult
     if (known === undefined) values.set(lower, [value]);
     else known.push(value);
   }
-  const stored = [...values].map(([name, all]) => storedHeader(name, all.join("\n")));
-  const metadata = { [STATUS]: String(status), ...(body === undefined && { [STREAMED]: "true" }) };
-  return { body: body ?? Buffer.alloc(0), contentType, metadata: { ...metadata, ...fitting(metadata, stored) } };
+  const stored = [...values].map(([header, all]) => {
+    const [name, value] = storedHeader(header, all.join("\n"));
+    return { name, value, bytes: Buffer.byteLength(name) + Buffer.byteLength(value) };
+  });
+  const metadata: Record<string, string> = {};
+  metadata[STATUS] = String(status);
+  if (body === undefined) metadata[STREAMED] = "true";
+  let bytes = metadataBytes(metadata);
+  for (const header of stored.sort((a, b) => a.bytes - b.bytes)) {
+    bytes += header.bytes;
+    if (bytes <= METADATA_BYTES_MAX) metadata[header.name] = header.value;
+  }
+  return { body: body ?? Buffer.alloc(0), contentType, metadata };
 }
 
 /** Node has the bytes of a header as characters. */
@@ -77,22 +87,6 @@ function storedHeader(name: string, text: string): readonly [string, string] {
   if (/^[\t -~\n]*$/.test(text)) return [HEADER + name, text];
   const bytes = Buffer.from(text, "latin1");
   return isUtf8(bytes) ? [HEADER + name, bytes.toString()] : [HEADER_BASE64 + name, bytes.toString("base64")];
-}
-
-function fitting(
-  others: Readonly<Record<string, string>>,
-  stored: readonly (readonly [string, string])[],
-): Readonly<Record<string, string>> {
-  const all = Object.fromEntries(stored);
-  if (metadataBytes({ ...others, ...all }) <= METADATA_BYTES_MAX) return all;
-  const kept: Record<string, string> = {};
-  let bytes = metadataBytes(others);
-  const sized = stored.map(([name, value]) => ({ name, value, bytes: metadataBytes({ [name]: value }) }));
-  for (const header of sized.sort((a, b) => a.bytes - b.bytes)) {
-    bytes += header.bytes;
-    if (bytes <= METADATA_BYTES_MAX) kept[header.name] = header.value;
-  }
-  return kept;
 }
 
 /** What `ambiguous: store` records if the upstream did not send a complete response. */
