@@ -22,17 +22,17 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// How the record is settled.
+// What the operator found.
 type ResolveRequest_Resolution int32
 
 const (
-	// Refused with INVALID_ARGUMENT.
+	// Rejected with INVALID_ARGUMENT.
 	ResolveRequest_RESOLUTION_UNSPECIFIED ResolveRequest_Resolution = 0
 	// The effect happened. The record is finished and replays `result`.
 	ResolveRequest_SUCCEEDED ResolveRequest_Resolution = 1
-	// The effect failed for good, or must not happen any more. The record is finished and replays `result`.
+	// The effect failed permanently, or must no longer run. The record is finished and replays `result`.
 	ResolveRequest_FAILED ResolveRequest_Resolution = 2
-	// The effect did not happen: the next Begin starts it at once. The count of attempts starts anew and
+	// The effect did not happen, and the next Begin starts it immediately. The attempt count is reset and
 	// `maybe_executed` is cleared.
 	ResolveRequest_RETRY ResolveRequest_Resolution = 3
 )
@@ -80,19 +80,19 @@ func (ResolveRequest_Resolution) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{15, 0}
 }
 
-// Whether the record was settled.
+// Whether the record was resolved.
 type ResolveResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	ResolveResponse_OUTCOME_UNSPECIFIED ResolveResponse_Outcome = 0
-	// Settled by this call.
+	// This call resolved the record.
 	ResolveResponse_RESOLVED ResolveResponse_Outcome = 1
-	// An attempt of the record is live. Nothing was changed.
+	// An attempt is running and its lease has not lapsed. Nothing was changed.
 	ResolveResponse_IN_PROGRESS ResolveResponse_Outcome = 2
-	// The record is finished already, by its attempt or by another operator. Nothing was changed.
+	// The record was already finished by its attempt or by an operator. Nothing was changed.
 	ResolveResponse_FINISHED ResolveResponse_Outcome = 3
-	// The record has another token than the one looked at. Nothing was changed: look again.
+	// The record no longer matches `fencing_token` or `seen_updated_at_ms`. Nothing was changed: read it again.
 	ResolveResponse_FENCED ResolveResponse_Outcome = 4
 	// There is no such record.
 	ResolveResponse_NOT_FOUND ResolveResponse_Outcome = 5
@@ -149,14 +149,14 @@ func (ResolveResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 type ForgetResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	ForgetResponse_OUTCOME_UNSPECIFIED ForgetResponse_Outcome = 0
-	// Forgotten. For the longest total lease or the namespace's retention, whichever is longer, the server
-	// still knows that an attempt of the forgotten record is not current, and answers it `FENCED`.
+	// The record was removed. Calls from its attempts return `FENCED` for the namespace's total lease limit or its
+	// retention, whichever is longer.
 	ForgetResponse_FORGOTTEN ForgetResponse_Outcome = 1
 	// There was no record.
 	ForgetResponse_NOT_FOUND ForgetResponse_Outcome = 2
-	// The record is not as it was looked at. Nothing was changed: `record` is what it is.
+	// The record does not meet the request's conditions. Nothing was changed, and `record` has its current state.
 	ForgetResponse_FENCED ForgetResponse_Outcome = 3
 )
 
@@ -207,13 +207,13 @@ func (ForgetResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 type LeaseNode_State int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	LeaseNode_STATE_UNSPECIFIED LeaseNode_State = 0
 	// It votes.
 	LeaseNode_VOTING LeaseNode_State = 1
-	// It cannot be reached or does not answer.
+	// It is unreachable or does not respond.
 	LeaseNode_UNAVAILABLE LeaseNode_State = 2
-	// It answers, but has lost what it knew, and votes again when that is safe.
+	// It responds but has lost its data, and will vote again when that is safe.
 	LeaseNode_JOINING LeaseNode_State = 3
 )
 
@@ -264,16 +264,17 @@ func (LeaseNode_State) EnumDescriptor() ([]byte, []int) {
 type Shard_State int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	Shard_STATE_UNSPECIFIED Shard_State = 0
 	// Calls for its records are served.
 	Shard_SERVING Shard_State = 1
-	// It cannot be reached or does not answer. Calls for its records fail with UNAVAILABLE; no other shard
-	// takes them.
+	// It is unreachable, does not respond, or is not ready yet, like the target of an unfinished copy. Calls for its
+	// records fail with UNAVAILABLE and are not rerouted.
 	Shard_UNAVAILABLE Shard_State = 2
-	// It answers, but is not to be used as it is: another sidecar's table of shards is stamped on it, or
-	// strict checking found data lost or settings unsafe. Calls for its records fail with UNAVAILABLE;
-	// `warnings` says why.
+	// It responds but must not be used: it belongs to a different set of shards, has a newer format or has been moved
+	// by `onceward copy`, or strict mode found it empty, missing data or unsafely configured. Calls for its records
+	// fail with UNAVAILABLE. A shard that only rejects writes, for example because it is out of memory, has this state
+	// too. `reason` and `warnings` have the cause.
 	Shard_REFUSED Shard_State = 3
 )
 
@@ -389,13 +390,13 @@ type ListRecordsRequest struct {
 	// Only records in one of these states: `IN_PROGRESS`, `UNKNOWN`, `RETRYABLE` or `DEAD_LETTERED`; any other
 	// is INVALID_ARGUMENT. Empty = all four.
 	States []Record_State `protobuf:"varint,2,rep,packed,name=states,proto3,enum=onceward.v1.Record_State" json:"states,omitempty"`
-	// Only records whose last change (`Record.updated_at`) lies at least this far back, milliseconds. 0 = all.
+	// Only records that have not changed (`Record.updated_at`) for at least this long, in milliseconds. 0 = all.
 	OlderThanMs uint64 `protobuf:"varint,3,opt,name=older_than_ms,json=olderThanMs,proto3" json:"older_than_ms,omitempty"`
-	// How many records a page may hold. 0..1000; 0 = 100. A page may hold fewer, even none, and be followed by
-	// others: only an empty `next_page_token` is the end.
+	// The maximum number of records in a page. 0..1000; 0 = 100. A short or empty page may still be followed by others:
+	// continue until `next_page_token` is empty.
 	PageSize uint32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// `next_page_token` of the page before; every other field as in that request but `page_size`. Empty = the
-	// first page. A token that this server did not make is INVALID_ARGUMENT.
+	// `next_page_token` of the previous page. All other fields except `page_size` must be unchanged. Empty = the first
+	// page. An invalid token is INVALID_ARGUMENT.
 	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Only records of exactly this operation, which may be empty. Not set = all operations.
 	Operation *string `protobuf:"bytes,6,opt,name=operation,proto3,oneof" json:"operation,omitempty"`
@@ -498,11 +499,11 @@ type ListRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`.
 	Records []*Record `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
-	// Asks for the next page. Opaque. Empty = this is the last page.
+	// Requests the next page. Opaque. Empty = this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// True if the server supports `operation`, `error_contains`, `group`, and in Resolve and Forget `seen_updated_at_ms`,
-	// `unless_in_progress` and `tombstone_at_least`. Older servers ignore those fields, so check this before acting on
-	// a filtered list.
+	// True if the sidecar supports `operation`, `error_contains`, `group`, and in Resolve and Forget
+	// `seen_updated_at_ms`, `unless_in_progress` and `tombstone_at_least`. Older sidecars ignore those fields, so check
+	// this before acting on a filtered list.
 	SupportsFilters bool `protobuf:"varint,3,opt,name=supports_filters,json=supportsFilters,proto3" json:"supports_filters,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -717,7 +718,7 @@ type RecordGroup struct {
 	ErrorPattern string `protobuf:"bytes,3,opt,name=error_pattern,json=errorPattern,proto3" json:"error_pattern,omitempty"`
 	// Number of records.
 	Count uint64 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
-	// The same by state. States without a record are left out.
+	// The same by state. States without a record are omitted.
 	States []*UnfinishedCount `protobuf:"bytes,5,rep,name=states,proto3" json:"states,omitempty"`
 	// The earliest `Record.created_at`.
 	FirstAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=first_at,json=firstAt,proto3" json:"first_at,omitempty"`
@@ -917,7 +918,7 @@ func (x *FindRecordsRequest) GetPath() string {
 	return ""
 }
 
-// What was found, and where the server looked.
+// What was found, and where the sidecar searched.
 type FindRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The records, without checkpoint data. Of a result only the content type and size are set: use ReadResult for the
@@ -994,11 +995,11 @@ func (x *FindRecordsResponse) GetOperationsIncomplete() bool {
 // Which result to read.
 type ReadResultRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which record. Required.
+	// The record's address. Required.
 	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// Why, for the audit log. 1..4096 bytes. Required.
+	// The reason, for the audit log. 1..4096 bytes. Required.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Who reads it, for the audit log. 0..256 bytes.
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor         string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1102,7 +1103,7 @@ func (x *ReadResultResponse) GetRecord() *Record {
 	return nil
 }
 
-// Asks for the namespaces.
+// A request to list the namespaces.
 type ListNamespacesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Counts again even if the last counts are recent, as is useful after an action. The response does not wait for
@@ -1200,7 +1201,7 @@ type NamespaceSummary struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The namespace.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// Unfinished records at `counted_at`, by state. States without a record are left out.
+	// Unfinished records at `counted_at`, by state. States without a record are omitted.
 	Unfinished []*UnfinishedCount `protobuf:"bytes,2,rep,name=unfinished,proto3" json:"unfinished,omitempty"`
 	// When the count began. Not set = the first count is still running.
 	CountedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=counted_at,json=countedAt,proto3" json:"counted_at,omitempty"`
@@ -1288,9 +1289,9 @@ type ListAuditRequest struct {
 	Actor string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
 	// Only entries whose `key`, `stream` or `resource` is exactly this. Empty = all.
 	Subject string `protobuf:"bytes,4,opt,name=subject,proto3" json:"subject,omitempty"`
-	// Only entries that are at most this old, milliseconds. 0 = all.
+	// Only entries that are at most this old, in milliseconds. 0 = all.
 	NewerThanMs uint64 `protobuf:"varint,5,opt,name=newer_than_ms,json=newerThanMs,proto3" json:"newer_than_ms,omitempty"`
-	// Most entries in a page. 0..1000; 0 = 100. A page may hold fewer, even none, and be followed by others.
+	// The maximum number of entries in a page. 0..1000; 0 = 100. A short or empty page may still be followed by others.
 	PageSize uint32 `protobuf:"varint,6,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// `next_page_token` of the previous page. Empty = the first page.
 	PageToken     string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -1382,7 +1383,7 @@ type ListAuditResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The entries, the newest first.
 	Entries []*AuditEntry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
-	// Asks for the next page. Opaque. Empty = this is the last page.
+	// Requests the next page. Opaque. Empty = this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1441,9 +1442,8 @@ type AuditEntry struct {
 	At *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
 	// The namespace, or `*` for an action that affects the whole store.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// `resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay`, `upgrade`
-	// or `accept_loss`.
-	// Later versions may add others.
+	// `resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay`, `upgrade` or
+	// `accept_loss`. Later versions may add others.
 	Action string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
 	// `done` if the entry was written together with the action. An action that takes several steps has two entries:
 	// `requested` before it starts, then its outcome, such as `done` or `not_held`. After `failed`, a part of it may
@@ -1453,7 +1453,7 @@ type AuditEntry struct {
 	Actor string `protobuf:"bytes,6,opt,name=actor,proto3" json:"actor,omitempty"`
 	// The name of the credential that authenticated the request. Empty without access control.
 	Credential string `protobuf:"bytes,7,opt,name=credential,proto3" json:"credential,omitempty"`
-	// Why, as the request said.
+	// The request's `reason`.
 	Reason string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The operation of the record, or the source of an inbox queue.
 	Operation string `protobuf:"bytes,9,opt,name=operation,proto3" json:"operation,omitempty"`
@@ -1590,26 +1590,25 @@ func (x *AuditEntry) GetDetails() map[string]string {
 	return nil
 }
 
-// What an operator found out about an effect.
+// A request to set a record's outcome.
 type ResolveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which record. Required.
+	// The record's address. Required.
 	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// How it is settled. Required.
+	// What the operator found. Required.
 	Resolution ResolveRequest_Resolution `protobuf:"varint,2,opt,name=resolution,proto3,enum=onceward.v1.ResolveRequest_Resolution" json:"resolution,omitempty"`
-	// What to replay to later callers. Not set = an empty result. A field over its bound is INVALID_ARGUMENT,
-	// but for the body. Not read with `RETRY`.
+	// The result to replay to later callers. Not set = an empty result. A body over the inline limit is dropped; any
+	// other field over its limit is INVALID_ARGUMENT. Ignored with `RETRY`.
 	Result *Result `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
-	// Why, for the audit log. 0..4096 bytes. No caller reads it: what they are to be told goes into `result`.
+	// The reason, for the audit log. 0..4096 bytes. Callers never see it; put anything that they need in `result`.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Who decided, for the audit log; a person or a tool. 0..256 bytes. Never a safety check.
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor string `protobuf:"bytes,5,opt,name=actor,proto3" json:"actor,omitempty"`
-	// The token of the record that the operator looked at (`Record.fencing_token`): if the record has another
-	// by now, the answer is `FENCED`; `FINISHED` where it is finished, whatever its token. 0 = settle it whatever
-	// has happened since.
+	// The `Record.fencing_token` that the operator saw. If the record now has another token, the outcome is `FENCED`. A
+	// finished record returns `FINISHED` for any token. 0 = no such check.
 	FencingToken uint64 `protobuf:"varint,6,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// How long a second run is prevented, as in `CompleteRequest.tombstone_retention_ms`, but that a length out
-	// of bounds is INVALID_ARGUMENT. Not read with `RETRY`.
+	// How long a second run is prevented, as in `CompleteRequest.tombstone_retention_ms`, except that an out-of-range
+	// value is INVALID_ARGUMENT. Ignored with `RETRY`.
 	TombstoneRetentionMs uint64 `protobuf:"varint,7,opt,name=tombstone_retention_ms,json=tombstoneRetentionMs,proto3" json:"tombstone_retention_ms,omitempty"`
 	// The `Record.updated_at` that the operator saw, in milliseconds since 1970. If the record has changed since, even
 	// under the same token, the outcome is `FENCED`. 0 = no such check.
@@ -1713,7 +1712,7 @@ func (x *ResolveRequest) GetTombstoneAtLeast() bool {
 	return false
 }
 
-// Whether the record was settled.
+// Whether the record was resolved.
 type ResolveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
@@ -1762,20 +1761,20 @@ func (x *ResolveResponse) GetOutcome() ResolveResponse_Outcome {
 // Which record to forget.
 type ForgetRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which record. Required.
+	// The record's address. Required.
 	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// Why, for the audit log. 0..4096 bytes.
+	// The reason, for the audit log. 0..4096 bytes.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Who decided, for the audit log; a person or a tool. 0..256 bytes. Never a safety check.
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
-	// The token of the record that the operator looked at (`Record.fencing_token`): if the record has another
-	// by now, the answer is `FENCED`. 0 = forget it whatever has happened since.
+	// The `Record.fencing_token` that the operator saw. If the record now has another token, the outcome is `FENCED`. 0 =
+	// no such check.
 	FencingToken uint64 `protobuf:"varint,4,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// The record was seen unfinished, as all that ListRecords tells: if it has finished since, which leaves the
-	// token as it was, the answer is `FENCED`.
+	// Returns `FENCED` if the record is finished. Set it for a record from ListRecords, which may have finished since
+	// under the same token.
 	OnlyUnfinished bool `protobuf:"varint,5,opt,name=only_unfinished,json=onlyUnfinished,proto3" json:"only_unfinished,omitempty"`
-	// Leaves a record alone whose attempt holds a live lease, and returns `FENCED`. An attempt that was seen as `UNKNOWN`
-	// can renew its lease afterwards, which keeps its token.
+	// Returns `FENCED` if an attempt's lease has not lapsed. An attempt that was seen as `UNKNOWN` can renew its lease
+	// afterwards, which keeps its token.
 	UnlessInProgress bool `protobuf:"varint,6,opt,name=unless_in_progress,json=unlessInProgress,proto3" json:"unless_in_progress,omitempty"`
 	// As in `ResolveRequest`. Implies `unless_in_progress`.
 	SeenUpdatedAtMs uint64 `protobuf:"varint,7,opt,name=seen_updated_at_ms,json=seenUpdatedAtMs,proto3" json:"seen_updated_at_ms,omitempty"`
@@ -1867,7 +1866,7 @@ type ForgetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
 	Outcome ForgetResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.ForgetResponse_Outcome" json:"outcome,omitempty"`
-	// The record as it stands, `fencing_token` included. Set on `FENCED` only.
+	// The current record, including its `fencing_token`. Set only on `FENCED`.
 	Record        *Record `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1917,7 +1916,7 @@ func (x *ForgetResponse) GetRecord() *Record {
 	return nil
 }
 
-// Asks for the server's configuration and condition.
+// A request for the sidecar's configuration and health.
 type GetServerInfoRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1954,35 +1953,34 @@ func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
 	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
-// Configuration and condition of the process that answers.
+// The configuration and health of the sidecar that responds.
 type GetServerInfoResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Version of the server, a semantic version such as `1.4.0`.
+	// The sidecar's version, a semantic version such as `1.4.0`.
 	Version string `protobuf:"bytes,1,opt,name=version,proto3" json:"version,omitempty"`
-	// Kind of the store: `embedded`, or `redis` for one or several of them.
+	// The kind of store: `embedded`, or `redis` for any Redis topology.
 	StoreKind string `protobuf:"bytes,2,opt,name=store_kind,json=storeKind,proto3" json:"store_kind,omitempty"`
-	// Where the records are.
+	// Where the records are stored.
 	Topology *Topology `protobuf:"bytes,3,opt,name=topology,proto3" json:"topology,omitempty"`
-	// Bounds that requests are held to.
+	// The limits on requests.
 	Limits *Limits `protobuf:"bytes,4,opt,name=limits,proto3" json:"limits,omitempty"`
-	// What a request gets that leaves a field at 0. A namespace may be configured otherwise.
+	// The values used for fields that a request leaves at 0. A namespace may override them.
 	Defaults *Defaults `protobuf:"bytes,5,opt,name=defaults,proto3" json:"defaults,omitempty"`
-	// What an acknowledged write survives, in words for people: by what it was kept before the answer was given,
-	// as far as the store could find out.
+	// A human-readable description of which failures an acknowledged write survives, as far as the sidecar can determine.
 	Durability string `protobuf:"bytes,6,opt,name=durability,proto3" json:"durability,omitempty"`
-	// What is wrong or risky now. Empty = nothing known.
+	// Current problems and risks. Empty = none are known.
 	Warnings []*Warning `protobuf:"bytes,7,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	// Spans of time whose acknowledged writes may have been lost, as far as any process noticed. Each is told for
-	// as long as results of then would be kept, restarts or not. Empty = none noticed.
+	// Periods for which acknowledged writes may have been lost, as detected by any sidecar. Each is reported, also after
+	// a restart, until the results from that period would have expired. Empty = none were detected.
 	GapWindows []*GapWindow `protobuf:"bytes,8,rep,name=gap_windows,json=gapWindows,proto3" json:"gap_windows,omitempty"`
-	// Where leases are kept, and what keeps their tokens rising.
+	// Where leases are stored, and what guarantees that their tokens increase.
 	Leases *LeaseInfo `protobuf:"bytes,9,opt,name=leases,proto3" json:"leases,omitempty"`
-	// The caller that the request's credential identifies. Not set = the server has no access control.
+	// The caller that the request's credential identifies. Not set = the sidecar has no access control.
 	Caller *CallerInfo `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"`
-	// The store's format, 1 or 2; with several shards, the lowest. 0 = not known, because no shard was reached yet
-	// or the server is older than this field. An upgrade through another server shows here within a minute.
+	// The store's format, 1 or 2; with several shards, the lowest. 0 = not known, because no shard was reached yet or the
+	// sidecar is older than this field. An upgrade through another sidecar shows here within a minute.
 	StoreFormat uint32 `protobuf:"varint,11,opt,name=store_format,json=storeFormat,proto3" json:"store_format,omitempty"`
-	// The highest format that this server supports. If it is above `store_format`, Upgrade can raise the format.
+	// The highest format that this sidecar supports. If it is above `store_format`, Upgrade can raise the format.
 	StoreFormatMax uint32 `protobuf:"varint,12,opt,name=store_format_max,json=storeFormatMax,proto3" json:"store_format_max,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -2166,19 +2164,18 @@ func (x *CallerInfo) GetNamespaces() []string {
 	return nil
 }
 
-// Where the leases of LeaseService are kept.
+// Where the leases of LeaseService are stored.
 type LeaseInfo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// `store`: in the store of the records, as the only node. `quorum`: on nodes of their own, of which a majority
-	// has to agree.
+	// `store`: in the record store, as the only node. `quorum`: on separate lease nodes, of which a majority must agree.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// Leases can be taken and renewed now.
+	// Whether leases can be acquired and renewed now.
 	Serving bool `protobuf:"varint,2,opt,name=serving,proto3" json:"serving,omitempty"`
-	// Why not, for people. Empty while serving.
+	// A human-readable reason if they cannot. Empty while `serving`.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	// What keeps the tokens of a resource rising, and what could make one repeat, in words for people.
+	// A human-readable description of why a resource's tokens increase, and what could make one repeat.
 	Fence string `protobuf:"bytes,4,opt,name=fence,proto3" json:"fence,omitempty"`
-	// The nodes. Empty in kind `store`.
+	// The lease nodes. Empty if `kind` is `store`.
 	Nodes         []*LeaseNode `protobuf:"bytes,5,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2249,14 +2246,14 @@ func (x *LeaseInfo) GetNodes() []*LeaseNode {
 	return nil
 }
 
-// One of the nodes that vote on leases, as the process that answers sees it.
+// A node that votes on leases, as this sidecar sees it.
 type LeaseNode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where it is: host and port. Never contains credentials.
+	// Its host and port. Never contains credentials.
 	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	// Whether it votes.
 	State LeaseNode_State `protobuf:"varint,2,opt,name=state,proto3,enum=onceward.v1.LeaseNode_State" json:"state,omitempty"`
-	// Why it does not vote, for people. Empty while it does.
+	// A human-readable reason why it does not vote. Empty while it does.
 	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2313,7 +2310,7 @@ func (x *LeaseNode) GetReason() string {
 	return ""
 }
 
-// Where the records are: slots, spread over shards.
+// How records are distributed over slots and shards.
 type Topology struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The shards, by name. The embedded store is one shard.
@@ -2368,17 +2365,17 @@ func (x *Topology) GetSlots() uint32 {
 	return 0
 }
 
-// One part of the store, as the process that answers sees it.
+// One part of the store, as this sidecar sees it.
 type Shard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Name in the table of shards. Records are placed by names, not by addresses.
+	// The shard's name. Records are assigned to shards by name, not by address.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Whether it is used.
 	State Shard_State `protobuf:"varint,2,opt,name=state,proto3,enum=onceward.v1.Shard_State" json:"state,omitempty"`
-	// Where it is: host and port, several separated by commas, or the folder of the embedded store. Never
-	// contains credentials.
+	// Its host and port, several of these separated by commas, or the embedded store's directory. Never contains
+	// credentials.
 	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
-	// Why it is not served, or takes no writes, and what mends it, for people. Empty while nothing is wrong.
+	// Why it is not served or rejects writes, and how to fix that; human-readable. Empty if nothing is wrong.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// For a master of a Redis Cluster, which is named by its address: the lanes that it holds, such as `0-20,43`.
 	// Its state is SERVING only if all of them are served. Empty for other stores.
@@ -2462,81 +2459,81 @@ func (x *Shard) GetMasterName() string {
 	return ""
 }
 
-// Bounds that requests are held to. Outside of them a request is refused, with INVALID_ARGUMENT unless said
-// otherwise. 0 = not limited.
+// The limits on requests. A request that exceeds one is rejected with INVALID_ARGUMENT, unless the field says
+// otherwise. 0 = unlimited. Only the limits with a default are configurable.
 type Limits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Shortest lease that may be asked for, milliseconds. By default 100.
+	// The minimum lease of an attempt, in milliseconds: 100.
 	LeaseMinMs uint64 `protobuf:"varint,1,opt,name=lease_min_ms,json=leaseMinMs,proto3" json:"lease_min_ms,omitempty"`
-	// Longest lease that may be asked for, milliseconds. By default 3600000 (1 h).
+	// The maximum lease of an attempt, in milliseconds: 3600000 (1 h).
 	LeaseMaxMs uint64 `protobuf:"varint,2,opt,name=lease_max_ms,json=leaseMaxMs,proto3" json:"lease_max_ms,omitempty"`
-	// Longest time from the start of an attempt that renewals can move its lease to, milliseconds. By default
-	// 86400000 (24 h). Reaching it shortens the lease; it is not an error.
+	// The maximum total lease of an attempt, including renewals, in milliseconds. By default 86400000 (24 h). A renewal
+	// beyond it is shortened, not rejected.
 	LeaseTotalMaxMs uint64 `protobuf:"varint,3,opt,name=lease_total_max_ms,json=leaseTotalMaxMs,proto3" json:"lease_total_max_ms,omitempty"`
-	// Longest wait that may be asked for, milliseconds. By default 30000.
+	// The maximum wait, in milliseconds. By default 30000.
 	WaitMaxMs uint64 `protobuf:"varint,4,opt,name=wait_max_ms,json=waitMaxMs,proto3" json:"wait_max_ms,omitempty"`
-	// Shortest retention that may be asked for, milliseconds. By default 1000.
+	// The minimum retention, in milliseconds: 1000.
 	RetentionMinMs uint64 `protobuf:"varint,5,opt,name=retention_min_ms,json=retentionMinMs,proto3" json:"retention_min_ms,omitempty"`
-	// Longest retention that may be asked for, milliseconds. By default 7776000000 (90 d).
+	// The maximum retention, in milliseconds: 7776000000 (90 d).
 	RetentionMaxMs uint64 `protobuf:"varint,6,opt,name=retention_max_ms,json=retentionMaxMs,proto3" json:"retention_max_ms,omitempty"`
-	// Longest retention of a tombstone that may be configured or asked for, milliseconds. By default 31536000000 (365 d).
+	// The maximum tombstone retention in a setting or request, in milliseconds: 31536000000 (365 d).
 	TombstoneRetentionMaxMs uint64 `protobuf:"varint,7,opt,name=tombstone_retention_max_ms,json=tombstoneRetentionMaxMs,proto3" json:"tombstone_retention_max_ms,omitempty"`
-	// Length of a namespace, bytes. 63.
+	// The maximum length of a namespace, in bytes: 63.
 	NamespaceMaxBytes uint32 `protobuf:"varint,8,opt,name=namespace_max_bytes,json=namespaceMaxBytes,proto3" json:"namespace_max_bytes,omitempty"`
-	// Length of an operation, bytes. 128.
+	// The maximum length of an operation, in bytes: 128.
 	OperationMaxBytes uint32 `protobuf:"varint,9,opt,name=operation_max_bytes,json=operationMaxBytes,proto3" json:"operation_max_bytes,omitempty"`
-	// Length of a stream's name, bytes. 256.
+	// The maximum length of a stream's name, in bytes: 256.
 	StreamMaxBytes uint32 `protobuf:"varint,10,opt,name=stream_max_bytes,json=streamMaxBytes,proto3" json:"stream_max_bytes,omitempty"`
-	// Length of an idempotency key, bytes. 512.
+	// The maximum length of an idempotency key, in bytes: 512.
 	KeyMaxBytes uint32 `protobuf:"varint,11,opt,name=key_max_bytes,json=keyMaxBytes,proto3" json:"key_max_bytes,omitempty"`
-	// Length of an attempt id, bytes. 64.
+	// The maximum length of an attempt id, in bytes: 64.
 	AttemptIdMaxBytes uint32 `protobuf:"varint,12,opt,name=attempt_id_max_bytes,json=attemptIdMaxBytes,proto3" json:"attempt_id_max_bytes,omitempty"`
-	// Length of a digest made by the caller, and of its algorithm's name, bytes. 64.
+	// The maximum length of a caller's digest, and of its algorithm's name, in bytes: 64.
 	FingerprintMaxBytes uint32 `protobuf:"varint,13,opt,name=fingerprint_max_bytes,json=fingerprintMaxBytes,proto3" json:"fingerprint_max_bytes,omitempty"`
-	// Length of an owner and of an actor, bytes. By default 256.
+	// The maximum length of an owner or actor, in bytes: 256.
 	OwnerMaxBytes uint32 `protobuf:"varint,14,opt,name=owner_max_bytes,json=ownerMaxBytes,proto3" json:"owner_max_bytes,omitempty"`
-	// Length of a result's body that is kept, bytes. By default 262144 (256 KiB). Above it the result is stored
-	// without its body; it is not refused.
+	// The maximum length of a stored result body, in bytes. By default 262144 (256 KiB). A larger result is stored
+	// without its body, not rejected.
 	ResultInlineMaxBytes uint32 `protobuf:"varint,15,opt,name=result_inline_max_bytes,json=resultInlineMaxBytes,proto3" json:"result_inline_max_bytes,omitempty"`
-	// Length of a result's content type, bytes. By default 256. A Complete leaves out a longer one.
+	// The maximum length of a result's content type, in bytes: 256. Complete drops a longer one.
 	ContentTypeMaxBytes uint32 `protobuf:"varint,16,opt,name=content_type_max_bytes,json=contentTypeMaxBytes,proto3" json:"content_type_max_bytes,omitempty"`
-	// Length of a result's reference, bytes. By default 2048. A Complete leaves out a longer one.
+	// The maximum length of a result's reference, in bytes: 2048. Complete drops a longer one.
 	ReferenceMaxBytes uint32 `protobuf:"varint,17,opt,name=reference_max_bytes,json=referenceMaxBytes,proto3" json:"reference_max_bytes,omitempty"`
-	// Length of all names and values of a result's metadata together, bytes. By default 8192. A Complete leaves
-	// out longer ones.
+	// The maximum total length of a result's metadata names and values, in bytes: 8192. Complete drops all metadata if it
+	// is longer.
 	MetadataMaxBytes uint32 `protobuf:"varint,18,opt,name=metadata_max_bytes,json=metadataMaxBytes,proto3" json:"metadata_max_bytes,omitempty"`
-	// Length of an error text that is kept, bytes. By default 4096. A longer one is cut, not refused.
+	// The maximum length of a stored error message, in bytes: 4096. A longer one is truncated, not rejected.
 	ErrorMaxBytes uint32 `protobuf:"varint,19,opt,name=error_max_bytes,json=errorMaxBytes,proto3" json:"error_max_bytes,omitempty"`
-	// Length of an operator's reason, bytes. By default 4096.
+	// The maximum length of an operator's reason, in bytes: 4096.
 	ReasonMaxBytes uint32 `protobuf:"varint,20,opt,name=reason_max_bytes,json=reasonMaxBytes,proto3" json:"reason_max_bytes,omitempty"`
-	// Length of a checkpoint's name, bytes. By default 256.
+	// The maximum length of a checkpoint's name, in bytes: 256.
 	CheckpointNameMaxBytes uint32 `protobuf:"varint,21,opt,name=checkpoint_name_max_bytes,json=checkpointNameMaxBytes,proto3" json:"checkpoint_name_max_bytes,omitempty"`
-	// Length of a checkpoint's data, bytes. By default 65536 (64 KiB).
+	// The maximum length of a checkpoint's data, in bytes. By default 65536 (64 KiB).
 	CheckpointMaxBytes uint32 `protobuf:"varint,22,opt,name=checkpoint_max_bytes,json=checkpointMaxBytes,proto3" json:"checkpoint_max_bytes,omitempty"`
-	// Items in one batch. 500.
+	// The maximum number of items in a batch: 500.
 	BatchItemsMax uint32 `protobuf:"varint,23,opt,name=batch_items_max,json=batchItemsMax,proto3" json:"batch_items_max,omitempty"`
-	// Records in one page of a list. 1000.
+	// The maximum number of records in a page: 1000.
 	PageRecordsMax uint32 `protobuf:"varint,24,opt,name=page_records_max,json=pageRecordsMax,proto3" json:"page_records_max,omitempty"`
-	// Length of one message, request or response, bytes. By default 4194304 (4 MiB). Above it
-	// RESOURCE_EXHAUSTED.
+	// The maximum length of a request or response, in bytes: 4194304 (4 MiB). A larger one is RESOURCE_EXHAUSTED.
 	MessageMaxBytes uint32 `protobuf:"varint,25,opt,name=message_max_bytes,json=messageMaxBytes,proto3" json:"message_max_bytes,omitempty"`
-	// Calls in flight in this process. By default 4096. Above it RESOURCE_EXHAUSTED with `RetryInfo`.
+	// The maximum number of calls in flight in this sidecar. By default 4096. Further calls are RESOURCE_EXHAUSTED with
+	// `RetryInfo`.
 	InFlightMax uint32 `protobuf:"varint,26,opt,name=in_flight_max,json=inFlightMax,proto3" json:"in_flight_max,omitempty"`
-	// How many of those are kept for Complete, Renew, Checkpoint and Release, so that load never stops finished
-	// work from being recorded. By default 512, an eighth.
+	// How many of those are reserved for Complete, Renew, Checkpoint and Release, so that finished work can be recorded
+	// under overload. An eighth: by default 512.
 	InFlightReserved uint32 `protobuf:"varint,27,opt,name=in_flight_reserved,json=inFlightReserved,proto3" json:"in_flight_reserved,omitempty"`
-	// Waiting calls in this process. By default 1000. Above it a call is answered without waiting.
+	// The maximum number of waiting calls in this sidecar. By default 1000. Further calls return without waiting.
 	WaitersMax uint32 `protobuf:"varint,28,opt,name=waiters_max,json=waitersMax,proto3" json:"waiters_max,omitempty"`
-	// Waiting calls on one record, or for one lease. By default 100. Above it a call is answered without waiting.
+	// The maximum number of calls waiting for one record or lease. By default 100. Further calls return without waiting.
 	WaitersPerRecordMax uint32 `protobuf:"varint,29,opt,name=waiters_per_record_max,json=waitersPerRecordMax,proto3" json:"waiters_per_record_max,omitempty"`
-	// Length of the JSON text of a fingerprint, bytes. 262144 (256 KiB).
+	// The maximum length of a fingerprint's JSON, in bytes: 262144 (256 KiB).
 	FingerprintJsonMaxBytes uint32 `protobuf:"varint,30,opt,name=fingerprint_json_max_bytes,json=fingerprintJsonMaxBytes,proto3" json:"fingerprint_json_max_bytes,omitempty"`
-	// Shortest lease of LeaseService that may be asked for, milliseconds. 100.
+	// The minimum duration of a LeaseService lease, in milliseconds: 100.
 	LeaseTtlMinMs uint64 `protobuf:"varint,31,opt,name=lease_ttl_min_ms,json=leaseTtlMinMs,proto3" json:"lease_ttl_min_ms,omitempty"`
-	// Longest lease of LeaseService that may be asked for, milliseconds. By default 300000 (5 min). Renewals have
-	// no total.
+	// The maximum duration of a LeaseService lease, in milliseconds. By default 300000 (5 min). Renewals have no total
+	// limit.
 	LeaseTtlMaxMs uint64 `protobuf:"varint,32,opt,name=lease_ttl_max_ms,json=leaseTtlMaxMs,proto3" json:"lease_ttl_max_ms,omitempty"`
-	// Length of the name of a resource, bytes. 512.
+	// The maximum length of a resource's name, in bytes: 512.
 	ResourceMaxBytes uint32 `protobuf:"varint,33,opt,name=resource_max_bytes,json=resourceMaxBytes,proto3" json:"resource_max_bytes,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -2803,28 +2800,28 @@ func (x *Limits) GetResourceMaxBytes() uint32 {
 	return 0
 }
 
-// What a request gets that leaves a field at 0, and what no request can set. A namespace may be configured
-// otherwise.
+// The values used for fields that a request leaves at 0, and settings that no request can change. A namespace may
+// override them.
 type Defaults struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Length of a lease, milliseconds. By default 30000.
+	// The lease of an attempt, in milliseconds. By default 30000.
 	LeaseMs uint64 `protobuf:"varint,1,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
-	// How long a Begin or a Get waits, milliseconds. By default 0.
+	// How long Begin and Get wait, in milliseconds. Always 0.
 	WaitMs uint64 `protobuf:"varint,2,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
-	// How long a result is kept from finishing, milliseconds. By default 86400000 (24 h).
+	// How long a result is kept after its record finishes, in milliseconds. By default 86400000 (24 h).
 	RetentionMs uint64 `protobuf:"varint,3,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
-	// How long a finished record is still known, counted from finishing and so including `retention_ms`,
-	// milliseconds. By default 604800000 (7 d); where the retention is longer, that.
+	// How long a finished record prevents a second run, in milliseconds from finishing, so including `retention_ms`. By
+	// default 604800000 (7 d). A longer retention takes precedence.
 	TombstoneRetentionMs uint64 `protobuf:"varint,4,opt,name=tombstone_retention_ms,json=tombstoneRetentionMs,proto3" json:"tombstone_retention_ms,omitempty"`
-	// How long an unfinished record is kept, milliseconds. By default 2592000000 (30 d).
+	// How long an unfinished record is kept, in milliseconds. By default 2592000000 (30 d).
 	UnfinishedRetentionMs uint64 `protobuf:"varint,5,opt,name=unfinished_retention_ms,json=unfinishedRetentionMs,proto3" json:"unfinished_retention_ms,omitempty"`
-	// Attempts of a record. 0 = unlimited, the default.
+	// The maximum number of attempts. Always 0, which means unlimited.
 	MaxAttempts uint32 `protobuf:"varint,6,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// First step of the exponential back-off after a `RETRYABLE`, milliseconds. By default 1000.
+	// The initial upper bound of the exponential backoff after `RETRYABLE`, in milliseconds. By default 1000.
 	BackoffBaseMs uint64 `protobuf:"varint,7,opt,name=backoff_base_ms,json=backoffBaseMs,proto3" json:"backoff_base_ms,omitempty"`
-	// Highest step of that back-off, milliseconds. By default 300000 (5 min).
+	// The maximum backoff, in milliseconds. By default 300000 (5 min).
 	BackoffCapMs uint64 `protobuf:"varint,8,opt,name=backoff_cap_ms,json=backoffCapMs,proto3" json:"backoff_cap_ms,omitempty"`
-	// Length of a lease of LeaseService, milliseconds. By default 30000.
+	// The duration of a LeaseService lease, in milliseconds. By default 30000.
 	LeaseTtlMs    uint64 `protobuf:"varint,9,opt,name=lease_ttl_ms,json=leaseTtlMs,proto3" json:"lease_ttl_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2923,12 +2920,12 @@ func (x *Defaults) GetLeaseTtlMs() uint64 {
 	return 0
 }
 
-// Something that is wrong or risky and that an operator can change.
+// A problem or risk that an operator can fix.
 type Warning struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What it is: a word of a closed list, in upper case, for programs.
+	// A machine-readable code in upper case, from a fixed list, such as `OPEN_LISTENER`.
 	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
-	// What it is and what to do, one sentence, for people. No credentials, no keys.
+	// A human-readable description with the fix. Never contains credentials or keys.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// When this process first noticed it.
 	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"`
@@ -2987,13 +2984,13 @@ func (x *Warning) GetSince() *timestamppb.Timestamp {
 	return nil
 }
 
-// A span of time whose acknowledged writes may have been lost by a shard: by a flush, an empty restore, a
-// damaged disk or an unexpected new primary. Effects that ran in it may run again, since their records may be gone.
+// A period for which a shard may have lost acknowledged writes, for example through a flush, a failover, a corrupt disk
+// or a restore from a backup. Effects from this period may run again, because their records may be lost.
 type GapWindow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name of the shard.
 	Shard string `protobuf:"bytes,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	// When the shard was last known to hold its data. Not set = not known.
+	// The last time at which the shard is known to have had all its data. Not set = unknown.
 	BeganAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=began_at,json=beganAt,proto3" json:"began_at,omitempty"`
 	// When the loss was noticed.
 	NoticedAt     *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=noticed_at,json=noticedAt,proto3" json:"noticed_at,omitempty"`
@@ -3149,7 +3146,7 @@ type ActivitySample struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// When the interval ended, by the sidecar's clock.
 	At *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
-	// Length of the interval, milliseconds.
+	// Length of the interval, in milliseconds.
 	IntervalMs uint32 `protobuf:"varint,2,opt,name=interval_ms,json=intervalMs,proto3" json:"interval_ms,omitempty"`
 	// Calls that had an outcome, as counted in `NamespaceStats.outcomes`.
 	Calls uint32 `protobuf:"varint,3,opt,name=calls,proto3" json:"calls,omitempty"`
@@ -3159,7 +3156,7 @@ type ActivitySample struct {
 	Replayed uint32 `protobuf:"varint,5,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	// Records of the whole store in the state `UNKNOWN`, by the latest count. Not set = not counted yet.
 	Unknown *uint32 `protobuf:"varint,6,opt,name=unknown,proto3,oneof" json:"unknown,omitempty"`
-	// Median latency of the calls of IdempotencyService in all namespaces, including waits, microseconds. It is
+	// Median latency of the calls of IdempotencyService in all namespaces, including waits, in microseconds. It is
 	// estimated from a histogram. 0 = there was no call.
 	LatencyP50Us uint32 `protobuf:"varint,7,opt,name=latency_p50_us,json=latencyP50Us,proto3" json:"latency_p50_us,omitempty"`
 	// The same for the 99th percentile.
@@ -3254,7 +3251,7 @@ func (x *ActivitySample) GetLatencyP99Us() uint32 {
 	return 0
 }
 
-// Asks for counts.
+// A request for statistics.
 type GetStatsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -3291,22 +3288,22 @@ func (*GetStatsRequest) Descriptor() ([]byte, []int) {
 	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
-// Counts of the process that answers, and of the store.
+// Statistics of the sidecar that responds, and of the store.
 type GetStatsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One per namespace that has been used since the process started or has unfinished records. Only those
-	// granted to the caller's credential.
+	// One entry for each namespace that was used since the sidecar started or has unfinished records. Only the namespaces
+	// granted to the credential are included.
 	Namespaces []*NamespaceStats `protobuf:"bytes,1,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
-	// How long the process has run, milliseconds. All counts of outcomes start at 0 with it.
+	// The sidecar's uptime, in milliseconds. All counts of outcomes cover this period.
 	UptimeMs uint64 `protobuf:"varint,2,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
-	// Calls in flight now in this process, waiting ones included.
+	// Calls in flight in this sidecar, including waiting calls.
 	InFlight uint32 `protobuf:"varint,3,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
-	// Calls waiting now in this process for an attempt or a lease to end.
+	// Calls in this sidecar that are waiting for an attempt or a lease to end.
 	Waiters uint32 `protobuf:"varint,4,opt,name=waiters,proto3" json:"waiters,omitempty"`
-	// The effects that were asked for most although they had been started, the most retried first; at most 20.
-	// This process's duplicates of the last five to ten minutes.
+	// The operations with the most duplicates in this sidecar over the last five to ten minutes, the highest first. At
+	// most 20.
 	RetriedOperations []*RetriedOperation `protobuf:"bytes,5,rep,name=retried_operations,json=retriedOperations,proto3" json:"retried_operations,omitempty"`
-	// The same of single records, their keys included: an id that comes again and again.
+	// The same for individual records, with their keys.
 	RetriedRecords []*RetriedRecord `protobuf:"bytes,6,rep,name=retried_records,json=retriedRecords,proto3" json:"retried_records,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -3517,7 +3514,7 @@ type OperationRetries struct {
 	// The duplicates by their delay after the record's first Begin: one count for each of `delay_bounds_ms`, and one
 	// for longer delays.
 	DelayCounts []uint64 `protobuf:"varint,9,rep,packed,name=delay_counts,json=delayCounts,proto3" json:"delay_counts,omitempty"`
-	// Set if duplicates came close to the end of a retention: what happened and what to change, for people.
+	// Set if duplicates arrived close to the end of a retention: a human-readable description with the fix.
 	Warning string `protobuf:"bytes,10,opt,name=warning,proto3" json:"warning,omitempty"`
 	// False while the sidecar has seen too little traffic to know what is normal for this operation.
 	Learned       bool `protobuf:"varint,11,opt,name=learned,proto3" json:"learned,omitempty"`
@@ -3639,14 +3636,14 @@ type RetryAnomaly struct {
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// The operation.
 	Operation string `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
-	// The hash of the HTTP scope, else the `owner`, else the credential's name; cut to 64 characters. Empty if the
+	// The hash of the HTTP scope, else the `owner`, else the credential's name; truncated to 64 characters. Empty if the
 	// caller has none of them, or if `callers` is above 1.
 	Caller string `protobuf:"bytes,3,opt,name=caller,proto3" json:"caller,omitempty"`
 	// 1, or the number of callers that are abnormal together, as in an outage.
 	Callers uint32 `protobuf:"varint,4,opt,name=callers,proto3" json:"callers,omitempty"`
 	// What is abnormal: `keys_per_request`, `mismatches`, `failures`, `early_retries` or `duplicates`.
 	Feature string `protobuf:"bytes,5,opt,name=feature,proto3" json:"feature,omitempty"`
-	// For people, such as "412 keys for one request; normal is 1 to 2".
+	// A human-readable explanation, such as "412 keys for one request; normal is 1 to 2".
 	Explanation string `protobuf:"bytes,6,opt,name=explanation,proto3" json:"explanation,omitempty"`
 	// True if it was seen in the last five to ten minutes.
 	Active bool `protobuf:"varint,7,opt,name=active,proto3" json:"active,omitempty"`
@@ -3751,16 +3748,16 @@ func (x *RetryAnomaly) GetLastSeenAt() *timestamppb.Timestamp {
 	return nil
 }
 
-// How often one effect was asked for although it had been started.
+// The duplicates of one operation.
 type RetriedOperation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The namespace.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// The operation.
 	Operation string `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
-	// Duplicates, at most: where very many effects are retried, rare ones share a place.
+	// An upper bound on the duplicates. The count is approximate if very many operations are retried.
 	Duplicates uint64 `protobuf:"varint,3,opt,name=duplicates,proto3" json:"duplicates,omitempty"`
-	// Duplicates, at least.
+	// A lower bound on the duplicates.
 	DuplicatesAtLeast uint64 `protobuf:"varint,4,opt,name=duplicates_at_least,json=duplicatesAtLeast,proto3" json:"duplicates_at_least,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -3824,14 +3821,14 @@ func (x *RetriedOperation) GetDuplicatesAtLeast() uint64 {
 	return 0
 }
 
-// How often one record was asked for although it had been started.
+// The duplicates of one record.
 type RetriedRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which record.
+	// The record's address.
 	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// Duplicates, at most: where very many records are retried, rare ones share a place.
+	// An upper bound on the duplicates. The count is approximate if very many records are retried.
 	Duplicates uint64 `protobuf:"varint,2,opt,name=duplicates,proto3" json:"duplicates,omitempty"`
-	// Duplicates, at least.
+	// A lower bound on the duplicates.
 	DuplicatesAtLeast uint64 `protobuf:"varint,3,opt,name=duplicates_at_least,json=duplicatesAtLeast,proto3" json:"duplicates_at_least,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -3888,18 +3885,17 @@ func (x *RetriedRecord) GetDuplicatesAtLeast() uint64 {
 	return 0
 }
 
-// Counts of one namespace.
+// Statistics of one namespace.
 type NamespaceStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The namespace.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// What this process has answered since it started. Pairs of RPC and outcome that have not happened are left
-	// out.
+	// The outcomes that this sidecar has returned since it started. Those with a count of 0 are omitted.
 	Outcomes []*OutcomeCount `protobuf:"bytes,2,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
-	// Unfinished records of the whole store at `census_at`, by state. States without a record are left out.
+	// Unfinished records of the whole store at `census_at`, by state. States without a record are omitted.
 	Unfinished []*UnfinishedCount `protobuf:"bytes,3,rep,name=unfinished,proto3" json:"unfinished,omitempty"`
-	// When the unfinished records were counted: in the background, a part of the store at a time, and this is
-	// the oldest part. Not set = not counted yet.
+	// When the count of unfinished records began. It runs in the background, one part of the store at a time. Not set =
+	// not counted yet.
 	CensusAt      *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=census_at,json=censusAt,proto3" json:"census_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3963,14 +3959,14 @@ func (x *NamespaceStats) GetCensusAt() *timestamppb.Timestamp {
 	return nil
 }
 
-// How often one RPC has had one outcome.
+// How often one RPC returned one outcome.
 type OutcomeCount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Name of the single call, such as `Begin`, whether it came alone, in a batch or on a Session.
+	// The call's name, such as `Begin`, whether it was sent alone, in a batch or on a Session.
 	Rpc string `protobuf:"bytes,1,opt,name=rpc,proto3" json:"rpc,omitempty"`
 	// Name of the outcome as in that RPC's response, such as `STARTED`. Errors are not counted here.
 	Outcome string `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
-	// How often.
+	// The number of calls.
 	Count         uint64 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4032,9 +4028,9 @@ type UnfinishedCount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The state.
 	State Record_State `protobuf:"varint,1,opt,name=state,proto3,enum=onceward.v1.Record_State" json:"state,omitempty"`
-	// How many.
+	// The number of records.
 	Count uint64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
-	// Age of the oldest of them since its first Begin, when they were counted, milliseconds. 0 in a `RecordGroup`.
+	// The age of the oldest record at the time of the count, from its first Begin, in milliseconds. 0 in a `RecordGroup`.
 	OldestAgeMs   uint64 `protobuf:"varint,3,opt,name=oldest_age_ms,json=oldestAgeMs,proto3" json:"oldest_age_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4098,7 +4094,7 @@ type UpgradeRequest struct {
 	Check bool `protobuf:"varint,1,opt,name=check,proto3" json:"check,omitempty"`
 	// Upgrade even if older sidecars still use the store. They then stop serving.
 	Force bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
-	// Who decided, for the log; a person or a tool. 0..256 bytes.
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor         string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4162,7 +4158,7 @@ type UpgradeResponse struct {
 	Outcome UpgradeResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.UpgradeResponse_Outcome" json:"outcome,omitempty"`
 	// The store's format after this call.
 	StoreFormat uint32 `protobuf:"varint,2,opt,name=store_format,json=storeFormat,proto3" json:"store_format,omitempty"`
-	// The highest format that this server supports.
+	// The highest format that this sidecar supports.
 	StoreFormatMax uint32 `protobuf:"varint,3,opt,name=store_format_max,json=storeFormatMax,proto3" json:"store_format_max,omitempty"`
 	// Sidecars that do not support that format, wrote in the last 10 minutes and have not shut down. One that wrote
 	// to several shards is listed for each.
@@ -4229,14 +4225,14 @@ func (x *UpgradeResponse) GetOldSidecars() []*OldSidecar {
 	return nil
 }
 
-// Says which shards to confirm.
+// Which shards to confirm.
 type AcceptLossRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Only list the shards that wait for a confirmation.
 	Check bool `protobuf:"varint,1,opt,name=check,proto3" json:"check,omitempty"`
 	// Names from an earlier check, so that a loss since then is not confirmed unseen. Empty = all that wait.
 	Shards []string `protobuf:"bytes,2,rep,name=shards,proto3" json:"shards,omitempty"`
-	// Who confirms, for the log and the audit log. At most 256 bytes.
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor         string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4344,7 +4340,7 @@ type WaitingShard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its name, such as `main` or `lane-07`.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// What is missing, for people.
+	// A human-readable description of what is missing.
 	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -39,14 +39,14 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// What operators need: to see what is unfinished, to settle what no caller can settle, and to know the
-// server's configuration and condition. Errors are those of IdempotencyService.
+// Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
+// same as in IdempotencyService. docs/security.md lists the role that each call needs.
 type AdminServiceClient interface {
-	// Lists the unfinished records of a namespace, from the index: a record that needs an operator is found
-	// without a scan of the store. Finished records are not listed; read one with IdempotencyService.Get.
+	// Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
+	// use FindRecords or IdempotencyService.Get.
 	//
-	// The pages are no snapshot, and in no promised order. A record that stays unfinished from the first page
-	// to the last, and matches, is listed; one that changes meanwhile may be missing, or be listed twice.
+	// Pages are not a snapshot, and their order is not guaranteed. A matching record that stays unfinished from the first
+	// page to the last is listed. One that changes in that time may be missing or listed twice.
 	ListRecords(ctx context.Context, in *ListRecordsRequest, opts ...grpc.CallOption) (*ListRecordsResponse, error)
 	// Groups the unfinished records of a namespace by operation and last error. One call reads a limited part of the
 	// index: repeat it until `next_page_token` is empty, and add up the groups that have the same `id`.
@@ -61,25 +61,25 @@ type AdminServiceClient interface {
 	// Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
 	// every namespace.
 	ListAudit(ctx context.Context, in *ListAuditRequest, opts ...grpc.CallOption) (*ListAuditResponse, error)
-	// Settles a record that no attempt is going to settle, by what an operator found out about its effect.
-	// Never touches a live attempt, never changes a finished record. Audited.
+	// Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
+	// attempt or a finished record. Audited.
 	Resolve(ctx context.Context, in *ResolveRequest, opts ...grpc.CallOption) (*ResolveResponse, error)
-	// Removes a record, whatever its state, so that the next Begin starts anew and the effect may run again. An
-	// attempt that is live loses its token (`FENCED`); its effect is not stopped. The place of the record in a
-	// stream is not reopened. A row that a database keeps for the effect, as docs/guarantees.md shows, has to go
-	// as well. Say what you looked at, by its token, or somebody's new attempt is forgotten instead. Audited.
+	// Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
+	// attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
+	// a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
+	// that started after you read the record. Audited.
 	Forget(ctx context.Context, in *ForgetRequest, opts ...grpc.CallOption) (*ForgetResponse, error)
-	// Raises the store's format to the highest one that this server supports. No record is rewritten and no call
-	// fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
-	// for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
+	// Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
+	// It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
+	// after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error)
-	// Confirms the Redis shards or lanes that this server does not use in strict mode because they are empty or have
+	// Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
 	// lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
 	// Logged, and audited if the store is served again within 5 seconds.
 	AcceptLoss(ctx context.Context, in *AcceptLossRequest, opts ...grpc.CallOption) (*AcceptLossResponse, error)
-	// Tells version, store, limits, defaults and known trouble of the process that answers.
+	// Returns this sidecar's version, store, limits, defaults and warnings.
 	GetServerInfo(ctx context.Context, in *GetServerInfoRequest, opts ...grpc.CallOption) (*GetServerInfoResponse, error)
-	// Counts what the process that answers has decided since it started, and how many records are unfinished.
+	// Returns this sidecar's counts of outcomes since it started, and the number of unfinished records.
 	GetStats(ctx context.Context, in *GetStatsRequest, opts ...grpc.CallOption) (*GetStatsResponse, error)
 	// Returns this sidecar's traffic in one namespace over the last hour, for charts.
 	GetActivity(ctx context.Context, in *GetActivityRequest, opts ...grpc.CallOption) (*GetActivityResponse, error)
@@ -240,14 +240,14 @@ func (c *adminServiceClient) GetRetryStats(ctx context.Context, in *GetRetryStat
 // All implementations must embed UnimplementedAdminServiceServer
 // for forward compatibility.
 //
-// What operators need: to see what is unfinished, to settle what no caller can settle, and to know the
-// server's configuration and condition. Errors are those of IdempotencyService.
+// Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
+// same as in IdempotencyService. docs/security.md lists the role that each call needs.
 type AdminServiceServer interface {
-	// Lists the unfinished records of a namespace, from the index: a record that needs an operator is found
-	// without a scan of the store. Finished records are not listed; read one with IdempotencyService.Get.
+	// Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
+	// use FindRecords or IdempotencyService.Get.
 	//
-	// The pages are no snapshot, and in no promised order. A record that stays unfinished from the first page
-	// to the last, and matches, is listed; one that changes meanwhile may be missing, or be listed twice.
+	// Pages are not a snapshot, and their order is not guaranteed. A matching record that stays unfinished from the first
+	// page to the last is listed. One that changes in that time may be missing or listed twice.
 	ListRecords(context.Context, *ListRecordsRequest) (*ListRecordsResponse, error)
 	// Groups the unfinished records of a namespace by operation and last error. One call reads a limited part of the
 	// index: repeat it until `next_page_token` is empty, and add up the groups that have the same `id`.
@@ -262,25 +262,25 @@ type AdminServiceServer interface {
 	// Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
 	// every namespace.
 	ListAudit(context.Context, *ListAuditRequest) (*ListAuditResponse, error)
-	// Settles a record that no attempt is going to settle, by what an operator found out about its effect.
-	// Never touches a live attempt, never changes a finished record. Audited.
+	// Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
+	// attempt or a finished record. Audited.
 	Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error)
-	// Removes a record, whatever its state, so that the next Begin starts anew and the effect may run again. An
-	// attempt that is live loses its token (`FENCED`); its effect is not stopped. The place of the record in a
-	// stream is not reopened. A row that a database keeps for the effect, as docs/guarantees.md shows, has to go
-	// as well. Say what you looked at, by its token, or somebody's new attempt is forgotten instead. Audited.
+	// Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
+	// attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
+	// a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
+	// that started after you read the record. Audited.
 	Forget(context.Context, *ForgetRequest) (*ForgetResponse, error)
-	// Raises the store's format to the highest one that this server supports. No record is rewritten and no call
-	// fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
-	// for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
+	// Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
+	// It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
+	// after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error)
-	// Confirms the Redis shards or lanes that this server does not use in strict mode because they are empty or have
+	// Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
 	// lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
 	// Logged, and audited if the store is served again within 5 seconds.
 	AcceptLoss(context.Context, *AcceptLossRequest) (*AcceptLossResponse, error)
-	// Tells version, store, limits, defaults and known trouble of the process that answers.
+	// Returns this sidecar's version, store, limits, defaults and warnings.
 	GetServerInfo(context.Context, *GetServerInfoRequest) (*GetServerInfoResponse, error)
-	// Counts what the process that answers has decided since it started, and how many records are unfinished.
+	// Returns this sidecar's counts of outcomes since it started, and the number of unfinished records.
 	GetStats(context.Context, *GetStatsRequest) (*GetStatsResponse, error)
 	// Returns this sidecar's traffic in one namespace over the last hour, for charts.
 	GetActivity(context.Context, *GetActivityRequest) (*GetActivityResponse, error)

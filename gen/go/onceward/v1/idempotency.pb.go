@@ -22,17 +22,17 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// What becomes of the record when the lease of an attempt lapses without a completion.
+// What happens if an attempt's lease lapses without a completion.
 type BeginRequest_LapsePolicy int32
 
 const (
 	// The default, `TAKE_OVER`.
 	BeginRequest_LAPSE_POLICY_UNSPECIFIED BeginRequest_LapsePolicy = 0
-	// The next Begin starts, with `takeover` set, and so may run the effect a second time. For effects that
-	// are idempotent themselves, or that write a row for the address in their own transaction.
+	// The next Begin starts with `takeover` set, so the effect may run twice. Use it for effects that are idempotent,
+	// or that write a row for the address in their own transaction.
 	BeginRequest_TAKE_OVER BeginRequest_LapsePolicy = 1
-	// The next Begin is answered `UNRESOLVED`, until an operator resolves the record or the attempt completes
-	// late. For every other effect.
+	// The next Begin returns `UNRESOLVED`, until an operator resolves the record or the attempt completes late. Use it
+	// for all other effects.
 	BeginRequest_HOLD BeginRequest_LapsePolicy = 2
 )
 
@@ -77,36 +77,37 @@ func (BeginRequest_LapsePolicy) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_idempotency_proto_rawDescGZIP(), []int{0, 0}
 }
 
-// Each names what the caller found; the comment on the RPC Begin says what to do.
+// The comment on the Begin RPC says what to do on each outcome.
 type BeginResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	BeginResponse_OUTCOME_UNSPECIFIED BeginResponse_Outcome = 0
-	// The attempt is the caller's: run the effect. `attempt` is set; `record`, with `last_error`, where an
-	// earlier attempt came before it.
+	// The caller holds the attempt and must run the effect. `attempt` is set. If there was an earlier attempt, `record`
+	// is set too, with its `last_error`.
 	BeginResponse_STARTED BeginResponse_Outcome = 1
-	// The effect is finished. `record` has state `SUCCEEDED` or `FAILED` and the result, or `result_omitted`.
+	// The effect has finished. `record` has the state `SUCCEEDED` or `FAILED`, and the result or `result_omitted`.
 	BeginResponse_REPLAY BeginResponse_Outcome = 2
-	// Another attempt of this address is live, or one of its stream holds the place that is next.
-	// `retry_after_ms` is set while that attempt is live; `record`, without result and checkpoint, if it is
-	// of this address.
+	// Another attempt of this address is running, or another event of the stream holds the reservation.
+	// `retry_after_ms` is set until that attempt's lease lapses. If the attempt belongs to this address, `record` is
+	// set, without result and checkpoint.
 	BeginResponse_IN_PROGRESS BeginResponse_Outcome = 3
-	// The record is that of a request with a different fingerprint. Whatever its state, nothing was changed.
-	// `record` is set, without result and checkpoint. Never where every attempt was released, see Release.
+	// The record has a different fingerprint. Nothing was changed, whatever its state. `record` is set, without result
+	// and checkpoint. Not returned if all attempts were released: see Release.
 	BeginResponse_MISMATCH BeginResponse_Outcome = 4
-	// Whether the effect happened is for an operator to decide. `record` has state `UNKNOWN` (the lease
-	// lapsed under `HOLD`) or `DEAD_LETTERED` (`max_attempts` reached). A caller that can ask the target may
-	// settle it by a Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` where the
-	// effect did not happen and no longer can. The latter leaves a dead-lettered record as it is.
+	// An operator must decide whether the effect happened. `record` has the state `UNKNOWN` (the lease lapsed under
+	// `HOLD`) or `DEAD_LETTERED` (`max_attempts` was reached). A caller that can query the target may resolve it by
+	// calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if the effect did not
+	// happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
 	BeginResponse_UNRESOLVED BeginResponse_Outcome = 5
-	// The last attempt ended `RETRYABLE` and its back-off is not over. `retry_after_ms` is set.
+	// The last attempt ended as `RETRYABLE`, and its backoff has not expired. `retry_after_ms` is set.
 	BeginResponse_BACKING_OFF BeginResponse_Outcome = 6
-	// Ordering: the place is at or below the stream's last, or the epoch is lower than the stream's.
+	// Ordering: the sequence number is at or below the stream's `last`, or the epoch is below the stream's.
 	BeginResponse_STALE BeginResponse_Outcome = 7
-	// Ordering: an earlier place has to be committed first. `retry_after_ms` is set while that one runs.
+	// Ordering: an earlier sequence number must be committed first. `retry_after_ms` is set while an earlier event is
+	// running.
 	BeginResponse_GAP BeginResponse_Outcome = 8
-	// Ordering: the place is reserved by another key (`STRICT_NEXT`), or the version is not the stream's
+	// Ordering: another key has reserved the sequence number (`STRICT_NEXT`), or the version differs from the stream's
 	// (`EXACT`).
 	BeginResponse_CONFLICT BeginResponse_Outcome = 9
 )
@@ -170,17 +171,16 @@ func (BeginResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 type CompleteRequest_Kind int32
 
 const (
-	// Refused with INVALID_ARGUMENT.
+	// Rejected with INVALID_ARGUMENT.
 	CompleteRequest_KIND_UNSPECIFIED CompleteRequest_Kind = 0
 	// Final: the effect happened. `result` is replayed to every later Begin.
 	CompleteRequest_SUCCEEDED CompleteRequest_Kind = 1
-	// Final: the effect failed and must not be tried again. `result` and `error` are replayed to every later
-	// Begin.
+	// Final: the effect failed and must not be retried. `result` and `error` are replayed to every later Begin.
 	CompleteRequest_FAILED CompleteRequest_Kind = 2
-	// The effect did not happen, or is idempotent itself: another attempt may start after `retry_after_ms`.
-	// Attempts, fingerprint and checkpoint are kept. After a time-out of the target nobody knows that it did
-	// not happen: let the lease lapse under `HOLD`, or ask the target first. Not final: the same attempt may
-	// still complete with another kind until the next one starts.
+	// The effect did not happen, or is idempotent, so another attempt may start after `retry_after_ms`. The attempt
+	// count, fingerprint and checkpoint are kept. After a timeout at the target the outcome is unknown: let the lease
+	// lapse under `HOLD`, or query the target first. This kind is not final: until the next attempt starts, the same
+	// attempt can still complete as `SUCCEEDED` or `FAILED`.
 	CompleteRequest_RETRYABLE CompleteRequest_Kind = 3
 )
 
@@ -227,27 +227,26 @@ func (CompleteRequest_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_idempotency_proto_rawDescGZIP(), []int{2, 0}
 }
 
-// Whether this completion is the record's. None of them asks for the call to be repeated.
+// No outcome requires a retry.
 type CompleteResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	CompleteResponse_OUTCOME_UNSPECIFIED CompleteResponse_Outcome = 0
-	// Stored by this call. `late`, `restored` and `result_omitted` say more.
+	// This call stored the completion. See also `late`, `restored` and `result_omitted`.
 	CompleteResponse_STORED CompleteResponse_Outcome = 1
-	// The attempt had ended before this call and nothing was changed: usually a repeat whose first answer was
-	// lost. `result_differs` says whether what is stored is something else.
+	// The attempt had already ended, and nothing was changed. Usually this call is a retry after a lost response.
+	// `result_differs` reports whether the stored result is different.
 	CompleteResponse_ALREADY_STORED CompleteResponse_Outcome = 2
-	// The token is not the current one: another attempt took over, or an operator has forgotten the record.
-	// Nothing was written. The effect of this attempt may have happened besides another's; `record` shows
-	// what later callers see.
+	// The token is no longer current, because another attempt took over or an operator forgot the record. Nothing was
+	// written. The effect may have run twice; `record` shows what later callers get.
 	CompleteResponse_FENCED CompleteResponse_Outcome = 3
-	// The result is kept and replayed, but the record's place in the stream has gone to another: the stream
-	// did not advance.
+	// The result is stored and will be replayed, but the attempt had lost its reservation, so the stream did not
+	// advance.
 	CompleteResponse_SUPERSEDED CompleteResponse_Outcome = 4
-	// No attempt with this token is known at this address, and nothing was written. Compare the address with
-	// the one given to Begin: a part that is left out makes it another. Else the record has expired, or the
-	// store has lost it without noticing, or the run was `unguarded`: a later Begin starts anew.
+	// This address has no attempt with this token, and nothing was written. Check that the address has all the parts
+	// that were passed to Begin. Otherwise the record has expired, the store lost it undetected, or the run was
+	// `unguarded`. A later Begin starts a new record.
 	CompleteResponse_NOT_FOUND CompleteResponse_Outcome = 5
 )
 
@@ -302,17 +301,17 @@ func (CompleteResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 type RenewResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	RenewResponse_OUTCOME_UNSPECIFIED RenewResponse_Outcome = 0
-	// The attempt is the caller's for `lease_ms` more. A lapsed lease that nobody took over is live again.
+	// The caller holds the attempt for another `lease_ms`. This also revives a lapsed lease that was not taken over.
 	RenewResponse_RENEWED RenewResponse_Outcome = 1
-	// Another attempt took over, its place in the stream went to another, or an operator has forgotten the
-	// record: stop the effect if possible. If it ran, a completion is still to be sent; it may be `FENCED` or
-	// `SUPERSEDED`.
+	// Another attempt took over, the attempt lost its reservation in the stream, or an operator forgot the record. Stop
+	// the effect if possible. If it ran, still call Complete, which may return `FENCED` or `SUPERSEDED`.
 	RenewResponse_FENCED RenewResponse_Outcome = 2
-	// The attempt has ended: completed, released, dead-lettered or resolved by an operator.
+	// The attempt has ended: it was completed, released, dead-lettered or resolved by an operator.
 	RenewResponse_FINISHED RenewResponse_Outcome = 3
-	// The record is gone, or the store lost this attempt. Stop if possible, otherwise go on and Complete.
+	// The record no longer exists, or the store lost this attempt. Stop the effect if possible; otherwise finish it and
+	// call Complete.
 	RenewResponse_NOT_FOUND RenewResponse_Outcome = 4
 )
 
@@ -365,19 +364,19 @@ func (RenewResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 type CheckpointResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	CheckpointResponse_OUTCOME_UNSPECIFIED CheckpointResponse_Outcome = 0
-	// Saved in place of the one before, and the lease renewed.
+	// The checkpoint replaced the previous one, and the lease was renewed.
 	CheckpointResponse_SAVED CheckpointResponse_Outcome = 1
-	// A later step is saved already, and stays. The attempt is still the caller's.
+	// A later step is already saved. Nothing was changed, and the caller still holds the attempt.
 	CheckpointResponse_STALE CheckpointResponse_Outcome = 2
-	// Another attempt took over, its place in the stream went to another, or an operator has forgotten the
-	// record: stop the effect if possible. If it ran, a completion is still to be sent; it may be `FENCED` or
-	// `SUPERSEDED`.
+	// Another attempt took over, the attempt lost its reservation in the stream, or an operator forgot the record. Stop
+	// the effect if possible. If it ran, still call Complete, which may return `FENCED` or `SUPERSEDED`.
 	CheckpointResponse_FENCED CheckpointResponse_Outcome = 3
-	// The attempt has ended: completed, released, dead-lettered or resolved by an operator.
+	// The attempt has ended: it was completed, released, dead-lettered or resolved by an operator.
 	CheckpointResponse_FINISHED CheckpointResponse_Outcome = 4
-	// The record is gone, or the store lost this attempt. Stop if possible, otherwise go on and Complete.
+	// The record no longer exists, or the store lost this attempt. Stop the effect if possible; otherwise finish it and
+	// call Complete.
 	CheckpointResponse_NOT_FOUND CheckpointResponse_Outcome = 5
 )
 
@@ -428,21 +427,21 @@ func (CheckpointResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_idempotency_proto_rawDescGZIP(), []int{9, 0}
 }
 
-// Whether the attempt was given up.
+// Whether the attempt was released.
 type ReleaseResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	ReleaseResponse_OUTCOME_UNSPECIFIED ReleaseResponse_Outcome = 0
-	// Given up, by this call or by an earlier one of the same attempt. The record is `RETRYABLE` without a
-	// back-off; checkpoint and last error stay. So does the fingerprint where an earlier attempt may have run;
-	// else the next Begin may bring a corrected request, whose fingerprint then counts.
+	// This call, or an earlier try of it, released the attempt. The record is `RETRYABLE` without a backoff, and keeps
+	// its checkpoint and last error. If an earlier attempt may have run, it also keeps its fingerprint. Otherwise the
+	// next Begin may send a corrected request, whose fingerprint replaces it.
 	ReleaseResponse_RELEASED ReleaseResponse_Outcome = 1
-	// Another attempt took over, or an operator has forgotten the record: there was nothing to give up.
+	// Another attempt took over, or an operator forgot the record. Nothing was released.
 	ReleaseResponse_FENCED ReleaseResponse_Outcome = 2
-	// The attempt had ended otherwise: completed, dead-lettered or resolved by an operator.
+	// The attempt had already been completed, dead-lettered or resolved by an operator.
 	ReleaseResponse_FINISHED ReleaseResponse_Outcome = 3
-	// The record is gone, or the store lost this attempt: there was nothing to give up.
+	// The record no longer exists, or the store lost this attempt. Nothing was released.
 	ReleaseResponse_NOT_FOUND ReleaseResponse_Outcome = 4
 )
 
@@ -491,48 +490,47 @@ func (ReleaseResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_idempotency_proto_rawDescGZIP(), []int{11, 0}
 }
 
-// May I run this effect now?
+// A request to start an attempt.
 type BeginRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which effect. Required.
+	// The effect's address. Required.
 	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// What the effect is asked to do. Not set = not checked.
+	// Detects reuse of the key for a different request. Not set = no check.
 	Fingerprint *Fingerprint `protobuf:"bytes,2,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
-	// The caller's nonce for this try, 0..64 bytes: a fresh random id per try, kept in the memory of the
-	// process that runs the effect. A Begin repeated with it while the lease lives gets its own attempt back
-	// (`resumed`), so that a lost answer never collides with itself. Never derive it from the key, the message
-	// or the host: two callers would be handed one attempt. Complete and Release end the try; the next Begin
-	// takes a new id.
+	// A new random id for each attempt, kept in the memory of the process that runs the effect. 0..64 bytes. While the
+	// lease lasts, a Begin retried with the same id returns the same attempt (`resumed`), so a lost response does not
+	// block its own caller. Never derive it from the key, message or host, or two callers could get the same attempt.
+	// After Complete or Release, use a new id.
 	//
-	// Empty = the server makes one and returns it; a lost answer then reads `IN_PROGRESS` until the lease
-	// lapses.
+	// Empty = the sidecar generates and returns one. After a lost response, retries then get `IN_PROGRESS` until the
+	// lease lapses.
 	AttemptId string `protobuf:"bytes,3,opt,name=attempt_id,json=attemptId,proto3" json:"attempt_id,omitempty"`
-	// Who asks, for people: a host, a pod, a process. 0..256 bytes. Never a safety check.
+	// Names the caller for operators, such as a host, pod or process. 0..256 bytes. It is not verified, and does not
+	// affect the outcome.
 	Owner string `protobuf:"bytes,4,opt,name=owner,proto3" json:"owner,omitempty"`
-	// How long the attempt may go without being renewed, milliseconds. 100..3600000 (1 h); 0 = the default,
-	// 30000. By renewals up to 24 h in all. Make it longer than the caller's longest pause, not than the
-	// effect.
+	// How long the attempt lasts without a renewal, in milliseconds. 100..3600000 (1 h); 0 = the namespace's default,
+	// normally 30000. Renewals can extend it to a total of 24 h by default. It must exceed the caller's longest pause,
+	// but need not cover the whole effect.
 	LeaseMs uint64 `protobuf:"varint,5,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
-	// How long to wait while another attempt of this address is live, milliseconds. 0..30000; 0 = answer at
-	// once. Ends before the call's deadline. Does not wait for a back-off, nor for a place in a stream. Over
-	// the limit of waiters, 1000 a process and 100 a record by default, the answer is `IN_PROGRESS` at once.
-	// INVALID_ARGUMENT in a batch.
+	// How long to wait while another attempt of this address is running, in milliseconds. 0..30000; 0 = do not wait. The
+	// wait ends before the call's deadline. Begin does not wait for a backoff or for another event of the stream. Above
+	// the limit of waiting calls (by default 1000 per process and 100 per record), it returns `IN_PROGRESS` immediately.
+	// Must be 0 in a batch.
 	//
-	// An attempt started for a caller that has gone away keeps its lease: that caller may hold it through a
-	// repeat.
+	// If an attempt starts for a caller that has disconnected, it keeps its lease, because a retry may have resumed it.
 	WaitMs uint64 `protobuf:"varint,6,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
-	// How long the result is kept after the record is finished, milliseconds, unless Complete says otherwise.
-	// 1000..7776000000 (90 d); 0 = the namespace's, 24 h by default. Replays never extend it. Afterwards the
-	// tombstone goes on answering `REPLAY` with `result_omitted`, for as long as Complete says.
+	// How long the result is kept after the record finishes, in milliseconds, unless Complete overrides it.
+	// 1000..7776000000 (90 d); 0 = the namespace's retention, 24 h by default. Replays do not extend it. Afterwards Begin
+	// returns `REPLAY` with `result_omitted` until the tombstone expires.
 	RetentionMs uint64 `protobuf:"varint,7,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
-	// What becomes of the record if this attempt's lease lapses; kept with the attempt. `HOLD` wins if either
-	// the lapsed attempt or the Begin that finds it lapsed says so.
+	// What happens if this attempt's lease lapses. It is stored with the attempt. `HOLD` applies if either the lapsed
+	// attempt or the next Begin sets it.
 	LapsePolicy BeginRequest_LapsePolicy `protobuf:"varint,8,opt,name=lapse_policy,json=lapsePolicy,proto3,enum=onceward.v1.BeginRequest_LapsePolicy" json:"lapse_policy,omitempty"`
-	// How many attempts there may be in all, by this Begin's count: a record that would start one more becomes
-	// `DEAD_LETTERED` instead. 0 = the default, unlimited. Released attempts do not count.
+	// The maximum number of attempts, as checked by this Begin: a record that has used them all becomes `DEAD_LETTERED`
+	// instead of starting another. 0 = unlimited. Released attempts do not count.
 	MaxAttempts uint32 `protobuf:"varint,9,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// The effect's place in its stream. Not set = the place the record already has, if any, else unordered.
-	// Needs `address.stream`.
+	// The effect's position in its stream. Requires `address.stream`. Not set = the record's stored ordering, or
+	// unordered if it has none.
 	Ordering      *Ordering `protobuf:"bytes,10,opt,name=ordering,proto3" json:"ordering,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -638,23 +636,22 @@ func (x *BeginRequest) GetOrdering() *Ordering {
 	return nil
 }
 
-// Whether the caller may run the effect, and what it needs to know.
+// Whether the caller may run the effect.
 type BeginResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The decision. An unknown number: do not run the effect.
+	// The decision. If you do not recognize the value, do not run the effect.
 	Outcome BeginResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.BeginResponse_Outcome" json:"outcome,omitempty"`
-	// The attempt that is now the caller's. Set on `STARTED` only.
+	// The caller's attempt. Set only on `STARTED`.
 	Attempt *Attempt `protobuf:"bytes,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	// What is known about the address. Which outcomes set it is said there; not set otherwise.
+	// The record. Set only for the outcomes whose comments mention it.
 	Record *Record `protobuf:"bytes,3,opt,name=record,proto3" json:"record,omitempty"`
-	// When to Begin again, milliseconds from now. Already jittered. At least 1, and while an attempt of this
-	// address runs at most what is left of its lease. 0 = there is no telling, or waiting does not help.
+	// When to retry Begin, in milliseconds from now. Includes jitter. While an attempt of this address is running, it is
+	// at least 1 and at most the remaining lease. 0 = the delay is unknown, or waiting does not help.
 	RetryAfterMs uint64 `protobuf:"varint,4,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
-	// The lowest sequence of the stream that would start now; in `EXACT` the version to compare with. Set where
-	// ordering decided: `STALE`, `GAP`, `CONFLICT` and `IN_PROGRESS` because of the stream. Means nothing
-	// otherwise.
+	// The lowest sequence number that could start now; in `EXACT`, the current version. Meaningful only for `STALE`,
+	// `GAP`, `CONFLICT`, and an `IN_PROGRESS` that is caused by the stream.
 	ExpectedSequence uint64 `protobuf:"varint,5,opt,name=expected_sequence,json=expectedSequence,proto3" json:"expected_sequence,omitempty"`
-	// The stream's epoch. Set where `expected_sequence` is.
+	// The stream's epoch. Set whenever `expected_sequence` is.
 	StreamEpoch   uint64 `protobuf:"varint,6,opt,name=stream_epoch,json=streamEpoch,proto3" json:"stream_epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -732,32 +729,30 @@ func (x *BeginResponse) GetStreamEpoch() uint64 {
 	return 0
 }
 
-// My attempt ended.
+// A request to end an attempt.
 type CompleteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which effect: the address given to Begin, with all its parts. Required.
+	// The address that was passed to Begin, with all its parts. Required.
 	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// The token of the attempt, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with
-	// `fail_open`.
+	// The attempt's token, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with `fail_open`.
 	FencingToken uint64 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	// How the attempt ended. Required.
 	Kind CompleteRequest_Kind `protobuf:"varint,3,opt,name=kind,proto3,enum=onceward.v1.CompleteRequest_Kind" json:"kind,omitempty"`
-	// What to replay to later callers. Not set = an empty result. Not read with `RETRYABLE`.
+	// The result to replay to later callers. Not set = an empty result. Ignored with `RETRYABLE`.
 	Result *Result `protobuf:"bytes,4,opt,name=result,proto3" json:"result,omitempty"`
-	// What went wrong, for people and for the next attempt (`Record.last_error`). A text over 4 KiB is cut. Not
-	// read with `SUCCEEDED`.
+	// The error message, for operators and the next attempt (`Record.last_error`). Truncated to 4 KiB. Ignored with
+	// `SUCCEEDED`.
 	Error string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
-	// How long no other attempt may start, milliseconds. 0 = an exponential back-off with full jitter on the
-	// number of the attempt, from 1 s up to 5 min by default. More than 30 d is 30 d. Read with `RETRYABLE`
-	// only.
+	// The delay before another attempt may start, in milliseconds; capped at 30 d. 0 = exponential backoff with full
+	// jitter, whose upper bound by default grows from 1 s to 5 min. Read only with `RETRYABLE`.
 	RetryAfterMs uint64 `protobuf:"varint,6,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
-	// How long the result is kept, milliseconds from finishing. Brought into 1000..7776000000 (90 d); 0 = as
-	// Begin said, else the namespace's. Not read with `RETRYABLE`.
+	// How long the result is kept after the record finishes, in milliseconds. Clamped to 1000..7776000000 (90 d). 0 = the
+	// Begin's value, or else the namespace's. Ignored with `RETRYABLE`.
 	RetentionMs uint64 `protobuf:"varint,7,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
-	// How long a second run is prevented, milliseconds from finishing: the record stays for so long without its
-	// body, and answers `REPLAY` with `result_omitted`. For a queue that delivers again after weeks. Brought into
-	// 1000..31536000000 (365 d); 0 = the namespace's, 7 d by default. Never shorter than the result is kept. Not
-	// read with `RETRYABLE`.
+	// How long a second run is prevented after the record finishes, in milliseconds. Once the body has expired, Begin
+	// returns `REPLAY` with `result_omitted` for the rest of this time. Raise it for a queue that can redeliver after
+	// weeks. Clamped to 1000..31536000000 (365 d), and never shorter than the result's retention. 0 = the namespace's
+	// value, 7 d by default. Ignored with `RETRYABLE`.
 	TombstoneRetentionMs uint64 `protobuf:"varint,8,opt,name=tombstone_retention_ms,json=tombstoneRetentionMs,proto3" json:"tombstone_retention_ms,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
@@ -849,28 +844,28 @@ func (x *CompleteRequest) GetTombstoneRetentionMs() uint64 {
 	return 0
 }
 
-// What became of the completion.
+// Whether the completion was stored.
 type CompleteResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
 	Outcome CompleteResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.CompleteResponse_Outcome" json:"outcome,omitempty"`
-	// The lease had lapsed or the attempt had ended without a result, nobody had taken over, and the completion
-	// was stored all the same. With `STORED` only. A sign that leases are too short.
+	// The completion was stored although the lease had lapsed or the attempt had ended without a result, because no other
+	// attempt had started. It suggests that leases are too short. Only with `STORED`.
 	Late bool `protobuf:"varint,2,opt,name=late,proto3" json:"late,omitempty"`
-	// The store had lost the record and this completion brought it back, without fingerprint and without its
-	// place in a stream, which the next Begin that names it commits. Only an attempt of a time whose records the
-	// store knows it may have lost (`GetServerInfoResponse.gap_windows`), or that began before the store's data
-	// did, is brought back; on a Redis that evicts, any whose record is not there. With `STORED` only.
+	// The store had lost the record, and this completion restored it without its fingerprint and ordering. The next Begin
+	// with that sequence number commits it. A record is restored only if its attempt began within the namespace's
+	// retention, and either in a known loss (`GetServerInfoResponse.gap_windows`) or before the store was created. On a
+	// Redis that evicts keys, any missing record of such an age is restored. Only with `STORED`.
 	Restored bool `protobuf:"varint,3,opt,name=restored,proto3" json:"restored,omitempty"`
-	// What is stored differs from this request in kind or result; see `record`. With `ALREADY_STORED` only.
+	// The stored kind or result differs from this request's; see `record`. Only with `ALREADY_STORED`.
 	ResultDiffers bool `protobuf:"varint,4,opt,name=result_differs,json=resultDiffers,proto3" json:"result_differs,omitempty"`
-	// The body was too long to be kept, or was not sent. Later callers read `result_omitted` too. Whether more
-	// is missing is said by `record.result.omitted`.
+	// The body was too large to store, or was not sent. Later callers get `result_omitted` too. `record.result.omitted`
+	// lists any other dropped fields.
 	ResultOmitted bool `protobuf:"varint,5,opt,name=result_omitted,json=resultOmitted,proto3" json:"result_omitted,omitempty"`
-	// The back-off in force after a `RETRYABLE`, milliseconds from now. 0 with the other kinds.
+	// The remaining backoff after `RETRYABLE`, in milliseconds. 0 for the other kinds.
 	RetryAfterMs uint64 `protobuf:"varint,6,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
-	// The record as it stands after the call. Its result is set where it is not the caller's own. Not set on
-	// `NOT_FOUND`, and on `FENCED` when the record was forgotten.
+	// The record after this call. It includes the result only if that is not the caller's own. Not set on `NOT_FOUND`, or
+	// on `FENCED` if the record was forgotten.
 	Record        *Record `protobuf:"bytes,7,opt,name=record,proto3" json:"record,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -955,14 +950,14 @@ func (x *CompleteResponse) GetRecord() *Record {
 	return nil
 }
 
-// What is known about this effect?
+// A request to read a record.
 type GetRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which effect. Required.
+	// The effect's address. Required.
 	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// How long to wait until the record is finished (`SUCCEEDED` or `FAILED`), milliseconds. 0..30000; 0 =
-	// answer at once. Ends before the call's deadline, and then answers the record as it stands, as it does at
-	// once over the limit of waiters. An absent record is answered at once.
+	// How long to wait for the record to finish (`SUCCEEDED` or `FAILED`), in milliseconds. 0..30000; 0 = do not wait.
+	// The wait ends before the call's deadline, and Get then returns the unfinished record. It returns immediately if
+	// there is no record, or above the limit of waiting calls.
 	WaitMs        uint64 `protobuf:"varint,2,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1012,13 +1007,12 @@ func (x *GetRequest) GetWaitMs() uint64 {
 	return 0
 }
 
-// A record, or that there is none.
+// The record, if there is one.
 type GetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// There is a record. false = nothing has begun at this address, or it was forgotten, has expired or was
-	// lost.
+	// False if no attempt has begun at this address, or if the record was forgotten, has expired or was lost.
 	Found bool `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
-	// The record. Not set when not `found`.
+	// The record. Set only if `found`.
 	Record        *Record `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1068,16 +1062,15 @@ func (x *GetResponse) GetRecord() *Record {
 	return nil
 }
 
-// I am still at it.
+// A request to extend an attempt's lease.
 type RenewRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which effect: the address given to Begin, with all its parts. Required.
+	// The address that was passed to Begin, with all its parts. Required.
 	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// The token of the attempt, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with
-	// `fail_open`.
+	// The attempt's token, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with `fail_open`.
 	FencingToken uint64 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// Length of the lease from now, milliseconds. 100..3600000 (1 h); 0 = the length given at Begin. A lease
-	// never moves backward, nor past its total of 24 h by default.
+	// The lease duration from now, in milliseconds. 100..3600000 (1 h); 0 = the duration given to Begin. A renewal never
+	// shortens the lease, or extends it past its total limit, 24 h by default.
 	LeaseMs uint64 `protobuf:"varint,3,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
 	// End the lease now instead of extending it: the effect has stopped and its outcome is unknown. Waiting
 	// calls wake, and the record's lapse policy applies to the next Begin. A late Complete is still accepted,
@@ -1149,13 +1142,13 @@ func (x *RenewRequest) GetEndLease() bool {
 	return false
 }
 
-// Whether the attempt is still the caller's.
+// Whether the caller still holds the attempt.
 type RenewResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
 	Outcome RenewResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.RenewResponse_Outcome" json:"outcome,omitempty"`
-	// What is left of the lease when the server answered, milliseconds; less than asked for at the end of the
-	// total. On `RENEWED`, 0 otherwise.
+	// The remaining lease at the time of the response, in milliseconds. Near the total limit it is less than requested. 0
+	// unless the outcome is `RENEWED`.
 	LeaseMs       uint64 `protobuf:"varint,2,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1205,23 +1198,22 @@ func (x *RenewResponse) GetLeaseMs() uint64 {
 	return 0
 }
 
-// I have got this far.
+// A request to save a recovery point.
 type CheckpointRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which effect: the address given to Begin, with all its parts. Required.
+	// The address that was passed to Begin, with all its parts. Required.
 	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// The token of the attempt, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with
-	// `fail_open`.
+	// The attempt's token, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with `fail_open`.
 	FencingToken uint64 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// Where the effect has got to, in the caller's words. 1..256 bytes.
+	// The caller's name for this stage of the effect. 1..256 bytes.
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	// What the next attempt needs to go on from there; opaque to the server. At most 64 KiB by default.
+	// Data that the next attempt needs to resume; opaque to the sidecar. At most 64 KiB by default.
 	Data []byte `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
 	// As in `RenewRequest.lease_ms`.
 	LeaseMs uint64 `protobuf:"varint,5,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
-	// Number of the checkpoint, rising over all attempts of the record: go on from the one handed over in
-	// `Attempt.checkpoint`. One lower than the saved is `STALE`, so that a delayed call overwrites nothing; an
-	// equal one overwrites, so that a repeat is harmless. 0 = not numbered, the last to arrive wins.
+	// The checkpoint's number, which increases across all attempts of the record: continue from the step in
+	// `Attempt.checkpoint`. A step below the saved one is `STALE`, so a delayed call overwrites nothing. An equal step
+	// overwrites, so a retry is safe. 0 = unnumbered: the last call to arrive wins.
 	Step          uint64 `protobuf:"varint,6,opt,name=step,proto3" json:"step,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1304,7 +1296,7 @@ type CheckpointResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
 	Outcome CheckpointResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.CheckpointResponse_Outcome" json:"outcome,omitempty"`
-	// What is left of the lease when the server answered, milliseconds. On `SAVED` and `STALE`, 0 otherwise.
+	// The remaining lease at the time of the response, in milliseconds. 0 unless the outcome is `SAVED` or `STALE`.
 	LeaseMs       uint64 `protobuf:"varint,2,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1354,13 +1346,12 @@ func (x *CheckpointResponse) GetLeaseMs() uint64 {
 	return 0
 }
 
-// I did not run it.
+// A request to release an attempt whose effect did not run.
 type ReleaseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which effect: the address given to Begin, with all its parts. Required.
+	// The address that was passed to Begin, with all its parts. Required.
 	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// The token of the attempt, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with
-	// `fail_open`.
+	// The attempt's token, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with `fail_open`.
 	FencingToken  uint64 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1410,7 +1401,7 @@ func (x *ReleaseRequest) GetFencingToken() uint64 {
 	return 0
 }
 
-// Whether the attempt was given up.
+// Whether the attempt was released.
 type ReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
@@ -1459,8 +1450,8 @@ func (x *ReleaseResponse) GetOutcome() ReleaseResponse_Outcome {
 // Several Begins.
 type BeginBatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1..500 items, decided in order. Any other number fails the call with INVALID_ARGUMENT. Of the items with
-	// one address that would start, one does; the others are `IN_PROGRESS`, or `resumed` with the same
+	// 1..500 items, decided in order. Any other count fails the call with INVALID_ARGUMENT. If several items have the
+	// same address, at most one starts an attempt. The others get `IN_PROGRESS`, or `resumed` if they have the same
 	// `attempt_id`. `wait_ms` must be 0.
 	Items         []*BeginRequest `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1504,10 +1495,10 @@ func (x *BeginBatchRequest) GetItems() []*BeginRequest {
 	return nil
 }
 
-// The answers to several Begins.
+// The responses to several Begins.
 type BeginBatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One answer per item of the request, in its order.
+	// One item for each item of the request, in the same order.
 	Items         []*BeginBatchItem `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1550,10 +1541,10 @@ func (x *BeginBatchResponse) GetItems() []*BeginBatchItem {
 	return nil
 }
 
-// The answer to one item of a BeginBatch.
+// The response to one item of a BeginBatch.
 type BeginBatchItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One of them is set.
+	// Exactly one is set.
 	//
 	// Types that are valid to be assigned to Answer:
 	//
@@ -1624,14 +1615,14 @@ type isBeginBatchItem_Answer interface {
 }
 
 type BeginBatchItem_Response struct {
-	// What Begin would have answered.
+	// The response that Begin would return.
 	Response *BeginResponse `protobuf:"bytes,1,opt,name=response,proto3,oneof"`
 }
 
 type BeginBatchItem_Error struct {
-	// The error status that Begin would have failed with, details included: a bad item does not fail the
-	// others. RESOURCE_EXHAUSTED also for an item whose answer would take the whole message over 4 MiB: call
-	// Begin for that one, with the `attempt_id` that its `ErrorInfo` carries if it has started.
+	// The error that Begin would return, with its details. It does not affect the other items. RESOURCE_EXHAUSTED with
+	// the reason `RESPONSE_TOO_LARGE` means that this item would make the response exceed 4 MiB. Send it as a single
+	// Begin, with the `attempt_id` from `ErrorInfo` if there is one.
 	Error *status.Status `protobuf:"bytes,2,opt,name=error,proto3,oneof"`
 }
 
@@ -1642,8 +1633,8 @@ func (*BeginBatchItem_Error) isBeginBatchItem_Answer() {}
 // Several Completes.
 type CompleteBatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1..500 items, decided in order. Any other number fails the call with INVALID_ARGUMENT. The message as a
-	// whole is bound by the limit on messages, 4 MiB.
+	// 1..500 items, decided in order. Any other count fails the call with INVALID_ARGUMENT. The whole message is limited
+	// to 4 MiB.
 	Items         []*CompleteRequest `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1686,10 +1677,10 @@ func (x *CompleteBatchRequest) GetItems() []*CompleteRequest {
 	return nil
 }
 
-// The answers to several Completes.
+// The responses to several Completes.
 type CompleteBatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One answer per item of the request, in its order.
+	// One item for each item of the request, in the same order.
 	Items         []*CompleteBatchItem `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1732,10 +1723,10 @@ func (x *CompleteBatchResponse) GetItems() []*CompleteBatchItem {
 	return nil
 }
 
-// The answer to one item of a CompleteBatch.
+// The response to one item of a CompleteBatch.
 type CompleteBatchItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One of them is set.
+	// Exactly one is set.
 	//
 	// Types that are valid to be assigned to Answer:
 	//
@@ -1806,14 +1797,14 @@ type isCompleteBatchItem_Answer interface {
 }
 
 type CompleteBatchItem_Response struct {
-	// What Complete would have answered.
+	// The response that Complete would return.
 	Response *CompleteResponse `protobuf:"bytes,1,opt,name=response,proto3,oneof"`
 }
 
 type CompleteBatchItem_Error struct {
-	// The error status that Complete would have failed with, details included: a bad item does not fail the
-	// others. RESOURCE_EXHAUSTED also for an item whose answer would take the whole message over 4 MiB: call
-	// Complete for that one, it is harmless.
+	// The error that Complete would return, with its details. It does not affect the other items. RESOURCE_EXHAUSTED
+	// with the reason `RESPONSE_TOO_LARGE` means that this item would make the response exceed 4 MiB. Send it as a
+	// single Complete, which is safe.
 	Error *status.Status `protobuf:"bytes,2,opt,name=error,proto3,oneof"`
 }
 
@@ -1824,10 +1815,10 @@ func (*CompleteBatchItem_Error) isCompleteBatchItem_Answer() {}
 // One call on a Session.
 type SessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Chosen by the caller and copied into the answer; the server gives it no meaning. Do not use one again
-	// before it is answered, or the answers cannot be told apart.
+	// Chosen by the caller and copied into the response; opaque to the sidecar. Do not reuse an id before its response
+	// has arrived.
 	CorrelationId uint64 `protobuf:"varint,1,opt,name=correlation_id,json=correlationId,proto3" json:"correlation_id,omitempty"`
-	// The call. Not set is answered with INVALID_ARGUMENT.
+	// The call. If none is set, the response is an INVALID_ARGUMENT error.
 	//
 	// Types that are valid to be assigned to Call:
 	//
@@ -2020,12 +2011,12 @@ func (*SessionRequest_BeginBatch) isSessionRequest_Call() {}
 
 func (*SessionRequest_CompleteBatch) isSessionRequest_Call() {}
 
-// One answer on a Session.
+// One response on a Session.
 type SessionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// That of the call which is answered.
+	// The `correlation_id` of the call.
 	CorrelationId uint64 `protobuf:"varint,1,opt,name=correlation_id,json=correlationId,proto3" json:"correlation_id,omitempty"`
-	// The answer: the response to the call, or its error.
+	// The call's response or error.
 	//
 	// Types that are valid to be assigned to Answer:
 	//
@@ -2173,47 +2164,47 @@ type isSessionResponse_Answer interface {
 }
 
 type SessionResponse_Begin struct {
-	// The answer to a Begin.
+	// The response to a Begin.
 	Begin *BeginResponse `protobuf:"bytes,2,opt,name=begin,proto3,oneof"`
 }
 
 type SessionResponse_Complete struct {
-	// The answer to a Complete.
+	// The response to a Complete.
 	Complete *CompleteResponse `protobuf:"bytes,3,opt,name=complete,proto3,oneof"`
 }
 
 type SessionResponse_Renew struct {
-	// The answer to a Renew.
+	// The response to a Renew.
 	Renew *RenewResponse `protobuf:"bytes,4,opt,name=renew,proto3,oneof"`
 }
 
 type SessionResponse_Checkpoint struct {
-	// The answer to a Checkpoint.
+	// The response to a Checkpoint.
 	Checkpoint *CheckpointResponse `protobuf:"bytes,5,opt,name=checkpoint,proto3,oneof"`
 }
 
 type SessionResponse_Get struct {
-	// The answer to a Get.
+	// The response to a Get.
 	Get *GetResponse `protobuf:"bytes,6,opt,name=get,proto3,oneof"`
 }
 
 type SessionResponse_Release struct {
-	// The answer to a Release.
+	// The response to a Release.
 	Release *ReleaseResponse `protobuf:"bytes,7,opt,name=release,proto3,oneof"`
 }
 
 type SessionResponse_Error struct {
-	// The error status that the unary call would have failed with, details included.
+	// The error that the unary call would return, with its details.
 	Error *status.Status `protobuf:"bytes,8,opt,name=error,proto3,oneof"`
 }
 
 type SessionResponse_BeginBatch struct {
-	// The answers to several Begins.
+	// The responses to several Begins.
 	BeginBatch *BeginBatchResponse `protobuf:"bytes,9,opt,name=begin_batch,json=beginBatch,proto3,oneof"`
 }
 
 type SessionResponse_CompleteBatch struct {
-	// The answers to several Completes.
+	// The responses to several Completes.
 	CompleteBatch *CompleteBatchResponse `protobuf:"bytes,10,opt,name=complete_batch,json=completeBatch,proto3,oneof"`
 }
 

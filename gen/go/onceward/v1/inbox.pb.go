@@ -399,7 +399,7 @@ type InboxSource struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The path or the topic's name.
 	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
-	// Size of the events that a target has yet to receive, bytes, including a fixed overhead per event.
+	// Size of the events that a target has yet to receive, in bytes, including a fixed overhead per event.
 	BacklogBytes uint64 `protobuf:"varint,2,opt,name=backlog_bytes,json=backlogBytes,proto3" json:"backlog_bytes,omitempty"`
 	// The limit on `backlog_bytes`. 0 = the source has no inbox in this sidecar's settings.
 	BacklogBytesMax uint64 `protobuf:"varint,3,opt,name=backlog_bytes_max,json=backlogBytesMax,proto3" json:"backlog_bytes_max,omitempty"`
@@ -407,7 +407,7 @@ type InboxSource struct {
 	BacklogEntries uint64 `protobuf:"varint,4,opt,name=backlog_entries,json=backlogEntries,proto3" json:"backlog_entries,omitempty"`
 	// The limit on `backlog_entries`. 0 = the source has no inbox in this sidecar's settings.
 	BacklogEntriesMax uint64 `protobuf:"varint,5,opt,name=backlog_entries_max,json=backlogEntriesMax,proto3" json:"backlog_entries_max,omitempty"`
-	// Size of the delivered events that are kept for Replay, bytes.
+	// Size of the delivered events that are kept for Replay, in bytes.
 	KeptBytes uint64 `protobuf:"varint,6,opt,name=kept_bytes,json=keptBytes,proto3" json:"kept_bytes,omitempty"`
 	// When the oldest kept event was accepted. Not set = none is kept.
 	OldestKeptAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=oldest_kept_at,json=oldestKeptAt,proto3" json:"oldest_kept_at,omitempty"`
@@ -608,7 +608,7 @@ type Delivery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The event's key: the sender's event id, or `EnqueueRequest.key`.
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// The event's stream, as its sender named it, cut to 256 bytes. Empty = none.
+	// The event's stream, as its sender named it, truncated to 256 bytes. Empty = none.
 	Stream string `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"`
 	// The event's position in its stream. Not set = none.
 	Sequence *uint64 `protobuf:"varint,3,opt,name=sequence,proto3,oneof" json:"sequence,omitempty"`
@@ -616,7 +616,7 @@ type Delivery struct {
 	Address *RecordAddress `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
 	// Attempts since the event was accepted or last redriven. A failure to connect is not an attempt.
 	Attempts uint32 `protobuf:"varint,5,opt,name=attempts,proto3" json:"attempts,omitempty"`
-	// Why the latest attempt failed, cut to 1 KiB. Empty = none has failed.
+	// Why the latest attempt failed, truncated to 1 KiB. Empty = none has failed.
 	LastError string `protobuf:"bytes,6,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
 	// Why the delivery is unfinished.
 	State Delivery_State `protobuf:"varint,7,opt,name=state,proto3,enum=onceward.v1.Delivery_State" json:"state,omitempty"`
@@ -753,11 +753,11 @@ type ListDeliveriesRequest struct {
 	Stream string `protobuf:"bytes,4,opt,name=stream,proto3" json:"stream,omitempty"`
 	// Only events with this key, in any subscription. `<key> <subscription>` selects one. Empty = all.
 	Key string `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
-	// Only events accepted at or after this time, milliseconds since 1970. 0 = no lower bound.
+	// Only events accepted at or after this time, in milliseconds since 1970. 0 = no lower bound.
 	FromMs uint64 `protobuf:"varint,6,opt,name=from_ms,json=fromMs,proto3" json:"from_ms,omitempty"`
-	// Only events accepted before this time, milliseconds since 1970. 0 = no upper bound.
+	// Only events accepted before this time, in milliseconds since 1970. 0 = no upper bound.
 	ToMs uint64 `protobuf:"varint,7,opt,name=to_ms,json=toMs,proto3" json:"to_ms,omitempty"`
-	// The most deliveries in a page. 0..1000; 0 = 100.
+	// The maximum number of deliveries in a page. 0..1000; 0 = 100.
 	PageSize uint32 `protobuf:"varint,8,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// `next_page_token` of the previous page, whose request had the same selection. Empty = the first page.
 	PageToken string `protobuf:"bytes,9,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -1112,9 +1112,9 @@ type StoredEvent struct {
 	AcceptedAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=accepted_at,json=acceptedAt,proto3" json:"accepted_at,omitempty"`
 	// The HTTP method.
 	Method string `protobuf:"bytes,7,opt,name=method,proto3" json:"method,omitempty"`
-	// The request's headers, in order. Credentials, cookies and signatures are left out, and so is the query.
+	// The request's headers, in order. Credentials, cookies and signatures are omitted, and so is the query.
 	Headers []*EventHeader `protobuf:"bytes,8,rep,name=headers,proto3" json:"headers,omitempty"`
-	// Length of the body, bytes.
+	// Length of the body, in bytes.
 	BodySize uint64 `protobuf:"varint,9,opt,name=body_size,json=bodySize,proto3" json:"body_size,omitempty"`
 	// The number of chunks that GetEvent returns the body in, at least 1.
 	BodyChunks uint32 `protobuf:"varint,10,opt,name=body_chunks,json=bodyChunks,proto3" json:"body_chunks,omitempty"`
@@ -1376,7 +1376,7 @@ type ListGapsRequest struct {
 	FromMs uint64 `protobuf:"varint,6,opt,name=from_ms,json=fromMs,proto3" json:"from_ms,omitempty"`
 	// The same for events accepted before this time. As in ListDeliveries.
 	ToMs uint64 `protobuf:"varint,7,opt,name=to_ms,json=toMs,proto3" json:"to_ms,omitempty"`
-	// The most streams in a page. 0..1000; 0 = 100.
+	// The maximum number of streams in a page. 0..1000; 0 = 100.
 	PageSize uint32 `protobuf:"varint,8,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// As in ListDeliveries.
 	PageToken     string `protobuf:"bytes,9,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -1687,13 +1687,13 @@ type RedriveRequest struct {
 	FromMs uint64 `protobuf:"varint,6,opt,name=from_ms,json=fromMs,proto3" json:"from_ms,omitempty"`
 	// As in ListDeliveries.
 	ToMs uint64 `protobuf:"varint,7,opt,name=to_ms,json=toMs,proto3" json:"to_ms,omitempty"`
-	// The most deliveries that this call changes. 0..1000; 0 = 100.
+	// The maximum number of deliveries that this call changes. 0..1000; 0 = 100.
 	PageSize uint32 `protobuf:"varint,8,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// As in ListDeliveries.
 	PageToken string `protobuf:"bytes,9,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Why, for the audit log. 0..4096 bytes.
+	// The reason, for the audit log. 0..4096 bytes.
 	Reason string `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Who decided, for the audit log. 0..256 bytes.
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor string `protobuf:"bytes,11,opt,name=actor,proto3" json:"actor,omitempty"`
 	// Count the deliveries and change nothing.
 	DryRun        bool `protobuf:"varint,12,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
@@ -1870,7 +1870,7 @@ func (x *RedriveResponse) GetNextPageToken() string {
 	return ""
 }
 
-// Which deliveries to give up.
+// Which deliveries to discard.
 type DiscardRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in ListDeliveries.

@@ -35,11 +35,11 @@ const (
 //
 // The inbox stores events and delivers them over HTTP, at least once, with retries and in order.
 //
-// A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one
-// target. A delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
+// A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one target. A
+// delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
 //
 // A call that takes a `page_token` reads at most 1000 entries of an index. A page may be empty and still be followed by
-// others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are those of
+// others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are the same as in
 // IdempotencyService.
 //
 // With access control, Enqueue needs the role `caller`, the List calls `observer`, and the others `operator`.
@@ -59,7 +59,7 @@ type InboxServiceClient interface {
 	ListGaps(ctx context.Context, in *ListGapsRequest, opts ...grpc.CallOption) (*ListGapsResponse, error)
 	// Retries dead letters, each with a new attempt count. Audited.
 	Redrive(ctx context.Context, in *RedriveRequest, opts ...grpc.CallOption) (*RedriveResponse, error)
-	// Gives up deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
+	// Discards deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
 	// delivery with an attempt in progress is skipped. In an `order: next` stream this leaves a gap. Audited.
 	Discard(ctx context.Context, in *DiscardRequest, opts ...grpc.CallOption) (*DiscardResponse, error)
 	// Queues stored events for a target again, by stream and then in delivery order. Safe to repeat. Audited.
@@ -160,11 +160,11 @@ func (c *inboxServiceClient) Replay(ctx context.Context, in *ReplayRequest, opts
 //
 // The inbox stores events and delivers them over HTTP, at least once, with retries and in order.
 //
-// A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one
-// target. A delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
+// A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one target. A
+// delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
 //
 // A call that takes a `page_token` reads at most 1000 entries of an index. A page may be empty and still be followed by
-// others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are those of
+// others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are the same as in
 // IdempotencyService.
 //
 // With access control, Enqueue needs the role `caller`, the List calls `observer`, and the others `operator`.
@@ -184,7 +184,7 @@ type InboxServiceServer interface {
 	ListGaps(context.Context, *ListGapsRequest) (*ListGapsResponse, error)
 	// Retries dead letters, each with a new attempt count. Audited.
 	Redrive(context.Context, *RedriveRequest) (*RedriveResponse, error)
-	// Gives up deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
+	// Discards deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
 	// delivery with an attempt in progress is skipped. In an `order: next` stream this leaves a gap. Audited.
 	Discard(context.Context, *DiscardRequest) (*DiscardResponse, error)
 	// Queues stored events for a target again, by stream and then in delivery order. Safe to repeat. Audited.

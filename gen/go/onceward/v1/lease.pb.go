@@ -26,11 +26,11 @@ const (
 type AcquireResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	AcquireResponse_OUTCOME_UNSPECIFIED AcquireResponse_Outcome = 0
-	// The lease is the caller's for `validity_ms`.
+	// The caller holds the lease for `validity_ms`.
 	AcquireResponse_ACQUIRED AcquireResponse_Outcome = 1
-	// Somebody else holds it.
+	// Another caller holds the lease.
 	AcquireResponse_BUSY AcquireResponse_Outcome = 2
 )
 
@@ -79,11 +79,11 @@ func (AcquireResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 type LeaseServiceRenewResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	LeaseServiceRenewResponse_OUTCOME_UNSPECIFIED LeaseServiceRenewResponse_Outcome = 0
-	// The lease is the caller's for `validity_ms`.
+	// The caller holds the lease for `validity_ms`.
 	LeaseServiceRenewResponse_RENEWED LeaseServiceRenewResponse_Outcome = 1
-	// It has run out, was released, or was taken away. Stop touching the resource.
+	// The lease has expired, or was released or revoked. Stop using the resource.
 	LeaseServiceRenewResponse_LOST LeaseServiceRenewResponse_Outcome = 2
 )
 
@@ -132,11 +132,11 @@ func (LeaseServiceRenewResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 type LeaseServiceReleaseResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	LeaseServiceReleaseResponse_OUTCOME_UNSPECIFIED LeaseServiceReleaseResponse_Outcome = 0
-	// Given back by this call, or by an earlier one of the same lease as far as that is still known.
+	// This call released the lease, or an earlier call did and that is still on record.
 	LeaseServiceReleaseResponse_RELEASED LeaseServiceReleaseResponse_Outcome = 1
-	// It was not the caller's any more: run out and taken by another, or taken away.
+	// The caller no longer held the lease: it had expired and was acquired by another caller, or it was revoked.
 	LeaseServiceReleaseResponse_LOST LeaseServiceReleaseResponse_Outcome = 2
 )
 
@@ -181,16 +181,16 @@ func (LeaseServiceReleaseResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_lease_proto_rawDescGZIP(), []int{5, 0}
 }
 
-// What has happened.
+// Whether the caller still holds the lease.
 type KeepAliveResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	KeepAliveResponse_OUTCOME_UNSPECIFIED KeepAliveResponse_Outcome = 0
-	// Renewed: the lease is the caller's for `validity_ms`.
+	// The lease was renewed, and the caller holds it for `validity_ms`.
 	KeepAliveResponse_RENEWED KeepAliveResponse_Outcome = 1
-	// The lease is, or is about to be, the caller's no more. Stop touching the resource. Comes before the
-	// validity told last has passed. The last message of the stream.
+	// The lease is lost or about to expire. Stop using the resource. Sent before the last reported validity expires, as
+	// the stream's last message.
 	KeepAliveResponse_LOST KeepAliveResponse_Outcome = 2
 )
 
@@ -235,18 +235,18 @@ func (KeepAliveResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_lease_proto_rawDescGZIP(), []int{7, 0}
 }
 
-// What was found.
+// The decision.
 type ForceReleaseResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	ForceReleaseResponse_OUTCOME_UNSPECIFIED ForceReleaseResponse_Outcome = 0
-	// Somebody held it, and does no more.
+	// The lease was held, and is now revoked.
 	ForceReleaseResponse_RELEASED ForceReleaseResponse_Outcome = 1
-	// Nobody held it. The token was raised all the same where anything was known of the resource, but for one above
-	// the `fencing_token` of the request.
+	// The lease was not held. If the resource is known, its token was still raised, unless it was already above the
+	// request's `fencing_token`.
 	ForceReleaseResponse_NOT_HELD ForceReleaseResponse_Outcome = 2
-	// Somebody else holds it than the one looked at, and still does: look again, with Inspect.
+	// The lease is held with another token, and was not revoked. Call Inspect again.
 	ForceReleaseResponse_FENCED ForceReleaseResponse_Outcome = 3
 )
 
@@ -297,13 +297,12 @@ func (ForceReleaseResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 type CheckFenceResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	CheckFenceResponse_OUTCOME_UNSPECIFIED CheckFenceResponse_Outcome = 0
-	// It is the latest token of the resource. Whether its lease still lives is not said.
+	// It is the resource's latest token. Its lease may or may not have expired.
 	CheckFenceResponse_CURRENT CheckFenceResponse_Outcome = 1
-	// A later one was given out, or it was taken away: refuse the write. On lease nodes also said of a token 26
-	// hours after the last sign of it; of one that the store of the records has forgotten by then nothing is
-	// known (UNAVAILABLE).
+	// A later token was issued, or the lease was revoked: reject the write. A token is remembered for 26 hours after
+	// its last use. After that, lease nodes return `STALE`, and the record store fails the call with UNAVAILABLE.
 	CheckFenceResponse_STALE CheckFenceResponse_Outcome = 2
 )
 
@@ -348,26 +347,29 @@ func (CheckFenceResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_lease_proto_rawDescGZIP(), []int{16, 0}
 }
 
-// May I have it?
+// A request to acquire a lease.
 type AcquireRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Unit of policy, credentials and metrics, as in `RecordAddress.namespace`. Empty = `default`.
+	// The namespace, as in `RecordAddress.namespace`. Empty = `default`.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// What is to be held: a job, an account, a file. 1..512 bytes of any UTF-8.
+	// The resource's name, such as a job, account or file. 1..512 bytes of any UTF-8.
 	Resource string `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
-	// Length of the lease, milliseconds. 100..300000 by default, 0 = the default, 30000. Make it longer than the
-	// caller's longest pause, not than the work: renew while working.
+	// The lease duration, in milliseconds. By default 100..300000, and 0 = 30000. It must exceed the caller's longest
+	// pause, but need not cover the whole work: renew while working.
 	TtlMs uint64 `protobuf:"varint,3,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
-	// How long to wait while somebody else holds it, milliseconds. 0..30000; 0 = answer at once. Ends before the
-	// call's deadline. Over the limit of waiting calls the answer is `BUSY` at once.
+	// How long to wait while another caller holds the lease, in milliseconds. 0..30000; 0 = do not wait. The wait ends
+	// before the call's deadline. Above the limit of waiting calls, Acquire returns `BUSY` immediately.
 	WaitMs uint64 `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
-	// Who asks, for people: a host, a pod, a process. 0..256 bytes. Never a safety check.
+	// Names the caller for operators, such as a host, pod or process. 0..256 bytes. It is not verified, and does not
+	// affect the outcome.
 	Owner string `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`
-	// The caller's nonce for this try, 0..64 bytes: a fresh random id, kept in the memory of the process that
-	// asks. An Acquire repeated with it while the lease lives gets its own lease back, with the same token, so
-	// that a lost answer never collides with itself. Empty = the server makes one; a lost answer then reads
-	// `BUSY` until the lease ends. Of a call whose caller has gone the server gives the lease back only where it
-	// made the id itself: under the caller's own a repeat of the call may have it already.
+	// A new random id for each acquisition, kept in the calling process's memory. 0..64 bytes. It becomes the `lease_id`.
+	// While the lease lasts, an Acquire retried with the same id returns the same lease and token, so a lost response
+	// does not block its own caller.
+	//
+	// Empty = the sidecar generates one. After a lost response, retries then get `BUSY` until the lease ends. If the
+	// caller disconnects during the call, the sidecar releases the lease only if it generated the id, because a retry
+	// with the caller's id may already hold the lease.
 	AttemptId     string `protobuf:"bytes,6,opt,name=attempt_id,json=attemptId,proto3" json:"attempt_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -445,23 +447,23 @@ func (x *AcquireRequest) GetAttemptId() string {
 	return ""
 }
 
-// Whether the lease is the caller's.
+// Whether the caller got the lease.
 type AcquireResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
 	Outcome AcquireResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.AcquireResponse_Outcome" json:"outcome,omitempty"`
-	// What Renew, Release and KeepAlive know the lease by. A secret of the holder's. On `ACQUIRED` only.
+	// Identifies the lease in Renew, Release and KeepAlive. Keep it secret. Set only on `ACQUIRED`.
 	LeaseId string `protobuf:"bytes,2,opt,name=lease_id,json=leaseId,proto3" json:"lease_id,omitempty"`
-	// Pass it with every write to the resource. Strictly increases with every lease of the resource; increasing,
-	// not dense. On `ACQUIRED` only.
+	// Pass it with every write to the resource. It strictly increases with each lease on the resource, but tokens are not
+	// consecutive. Set only on `ACQUIRED`.
 	FencingToken uint64 `protobuf:"varint,3,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// How long the lease may be relied on from the moment this answer was made, milliseconds: less than was asked
-	// for by the time that taking it took, and by an allowance for clocks that differ. On `ACQUIRED` only.
+	// How long the caller may rely on the lease from the time of the response, in milliseconds. It is the requested
+	// duration minus the time that acquiring took and an allowance for clock drift. Set only on `ACQUIRED`.
 	ValidityMs uint64 `protobuf:"varint,4,opt,name=validity_ms,json=validityMs,proto3" json:"validity_ms,omitempty"`
-	// Who holds it, as its Acquire said. On `BUSY`, where that is known.
+	// The current holder's `owner`. Set on `BUSY`, if it is known.
 	Owner string `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`
-	// When to ask again, milliseconds from now, already jittered; at least 1, at most what is left of the lease.
-	// On `BUSY` only.
+	// When to retry, in milliseconds from now. Includes jitter; at least 1 and at most the remaining lease. Set only on
+	// `BUSY`.
 	RetryAfterMs  uint64 `protobuf:"varint,6,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -539,7 +541,7 @@ func (x *AcquireResponse) GetRetryAfterMs() uint64 {
 	return 0
 }
 
-// I need it longer.
+// A request to extend a lease.
 type LeaseServiceRenewRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Acquire.
@@ -550,8 +552,8 @@ type LeaseServiceRenewRequest struct {
 	LeaseId string `protobuf:"bytes,3,opt,name=lease_id,json=leaseId,proto3" json:"lease_id,omitempty"`
 	// From Acquire. Required.
 	FencingToken uint64 `protobuf:"varint,4,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// Length of the lease from now, milliseconds; 0 = the default of Acquire. A shorter one than what is left does
-	// not shorten it.
+	// The lease duration from now, in milliseconds; 0 = the same default as in Acquire. A renewal never shortens the
+	// lease.
 	TtlMs         uint64 `protobuf:"varint,5,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -622,12 +624,12 @@ func (x *LeaseServiceRenewRequest) GetTtlMs() uint64 {
 	return 0
 }
 
-// Whether the lease is still the caller's.
+// Whether the caller still holds the lease.
 type LeaseServiceRenewResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
 	Outcome LeaseServiceRenewResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.LeaseServiceRenewResponse_Outcome" json:"outcome,omitempty"`
-	// As in `AcquireResponse.validity_ms`. On `RENEWED`, 0 otherwise.
+	// As in `AcquireResponse.validity_ms`. 0 unless the outcome is `RENEWED`.
 	ValidityMs    uint64 `protobuf:"varint,2,opt,name=validity_ms,json=validityMs,proto3" json:"validity_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -677,7 +679,7 @@ func (x *LeaseServiceRenewResponse) GetValidityMs() uint64 {
 	return 0
 }
 
-// I am done with it.
+// A request to release a lease.
 type LeaseServiceReleaseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Acquire.
@@ -750,7 +752,7 @@ func (x *LeaseServiceReleaseRequest) GetFencingToken() uint64 {
 	return 0
 }
 
-// Whether there was something to give back.
+// Whether the lease was released.
 type LeaseServiceReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
@@ -796,26 +798,26 @@ func (x *LeaseServiceReleaseResponse) GetOutcome() LeaseServiceReleaseResponse_O
 	return LeaseServiceReleaseResponse_OUTCOME_UNSPECIFIED
 }
 
-// Keep it for me.
+// A message that starts or continues automatic renewal.
 type KeepAliveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in Acquire. Read in the first message of a stream.
+	// As in Acquire. Read only in the first message.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// As in Acquire. Read in the first message of a stream.
+	// As in Acquire. Read only in the first message.
 	Resource string `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
-	// From Acquire. Read in the first message of a stream; required there.
+	// From Acquire. Required in the first message, and ignored afterwards.
 	LeaseId string `protobuf:"bytes,3,opt,name=lease_id,json=leaseId,proto3" json:"lease_id,omitempty"`
-	// From Acquire. Read in the first message of a stream; required there.
+	// From Acquire. Required in the first message, and ignored afterwards.
 	FencingToken uint64 `protobuf:"varint,4,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// Length that each renewal asks for, milliseconds; 0 = as before, in the first message the default of Acquire.
+	// The duration of each renewal, in milliseconds. 0 = unchanged, or in the first message the same default as in
+	// Acquire.
 	TtlMs uint64 `protobuf:"varint,5,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
-	// The server stops renewing when no message has come for so long, milliseconds. 0..300000; 0 = it renews for
-	// as long as the stream is open, which a proxy in between keeps open for a caller that is gone. Read in the first
-	// message of a stream.
+	// The sidecar stops renewing if no message arrives for this long, in milliseconds. 0..300000. 0 = renew while the
+	// stream is open; a proxy can then keep the lease of a dead caller alive. Read only in the first message.
 	EveryMs uint64 `protobuf:"varint,6,opt,name=every_ms,json=everyMs,proto3" json:"every_ms,omitempty"`
-	// What Acquire or Renew told last, less what has passed since, milliseconds: `LOST` comes before it is over. At most
-	// the longest lease. 0 = not known: the server counts from a third of `ttl_ms`, of the default where that is 0, which
-	// is too long for a lease that was acquired for less. Read in the first message of a stream.
+	// What remains of the validity that Acquire or Renew last returned, in milliseconds, so that `LOST` can be sent
+	// before it expires. At most the maximum lease duration. 0 = unknown: the sidecar assumes a third of `ttl_ms`, or of
+	// its default, which is too long if the lease was acquired for less. Read only in the first message.
 	ValidityMs    uint64 `protobuf:"varint,7,opt,name=validity_ms,json=validityMs,proto3" json:"validity_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -900,14 +902,15 @@ func (x *KeepAliveRequest) GetValidityMs() uint64 {
 	return 0
 }
 
-// How the lease stands.
+// The current state of the lease.
 type KeepAliveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What has happened.
+	// Whether the caller still holds the lease.
 	Outcome KeepAliveResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.KeepAliveResponse_Outcome" json:"outcome,omitempty"`
-	// As in `AcquireResponse.validity_ms`. On `LOST` what is left of the validity told last, to stop in.
+	// As in `AcquireResponse.validity_ms`. On `LOST`, what remains of the last reported validity: the time that the
+	// caller has to stop.
 	ValidityMs uint64 `protobuf:"varint,2,opt,name=validity_ms,json=validityMs,proto3" json:"validity_ms,omitempty"`
-	// On `LOST` why, for people.
+	// On `LOST`, a human-readable reason.
 	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -964,7 +967,7 @@ func (x *KeepAliveResponse) GetReason() string {
 	return ""
 }
 
-// Who has it?
+// A request for the holder of a lease.
 type InspectRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Acquire.
@@ -1019,12 +1022,12 @@ func (x *InspectRequest) GetResource() string {
 	return ""
 }
 
-// How the lease of a resource stands.
+// The current lease on a resource.
 type InspectResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Somebody holds it.
+	// Whether the lease is held.
 	Held bool `protobuf:"varint,1,opt,name=held,proto3" json:"held,omitempty"`
-	// The lease. Not set when nobody holds it.
+	// The lease. Set only if `held`.
 	Lease         *Lease `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1081,13 +1084,13 @@ type Lease struct {
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// As in Acquire.
 	Resource string `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
-	// As the holder's Acquire said.
+	// The `owner` that the holder passed to Acquire.
 	Owner string `protobuf:"bytes,3,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The holder's token.
 	FencingToken uint64 `protobuf:"varint,4,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// What is left of it unless it is renewed, milliseconds.
+	// The time until the lease expires unless it is renewed, in milliseconds.
 	TtlMs uint64 `protobuf:"varint,5,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
-	// When it was acquired, by the store's clock. Not set where the nodes do not know it.
+	// When it was acquired, by the store's clock. Not set if the lease nodes do not know that.
 	AcquiredAt    *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=acquired_at,json=acquiredAt,proto3" json:"acquired_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1165,14 +1168,14 @@ func (x *Lease) GetAcquiredAt() *timestamppb.Timestamp {
 	return nil
 }
 
-// Which leases are held?
+// A request to list leases.
 type ListRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Acquire.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// Most leases in one page, 1..1000; 0 = 100.
+	// The maximum number of leases in a page. 0..1000; 0 = 100.
 	PageSize uint32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// `ListResponse.next_page_token` of the page before. Empty = the first page.
+	// `next_page_token` of the previous page. Empty = the first page.
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1229,12 +1232,12 @@ func (x *ListRequest) GetPageToken() string {
 	return ""
 }
 
-// Some of the leases of a namespace.
+// One page of leases.
 type ListResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Leases that are held. A page may be short, even empty, and still have a next.
+	// The leases that are held. A short or empty page may still be followed by others.
 	Leases []*Lease `protobuf:"bytes,1,rep,name=leases,proto3" json:"leases,omitempty"`
-	// Pass it on to get the next page. Empty = there is none.
+	// Requests the next page. Opaque. Empty = this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1284,19 +1287,19 @@ func (x *ListResponse) GetNextPageToken() string {
 	return ""
 }
 
-// Take it away.
+// A request to revoke a lease.
 type ForceReleaseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Acquire.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// As in Acquire.
 	Resource string `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
-	// Why, for the audit log. 1..4096 bytes. Required.
+	// The reason, for the audit log. 1..4096 bytes. Required.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Who decides, for the audit log. 0..256 bytes.
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor string `protobuf:"bytes,4,opt,name=actor,proto3" json:"actor,omitempty"`
-	// The token of the lease that was looked at (`Lease.fencing_token`): if another one is held by now, the answer is
-	// `FENCED`. 0 = whoever holds it.
+	// The `Lease.fencing_token` that the operator saw. If the lease is now held with another token, the outcome is
+	// `FENCED`. 0 = revoke any lease.
 	FencingToken  uint64 `protobuf:"varint,5,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1367,10 +1370,10 @@ func (x *ForceReleaseRequest) GetFencingToken() uint64 {
 	return 0
 }
 
-// What became of it.
+// Whether the lease was revoked.
 type ForceReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What was found.
+	// The decision.
 	Outcome       ForceReleaseResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.ForceReleaseResponse_Outcome" json:"outcome,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1413,15 +1416,15 @@ func (x *ForceReleaseResponse) GetOutcome() ForceReleaseResponse_Outcome {
 	return ForceReleaseResponse_OUTCOME_UNSPECIFIED
 }
 
-// Is this token the latest?
+// A request to check a fencing token.
 type CheckFenceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Acquire.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// As in Acquire.
 	Resource string `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
-	// The token in question. Required. One above all that is known of the resource means that its nodes have lost
-	// data, and is answered with UNAVAILABLE.
+	// The token to check. Required. A token above every known token of the resource indicates a data loss, and the call
+	// fails with UNAVAILABLE.
 	FencingToken  uint64 `protobuf:"varint,3,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -26,17 +26,17 @@ const (
 type AdvanceResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	AdvanceResponse_OUTCOME_UNSPECIFIED AdvanceResponse_Outcome = 0
-	// The stream stands at `sequence` now, by this call or by an earlier one of the same try.
+	// This call, or an earlier try with the same `attempt_id`, moved the stream to `sequence`.
 	AdvanceResponse_ADVANCED AdvanceResponse_Outcome = 1
-	// The stream stands at `sequence` already, by another try.
+	// Another call has already moved the stream to `sequence`.
 	AdvanceResponse_DUPLICATE AdvanceResponse_Outcome = 2
 	// The stream has moved past `sequence`.
 	AdvanceResponse_STALE AdvanceResponse_Outcome = 3
-	// An earlier place has to come first (`STRICT_NEXT`).
+	// An earlier sequence number is missing (`STRICT_NEXT`).
 	AdvanceResponse_GAP AdvanceResponse_Outcome = 4
-	// The stream does not stand at `expected` (`EXACT`), or an ordered attempt of the stream is running.
+	// The stream is not at `expected` (`EXACT`), or an ordered attempt of the stream is running.
 	AdvanceResponse_CONFLICT AdvanceResponse_Outcome = 5
 	// `epoch` is lower than the stream's.
 	AdvanceResponse_FENCED AdvanceResponse_Outcome = 6
@@ -95,11 +95,11 @@ func (AdvanceResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 type ResetResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	ResetResponse_OUTCOME_UNSPECIFIED ResetResponse_Outcome = 0
-	// The stream stands at `to`.
+	// The stream is now at `to`.
 	ResetResponse_RESET ResetResponse_Outcome = 1
-	// The stream does not stand at `expected_last`: look again.
+	// The stream is not at `expected_last`. Read its position again.
 	ResetResponse_CONFLICT ResetResponse_Outcome = 2
 )
 
@@ -148,13 +148,13 @@ func (ResetResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 type SkipResponse_Outcome int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	SkipResponse_OUTCOME_UNSPECIFIED SkipResponse_Outcome = 0
-	// The stream stands at `to`.
+	// The stream is now at `to`.
 	SkipResponse_SKIPPED SkipResponse_Outcome = 1
-	// The stream does not stand at `expected_last`: look again.
+	// The stream is not at `expected_last`. Read its position again.
 	SkipResponse_CONFLICT SkipResponse_Outcome = 2
-	// The stream is unknown. Reset makes it known.
+	// The stream is unknown. Use Reset to create it.
 	SkipResponse_NOT_FOUND SkipResponse_Outcome = 3
 )
 
@@ -254,28 +254,29 @@ func (BlockedStream_Cause) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_sequence_proto_rawDescGZIP(), []int{11, 0}
 }
 
-// Is it this place's turn?
+// A request to move a stream.
 type AdvanceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in `RecordAddress.namespace`. Empty = `default`.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// As in `RecordAddress.stream`. 1..256 bytes.
 	Stream string `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"`
-	// When the stream may move. Required. In `EXACT` it moves from `expected` to `sequence`; in the others as for
-	// Begin. An unknown stream stands before place 1 in `STRICT_NEXT` and `EXACT`, and takes what comes first in
-	// the others.
+	// When the stream may move. Required. In `EXACT` it moves from `expected` to `sequence`; the other modes work as in
+	// Begin. An unknown stream is at 0 in `STRICT_NEXT` and `EXACT`, and accepts any first sequence number in the other
+	// modes.
 	Mode Ordering_Mode `protobuf:"varint,3,opt,name=mode,proto3,enum=onceward.v1.Ordering_Mode" json:"mode,omitempty"`
-	// The place to move to. 0..2^64-2.
+	// The sequence number to move to. 0..2^64-2.
 	Sequence uint64 `protobuf:"varint,4,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// In `EXACT` the place that the stream must stand at, below `sequence`; 0 for one that has not begun. Must be
-	// 0 in the other modes.
+	// In `EXACT`, the stream's expected position, which must be below `sequence`; 0 for a new stream. Must be 0 in the
+	// other modes.
 	Expected uint64 `protobuf:"varint,5,opt,name=expected,proto3" json:"expected,omitempty"`
-	// Generation of the stream's producer, as in `Ordering.epoch`. A higher one restarts the stream before place 1.
+	// The generation of the stream's producer, as in `Ordering.epoch`. A higher epoch restarts the stream, with 1 as its
+	// first sequence number.
 	Epoch uint64 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// As in `Ordering.tiebreak`.
 	Tiebreak uint64 `protobuf:"varint,7,opt,name=tiebreak,proto3" json:"tiebreak,omitempty"`
-	// The caller's nonce for this try, 0..64 bytes. A repeat of the last advance with it is `ADVANCED` again, so
-	// that a lost answer does no harm. Empty = a repeat is `DUPLICATE`.
+	// A random id for this call and its retries. 0..64 bytes. Retrying the stream's latest advance with the same id
+	// returns `ADVANCED` again, so a lost response is harmless. Empty = a retry returns `DUPLICATE`.
 	AttemptId     string `protobuf:"bytes,8,opt,name=attempt_id,json=attemptId,proto3" json:"attempt_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -372,11 +373,11 @@ type AdvanceResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
 	Outcome AdvanceResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.AdvanceResponse_Outcome" json:"outcome,omitempty"`
-	// The place committed last, after the call. Not set where none was.
+	// The last committed sequence number after this call. Not set if there is none.
 	Last *uint64 `protobuf:"varint,2,opt,name=last,proto3,oneof" json:"last,omitempty"`
 	// The stream's epoch.
 	StreamEpoch uint64 `protobuf:"varint,3,opt,name=stream_epoch,json=streamEpoch,proto3" json:"stream_epoch,omitempty"`
-	// On `CONFLICT` with a running attempt: when to ask again, milliseconds from now. 0 otherwise.
+	// When to retry after a `CONFLICT` with a running attempt, in milliseconds from now. 0 otherwise.
 	RetryAfterMs  uint64 `protobuf:"varint,4,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -440,7 +441,7 @@ func (x *AdvanceResponse) GetRetryAfterMs() uint64 {
 	return 0
 }
 
-// Where does the stream stand?
+// A request to read a stream's position.
 type SequenceServiceGetRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Advance.
@@ -495,19 +496,19 @@ func (x *SequenceServiceGetRequest) GetStream() string {
 	return ""
 }
 
-// Where a stream stands.
+// A stream's position.
 type SequenceServiceGetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The stream is known. false = nothing was ever begun in it, or its state was lost.
+	// False if the stream has never been used, or if its position was lost.
 	Found bool `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
-	// The place committed last. A stream that has committed none stands just before its first place: before
-	// `initial`, or before the one that it has adopted. Not set where that first place is 0.
+	// The last committed sequence number. Before the first commit it is one below the stream's first sequence number,
+	// which is `initial` or the adopted one. Not set if that first number is 0.
 	Last *uint64 `protobuf:"varint,2,opt,name=last,proto3,oneof" json:"last,omitempty"`
 	// The stream's epoch.
 	Epoch uint64 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// Tiebreak of the last place in `LAST_WRITE_WINS`. 2^64-1 where nothing ties with it, as after a Reset.
+	// The tiebreak of the last commit in `LAST_WRITE_WINS`. 2^64-1 if no event can tie with it, as after a Reset.
 	Tiebreak uint64 `protobuf:"varint,4,opt,name=tiebreak,proto3" json:"tiebreak,omitempty"`
-	// The place that an attempt holds. Not set when none does.
+	// The sequence number that an attempt has reserved. Not set if there is none.
 	Reservation *Reservation `protobuf:"bytes,5,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	// When the stream last changed.
 	UpdatedAt     *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
@@ -587,16 +588,16 @@ func (x *SequenceServiceGetResponse) GetUpdatedAt() *timestamppb.Timestamp {
 	return nil
 }
 
-// A place of a stream that an attempt holds.
+// A sequence number that an attempt has reserved.
 type Reservation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The place.
+	// The sequence number.
 	Sequence uint64 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// What is left of the attempt's lease, milliseconds. 0 = it has lapsed, and the place waits for its own key
-	// (or, where gaps are fine, for a newer place).
+	// The attempt's remaining lease, in milliseconds. 0 = it has lapsed, and the stream waits for a retry with the same
+	// key or, in a mode that allows gaps, for a newer event.
 	LeaseMs uint64 `protobuf:"varint,2,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
-	// A higher epoch, a Skip or a Reset came: the attempt keeps others out until its lease ends, and will not move
-	// the stream.
+	// A higher epoch, Skip or Reset revoked the reservation. The attempt blocks other events until its lease ends, but
+	// will not advance the stream.
 	Revoked       bool `protobuf:"varint,3,opt,name=revoked,proto3" json:"revoked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -653,24 +654,24 @@ func (x *Reservation) GetRevoked() bool {
 	return false
 }
 
-// Set it there.
+// A request to set a stream's position.
 type ResetRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Advance.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// As in Advance.
 	Stream string `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"`
-	// Where the operator saw the stream stand. Absent = it was unknown, or stood before place 0; a stream that cannot be
-	// read (STORE_DAMAGED) is overwritten then.
+	// The position (`last`) that the operator saw. Not set = the stream was unknown or before sequence 0. If it is not
+	// set, an unreadable stream (STORE_DAMAGED) is overwritten too.
 	ExpectedLast *uint64 `protobuf:"varint,3,opt,name=expected_last,json=expectedLast,proto3,oneof" json:"expected_last,omitempty"`
-	// Where it is to stand: the next place is the one after. 0..2^64-2.
+	// The new position; the stream continues after it. 0..2^64-2.
 	To uint64 `protobuf:"varint,4,opt,name=to,proto3" json:"to,omitempty"`
-	// Why, for the audit log. 1..4096 bytes. Required.
+	// The reason, for the audit log. 1..4096 bytes. Required.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Who decides, for the audit log. 0..256 bytes.
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor string `protobuf:"bytes,6,opt,name=actor,proto3" json:"actor,omitempty"`
-	// The epoch to put it into: that of its producer, or the producer's first event raises it and begins anew. Absent =
-	// the one that it is in; 0 for an unknown stream.
+	// The new epoch. Use the producer's epoch, or its next event raises the epoch and restarts the stream. Not set = keep
+	// the current epoch, which is 0 for an unknown stream.
 	Epoch         *uint64 `protobuf:"varint,7,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -755,12 +756,12 @@ func (x *ResetRequest) GetEpoch() uint64 {
 	return 0
 }
 
-// What became of it.
+// Whether the stream was reset.
 type ResetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
 	Outcome ResetResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.ResetResponse_Outcome" json:"outcome,omitempty"`
-	// The place committed last, after the call. Not set where none was.
+	// The last committed sequence number after this call. Not set if there is none.
 	Last          *uint64 `protobuf:"varint,2,opt,name=last,proto3,oneof" json:"last,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -810,20 +811,20 @@ func (x *ResetResponse) GetLast() uint64 {
 	return 0
 }
 
-// Step over it.
+// A request to skip sequence numbers.
 type SkipRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Advance.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// As in Advance.
 	Stream string `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"`
-	// Where the operator saw the stream stand. Absent = it stood before place 0.
+	// The position (`last`) that the operator saw. Not set = the stream was before sequence 0.
 	ExpectedLast *uint64 `protobuf:"varint,3,opt,name=expected_last,json=expectedLast,proto3,oneof" json:"expected_last,omitempty"`
-	// The last place to step over, above `expected_last`. 0..2^64-2.
+	// The last sequence number to skip, which must be above `expected_last`. 0..2^64-2.
 	To uint64 `protobuf:"varint,4,opt,name=to,proto3" json:"to,omitempty"`
-	// Why, for the audit log. 1..4096 bytes. Required.
+	// The reason, for the audit log. 1..4096 bytes. Required.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Who decides, for the audit log. 0..256 bytes.
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor         string `protobuf:"bytes,6,opt,name=actor,proto3" json:"actor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -901,12 +902,12 @@ func (x *SkipRequest) GetActor() string {
 	return ""
 }
 
-// What became of it.
+// Whether the sequence numbers were skipped.
 type SkipResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The decision.
 	Outcome SkipResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.SkipResponse_Outcome" json:"outcome,omitempty"`
-	// The place committed last, after the call. Not set where none was.
+	// The last committed sequence number after this call. Not set if there is none.
 	Last          *uint64 `protobuf:"varint,2,opt,name=last,proto3,oneof" json:"last,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -961,7 +962,7 @@ type ListStreamsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Advance.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// Most streams in a page. 0..1000; 0 = 100. A page may hold fewer, even none, and be followed by others.
+	// The maximum number of streams in a page. 0..1000; 0 = 100. A short or empty page may still be followed by others.
 	PageSize uint32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// `next_page_token` of the previous page. Empty = the first page.
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -1023,9 +1024,9 @@ func (x *ListStreamsRequest) GetPageToken() string {
 // One page of blocked streams.
 type ListStreamsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The streams, in no promised order.
+	// The streams, in no particular order.
 	Streams []*BlockedStream `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
-	// Asks for the next page. Opaque. Empty = this is the last page.
+	// Requests the next page. Opaque. Empty = this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

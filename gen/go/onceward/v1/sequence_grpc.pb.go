@@ -30,28 +30,27 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// The sequence of a stream by itself: compare-and-set checks without a record, and what an operator needs to
-// get a stream going again. The streams are those of `RecordAddress.stream`: an Advance and an ordered Begin see
-// the same state.
+// Works on a stream's position directly: compare-and-set without a record, and the calls that an operator needs to
+// unblock a stream. These are the streams of `RecordAddress.stream`, so Advance and an ordered Begin share their state.
 //
-// Use ordered Begin and Complete for effects that can fail half-way; Advance only for "drop what is old", where
-// the effect comes after the check and its loss does not matter, or where the effect is the check.
+// Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
+// losing an effect after the check is acceptable or the check is the whole effect.
 //
-// The error statuses are those of IdempotencyService.
+// Errors are the same as in IdempotencyService.
 type SequenceServiceClient interface {
-	// Moves a stream to a place if it is that place's turn, in one atomic step.
+	// Atomically moves a stream to a sequence number, if the ordering mode allows it.
 	Advance(ctx context.Context, in *AdvanceRequest, opts ...grpc.CallOption) (*AdvanceResponse, error)
-	// Reads where a stream stands; changes nothing.
+	// Reads a stream's position without changing it.
 	Get(ctx context.Context, in *SequenceServiceGetRequest, opts ...grpc.CallOption) (*SequenceServiceGetResponse, error)
-	// Sets where a stream stands, forward or back, or makes an unknown stream known: for an operator, after data was
-	// lost or to have places run again. Forward to step over a place, Skip is the safer one. An attempt that runs
-	// keeps others out until its lease ends and does not move the stream any more (`SUPERSEDED`). Audited.
+	// Moves a stream forward or back, or creates an unknown stream. Operators use it after a data loss, or to let events
+	// run again. To move forward, Skip is safer. A running attempt blocks other events until its lease ends, but no
+	// longer advances the stream (`SUPERSEDED`). Audited.
 	Reset(ctx context.Context, in *ResetRequest, opts ...grpc.CallOption) (*ResetResponse, error)
-	// Moves a stream forward over places that will never be committed: an event that was never sent, or one that
-	// failed for good. An attempt that runs is treated as by Reset. Audited.
+	// Moves a stream forward past sequence numbers that will never be committed, because their events were never sent or
+	// failed permanently. A running attempt is treated as in Reset. Audited.
 	Skip(ctx context.Context, in *SkipRequest, opts ...grpc.CallOption) (*SkipResponse, error)
 	// Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-	// it, until it moves. It is left out while an attempt of its next sequence is live.
+	// it, until it moves. It is not listed while an attempt for its next sequence number is running.
 	ListStreams(ctx context.Context, in *ListStreamsRequest, opts ...grpc.CallOption) (*ListStreamsResponse, error)
 }
 
@@ -117,28 +116,27 @@ func (c *sequenceServiceClient) ListStreams(ctx context.Context, in *ListStreams
 // All implementations must embed UnimplementedSequenceServiceServer
 // for forward compatibility.
 //
-// The sequence of a stream by itself: compare-and-set checks without a record, and what an operator needs to
-// get a stream going again. The streams are those of `RecordAddress.stream`: an Advance and an ordered Begin see
-// the same state.
+// Works on a stream's position directly: compare-and-set without a record, and the calls that an operator needs to
+// unblock a stream. These are the streams of `RecordAddress.stream`, so Advance and an ordered Begin share their state.
 //
-// Use ordered Begin and Complete for effects that can fail half-way; Advance only for "drop what is old", where
-// the effect comes after the check and its loss does not matter, or where the effect is the check.
+// Use an ordered Begin and Complete for effects that can fail halfway. Use Advance only to drop outdated events, if
+// losing an effect after the check is acceptable or the check is the whole effect.
 //
-// The error statuses are those of IdempotencyService.
+// Errors are the same as in IdempotencyService.
 type SequenceServiceServer interface {
-	// Moves a stream to a place if it is that place's turn, in one atomic step.
+	// Atomically moves a stream to a sequence number, if the ordering mode allows it.
 	Advance(context.Context, *AdvanceRequest) (*AdvanceResponse, error)
-	// Reads where a stream stands; changes nothing.
+	// Reads a stream's position without changing it.
 	Get(context.Context, *SequenceServiceGetRequest) (*SequenceServiceGetResponse, error)
-	// Sets where a stream stands, forward or back, or makes an unknown stream known: for an operator, after data was
-	// lost or to have places run again. Forward to step over a place, Skip is the safer one. An attempt that runs
-	// keeps others out until its lease ends and does not move the stream any more (`SUPERSEDED`). Audited.
+	// Moves a stream forward or back, or creates an unknown stream. Operators use it after a data loss, or to let events
+	// run again. To move forward, Skip is safer. A running attempt blocks other events until its lease ends, but no
+	// longer advances the stream (`SUPERSEDED`). Audited.
 	Reset(context.Context, *ResetRequest) (*ResetResponse, error)
-	// Moves a stream forward over places that will never be committed: an event that was never sent, or one that
-	// failed for good. An attempt that runs is treated as by Reset. Audited.
+	// Moves a stream forward past sequence numbers that will never be committed, because their events were never sent or
+	// failed permanently. A running attempt is treated as in Reset. Audited.
 	Skip(context.Context, *SkipRequest) (*SkipResponse, error)
 	// Lists the blocked streams of a namespace. A stream is listed from its first `GAP`, or from a failure that blocks
-	// it, until it moves. It is left out while an attempt of its next sequence is live.
+	// it, until it moves. It is not listed while an attempt for its next sequence number is running.
 	ListStreams(context.Context, *ListStreamsRequest) (*ListStreamsResponse, error)
 	mustEmbedUnimplementedSequenceServiceServer()
 }

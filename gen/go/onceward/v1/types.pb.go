@@ -22,21 +22,22 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// When a place may start, and the answer when it may not.
+// When an event may start, and the outcome if it may not.
 type Ordering_Mode int32
 
 const (
-	// Refused with INVALID_ARGUMENT.
+	// Rejected with INVALID_ARGUMENT.
 	Ordering_MODE_UNSPECIFIED Ordering_Mode = 0
-	// Starts when `sequence` is `last` + 1 and nothing of the stream runs. Below: `STALE`. Above: `GAP`, with
-	// `retry_after_ms` while the predecessor runs. A sequence reserved by another key: `CONFLICT`.
+	// Starts if `sequence` is `last` + 1 and no attempt of the stream is running. A lower number is `STALE`. A higher
+	// one is `GAP`, with `retry_after_ms` while an earlier event is running. A number that another key has reserved is
+	// `CONFLICT`.
 	Ordering_STRICT_NEXT Ordering_Mode = 1
-	// Starts when `sequence` is above `last`, as for versions where gaps are fine. Otherwise `STALE`.
+	// Starts if `sequence` is above `last`; otherwise `STALE`. For versions that may have gaps.
 	Ordering_MONOTONIC Ordering_Mode = 2
-	// Starts when (`sequence`, `tiebreak`) is above the last pair, as for timestamps. Otherwise `STALE`.
+	// Starts if the pair (`sequence`, `tiebreak`) is above the last committed pair; otherwise `STALE`. For timestamps.
 	Ordering_LAST_WRITE_WINS Ordering_Mode = 3
-	// Compare-and-set on a version: starts when `sequence` equals `last`, and moves the stream one further.
-	// Otherwise `CONFLICT`, where `expected_sequence` is the version to compare with.
+	// Compare-and-set on a version: starts if `sequence` equals `last`, and its commit increments `last`. Otherwise the
+	// outcome is `CONFLICT`, with the current version in `expected_sequence`.
 	Ordering_EXACT Ordering_Mode = 4
 )
 
@@ -85,16 +86,15 @@ func (Ordering_Mode) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_types_proto_rawDescGZIP(), []int{2, 0}
 }
 
-// What a stream that the server does not know accepts first: a new one, or one whose state was lost by the
-// store.
+// How an unknown stream starts. A stream is unknown if it is new, or if the store has lost its position.
 type Ordering_UnknownStream int32
 
 const (
 	// The default: `REQUIRE_INITIAL` in `STRICT_NEXT` and `EXACT`, `ADOPT` in the other modes.
 	Ordering_UNKNOWN_STREAM_UNSPECIFIED Ordering_UnknownStream = 0
-	// The stream stands just before `initial`; any other place is answered `GAP`, `STALE` or `CONFLICT`.
+	// The stream starts at `initial`. Other sequence numbers are checked as if `last` were `initial` - 1.
 	Ordering_REQUIRE_INITIAL Ordering_UnknownStream = 1
-	// The place that comes first is taken as it is, and the stream goes on from there.
+	// The stream starts at the first sequence number that arrives.
 	Ordering_ADOPT Ordering_UnknownStream = 2
 )
 
@@ -139,15 +139,15 @@ func (Ordering_UnknownStream) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_types_proto_rawDescGZIP(), []int{2, 1}
 }
 
-// What the stream does when the record of a place ends without success: `FAILED` or dead-lettered.
+// What the stream does if an event's record becomes `FAILED` or `DEAD_LETTERED`.
 type Ordering_TerminalFailure int32
 
 const (
 	// The default: `BLOCK` in `STRICT_NEXT`, `SKIP` in the other modes.
 	Ordering_TERMINAL_FAILURE_UNSPECIFIED Ordering_TerminalFailure = 0
-	// `last` stays. In `STRICT_NEXT` all later places then wait: until an operator skips the place or, for a
-	// dead-lettered record, resolves it as `SUCCEEDED`, or until another key begins and commits it. In the other
-	// modes nothing waits: the place may be taken once more, by another key.
+	// `last` does not change. In `STRICT_NEXT`, later events are blocked until an operator skips the sequence number,
+	// an operator resolves the dead-lettered record as `SUCCEEDED`, or another key commits the number. In the other
+	// modes nothing is blocked, and another key may use the number.
 	Ordering_BLOCK Ordering_TerminalFailure = 1
 	// `last` advances, as on success.
 	Ordering_SKIP Ordering_TerminalFailure = 2
@@ -198,19 +198,20 @@ func (Ordering_TerminalFailure) EnumDescriptor() ([]byte, []int) {
 type Record_State int32
 
 const (
-	// Never in an answer.
+	// Never in a response.
 	Record_STATE_UNSPECIFIED Record_State = 0
-	// An attempt holds a live lease.
+	// An attempt is running and its lease has not lapsed.
 	Record_IN_PROGRESS Record_State = 1
 	// The lease lapsed without a completion: the effect may or may not have happened.
 	Record_UNKNOWN Record_State = 2
-	// Finished, the effect happened. Replayed to every later Begin.
+	// Finished: the effect happened. Replayed to every later Begin.
 	Record_SUCCEEDED Record_State = 3
-	// Finished, with a failure that is final. Replayed to every later Begin.
+	// Finished: the effect failed permanently. Replayed to every later Begin.
 	Record_FAILED Record_State = 4
-	// The last attempt ended without an effect, by `RETRYABLE` or Release: the effect may be tried again.
+	// The last attempt ended without an effect, by `RETRYABLE` or Release, or an operator resolved the record with
+	// `RETRY`. Another attempt may start.
 	Record_RETRYABLE Record_State = 5
-	// `max_attempts` was reached without a result. Waits for an operator, see AdminService.Resolve.
+	// `max_attempts` was reached without a result. Waits for an operator: see AdminService.Resolve.
 	Record_DEAD_LETTERED Record_State = 6
 )
 
@@ -316,21 +317,20 @@ func (EndedAttempt_Ending) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_types_proto_rawDescGZIP(), []int{7, 0}
 }
 
-// The identity of a record. All four parts count: the same key sent once with and once without its stream or
-// its operation names two records, and the effect runs twice.
+// The identity of a record. All four parts count: if a retry omits the stream or the operation, it addresses a
+// different record, and the effect runs twice.
 type RecordAddress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Unit of policy, credentials and metrics: a team, a service, a tenant. Matches
+	// The unit of policy, access control and metrics, such as a team, service or tenant. Matches
 	// `[a-z0-9][a-z0-9._-]{0,62}`. Empty = `default`.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// The effect's stable name, so that one key under two operations is two records. 0..128 bytes, empty
-	// allowed.
+	// A stable name for the effect. The same key under two operations addresses two records. 0..128 bytes.
 	Operation string `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
-	// Scope of ordering and of placement: all records and the sequence of one (namespace, stream) live on one
-	// shard. 0..256 bytes. Empty = none; then `BeginRequest.ordering` cannot be used.
+	// The scope of ordering. A stream's position and all its records are stored on one shard. 0..256 bytes. Empty = no
+	// stream, which rules out `BeginRequest.ordering`.
 	Stream string `protobuf:"bytes,3,opt,name=stream,proto3" json:"stream,omitempty"`
-	// The idempotency key, chosen by the caller; in a workflow, process instance id + step id. 1..512 bytes of
-	// any UTF-8. Empty is INVALID_ARGUMENT.
+	// The idempotency key, chosen by the caller. In a workflow, combine the instance id and the step id. 1..512 bytes of
+	// any UTF-8.
 	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -394,16 +394,15 @@ func (x *RecordAddress) GetKey() string {
 	return ""
 }
 
-// What the caller asks the effect to do, reduced to a digest, so that one key reused for a different request
-// is noticed (`MISMATCH`) instead of answered with another request's result.
+// A digest of the request. If a key is reused for a different request, Begin returns `MISMATCH` instead of the first
+// request's result.
 //
-// Not set, or with nothing set inside = no check. There is no check either when the record was created
-// without a fingerprint. A record keeps the fingerprint of the Begin that created it, or of the first one after
-// all its attempts were released. Algorithms are compared too: the same request fingerprinted in two ways is a
-// mismatch, so keep to one way per operation.
+// Nothing is checked if this message is absent or empty, or if the record was created without a fingerprint. A record
+// keeps the fingerprint of the Begin that created it, or of the first Begin after all its attempts were released. The
+// algorithm is compared too, so use one kind of fingerprint per operation.
 type Fingerprint struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where the digest comes from. A member that is set but empty is set: an empty `payload` is checked.
+	// The source of the digest. An empty value counts as set: an empty `payload` is checked.
 	//
 	// Types that are valid to be assigned to Source:
 	//
@@ -411,10 +410,10 @@ type Fingerprint struct {
 	//	*Fingerprint_Payload
 	//	*Fingerprint_Json
 	Source isFingerprint_Source `protobuf_oneof:"source"`
-	// Name of the algorithm that made `digest`, 1..64 bytes, such as `sha512`. Stored beside the digest and
-	// compared with it. Must be empty with `payload` and `json`, where the server sets it. With a fingerprint
-	// secret configured, those two become HMAC-SHA-256 and their algorithm names the secret; records made with
-	// an older secret that is still configured are still compared.
+	// The algorithm of `digest`, such as `sha512`. 1..64 bytes. It is stored and compared with the digest. Must be empty
+	// with `payload` and `json`, for which the sidecar sets it. If fingerprint secrets are configured, those two use
+	// HMAC-SHA-256 and their algorithm names the secret. Records created with an older secret are still compared while
+	// that secret is configured.
 	Algorithm     string `protobuf:"bytes,4,opt,name=algorithm,proto3" json:"algorithm,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -496,20 +495,19 @@ type isFingerprint_Source interface {
 }
 
 type Fingerprint_Digest struct {
-	// A digest made by the caller, opaque to the server. 1..64 bytes. Needs `algorithm`.
+	// A digest computed by the caller, opaque to the sidecar. 1..64 bytes. Requires `algorithm`.
 	Digest []byte `protobuf:"bytes,1,opt,name=digest,proto3,oneof"`
 }
 
 type Fingerprint_Payload struct {
-	// The request's raw bytes. The server computes their SHA-256 (algorithm `sha256`) and does not keep them.
+	// The request's raw bytes. The sidecar stores only their SHA-256 (algorithm `sha256`).
 	Payload []byte `protobuf:"bytes,2,opt,name=payload,proto3,oneof"`
 }
 
 type Fingerprint_Json struct {
-	// The request as one JSON text, at most 256 KiB. The server computes the SHA-256 of its canonical form, RFC
-	// 8785 (algorithm `jcs-sha256`), so that the order of members and white space do not matter, and does not
-	// keep the text. Longer text, text that is not JSON, integers beyond 2^53 and duplicate member names are
-	// INVALID_ARGUMENT.
+	// The request as JSON, at most 256 KiB. The sidecar stores only the SHA-256 of its RFC 8785 canonical form
+	// (algorithm `jcs-sha256`), so field order and whitespace do not matter. Longer or invalid JSON, integers beyond
+	// 2^53 and duplicate field names are INVALID_ARGUMENT.
 	Json string `protobuf:"bytes,3,opt,name=json,proto3,oneof"`
 }
 
@@ -519,40 +517,38 @@ func (*Fingerprint_Payload) isFingerprint_Source() {}
 
 func (*Fingerprint_Json) isFingerprint_Source() {}
 
-// The place of an effect in its stream; part of a Begin. Needs `RecordAddress.stream`.
+// The position of an effect in its stream, as part of a Begin. Requires `RecordAddress.stream`.
 //
-// Begin reserves a place, Complete commits it. The stream remembers `last`, the place committed last, and its
-// epoch. One attempt of a stream runs at a time, in every mode. The record is looked up before the sequence:
-// an event that has finished and is delivered again is `REPLAY`, not `STALE`.
+// Begin reserves a sequence number, and Complete commits it. The stream stores its epoch and `last`, the last committed
+// sequence number. In every mode, only one attempt of a stream runs at a time. The record is checked before the
+// sequence number, so a finished event that is redelivered gets `REPLAY`, not `STALE`.
 //
-// Such a `REPLAY` commits the place that its Begin names where that one is next and no other attempt holds it:
-// a stream that was reset too far back, was lost or has a new epoch catches up as its events are delivered
-// again. So does one that failed, where `on_terminal_failure` is `SKIP`.
+// Such a `REPLAY` commits the Begin's sequence number if that number is next and no other attempt has reserved it. A
+// stream that was reset too far back, was lost or has a new epoch therefore catches up as its events are redelivered.
+// The replay of a failed event commits only if `on_terminal_failure` is `SKIP`.
 //
-// A record keeps its ordering: a Begin without one uses the one kept, a Begin that starts with another
-// replaces it. The server never makes a caller wait for its turn: on `GAP`, hand the message back to the
-// queue (nack) or park it.
+// A record keeps its ordering. A Begin without an ordering uses the stored one, and a Begin that starts an attempt with
+// a different ordering replaces it. Begin never waits for an earlier event: on `GAP`, requeue (nack) or park the
+// message.
 type Ordering struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// This effect's place: a sequence number, a version or a timestamp, as `mode` reads it. 0..2^64-2; 2^64-1
-	// is INVALID_ARGUMENT.
+	// The effect's sequence number, version or timestamp, depending on `mode`. 0..2^64-2.
 	Sequence uint64 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// Required. Use one mode per stream.
 	Mode Ordering_Mode `protobuf:"varint,2,opt,name=mode,proto3,enum=onceward.v1.Ordering_Mode" json:"mode,omitempty"`
-	// Generation of the stream's producer; 0 for a producer that has none. A lower epoch than the stream's is
-	// `STALE`, with the stream's in `stream_epoch`. A higher one fences every lower one and restarts the stream
-	// at `initial`; if an attempt of a lower epoch is live, the answer is `IN_PROGRESS` until its lease ends,
-	// and that attempt's Complete is `SUPERSEDED`.
+	// The generation of the stream's producer; 0 if it has none. An epoch below the stream's is `STALE`, with the
+	// stream's epoch in `stream_epoch`. A higher epoch fences all lower ones and restarts the stream at `initial`. If an
+	// attempt of a lower epoch is running, the outcome is `IN_PROGRESS` until its lease ends, and that attempt's Complete
+	// returns `SUPERSEDED`.
 	Epoch uint64 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// Decides between equal sequences in `LAST_WRITE_WINS`: the higher one is the later. Not read in other
-	// modes.
+	// Orders equal sequence numbers in `LAST_WRITE_WINS`: the higher tiebreak is later. Ignored in other modes.
 	Tiebreak uint64 `protobuf:"varint,4,opt,name=tiebreak,proto3" json:"tiebreak,omitempty"`
-	// The first place of a new stream or a new epoch, which stands just before it. Absent = 1. In `EXACT` the
-	// first Begin therefore compares with `initial` - 1, and an `initial` of 0 is INVALID_ARGUMENT.
+	// The first sequence number of a new stream or epoch, whose `last` is then `initial` - 1. Not set = 1. In `EXACT`,
+	// the first Begin therefore compares with `initial` - 1, and 0 is INVALID_ARGUMENT.
 	Initial *uint64 `protobuf:"varint,5,opt,name=initial,proto3,oneof" json:"initial,omitempty"`
-	// What to do on a stream that the server does not know. Unspecified = by mode, see there.
+	// How an unknown stream starts. Unspecified = the mode's default.
 	OnUnknownStream Ordering_UnknownStream `protobuf:"varint,6,opt,name=on_unknown_stream,json=onUnknownStream,proto3,enum=onceward.v1.Ordering_UnknownStream" json:"on_unknown_stream,omitempty"`
-	// What the stream does when this record ends without success. Unspecified = by mode, see there.
+	// What the stream does if this record fails or is dead-lettered. Unspecified = the mode's default.
 	OnTerminalFailure Ordering_TerminalFailure `protobuf:"varint,7,opt,name=on_terminal_failure,json=onTerminalFailure,proto3,enum=onceward.v1.Ordering_TerminalFailure" json:"on_terminal_failure,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -637,36 +633,33 @@ func (x *Ordering) GetOnTerminalFailure() Ordering_TerminalFailure {
 	return Ordering_TERMINAL_FAILURE_UNSPECIFIED
 }
 
-// One try at the effect, as handed to the caller that may run it.
+// One try at running the effect, as returned to the caller that may run it.
 type Attempt struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 for the first attempt of a record. Counts the attempts that were not released.
+	// 1 for a record's first attempt. Released attempts are not counted.
 	Number uint32 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	// The caller's nonce for this try, or the one the server made when the request had none.
+	// The request's `attempt_id`, or the id that the sidecar generated if the request had none.
 	AttemptId string `protobuf:"bytes,2,opt,name=attempt_id,json=attemptId,proto3" json:"attempt_id,omitempty"`
-	// Proof of holding the attempt. Strictly increases with each attempt of an address, and of a stream, also
-	// after the record was forgotten or has expired. Pass it to Complete, Renew, Checkpoint and Release. It
-	// does not tell a target whether the effect has happened: a higher one comes after a crash, too. 0 only
-	// when `unguarded`.
+	// Proves that the caller holds the attempt. Pass it to Complete, Renew, Checkpoint and Release. It strictly increases
+	// with each attempt of an address or stream, even after the record was forgotten or has expired. It does not tell a
+	// target whether the effect has already happened, because a retry after a crash has a higher token too. 0 only if
+	// `unguarded`.
 	FencingToken uint64 `protobuf:"varint,3,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// What is left of the lease when the server answered, milliseconds. Times the heartbeat only: renew well
-	// before it has passed, a third of it being usual. It is no permission to write.
+	// The remaining lease at the time of the response, in milliseconds. Use it only to schedule renewals, typically after
+	// a third of it. It does not guarantee that a write is safe.
 	LeaseMs uint64 `protobuf:"varint,4,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
-	// An earlier attempt's lease lapsed and this one takes its place. The effect may have happened already, in
-	// part or in whole. `checkpoint` is where that attempt had got to. Not said again when the call is repeated
-	// (`resumed`): `maybe_executed` is.
+	// This attempt replaces one whose lease lapsed, so the effect may already have happened, partly or completely.
+	// `checkpoint` has that attempt's progress. Unlike `maybe_executed`, this is false in a `resumed` response.
 	Takeover bool `protobuf:"varint,5,opt,name=takeover,proto3" json:"takeover,omitempty"`
-	// The answer repeats the caller's own attempt: same `attempt_id`, same token, the lease not extended.
+	// The Begin was a retry with the same `attempt_id`. The token is the same, and the lease was not extended.
 	Resumed bool `protobuf:"varint,6,opt,name=resumed,proto3" json:"resumed,omitempty"`
-	// Some earlier attempt lapsed and was taken over, so its effect may have happened. Stays set through
-	// Release and `RETRYABLE`, until an operator resolves the record with `RETRY`.
+	// An earlier attempt lapsed and was taken over, so its effect may have happened. Stays set after Release and
+	// `RETRYABLE`, until an operator resolves the record with `RETRY`.
 	MaybeExecuted bool `protobuf:"varint,7,opt,name=maybe_executed,json=maybeExecuted,proto3" json:"maybe_executed,omitempty"`
-	// The store could not answer and the namespace is configured to run effects all the same (`fail_open`):
-	// nothing guards this run, `fencing_token` is 0, and there is nothing to Complete. Never with `HOLD` or an
-	// Ordering.
+	// The store was unavailable and the namespace has `fail_open`. Nothing prevents a duplicate of this run,
+	// `fencing_token` is 0, and no Complete is needed. Never set with `HOLD`, or for an address with a stream.
 	Unguarded bool `protobuf:"varint,8,opt,name=unguarded,proto3" json:"unguarded,omitempty"`
-	// The recovery point saved last by an earlier attempt, or by this one when `resumed`. Not set if there is
-	// none.
+	// The last checkpoint of an earlier attempt, or of this attempt if `resumed`. Not set if there is none.
 	Checkpoint    *Checkpoint `protobuf:"bytes,9,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -765,17 +758,17 @@ func (x *Attempt) GetCheckpoint() *Checkpoint {
 	return nil
 }
 
-// A named recovery point, saved by the RPC of the same name and handed to the next attempt. A record keeps
-// one: the latest.
+// A named recovery point, saved by the Checkpoint RPC and returned to the next attempt. A record keeps only the latest
+// one.
 type Checkpoint struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where the effect has got to, in the caller's words. 1..256 bytes.
+	// The caller's name for this stage of the effect. 1..256 bytes.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// What the next attempt needs to go on from there; opaque to the server. At most 64 KiB by default.
+	// Data that the next attempt needs to resume; opaque to the sidecar. At most 64 KiB by default.
 	Data []byte `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
 	// When it was saved.
 	SavedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=saved_at,json=savedAt,proto3" json:"saved_at,omitempty"`
-	// The number it was saved with, see `CheckpointRequest.step`. 0 = saved without one.
+	// Its `CheckpointRequest.step`. 0 = it was saved without one.
 	Step          uint64 `protobuf:"varint,4,opt,name=step,proto3" json:"step,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -839,31 +832,30 @@ func (x *Checkpoint) GetStep() uint64 {
 	return 0
 }
 
-// How the effect ended, as the caller that ran it wants later callers to see it. Opaque to the server.
+// The result of an effect, which is replayed to later callers. Opaque to the sidecar.
 //
-// A Complete is never refused for its result. A field that is over its bound is left out whole, named in
-// `omitted`, and every other field stays; text that is not UTF-8 is kept with replacement characters.
+// Complete never rejects a result. A field that exceeds its limit is dropped entirely and listed in `omitted`, and the
+// other fields are stored. Invalid UTF-8 in a string is stored with replacement characters.
 type Result struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The result itself. Kept up to the inline limit, 256 KiB by default. Put a larger one elsewhere and name
-	// the place in `reference`.
+	// The result's content. It is stored up to the inline limit, 256 KiB by default. Store a larger body elsewhere and
+	// put its location in `reference`.
 	Body []byte `protobuf:"bytes,1,opt,name=body,proto3" json:"body,omitempty"`
 	// Media type of `body`, such as `application/json`. 0..256 bytes.
 	ContentType string `protobuf:"bytes,2,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
-	// Anything short that belongs to the result, such as a status code. 8 KiB for all names and values
-	// together.
+	// Short values that belong to the result, such as a status code. At most 8 KiB for all names and values together.
 	Metadata map[string]string `protobuf:"bytes,3,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Where the caller keeps a large body, such as an object-store URL. 0..2048 bytes. The server never opens
-	// it.
+	// The location of a large body, such as an object store URL. 0..2048 bytes. The sidecar never opens it.
 	Reference string `protobuf:"bytes,4,opt,name=reference,proto3" json:"reference,omitempty"`
-	// Length of the body in bytes, kept or not. In a request read only where `body` is empty, and then says that
-	// there was a body which the caller did not send: it counts as one over the inline limit.
+	// The body's length in bytes, whether or not the body is stored. In a request it is read only if `body` is empty, and
+	// then describes a body that the caller did not send, which is treated like one over the inline limit. In a compact
+	// tombstone it is 1, or 0 if the body was empty.
 	BodySize uint64 `protobuf:"varint,5,opt,name=body_size,json=bodySize,proto3" json:"body_size,omitempty"`
-	// SHA-256 of that body, 32 bytes; empty when it was empty, or when a caller that did not send it did not say.
-	// In a request read where `body_size` is.
+	// The body's SHA-256, 32 bytes. Empty if the body was empty, if the caller sent neither the body nor its digest, and
+	// in a compact tombstone. In a request it is read together with `body_size`.
 	BodySha256 []byte `protobuf:"bytes,6,opt,name=body_sha256,json=bodySha256,proto3" json:"body_sha256,omitempty"`
-	// Names of the fields that there were and that are not kept: `body`, `metadata`, `reference`,
-	// `content_type`. Set by the server; not read in a request.
+	// The fields that the result had but this response lacks: `body`, `metadata`, `reference` or `content_type`. They
+	// were too large, have expired, or are hidden from this call or role. Ignored in a request.
 	Omitted       []string `protobuf:"bytes,7,rep,name=omitted,proto3" json:"omitted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -948,48 +940,47 @@ func (x *Result) GetOmitted() []string {
 	return nil
 }
 
-// All that is kept about one address.
+// Everything that is stored for one address.
 type Record struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The record's identity. An empty namespace of the request reads `default` here.
+	// The record's identity. An empty namespace in the request is returned as `default`.
 	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// What is known about the effect at the instant of the answer.
+	// The state at the time of the response.
 	State Record_State `protobuf:"varint,2,opt,name=state,proto3,enum=onceward.v1.Record_State" json:"state,omitempty"`
 	// Attempts started and not released.
 	Attempts uint32 `protobuf:"varint,3,opt,name=attempts,proto3" json:"attempts,omitempty"`
-	// How the effect ended. Not set while the record is unfinished, in a `MISMATCH`, and where the answer would
-	// only repeat the caller's own result; of that `omitted` alone is set, where more than the body is missing.
+	// The effect's result. Not set while the record is unfinished, or in a `MISMATCH`. Complete does not return the
+	// caller's own result: it sets only `omitted`, and only if a field other than the body was dropped. The role
+	// `observer` gets only the content type, the size and `omitted`.
 	Result *Result `protobuf:"bytes,4,opt,name=result,proto3" json:"result,omitempty"`
-	// When the first attempt began.
+	// When the first attempt began. In a compact tombstone it equals `finished_at`.
 	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	// When the record last changed. Counting a duplicate is not a change.
 	UpdatedAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
 	// When the record became `SUCCEEDED` or `FAILED`. Not set before.
 	FinishedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=finished_at,json=finishedAt,proto3" json:"finished_at,omitempty"`
-	// When the record counts as absent, so that a Begin starts anew; for a finished record, the end of its
-	// tombstone.
+	// When the record expires, after which a Begin starts a new one. For a finished record, this is the end of its
+	// tombstone retention.
 	ExpiresAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
-	// Who runs or ran the latest attempt, as its Begin said; for people. Empty = it did not say.
+	// The `owner` of the latest attempt's Begin, for display. Empty = none was given.
 	Owner string `protobuf:"bytes,9,opt,name=owner,proto3" json:"owner,omitempty"`
-	// The recovery point saved last. It is kept until the record is finished. Not set if there is none, in a
-	// `MISMATCH`, in an `IN_PROGRESS` and in an answer to Complete.
+	// The latest checkpoint, which is kept until the record finishes. Returned only by Get, by AdminService, and by Begin
+	// with `UNRESOLVED`; with `STARTED`, use `Attempt.checkpoint`. Its data is empty for the role `observer`.
 	Checkpoint *Checkpoint `protobuf:"bytes,10,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
-	// The error given last by an attempt that ended `RETRYABLE` or `FAILED`: one that gives none leaves that of
-	// the one before. At most 4 KiB, cut. Empty = none gave any.
+	// The last error that an attempt reported with `RETRYABLE` or `FAILED`, truncated to 4 KiB. An attempt that reports
+	// no error leaves the previous one. Empty = none was reported.
 	LastError string `protobuf:"bytes,11,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
-	// How many Begins of this address did not start anything. Best effort: written some time later, not
-	// durable.
+	// The number of Begins for this address that started no attempt. Best effort: updates can be delayed or lost.
 	Duplicates uint64 `protobuf:"varint,12,opt,name=duplicates,proto3" json:"duplicates,omitempty"`
-	// W3C trace context (`traceparent`) of the first attempt; the spans of duplicates link to it. Empty = none.
+	// W3C trace context (`traceparent`) of the first attempt, to which the spans of duplicates link. Empty = none.
 	Traceparent string `protobuf:"bytes,13,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
-	// The body of the result is gone (its retention is over and the tombstone is left), was too large to keep,
-	// or was not sent. A finished record with this set still means: done, do not run it again.
+	// The result's body is not in this response: it has expired, was too large, was not sent, or is hidden from this call
+	// or role. The effect has still finished and must not run again.
 	ResultOmitted bool `protobuf:"varint,14,opt,name=result_omitted,json=resultOmitted,proto3" json:"result_omitted,omitempty"`
-	// When the lease of the latest attempt ends, or ended without a completion. Set in `IN_PROGRESS` and
-	// `UNKNOWN` only.
+	// When the latest attempt's lease ends or lapsed. Set only in `IN_PROGRESS` and `UNKNOWN`.
 	LeaseUntil *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=lease_until,json=leaseUntil,proto3" json:"lease_until,omitempty"`
-	// The current token. Set in answers of AdminService, and where Begin answers `UNRESOLVED`. 0 elsewhere:
-	// whoever lost the race for an attempt must not learn it.
+	// The current token. Returned by Begin with `UNRESOLVED`, and by AdminService to the role `operator`. 0 elsewhere,
+	// because the token is enough to complete another caller's attempt.
 	FencingToken uint64 `protobuf:"varint,16,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	// The last 8 attempts that ended without a result, oldest first. Released attempts are not listed. Only Get and
 	// AdminService return it, and only a store in format 2 records it: see `AdminService.Upgrade`.

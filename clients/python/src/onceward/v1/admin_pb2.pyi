@@ -42,14 +42,14 @@ class ListRecordsRequest(google.protobuf.message.Message):
         is INVALID_ARGUMENT. Empty = all four.
         """
     older_than_ms: builtins.int
-    """Only records whose last change (`Record.updated_at`) lies at least this far back, milliseconds. 0 = all."""
+    """Only records that have not changed (`Record.updated_at`) for at least this long, in milliseconds. 0 = all."""
     page_size: builtins.int
-    """How many records a page may hold. 0..1000; 0 = 100. A page may hold fewer, even none, and be followed by
-    others: only an empty `next_page_token` is the end.
+    """The maximum number of records in a page. 0..1000; 0 = 100. A short or empty page may still be followed by others:
+    continue until `next_page_token` is empty.
     """
     page_token: builtins.str
-    """`next_page_token` of the page before; every other field as in that request but `page_size`. Empty = the
-    first page. A token that this server did not make is INVALID_ARGUMENT.
+    """`next_page_token` of the previous page. All other fields except `page_size` must be unchanged. Empty = the first
+    page. An invalid token is INVALID_ARGUMENT.
     """
     operation: builtins.str
     """Only records of exactly this operation, which may be empty. Not set = all operations."""
@@ -88,11 +88,11 @@ class ListRecordsResponse(google.protobuf.message.Message):
     def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
         """The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`."""
     next_page_token: builtins.str
-    """Asks for the next page. Opaque. Empty = this is the last page."""
+    """Requests the next page. Opaque. Empty = this is the last page."""
     supports_filters: builtins.bool
-    """True if the server supports `operation`, `error_contains`, `group`, and in Resolve and Forget `seen_updated_at_ms`,
-    `unless_in_progress` and `tombstone_at_least`. Older servers ignore those fields, so check this before acting on
-    a filtered list.
+    """True if the sidecar supports `operation`, `error_contains`, `group`, and in Resolve and Forget
+    `seen_updated_at_ms`, `unless_in_progress` and `tombstone_at_least`. Older sidecars ignore those fields, so check
+    this before acting on a filtered list.
     """
     def __init__(
         self,
@@ -195,7 +195,7 @@ class RecordGroup(google.protobuf.message.Message):
     """Number of records."""
     @property
     def states(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___UnfinishedCount]:
-        """The same by state. States without a record are left out."""
+        """The same by state. States without a record are omitted."""
     @property
     def first_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """The earliest `Record.created_at`."""
@@ -289,7 +289,7 @@ global___FindRecordsRequest = FindRecordsRequest
 
 @typing_extensions.final
 class FindRecordsResponse(google.protobuf.message.Message):
-    """What was found, and where the server looked."""
+    """What was found, and where the sidecar searched."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -333,11 +333,11 @@ class ReadResultRequest(google.protobuf.message.Message):
     ACTOR_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
-        """Which record. Required."""
+        """The record's address. Required."""
     reason: builtins.str
-    """Why, for the audit log. 1..4096 bytes. Required."""
+    """The reason, for the audit log. 1..4096 bytes. Required."""
     actor: builtins.str
-    """Who reads it, for the audit log. 0..256 bytes."""
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     def __init__(
         self,
         *,
@@ -374,7 +374,7 @@ global___ReadResultResponse = ReadResultResponse
 
 @typing_extensions.final
 class ListNamespacesRequest(google.protobuf.message.Message):
-    """Asks for the namespaces."""
+    """A request to list the namespaces."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -426,7 +426,7 @@ class NamespaceSummary(google.protobuf.message.Message):
     """The namespace."""
     @property
     def unfinished(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___UnfinishedCount]:
-        """Unfinished records at `counted_at`, by state. States without a record are left out."""
+        """Unfinished records at `counted_at`, by state. States without a record are omitted."""
     @property
     def counted_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When the count began. Not set = the first count is still running."""
@@ -471,9 +471,9 @@ class ListAuditRequest(google.protobuf.message.Message):
     subject: builtins.str
     """Only entries whose `key`, `stream` or `resource` is exactly this. Empty = all."""
     newer_than_ms: builtins.int
-    """Only entries that are at most this old, milliseconds. 0 = all."""
+    """Only entries that are at most this old, in milliseconds. 0 = all."""
     page_size: builtins.int
-    """Most entries in a page. 0..1000; 0 = 100. A page may hold fewer, even none, and be followed by others."""
+    """The maximum number of entries in a page. 0..1000; 0 = 100. A short or empty page may still be followed by others."""
     page_token: builtins.str
     """`next_page_token` of the previous page. Empty = the first page."""
     def __init__(
@@ -503,7 +503,7 @@ class ListAuditResponse(google.protobuf.message.Message):
     def entries(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___AuditEntry]:
         """The entries, the newest first."""
     next_page_token: builtins.str
-    """Asks for the next page. Opaque. Empty = this is the last page."""
+    """Requests the next page. Opaque. Empty = this is the last page."""
     def __init__(
         self,
         *,
@@ -557,9 +557,8 @@ class AuditEntry(google.protobuf.message.Message):
     namespace: builtins.str
     """The namespace, or `*` for an action that affects the whole store."""
     action: builtins.str
-    """`resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay`, `upgrade`
-    or `accept_loss`.
-    Later versions may add others.
+    """`resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay`, `upgrade` or
+    `accept_loss`. Later versions may add others.
     """
     outcome: builtins.str
     """`done` if the entry was written together with the action. An action that takes several steps has two entries:
@@ -571,7 +570,7 @@ class AuditEntry(google.protobuf.message.Message):
     credential: builtins.str
     """The name of the credential that authenticated the request. Empty without access control."""
     reason: builtins.str
-    """Why, as the request said."""
+    """The request's `reason`."""
     operation: builtins.str
     """The operation of the record, or the source of an inbox queue."""
     stream: builtins.str
@@ -607,7 +606,7 @@ global___AuditEntry = AuditEntry
 
 @typing_extensions.final
 class ResolveRequest(google.protobuf.message.Message):
-    """What an operator found out about an effect."""
+    """A request to set a record's outcome."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -618,27 +617,27 @@ class ResolveRequest(google.protobuf.message.Message):
     class _ResolutionEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[ResolveRequest._Resolution.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         RESOLUTION_UNSPECIFIED: ResolveRequest._Resolution.ValueType  # 0
-        """Refused with INVALID_ARGUMENT."""
+        """Rejected with INVALID_ARGUMENT."""
         SUCCEEDED: ResolveRequest._Resolution.ValueType  # 1
         """The effect happened. The record is finished and replays `result`."""
         FAILED: ResolveRequest._Resolution.ValueType  # 2
-        """The effect failed for good, or must not happen any more. The record is finished and replays `result`."""
+        """The effect failed permanently, or must no longer run. The record is finished and replays `result`."""
         RETRY: ResolveRequest._Resolution.ValueType  # 3
-        """The effect did not happen: the next Begin starts it at once. The count of attempts starts anew and
+        """The effect did not happen, and the next Begin starts it immediately. The attempt count is reset and
         `maybe_executed` is cleared.
         """
 
     class Resolution(_Resolution, metaclass=_ResolutionEnumTypeWrapper):
-        """How the record is settled."""
+        """What the operator found."""
 
     RESOLUTION_UNSPECIFIED: ResolveRequest.Resolution.ValueType  # 0
-    """Refused with INVALID_ARGUMENT."""
+    """Rejected with INVALID_ARGUMENT."""
     SUCCEEDED: ResolveRequest.Resolution.ValueType  # 1
     """The effect happened. The record is finished and replays `result`."""
     FAILED: ResolveRequest.Resolution.ValueType  # 2
-    """The effect failed for good, or must not happen any more. The record is finished and replays `result`."""
+    """The effect failed permanently, or must no longer run. The record is finished and replays `result`."""
     RETRY: ResolveRequest.Resolution.ValueType  # 3
-    """The effect did not happen: the next Begin starts it at once. The count of attempts starts anew and
+    """The effect did not happen, and the next Begin starts it immediately. The attempt count is reset and
     `maybe_executed` is cleared.
     """
 
@@ -653,26 +652,25 @@ class ResolveRequest(google.protobuf.message.Message):
     TOMBSTONE_AT_LEAST_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
-        """Which record. Required."""
+        """The record's address. Required."""
     resolution: global___ResolveRequest.Resolution.ValueType
-    """How it is settled. Required."""
+    """What the operator found. Required."""
     @property
     def result(self) -> onceward.v1.types_pb2.Result:
-        """What to replay to later callers. Not set = an empty result. A field over its bound is INVALID_ARGUMENT,
-        but for the body. Not read with `RETRY`.
+        """The result to replay to later callers. Not set = an empty result. A body over the inline limit is dropped; any
+        other field over its limit is INVALID_ARGUMENT. Ignored with `RETRY`.
         """
     reason: builtins.str
-    """Why, for the audit log. 0..4096 bytes. No caller reads it: what they are to be told goes into `result`."""
+    """The reason, for the audit log. 0..4096 bytes. Callers never see it; put anything that they need in `result`."""
     actor: builtins.str
-    """Who decided, for the audit log; a person or a tool. 0..256 bytes. Never a safety check."""
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     fencing_token: builtins.int
-    """The token of the record that the operator looked at (`Record.fencing_token`): if the record has another
-    by now, the answer is `FENCED`; `FINISHED` where it is finished, whatever its token. 0 = settle it whatever
-    has happened since.
+    """The `Record.fencing_token` that the operator saw. If the record now has another token, the outcome is `FENCED`. A
+    finished record returns `FINISHED` for any token. 0 = no such check.
     """
     tombstone_retention_ms: builtins.int
-    """How long a second run is prevented, as in `CompleteRequest.tombstone_retention_ms`, but that a length out
-    of bounds is INVALID_ARGUMENT. Not read with `RETRY`.
+    """How long a second run is prevented, as in `CompleteRequest.tombstone_retention_ms`, except that an out-of-range
+    value is INVALID_ARGUMENT. Ignored with `RETRY`.
     """
     seen_updated_at_ms: builtins.int
     """The `Record.updated_at` that the operator saw, in milliseconds since 1970. If the record has changed since, even
@@ -700,7 +698,7 @@ global___ResolveRequest = ResolveRequest
 
 @typing_extensions.final
 class ResolveResponse(google.protobuf.message.Message):
-    """Whether the record was settled."""
+    """Whether the record was resolved."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -711,31 +709,31 @@ class ResolveResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[ResolveResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: ResolveResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         RESOLVED: ResolveResponse._Outcome.ValueType  # 1
-        """Settled by this call."""
+        """This call resolved the record."""
         IN_PROGRESS: ResolveResponse._Outcome.ValueType  # 2
-        """An attempt of the record is live. Nothing was changed."""
+        """An attempt is running and its lease has not lapsed. Nothing was changed."""
         FINISHED: ResolveResponse._Outcome.ValueType  # 3
-        """The record is finished already, by its attempt or by another operator. Nothing was changed."""
+        """The record was already finished by its attempt or by an operator. Nothing was changed."""
         FENCED: ResolveResponse._Outcome.ValueType  # 4
-        """The record has another token than the one looked at. Nothing was changed: look again."""
+        """The record no longer matches `fencing_token` or `seen_updated_at_ms`. Nothing was changed: read it again."""
         NOT_FOUND: ResolveResponse._Outcome.ValueType  # 5
         """There is no such record."""
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
-        """Whether the record was settled."""
+        """Whether the record was resolved."""
 
     OUTCOME_UNSPECIFIED: ResolveResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     RESOLVED: ResolveResponse.Outcome.ValueType  # 1
-    """Settled by this call."""
+    """This call resolved the record."""
     IN_PROGRESS: ResolveResponse.Outcome.ValueType  # 2
-    """An attempt of the record is live. Nothing was changed."""
+    """An attempt is running and its lease has not lapsed. Nothing was changed."""
     FINISHED: ResolveResponse.Outcome.ValueType  # 3
-    """The record is finished already, by its attempt or by another operator. Nothing was changed."""
+    """The record was already finished by its attempt or by an operator. Nothing was changed."""
     FENCED: ResolveResponse.Outcome.ValueType  # 4
-    """The record has another token than the one looked at. Nothing was changed: look again."""
+    """The record no longer matches `fencing_token` or `seen_updated_at_ms`. Nothing was changed: read it again."""
     NOT_FOUND: ResolveResponse.Outcome.ValueType  # 5
     """There is no such record."""
 
@@ -766,22 +764,22 @@ class ForgetRequest(google.protobuf.message.Message):
     SEEN_UPDATED_AT_MS_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
-        """Which record. Required."""
+        """The record's address. Required."""
     reason: builtins.str
-    """Why, for the audit log. 0..4096 bytes."""
+    """The reason, for the audit log. 0..4096 bytes."""
     actor: builtins.str
-    """Who decided, for the audit log; a person or a tool. 0..256 bytes. Never a safety check."""
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     fencing_token: builtins.int
-    """The token of the record that the operator looked at (`Record.fencing_token`): if the record has another
-    by now, the answer is `FENCED`. 0 = forget it whatever has happened since.
+    """The `Record.fencing_token` that the operator saw. If the record now has another token, the outcome is `FENCED`. 0 =
+    no such check.
     """
     only_unfinished: builtins.bool
-    """The record was seen unfinished, as all that ListRecords tells: if it has finished since, which leaves the
-    token as it was, the answer is `FENCED`.
+    """Returns `FENCED` if the record is finished. Set it for a record from ListRecords, which may have finished since
+    under the same token.
     """
     unless_in_progress: builtins.bool
-    """Leaves a record alone whose attempt holds a live lease, and returns `FENCED`. An attempt that was seen as `UNKNOWN`
-    can renew its lease afterwards, which keeps its token.
+    """Returns `FENCED` if an attempt's lease has not lapsed. An attempt that was seen as `UNKNOWN` can renew its lease
+    afterwards, which keeps its token.
     """
     seen_updated_at_ms: builtins.int
     """As in `ResolveRequest`. Implies `unless_in_progress`."""
@@ -814,29 +812,29 @@ class ForgetResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[ForgetResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: ForgetResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         FORGOTTEN: ForgetResponse._Outcome.ValueType  # 1
-        """Forgotten. For the longest total lease or the namespace's retention, whichever is longer, the server
-        still knows that an attempt of the forgotten record is not current, and answers it `FENCED`.
+        """The record was removed. Calls from its attempts return `FENCED` for the namespace's total lease limit or its
+        retention, whichever is longer.
         """
         NOT_FOUND: ForgetResponse._Outcome.ValueType  # 2
         """There was no record."""
         FENCED: ForgetResponse._Outcome.ValueType  # 3
-        """The record is not as it was looked at. Nothing was changed: `record` is what it is."""
+        """The record does not meet the request's conditions. Nothing was changed, and `record` has its current state."""
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
         """Whether there was a record to forget."""
 
     OUTCOME_UNSPECIFIED: ForgetResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     FORGOTTEN: ForgetResponse.Outcome.ValueType  # 1
-    """Forgotten. For the longest total lease or the namespace's retention, whichever is longer, the server
-    still knows that an attempt of the forgotten record is not current, and answers it `FENCED`.
+    """The record was removed. Calls from its attempts return `FENCED` for the namespace's total lease limit or its
+    retention, whichever is longer.
     """
     NOT_FOUND: ForgetResponse.Outcome.ValueType  # 2
     """There was no record."""
     FENCED: ForgetResponse.Outcome.ValueType  # 3
-    """The record is not as it was looked at. Nothing was changed: `record` is what it is."""
+    """The record does not meet the request's conditions. Nothing was changed, and `record` has its current state."""
 
     OUTCOME_FIELD_NUMBER: builtins.int
     RECORD_FIELD_NUMBER: builtins.int
@@ -844,7 +842,7 @@ class ForgetResponse(google.protobuf.message.Message):
     """The decision."""
     @property
     def record(self) -> onceward.v1.types_pb2.Record:
-        """The record as it stands, `fencing_token` included. Set on `FENCED` only."""
+        """The current record, including its `fencing_token`. Set only on `FENCED`."""
     def __init__(
         self,
         *,
@@ -858,7 +856,7 @@ global___ForgetResponse = ForgetResponse
 
 @typing_extensions.final
 class GetServerInfoRequest(google.protobuf.message.Message):
-    """Asks for the server's configuration and condition."""
+    """A request for the sidecar's configuration and health."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -870,7 +868,7 @@ global___GetServerInfoRequest = GetServerInfoRequest
 
 @typing_extensions.final
 class GetServerInfoResponse(google.protobuf.message.Message):
-    """Configuration and condition of the process that answers."""
+    """The configuration and health of the sidecar that responds."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -887,42 +885,40 @@ class GetServerInfoResponse(google.protobuf.message.Message):
     STORE_FORMAT_FIELD_NUMBER: builtins.int
     STORE_FORMAT_MAX_FIELD_NUMBER: builtins.int
     version: builtins.str
-    """Version of the server, a semantic version such as `1.4.0`."""
+    """The sidecar's version, a semantic version such as `1.4.0`."""
     store_kind: builtins.str
-    """Kind of the store: `embedded`, or `redis` for one or several of them."""
+    """The kind of store: `embedded`, or `redis` for any Redis topology."""
     @property
     def topology(self) -> global___Topology:
-        """Where the records are."""
+        """Where the records are stored."""
     @property
     def limits(self) -> global___Limits:
-        """Bounds that requests are held to."""
+        """The limits on requests."""
     @property
     def defaults(self) -> global___Defaults:
-        """What a request gets that leaves a field at 0. A namespace may be configured otherwise."""
+        """The values used for fields that a request leaves at 0. A namespace may override them."""
     durability: builtins.str
-    """What an acknowledged write survives, in words for people: by what it was kept before the answer was given,
-    as far as the store could find out.
-    """
+    """A human-readable description of which failures an acknowledged write survives, as far as the sidecar can determine."""
     @property
     def warnings(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Warning]:
-        """What is wrong or risky now. Empty = nothing known."""
+        """Current problems and risks. Empty = none are known."""
     @property
     def gap_windows(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___GapWindow]:
-        """Spans of time whose acknowledged writes may have been lost, as far as any process noticed. Each is told for
-        as long as results of then would be kept, restarts or not. Empty = none noticed.
+        """Periods for which acknowledged writes may have been lost, as detected by any sidecar. Each is reported, also after
+        a restart, until the results from that period would have expired. Empty = none were detected.
         """
     @property
     def leases(self) -> global___LeaseInfo:
-        """Where leases are kept, and what keeps their tokens rising."""
+        """Where leases are stored, and what guarantees that their tokens increase."""
     @property
     def caller(self) -> global___CallerInfo:
-        """The caller that the request's credential identifies. Not set = the server has no access control."""
+        """The caller that the request's credential identifies. Not set = the sidecar has no access control."""
     store_format: builtins.int
-    """The store's format, 1 or 2; with several shards, the lowest. 0 = not known, because no shard was reached yet
-    or the server is older than this field. An upgrade through another server shows here within a minute.
+    """The store's format, 1 or 2; with several shards, the lowest. 0 = not known, because no shard was reached yet or the
+    sidecar is older than this field. An upgrade through another sidecar shows here within a minute.
     """
     store_format_max: builtins.int
-    """The highest format that this server supports. If it is above `store_format`, Upgrade can raise the format."""
+    """The highest format that this sidecar supports. If it is above `store_format`, Upgrade can raise the format."""
     def __init__(
         self,
         *,
@@ -973,7 +969,7 @@ global___CallerInfo = CallerInfo
 
 @typing_extensions.final
 class LeaseInfo(google.protobuf.message.Message):
-    """Where the leases of LeaseService are kept."""
+    """Where the leases of LeaseService are stored."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -983,18 +979,16 @@ class LeaseInfo(google.protobuf.message.Message):
     FENCE_FIELD_NUMBER: builtins.int
     NODES_FIELD_NUMBER: builtins.int
     kind: builtins.str
-    """`store`: in the store of the records, as the only node. `quorum`: on nodes of their own, of which a majority
-    has to agree.
-    """
+    """`store`: in the record store, as the only node. `quorum`: on separate lease nodes, of which a majority must agree."""
     serving: builtins.bool
-    """Leases can be taken and renewed now."""
+    """Whether leases can be acquired and renewed now."""
     reason: builtins.str
-    """Why not, for people. Empty while serving."""
+    """A human-readable reason if they cannot. Empty while `serving`."""
     fence: builtins.str
-    """What keeps the tokens of a resource rising, and what could make one repeat, in words for people."""
+    """A human-readable description of why a resource's tokens increase, and what could make one repeat."""
     @property
     def nodes(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___LeaseNode]:
-        """The nodes. Empty in kind `store`."""
+        """The lease nodes. Empty if `kind` is `store`."""
     def __init__(
         self,
         *,
@@ -1010,7 +1004,7 @@ global___LeaseInfo = LeaseInfo
 
 @typing_extensions.final
 class LeaseNode(google.protobuf.message.Message):
-    """One of the nodes that vote on leases, as the process that answers sees it."""
+    """A node that votes on leases, as this sidecar sees it."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1021,35 +1015,35 @@ class LeaseNode(google.protobuf.message.Message):
     class _StateEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[LeaseNode._State.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         STATE_UNSPECIFIED: LeaseNode._State.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         VOTING: LeaseNode._State.ValueType  # 1
         """It votes."""
         UNAVAILABLE: LeaseNode._State.ValueType  # 2
-        """It cannot be reached or does not answer."""
+        """It is unreachable or does not respond."""
         JOINING: LeaseNode._State.ValueType  # 3
-        """It answers, but has lost what it knew, and votes again when that is safe."""
+        """It responds but has lost its data, and will vote again when that is safe."""
 
     class State(_State, metaclass=_StateEnumTypeWrapper):
         """Whether the node votes."""
 
     STATE_UNSPECIFIED: LeaseNode.State.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     VOTING: LeaseNode.State.ValueType  # 1
     """It votes."""
     UNAVAILABLE: LeaseNode.State.ValueType  # 2
-    """It cannot be reached or does not answer."""
+    """It is unreachable or does not respond."""
     JOINING: LeaseNode.State.ValueType  # 3
-    """It answers, but has lost what it knew, and votes again when that is safe."""
+    """It responds but has lost its data, and will vote again when that is safe."""
 
     ADDRESS_FIELD_NUMBER: builtins.int
     STATE_FIELD_NUMBER: builtins.int
     REASON_FIELD_NUMBER: builtins.int
     address: builtins.str
-    """Where it is: host and port. Never contains credentials."""
+    """Its host and port. Never contains credentials."""
     state: global___LeaseNode.State.ValueType
     """Whether it votes."""
     reason: builtins.str
-    """Why it does not vote, for people. Empty while it does."""
+    """A human-readable reason why it does not vote. Empty while it does."""
     def __init__(
         self,
         *,
@@ -1063,7 +1057,7 @@ global___LeaseNode = LeaseNode
 
 @typing_extensions.final
 class Topology(google.protobuf.message.Message):
-    """Where the records are: slots, spread over shards."""
+    """How records are distributed over slots and shards."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1086,7 +1080,7 @@ global___Topology = Topology
 
 @typing_extensions.final
 class Shard(google.protobuf.message.Message):
-    """One part of the store, as the process that answers sees it."""
+    """One part of the store, as this sidecar sees it."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1097,34 +1091,36 @@ class Shard(google.protobuf.message.Message):
     class _StateEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[Shard._State.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         STATE_UNSPECIFIED: Shard._State.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         SERVING: Shard._State.ValueType  # 1
         """Calls for its records are served."""
         UNAVAILABLE: Shard._State.ValueType  # 2
-        """It cannot be reached or does not answer. Calls for its records fail with UNAVAILABLE; no other shard
-        takes them.
+        """It is unreachable, does not respond, or is not ready yet, like the target of an unfinished copy. Calls for its
+        records fail with UNAVAILABLE and are not rerouted.
         """
         REFUSED: Shard._State.ValueType  # 3
-        """It answers, but is not to be used as it is: another sidecar's table of shards is stamped on it, or
-        strict checking found data lost or settings unsafe. Calls for its records fail with UNAVAILABLE;
-        `warnings` says why.
+        """It responds but must not be used: it belongs to a different set of shards, has a newer format or has been moved
+        by `onceward copy`, or strict mode found it empty, missing data or unsafely configured. Calls for its records
+        fail with UNAVAILABLE. A shard that only rejects writes, for example because it is out of memory, has this state
+        too. `reason` and `warnings` have the cause.
         """
 
     class State(_State, metaclass=_StateEnumTypeWrapper):
         """Whether the shard is used."""
 
     STATE_UNSPECIFIED: Shard.State.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     SERVING: Shard.State.ValueType  # 1
     """Calls for its records are served."""
     UNAVAILABLE: Shard.State.ValueType  # 2
-    """It cannot be reached or does not answer. Calls for its records fail with UNAVAILABLE; no other shard
-    takes them.
+    """It is unreachable, does not respond, or is not ready yet, like the target of an unfinished copy. Calls for its
+    records fail with UNAVAILABLE and are not rerouted.
     """
     REFUSED: Shard.State.ValueType  # 3
-    """It answers, but is not to be used as it is: another sidecar's table of shards is stamped on it, or
-    strict checking found data lost or settings unsafe. Calls for its records fail with UNAVAILABLE;
-    `warnings` says why.
+    """It responds but must not be used: it belongs to a different set of shards, has a newer format or has been moved
+    by `onceward copy`, or strict mode found it empty, missing data or unsafely configured. Calls for its records
+    fail with UNAVAILABLE. A shard that only rejects writes, for example because it is out of memory, has this state
+    too. `reason` and `warnings` have the cause.
     """
 
     NAME_FIELD_NUMBER: builtins.int
@@ -1134,15 +1130,15 @@ class Shard(google.protobuf.message.Message):
     LANES_FIELD_NUMBER: builtins.int
     MASTER_NAME_FIELD_NUMBER: builtins.int
     name: builtins.str
-    """Name in the table of shards. Records are placed by names, not by addresses."""
+    """The shard's name. Records are assigned to shards by name, not by address."""
     state: global___Shard.State.ValueType
     """Whether it is used."""
     address: builtins.str
-    """Where it is: host and port, several separated by commas, or the folder of the embedded store. Never
-    contains credentials.
+    """Its host and port, several of these separated by commas, or the embedded store's directory. Never contains
+    credentials.
     """
     reason: builtins.str
-    """Why it is not served, or takes no writes, and what mends it, for people. Empty while nothing is wrong."""
+    """Why it is not served or rejects writes, and how to fix that; human-readable. Empty if nothing is wrong."""
     lanes: builtins.str
     """For a master of a Redis Cluster, which is named by its address: the lanes that it holds, such as `0-20,43`.
     Its state is SERVING only if all of them are served. Empty for other stores.
@@ -1167,8 +1163,8 @@ global___Shard = Shard
 
 @typing_extensions.final
 class Limits(google.protobuf.message.Message):
-    """Bounds that requests are held to. Outside of them a request is refused, with INVALID_ARGUMENT unless said
-    otherwise. 0 = not limited.
+    """The limits on requests. A request that exceeds one is rejected with INVALID_ARGUMENT, unless the field says
+    otherwise. 0 = unlimited. Only the limits with a default are configurable.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -1207,83 +1203,83 @@ class Limits(google.protobuf.message.Message):
     LEASE_TTL_MAX_MS_FIELD_NUMBER: builtins.int
     RESOURCE_MAX_BYTES_FIELD_NUMBER: builtins.int
     lease_min_ms: builtins.int
-    """Shortest lease that may be asked for, milliseconds. By default 100."""
+    """The minimum lease of an attempt, in milliseconds: 100."""
     lease_max_ms: builtins.int
-    """Longest lease that may be asked for, milliseconds. By default 3600000 (1 h)."""
+    """The maximum lease of an attempt, in milliseconds: 3600000 (1 h)."""
     lease_total_max_ms: builtins.int
-    """Longest time from the start of an attempt that renewals can move its lease to, milliseconds. By default
-    86400000 (24 h). Reaching it shortens the lease; it is not an error.
+    """The maximum total lease of an attempt, including renewals, in milliseconds. By default 86400000 (24 h). A renewal
+    beyond it is shortened, not rejected.
     """
     wait_max_ms: builtins.int
-    """Longest wait that may be asked for, milliseconds. By default 30000."""
+    """The maximum wait, in milliseconds. By default 30000."""
     retention_min_ms: builtins.int
-    """Shortest retention that may be asked for, milliseconds. By default 1000."""
+    """The minimum retention, in milliseconds: 1000."""
     retention_max_ms: builtins.int
-    """Longest retention that may be asked for, milliseconds. By default 7776000000 (90 d)."""
+    """The maximum retention, in milliseconds: 7776000000 (90 d)."""
     tombstone_retention_max_ms: builtins.int
-    """Longest retention of a tombstone that may be configured or asked for, milliseconds. By default 31536000000 (365 d)."""
+    """The maximum tombstone retention in a setting or request, in milliseconds: 31536000000 (365 d)."""
     namespace_max_bytes: builtins.int
-    """Length of a namespace, bytes. 63."""
+    """The maximum length of a namespace, in bytes: 63."""
     operation_max_bytes: builtins.int
-    """Length of an operation, bytes. 128."""
+    """The maximum length of an operation, in bytes: 128."""
     stream_max_bytes: builtins.int
-    """Length of a stream's name, bytes. 256."""
+    """The maximum length of a stream's name, in bytes: 256."""
     key_max_bytes: builtins.int
-    """Length of an idempotency key, bytes. 512."""
+    """The maximum length of an idempotency key, in bytes: 512."""
     attempt_id_max_bytes: builtins.int
-    """Length of an attempt id, bytes. 64."""
+    """The maximum length of an attempt id, in bytes: 64."""
     fingerprint_max_bytes: builtins.int
-    """Length of a digest made by the caller, and of its algorithm's name, bytes. 64."""
+    """The maximum length of a caller's digest, and of its algorithm's name, in bytes: 64."""
     owner_max_bytes: builtins.int
-    """Length of an owner and of an actor, bytes. By default 256."""
+    """The maximum length of an owner or actor, in bytes: 256."""
     result_inline_max_bytes: builtins.int
-    """Length of a result's body that is kept, bytes. By default 262144 (256 KiB). Above it the result is stored
-    without its body; it is not refused.
+    """The maximum length of a stored result body, in bytes. By default 262144 (256 KiB). A larger result is stored
+    without its body, not rejected.
     """
     content_type_max_bytes: builtins.int
-    """Length of a result's content type, bytes. By default 256. A Complete leaves out a longer one."""
+    """The maximum length of a result's content type, in bytes: 256. Complete drops a longer one."""
     reference_max_bytes: builtins.int
-    """Length of a result's reference, bytes. By default 2048. A Complete leaves out a longer one."""
+    """The maximum length of a result's reference, in bytes: 2048. Complete drops a longer one."""
     metadata_max_bytes: builtins.int
-    """Length of all names and values of a result's metadata together, bytes. By default 8192. A Complete leaves
-    out longer ones.
+    """The maximum total length of a result's metadata names and values, in bytes: 8192. Complete drops all metadata if it
+    is longer.
     """
     error_max_bytes: builtins.int
-    """Length of an error text that is kept, bytes. By default 4096. A longer one is cut, not refused."""
+    """The maximum length of a stored error message, in bytes: 4096. A longer one is truncated, not rejected."""
     reason_max_bytes: builtins.int
-    """Length of an operator's reason, bytes. By default 4096."""
+    """The maximum length of an operator's reason, in bytes: 4096."""
     checkpoint_name_max_bytes: builtins.int
-    """Length of a checkpoint's name, bytes. By default 256."""
+    """The maximum length of a checkpoint's name, in bytes: 256."""
     checkpoint_max_bytes: builtins.int
-    """Length of a checkpoint's data, bytes. By default 65536 (64 KiB)."""
+    """The maximum length of a checkpoint's data, in bytes. By default 65536 (64 KiB)."""
     batch_items_max: builtins.int
-    """Items in one batch. 500."""
+    """The maximum number of items in a batch: 500."""
     page_records_max: builtins.int
-    """Records in one page of a list. 1000."""
+    """The maximum number of records in a page: 1000."""
     message_max_bytes: builtins.int
-    """Length of one message, request or response, bytes. By default 4194304 (4 MiB). Above it
-    RESOURCE_EXHAUSTED.
-    """
+    """The maximum length of a request or response, in bytes: 4194304 (4 MiB). A larger one is RESOURCE_EXHAUSTED."""
     in_flight_max: builtins.int
-    """Calls in flight in this process. By default 4096. Above it RESOURCE_EXHAUSTED with `RetryInfo`."""
+    """The maximum number of calls in flight in this sidecar. By default 4096. Further calls are RESOURCE_EXHAUSTED with
+    `RetryInfo`.
+    """
     in_flight_reserved: builtins.int
-    """How many of those are kept for Complete, Renew, Checkpoint and Release, so that load never stops finished
-    work from being recorded. By default 512, an eighth.
+    """How many of those are reserved for Complete, Renew, Checkpoint and Release, so that finished work can be recorded
+    under overload. An eighth: by default 512.
     """
     waiters_max: builtins.int
-    """Waiting calls in this process. By default 1000. Above it a call is answered without waiting."""
+    """The maximum number of waiting calls in this sidecar. By default 1000. Further calls return without waiting."""
     waiters_per_record_max: builtins.int
-    """Waiting calls on one record, or for one lease. By default 100. Above it a call is answered without waiting."""
+    """The maximum number of calls waiting for one record or lease. By default 100. Further calls return without waiting."""
     fingerprint_json_max_bytes: builtins.int
-    """Length of the JSON text of a fingerprint, bytes. 262144 (256 KiB)."""
+    """The maximum length of a fingerprint's JSON, in bytes: 262144 (256 KiB)."""
     lease_ttl_min_ms: builtins.int
-    """Shortest lease of LeaseService that may be asked for, milliseconds. 100."""
+    """The minimum duration of a LeaseService lease, in milliseconds: 100."""
     lease_ttl_max_ms: builtins.int
-    """Longest lease of LeaseService that may be asked for, milliseconds. By default 300000 (5 min). Renewals have
-    no total.
+    """The maximum duration of a LeaseService lease, in milliseconds. By default 300000 (5 min). Renewals have no total
+    limit.
     """
     resource_max_bytes: builtins.int
-    """Length of the name of a resource, bytes. 512."""
+    """The maximum length of a resource's name, in bytes: 512."""
     def __init__(
         self,
         *,
@@ -1327,8 +1323,8 @@ global___Limits = Limits
 
 @typing_extensions.final
 class Defaults(google.protobuf.message.Message):
-    """What a request gets that leaves a field at 0, and what no request can set. A namespace may be configured
-    otherwise.
+    """The values used for fields that a request leaves at 0, and settings that no request can change. A namespace may
+    override them.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -1343,25 +1339,25 @@ class Defaults(google.protobuf.message.Message):
     BACKOFF_CAP_MS_FIELD_NUMBER: builtins.int
     LEASE_TTL_MS_FIELD_NUMBER: builtins.int
     lease_ms: builtins.int
-    """Length of a lease, milliseconds. By default 30000."""
+    """The lease of an attempt, in milliseconds. By default 30000."""
     wait_ms: builtins.int
-    """How long a Begin or a Get waits, milliseconds. By default 0."""
+    """How long Begin and Get wait, in milliseconds. Always 0."""
     retention_ms: builtins.int
-    """How long a result is kept from finishing, milliseconds. By default 86400000 (24 h)."""
+    """How long a result is kept after its record finishes, in milliseconds. By default 86400000 (24 h)."""
     tombstone_retention_ms: builtins.int
-    """How long a finished record is still known, counted from finishing and so including `retention_ms`,
-    milliseconds. By default 604800000 (7 d); where the retention is longer, that.
+    """How long a finished record prevents a second run, in milliseconds from finishing, so including `retention_ms`. By
+    default 604800000 (7 d). A longer retention takes precedence.
     """
     unfinished_retention_ms: builtins.int
-    """How long an unfinished record is kept, milliseconds. By default 2592000000 (30 d)."""
+    """How long an unfinished record is kept, in milliseconds. By default 2592000000 (30 d)."""
     max_attempts: builtins.int
-    """Attempts of a record. 0 = unlimited, the default."""
+    """The maximum number of attempts. Always 0, which means unlimited."""
     backoff_base_ms: builtins.int
-    """First step of the exponential back-off after a `RETRYABLE`, milliseconds. By default 1000."""
+    """The initial upper bound of the exponential backoff after `RETRYABLE`, in milliseconds. By default 1000."""
     backoff_cap_ms: builtins.int
-    """Highest step of that back-off, milliseconds. By default 300000 (5 min)."""
+    """The maximum backoff, in milliseconds. By default 300000 (5 min)."""
     lease_ttl_ms: builtins.int
-    """Length of a lease of LeaseService, milliseconds. By default 30000."""
+    """The duration of a LeaseService lease, in milliseconds. By default 30000."""
     def __init__(
         self,
         *,
@@ -1381,7 +1377,7 @@ global___Defaults = Defaults
 
 @typing_extensions.final
 class Warning(google.protobuf.message.Message):
-    """Something that is wrong or risky and that an operator can change."""
+    """A problem or risk that an operator can fix."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1389,9 +1385,9 @@ class Warning(google.protobuf.message.Message):
     MESSAGE_FIELD_NUMBER: builtins.int
     SINCE_FIELD_NUMBER: builtins.int
     code: builtins.str
-    """What it is: a word of a closed list, in upper case, for programs."""
+    """A machine-readable code in upper case, from a fixed list, such as `OPEN_LISTENER`."""
     message: builtins.str
-    """What it is and what to do, one sentence, for people. No credentials, no keys."""
+    """A human-readable description with the fix. Never contains credentials or keys."""
     @property
     def since(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When this process first noticed it."""
@@ -1409,8 +1405,8 @@ global___Warning = Warning
 
 @typing_extensions.final
 class GapWindow(google.protobuf.message.Message):
-    """A span of time whose acknowledged writes may have been lost by a shard: by a flush, an empty restore, a
-    damaged disk or an unexpected new primary. Effects that ran in it may run again, since their records may be gone.
+    """A period for which a shard may have lost acknowledged writes, for example through a flush, a failover, a corrupt disk
+    or a restore from a backup. Effects from this period may run again, because their records may be lost.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -1422,7 +1418,7 @@ class GapWindow(google.protobuf.message.Message):
     """Name of the shard."""
     @property
     def began_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
-        """When the shard was last known to hold its data. Not set = not known."""
+        """The last time at which the shard is known to have had all its data. Not set = unknown."""
     @property
     def noticed_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When the loss was noticed."""
@@ -1493,7 +1489,7 @@ class ActivitySample(google.protobuf.message.Message):
     def at(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When the interval ended, by the sidecar's clock."""
     interval_ms: builtins.int
-    """Length of the interval, milliseconds."""
+    """Length of the interval, in milliseconds."""
     calls: builtins.int
     """Calls that had an outcome, as counted in `NamespaceStats.outcomes`."""
     started: builtins.int
@@ -1503,7 +1499,7 @@ class ActivitySample(google.protobuf.message.Message):
     unknown: builtins.int
     """Records of the whole store in the state `UNKNOWN`, by the latest count. Not set = not counted yet."""
     latency_p50_us: builtins.int
-    """Median latency of the calls of IdempotencyService in all namespaces, including waits, microseconds. It is
+    """Median latency of the calls of IdempotencyService in all namespaces, including waits, in microseconds. It is
     estimated from a histogram. 0 = there was no call.
     """
     latency_p99_us: builtins.int
@@ -1528,7 +1524,7 @@ global___ActivitySample = ActivitySample
 
 @typing_extensions.final
 class GetStatsRequest(google.protobuf.message.Message):
-    """Asks for counts."""
+    """A request for statistics."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1540,7 +1536,7 @@ global___GetStatsRequest = GetStatsRequest
 
 @typing_extensions.final
 class GetStatsResponse(google.protobuf.message.Message):
-    """Counts of the process that answers, and of the store."""
+    """Statistics of the sidecar that responds, and of the store."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1552,23 +1548,23 @@ class GetStatsResponse(google.protobuf.message.Message):
     RETRIED_RECORDS_FIELD_NUMBER: builtins.int
     @property
     def namespaces(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NamespaceStats]:
-        """One per namespace that has been used since the process started or has unfinished records. Only those
-        granted to the caller's credential.
+        """One entry for each namespace that was used since the sidecar started or has unfinished records. Only the namespaces
+        granted to the credential are included.
         """
     uptime_ms: builtins.int
-    """How long the process has run, milliseconds. All counts of outcomes start at 0 with it."""
+    """The sidecar's uptime, in milliseconds. All counts of outcomes cover this period."""
     in_flight: builtins.int
-    """Calls in flight now in this process, waiting ones included."""
+    """Calls in flight in this sidecar, including waiting calls."""
     waiters: builtins.int
-    """Calls waiting now in this process for an attempt or a lease to end."""
+    """Calls in this sidecar that are waiting for an attempt or a lease to end."""
     @property
     def retried_operations(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___RetriedOperation]:
-        """The effects that were asked for most although they had been started, the most retried first; at most 20.
-        This process's duplicates of the last five to ten minutes.
+        """The operations with the most duplicates in this sidecar over the last five to ten minutes, the highest first. At
+        most 20.
         """
     @property
     def retried_records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___RetriedRecord]:
-        """The same of single records, their keys included: an id that comes again and again."""
+        """The same for individual records, with their keys."""
     def __init__(
         self,
         *,
@@ -1671,7 +1667,7 @@ class OperationRetries(google.protobuf.message.Message):
         for longer delays.
         """
     warning: builtins.str
-    """Set if duplicates came close to the end of a retention: what happened and what to change, for people."""
+    """Set if duplicates arrived close to the end of a retention: a human-readable description with the fix."""
     learned: builtins.bool
     """False while the sidecar has seen too little traffic to know what is normal for this operation."""
     def __init__(
@@ -1713,7 +1709,7 @@ class RetryAnomaly(google.protobuf.message.Message):
     operation: builtins.str
     """The operation."""
     caller: builtins.str
-    """The hash of the HTTP scope, else the `owner`, else the credential's name; cut to 64 characters. Empty if the
+    """The hash of the HTTP scope, else the `owner`, else the credential's name; truncated to 64 characters. Empty if the
     caller has none of them, or if `callers` is above 1.
     """
     callers: builtins.int
@@ -1721,7 +1717,7 @@ class RetryAnomaly(google.protobuf.message.Message):
     feature: builtins.str
     """What is abnormal: `keys_per_request`, `mismatches`, `failures`, `early_retries` or `duplicates`."""
     explanation: builtins.str
-    """For people, such as "412 keys for one request; normal is 1 to 2"."""
+    """A human-readable explanation, such as "412 keys for one request; normal is 1 to 2"."""
     active: builtins.bool
     """True if it was seen in the last five to ten minutes."""
     @property
@@ -1750,7 +1746,7 @@ global___RetryAnomaly = RetryAnomaly
 
 @typing_extensions.final
 class RetriedOperation(google.protobuf.message.Message):
-    """How often one effect was asked for although it had been started."""
+    """The duplicates of one operation."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1763,9 +1759,9 @@ class RetriedOperation(google.protobuf.message.Message):
     operation: builtins.str
     """The operation."""
     duplicates: builtins.int
-    """Duplicates, at most: where very many effects are retried, rare ones share a place."""
+    """An upper bound on the duplicates. The count is approximate if very many operations are retried."""
     duplicates_at_least: builtins.int
-    """Duplicates, at least."""
+    """A lower bound on the duplicates."""
     def __init__(
         self,
         *,
@@ -1780,7 +1776,7 @@ global___RetriedOperation = RetriedOperation
 
 @typing_extensions.final
 class RetriedRecord(google.protobuf.message.Message):
-    """How often one record was asked for although it had been started."""
+    """The duplicates of one record."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1789,11 +1785,11 @@ class RetriedRecord(google.protobuf.message.Message):
     DUPLICATES_AT_LEAST_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
-        """Which record."""
+        """The record's address."""
     duplicates: builtins.int
-    """Duplicates, at most: where very many records are retried, rare ones share a place."""
+    """An upper bound on the duplicates. The count is approximate if very many records are retried."""
     duplicates_at_least: builtins.int
-    """Duplicates, at least."""
+    """A lower bound on the duplicates."""
     def __init__(
         self,
         *,
@@ -1808,7 +1804,7 @@ global___RetriedRecord = RetriedRecord
 
 @typing_extensions.final
 class NamespaceStats(google.protobuf.message.Message):
-    """Counts of one namespace."""
+    """Statistics of one namespace."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1820,16 +1816,14 @@ class NamespaceStats(google.protobuf.message.Message):
     """The namespace."""
     @property
     def outcomes(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___OutcomeCount]:
-        """What this process has answered since it started. Pairs of RPC and outcome that have not happened are left
-        out.
-        """
+        """The outcomes that this sidecar has returned since it started. Those with a count of 0 are omitted."""
     @property
     def unfinished(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___UnfinishedCount]:
-        """Unfinished records of the whole store at `census_at`, by state. States without a record are left out."""
+        """Unfinished records of the whole store at `census_at`, by state. States without a record are omitted."""
     @property
     def census_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
-        """When the unfinished records were counted: in the background, a part of the store at a time, and this is
-        the oldest part. Not set = not counted yet.
+        """When the count of unfinished records began. It runs in the background, one part of the store at a time. Not set =
+        not counted yet.
         """
     def __init__(
         self,
@@ -1846,7 +1840,7 @@ global___NamespaceStats = NamespaceStats
 
 @typing_extensions.final
 class OutcomeCount(google.protobuf.message.Message):
-    """How often one RPC has had one outcome."""
+    """How often one RPC returned one outcome."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1854,11 +1848,11 @@ class OutcomeCount(google.protobuf.message.Message):
     OUTCOME_FIELD_NUMBER: builtins.int
     COUNT_FIELD_NUMBER: builtins.int
     rpc: builtins.str
-    """Name of the single call, such as `Begin`, whether it came alone, in a batch or on a Session."""
+    """The call's name, such as `Begin`, whether it was sent alone, in a batch or on a Session."""
     outcome: builtins.str
     """Name of the outcome as in that RPC's response, such as `STARTED`. Errors are not counted here."""
     count: builtins.int
-    """How often."""
+    """The number of calls."""
     def __init__(
         self,
         *,
@@ -1882,9 +1876,9 @@ class UnfinishedCount(google.protobuf.message.Message):
     state: onceward.v1.types_pb2.Record.State.ValueType
     """The state."""
     count: builtins.int
-    """How many."""
+    """The number of records."""
     oldest_age_ms: builtins.int
-    """Age of the oldest of them since its first Begin, when they were counted, milliseconds. 0 in a `RecordGroup`."""
+    """The age of the oldest record at the time of the count, from its first Begin, in milliseconds. 0 in a `RecordGroup`."""
     def __init__(
         self,
         *,
@@ -1910,7 +1904,7 @@ class UpgradeRequest(google.protobuf.message.Message):
     force: builtins.bool
     """Upgrade even if older sidecars still use the store. They then stop serving."""
     actor: builtins.str
-    """Who decided, for the log; a person or a tool. 0..256 bytes."""
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     def __init__(
         self,
         *,
@@ -1968,7 +1962,7 @@ class UpgradeResponse(google.protobuf.message.Message):
     store_format: builtins.int
     """The store's format after this call."""
     store_format_max: builtins.int
-    """The highest format that this server supports."""
+    """The highest format that this sidecar supports."""
     @property
     def old_sidecars(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___OldSidecar]:
         """Sidecars that do not support that format, wrote in the last 10 minutes and have not shut down. One that wrote
@@ -1988,7 +1982,7 @@ global___UpgradeResponse = UpgradeResponse
 
 @typing_extensions.final
 class AcceptLossRequest(google.protobuf.message.Message):
-    """Says which shards to confirm."""
+    """Which shards to confirm."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2001,7 +1995,7 @@ class AcceptLossRequest(google.protobuf.message.Message):
     def shards(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
         """Names from an earlier check, so that a loss since then is not confirmed unseen. Empty = all that wait."""
     actor: builtins.str
-    """Who confirms, for the log and the audit log. At most 256 bytes."""
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     def __init__(
         self,
         *,
@@ -2043,7 +2037,7 @@ class WaitingShard(google.protobuf.message.Message):
     name: builtins.str
     """Its name, such as `main` or `lane-07`."""
     reason: builtins.str
-    """What is missing, for people."""
+    """A human-readable description of what is missing."""
     def __init__(
         self,
         *,

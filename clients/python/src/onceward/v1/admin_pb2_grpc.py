@@ -6,8 +6,8 @@ from onceward.v1 import admin_pb2 as onceward_dot_v1_dot_admin__pb2
 
 
 class AdminServiceStub(object):
-    """What operators need: to see what is unfinished, to settle what no caller can settle, and to know the
-    server's configuration and condition. Errors are those of IdempotencyService.
+    """Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
+    same as in IdempotencyService. docs/security.md lists the role that each call needs.
     """
 
     def __init__(self, channel):
@@ -89,16 +89,16 @@ class AdminServiceStub(object):
 
 
 class AdminServiceServicer(object):
-    """What operators need: to see what is unfinished, to settle what no caller can settle, and to know the
-    server's configuration and condition. Errors are those of IdempotencyService.
+    """Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
+    same as in IdempotencyService. docs/security.md lists the role that each call needs.
     """
 
     def ListRecords(self, request, context):
-        """Lists the unfinished records of a namespace, from the index: a record that needs an operator is found
-        without a scan of the store. Finished records are not listed; read one with IdempotencyService.Get.
+        """Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
+        use FindRecords or IdempotencyService.Get.
 
-        The pages are no snapshot, and in no promised order. A record that stays unfinished from the first page
-        to the last, and matches, is listed; one that changes meanwhile may be missing, or be listed twice.
+        Pages are not a snapshot, and their order is not guaranteed. A matching record that stays unfinished from the first
+        page to the last is listed. One that changes in that time may be missing or listed twice.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -143,34 +143,34 @@ class AdminServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def Resolve(self, request, context):
-        """Settles a record that no attempt is going to settle, by what an operator found out about its effect.
-        Never touches a live attempt, never changes a finished record. Audited.
+        """Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
+        attempt or a finished record. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Forget(self, request, context):
-        """Removes a record, whatever its state, so that the next Begin starts anew and the effect may run again. An
-        attempt that is live loses its token (`FENCED`); its effect is not stopped. The place of the record in a
-        stream is not reopened. A row that a database keeps for the effect, as docs/guarantees.md shows, has to go
-        as well. Say what you looked at, by its token, or somebody's new attempt is forgotten instead. Audited.
+        """Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
+        attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
+        a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
+        that started after you read the record. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Upgrade(self, request, context):
-        """Raises the store's format to the highest one that this server supports. No record is rewritten and no call
-        fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
-        for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
+        """Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
+        It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
+        after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AcceptLoss(self, request, context):
-        """Confirms the Redis shards or lanes that this server does not use in strict mode because they are empty or have
+        """Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
         lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
         Logged, and audited if the store is served again within 5 seconds.
         """
@@ -179,14 +179,14 @@ class AdminServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def GetServerInfo(self, request, context):
-        """Tells version, store, limits, defaults and known trouble of the process that answers.
+        """Returns this sidecar's version, store, limits, defaults and warnings.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetStats(self, request, context):
-        """Counts what the process that answers has decided since it started, and how many records are unfinished.
+        """Returns this sidecar's counts of outcomes since it started, and the number of unfinished records.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -288,8 +288,8 @@ def add_AdminServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class AdminService(object):
-    """What operators need: to see what is unfinished, to settle what no caller can settle, and to know the
-    server's configuration and condition. Errors are those of IdempotencyService.
+    """Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
+    same as in IdempotencyService. docs/security.md lists the role that each call needs.
     """
 
     @staticmethod

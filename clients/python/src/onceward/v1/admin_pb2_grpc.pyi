@@ -7,8 +7,8 @@ import grpc
 import onceward.v1.admin_pb2
 
 class AdminServiceStub:
-    """What operators need: to see what is unfinished, to settle what no caller can settle, and to know the
-    server's configuration and condition. Errors are those of IdempotencyService.
+    """Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
+    same as in IdempotencyService. docs/security.md lists the role that each call needs.
     """
 
     def __init__(self, channel: grpc.Channel) -> None: ...
@@ -16,11 +16,11 @@ class AdminServiceStub:
         onceward.v1.admin_pb2.ListRecordsRequest,
         onceward.v1.admin_pb2.ListRecordsResponse,
     ]
-    """Lists the unfinished records of a namespace, from the index: a record that needs an operator is found
-    without a scan of the store. Finished records are not listed; read one with IdempotencyService.Get.
+    """Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
+    use FindRecords or IdempotencyService.Get.
 
-    The pages are no snapshot, and in no promised order. A record that stays unfinished from the first page
-    to the last, and matches, is listed; one that changes meanwhile may be missing, or be listed twice.
+    Pages are not a snapshot, and their order is not guaranteed. A matching record that stays unfinished from the first
+    page to the last is listed. One that changes in that time may be missing or listed twice.
     """
     GroupRecords: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.GroupRecordsRequest,
@@ -57,31 +57,31 @@ class AdminServiceStub:
         onceward.v1.admin_pb2.ResolveRequest,
         onceward.v1.admin_pb2.ResolveResponse,
     ]
-    """Settles a record that no attempt is going to settle, by what an operator found out about its effect.
-    Never touches a live attempt, never changes a finished record. Audited.
+    """Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
+    attempt or a finished record. Audited.
     """
     Forget: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.ForgetRequest,
         onceward.v1.admin_pb2.ForgetResponse,
     ]
-    """Removes a record, whatever its state, so that the next Begin starts anew and the effect may run again. An
-    attempt that is live loses its token (`FENCED`); its effect is not stopped. The place of the record in a
-    stream is not reopened. A row that a database keeps for the effect, as docs/guarantees.md shows, has to go
-    as well. Say what you looked at, by its token, or somebody's new attempt is forgotten instead. Audited.
+    """Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
+    attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
+    a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
+    that started after you read the record. Audited.
     """
     Upgrade: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.UpgradeRequest,
         onceward.v1.admin_pb2.UpgradeResponse,
     ]
-    """Raises the store's format to the highest one that this server supports. No record is rewritten and no call
-    fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
-    for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
+    """Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
+    It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
+    after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
     """
     AcceptLoss: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.AcceptLossRequest,
         onceward.v1.admin_pb2.AcceptLossResponse,
     ]
-    """Confirms the Redis shards or lanes that this server does not use in strict mode because they are empty or have
+    """Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
     lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
     Logged, and audited if the store is served again within 5 seconds.
     """
@@ -89,12 +89,12 @@ class AdminServiceStub:
         onceward.v1.admin_pb2.GetServerInfoRequest,
         onceward.v1.admin_pb2.GetServerInfoResponse,
     ]
-    """Tells version, store, limits, defaults and known trouble of the process that answers."""
+    """Returns this sidecar's version, store, limits, defaults and warnings."""
     GetStats: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.GetStatsRequest,
         onceward.v1.admin_pb2.GetStatsResponse,
     ]
-    """Counts what the process that answers has decided since it started, and how many records are unfinished."""
+    """Returns this sidecar's counts of outcomes since it started, and the number of unfinished records."""
     GetActivity: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.GetActivityRequest,
         onceward.v1.admin_pb2.GetActivityResponse,
@@ -109,8 +109,8 @@ class AdminServiceStub:
     """
 
 class AdminServiceServicer(metaclass=abc.ABCMeta):
-    """What operators need: to see what is unfinished, to settle what no caller can settle, and to know the
-    server's configuration and condition. Errors are those of IdempotencyService.
+    """Lets operators find and resolve unfinished records, and read the sidecar's configuration and health. Errors are the
+    same as in IdempotencyService. docs/security.md lists the role that each call needs.
     """
 
     @abc.abstractmethod
@@ -119,11 +119,11 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.admin_pb2.ListRecordsRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.admin_pb2.ListRecordsResponse:
-        """Lists the unfinished records of a namespace, from the index: a record that needs an operator is found
-        without a scan of the store. Finished records are not listed; read one with IdempotencyService.Get.
+        """Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
+        use FindRecords or IdempotencyService.Get.
 
-        The pages are no snapshot, and in no promised order. A record that stays unfinished from the first page
-        to the last, and matches, is listed; one that changes meanwhile may be missing, or be listed twice.
+        Pages are not a snapshot, and their order is not guaranteed. A matching record that stays unfinished from the first
+        page to the last is listed. One that changes in that time may be missing or listed twice.
         """
     @abc.abstractmethod
     def GroupRecords(
@@ -172,8 +172,8 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.admin_pb2.ResolveRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.admin_pb2.ResolveResponse:
-        """Settles a record that no attempt is going to settle, by what an operator found out about its effect.
-        Never touches a live attempt, never changes a finished record. Audited.
+        """Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
+        attempt or a finished record. Audited.
         """
     @abc.abstractmethod
     def Forget(
@@ -181,10 +181,10 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.admin_pb2.ForgetRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.admin_pb2.ForgetResponse:
-        """Removes a record, whatever its state, so that the next Begin starts anew and the effect may run again. An
-        attempt that is live loses its token (`FENCED`); its effect is not stopped. The place of the record in a
-        stream is not reopened. A row that a database keeps for the effect, as docs/guarantees.md shows, has to go
-        as well. Say what you looked at, by its token, or somebody's new attempt is forgotten instead. Audited.
+        """Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
+        attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
+        a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
+        that started after you read the record. Audited.
         """
     @abc.abstractmethod
     def Upgrade(
@@ -192,9 +192,9 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.admin_pb2.UpgradeRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.admin_pb2.UpgradeResponse:
-        """Raises the store's format to the highest one that this server supports. No record is rewritten and no call
-        fails. It cannot be undone: versions that do not know the format can no longer use the store. Safe to repeat,
-        for example after a shard was unavailable. Needs the role `operator` for all namespaces. Logged.
+        """Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
+        It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
+        after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
         """
     @abc.abstractmethod
     def AcceptLoss(
@@ -202,7 +202,7 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.admin_pb2.AcceptLossRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.admin_pb2.AcceptLossResponse:
-        """Confirms the Redis shards or lanes that this server does not use in strict mode because they are empty or have
+        """Confirms the Redis shards or lanes that this sidecar does not use in strict mode because they are empty or have
         lost writes. Effects that they had recorded can then run again. Needs the role `operator` for all namespaces.
         Logged, and audited if the store is served again within 5 seconds.
         """
@@ -212,14 +212,14 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.admin_pb2.GetServerInfoRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.admin_pb2.GetServerInfoResponse:
-        """Tells version, store, limits, defaults and known trouble of the process that answers."""
+        """Returns this sidecar's version, store, limits, defaults and warnings."""
     @abc.abstractmethod
     def GetStats(
         self,
         request: onceward.v1.admin_pb2.GetStatsRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.admin_pb2.GetStatsResponse:
-        """Counts what the process that answers has decided since it started, and how many records are unfinished."""
+        """Returns this sidecar's counts of outcomes since it started, and the number of unfinished records."""
     @abc.abstractmethod
     def GetActivity(
         self,

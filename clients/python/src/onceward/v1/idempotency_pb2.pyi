@@ -22,7 +22,7 @@ DESCRIPTOR: google.protobuf.descriptor.FileDescriptor
 
 @typing_extensions.final
 class BeginRequest(google.protobuf.message.Message):
-    """May I run this effect now?"""
+    """A request to start an attempt."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -35,26 +35,26 @@ class BeginRequest(google.protobuf.message.Message):
         LAPSE_POLICY_UNSPECIFIED: BeginRequest._LapsePolicy.ValueType  # 0
         """The default, `TAKE_OVER`."""
         TAKE_OVER: BeginRequest._LapsePolicy.ValueType  # 1
-        """The next Begin starts, with `takeover` set, and so may run the effect a second time. For effects that
-        are idempotent themselves, or that write a row for the address in their own transaction.
+        """The next Begin starts with `takeover` set, so the effect may run twice. Use it for effects that are idempotent,
+        or that write a row for the address in their own transaction.
         """
         HOLD: BeginRequest._LapsePolicy.ValueType  # 2
-        """The next Begin is answered `UNRESOLVED`, until an operator resolves the record or the attempt completes
-        late. For every other effect.
+        """The next Begin returns `UNRESOLVED`, until an operator resolves the record or the attempt completes late. Use it
+        for all other effects.
         """
 
     class LapsePolicy(_LapsePolicy, metaclass=_LapsePolicyEnumTypeWrapper):
-        """What becomes of the record when the lease of an attempt lapses without a completion."""
+        """What happens if an attempt's lease lapses without a completion."""
 
     LAPSE_POLICY_UNSPECIFIED: BeginRequest.LapsePolicy.ValueType  # 0
     """The default, `TAKE_OVER`."""
     TAKE_OVER: BeginRequest.LapsePolicy.ValueType  # 1
-    """The next Begin starts, with `takeover` set, and so may run the effect a second time. For effects that
-    are idempotent themselves, or that write a row for the address in their own transaction.
+    """The next Begin starts with `takeover` set, so the effect may run twice. Use it for effects that are idempotent,
+    or that write a row for the address in their own transaction.
     """
     HOLD: BeginRequest.LapsePolicy.ValueType  # 2
-    """The next Begin is answered `UNRESOLVED`, until an operator resolves the record or the attempt completes
-    late. For every other effect.
+    """The next Begin returns `UNRESOLVED`, until an operator resolves the record or the attempt completes late. Use it
+    for all other effects.
     """
 
     ADDRESS_FIELD_NUMBER: builtins.int
@@ -69,53 +69,53 @@ class BeginRequest(google.protobuf.message.Message):
     ORDERING_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
-        """Which effect. Required."""
+        """The effect's address. Required."""
     @property
     def fingerprint(self) -> onceward.v1.types_pb2.Fingerprint:
-        """What the effect is asked to do. Not set = not checked."""
+        """Detects reuse of the key for a different request. Not set = no check."""
     attempt_id: builtins.str
-    """The caller's nonce for this try, 0..64 bytes: a fresh random id per try, kept in the memory of the
-    process that runs the effect. A Begin repeated with it while the lease lives gets its own attempt back
-    (`resumed`), so that a lost answer never collides with itself. Never derive it from the key, the message
-    or the host: two callers would be handed one attempt. Complete and Release end the try; the next Begin
-    takes a new id.
+    """A new random id for each attempt, kept in the memory of the process that runs the effect. 0..64 bytes. While the
+    lease lasts, a Begin retried with the same id returns the same attempt (`resumed`), so a lost response does not
+    block its own caller. Never derive it from the key, message or host, or two callers could get the same attempt.
+    After Complete or Release, use a new id.
 
-    Empty = the server makes one and returns it; a lost answer then reads `IN_PROGRESS` until the lease
-    lapses.
+    Empty = the sidecar generates and returns one. After a lost response, retries then get `IN_PROGRESS` until the
+    lease lapses.
     """
     owner: builtins.str
-    """Who asks, for people: a host, a pod, a process. 0..256 bytes. Never a safety check."""
+    """Names the caller for operators, such as a host, pod or process. 0..256 bytes. It is not verified, and does not
+    affect the outcome.
+    """
     lease_ms: builtins.int
-    """How long the attempt may go without being renewed, milliseconds. 100..3600000 (1 h); 0 = the default,
-    30000. By renewals up to 24 h in all. Make it longer than the caller's longest pause, not than the
-    effect.
+    """How long the attempt lasts without a renewal, in milliseconds. 100..3600000 (1 h); 0 = the namespace's default,
+    normally 30000. Renewals can extend it to a total of 24 h by default. It must exceed the caller's longest pause,
+    but need not cover the whole effect.
     """
     wait_ms: builtins.int
-    """How long to wait while another attempt of this address is live, milliseconds. 0..30000; 0 = answer at
-    once. Ends before the call's deadline. Does not wait for a back-off, nor for a place in a stream. Over
-    the limit of waiters, 1000 a process and 100 a record by default, the answer is `IN_PROGRESS` at once.
-    INVALID_ARGUMENT in a batch.
+    """How long to wait while another attempt of this address is running, in milliseconds. 0..30000; 0 = do not wait. The
+    wait ends before the call's deadline. Begin does not wait for a backoff or for another event of the stream. Above
+    the limit of waiting calls (by default 1000 per process and 100 per record), it returns `IN_PROGRESS` immediately.
+    Must be 0 in a batch.
 
-    An attempt started for a caller that has gone away keeps its lease: that caller may hold it through a
-    repeat.
+    If an attempt starts for a caller that has disconnected, it keeps its lease, because a retry may have resumed it.
     """
     retention_ms: builtins.int
-    """How long the result is kept after the record is finished, milliseconds, unless Complete says otherwise.
-    1000..7776000000 (90 d); 0 = the namespace's, 24 h by default. Replays never extend it. Afterwards the
-    tombstone goes on answering `REPLAY` with `result_omitted`, for as long as Complete says.
+    """How long the result is kept after the record finishes, in milliseconds, unless Complete overrides it.
+    1000..7776000000 (90 d); 0 = the namespace's retention, 24 h by default. Replays do not extend it. Afterwards Begin
+    returns `REPLAY` with `result_omitted` until the tombstone expires.
     """
     lapse_policy: global___BeginRequest.LapsePolicy.ValueType
-    """What becomes of the record if this attempt's lease lapses; kept with the attempt. `HOLD` wins if either
-    the lapsed attempt or the Begin that finds it lapsed says so.
+    """What happens if this attempt's lease lapses. It is stored with the attempt. `HOLD` applies if either the lapsed
+    attempt or the next Begin sets it.
     """
     max_attempts: builtins.int
-    """How many attempts there may be in all, by this Begin's count: a record that would start one more becomes
-    `DEAD_LETTERED` instead. 0 = the default, unlimited. Released attempts do not count.
+    """The maximum number of attempts, as checked by this Begin: a record that has used them all becomes `DEAD_LETTERED`
+    instead of starting another. 0 = unlimited. Released attempts do not count.
     """
     @property
     def ordering(self) -> onceward.v1.types_pb2.Ordering:
-        """The effect's place in its stream. Not set = the place the record already has, if any, else unordered.
-        Needs `address.stream`.
+        """The effect's position in its stream. Requires `address.stream`. Not set = the record's stored ordering, or
+        unordered if it has none.
         """
     def __init__(
         self,
@@ -138,7 +138,7 @@ global___BeginRequest = BeginRequest
 
 @typing_extensions.final
 class BeginResponse(google.protobuf.message.Message):
-    """Whether the caller may run the effect, and what it needs to know."""
+    """Whether the caller may run the effect."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -149,73 +149,77 @@ class BeginResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[BeginResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: BeginResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         STARTED: BeginResponse._Outcome.ValueType  # 1
-        """The attempt is the caller's: run the effect. `attempt` is set; `record`, with `last_error`, where an
-        earlier attempt came before it.
+        """The caller holds the attempt and must run the effect. `attempt` is set. If there was an earlier attempt, `record`
+        is set too, with its `last_error`.
         """
         REPLAY: BeginResponse._Outcome.ValueType  # 2
-        """The effect is finished. `record` has state `SUCCEEDED` or `FAILED` and the result, or `result_omitted`."""
+        """The effect has finished. `record` has the state `SUCCEEDED` or `FAILED`, and the result or `result_omitted`."""
         IN_PROGRESS: BeginResponse._Outcome.ValueType  # 3
-        """Another attempt of this address is live, or one of its stream holds the place that is next.
-        `retry_after_ms` is set while that attempt is live; `record`, without result and checkpoint, if it is
-        of this address.
+        """Another attempt of this address is running, or another event of the stream holds the reservation.
+        `retry_after_ms` is set until that attempt's lease lapses. If the attempt belongs to this address, `record` is
+        set, without result and checkpoint.
         """
         MISMATCH: BeginResponse._Outcome.ValueType  # 4
-        """The record is that of a request with a different fingerprint. Whatever its state, nothing was changed.
-        `record` is set, without result and checkpoint. Never where every attempt was released, see Release.
+        """The record has a different fingerprint. Nothing was changed, whatever its state. `record` is set, without result
+        and checkpoint. Not returned if all attempts were released: see Release.
         """
         UNRESOLVED: BeginResponse._Outcome.ValueType  # 5
-        """Whether the effect happened is for an operator to decide. `record` has state `UNKNOWN` (the lease
-        lapsed under `HOLD`) or `DEAD_LETTERED` (`max_attempts` reached). A caller that can ask the target may
-        settle it by a Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` where the
-        effect did not happen and no longer can. The latter leaves a dead-lettered record as it is.
+        """An operator must decide whether the effect happened. `record` has the state `UNKNOWN` (the lease lapsed under
+        `HOLD`) or `DEAD_LETTERED` (`max_attempts` was reached). A caller that can query the target may resolve it by
+        calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if the effect did not
+        happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
         """
         BACKING_OFF: BeginResponse._Outcome.ValueType  # 6
-        """The last attempt ended `RETRYABLE` and its back-off is not over. `retry_after_ms` is set."""
+        """The last attempt ended as `RETRYABLE`, and its backoff has not expired. `retry_after_ms` is set."""
         STALE: BeginResponse._Outcome.ValueType  # 7
-        """Ordering: the place is at or below the stream's last, or the epoch is lower than the stream's."""
+        """Ordering: the sequence number is at or below the stream's `last`, or the epoch is below the stream's."""
         GAP: BeginResponse._Outcome.ValueType  # 8
-        """Ordering: an earlier place has to be committed first. `retry_after_ms` is set while that one runs."""
+        """Ordering: an earlier sequence number must be committed first. `retry_after_ms` is set while an earlier event is
+        running.
+        """
         CONFLICT: BeginResponse._Outcome.ValueType  # 9
-        """Ordering: the place is reserved by another key (`STRICT_NEXT`), or the version is not the stream's
+        """Ordering: another key has reserved the sequence number (`STRICT_NEXT`), or the version differs from the stream's
         (`EXACT`).
         """
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
-        """Each names what the caller found; the comment on the RPC Begin says what to do."""
+        """The comment on the Begin RPC says what to do on each outcome."""
 
     OUTCOME_UNSPECIFIED: BeginResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     STARTED: BeginResponse.Outcome.ValueType  # 1
-    """The attempt is the caller's: run the effect. `attempt` is set; `record`, with `last_error`, where an
-    earlier attempt came before it.
+    """The caller holds the attempt and must run the effect. `attempt` is set. If there was an earlier attempt, `record`
+    is set too, with its `last_error`.
     """
     REPLAY: BeginResponse.Outcome.ValueType  # 2
-    """The effect is finished. `record` has state `SUCCEEDED` or `FAILED` and the result, or `result_omitted`."""
+    """The effect has finished. `record` has the state `SUCCEEDED` or `FAILED`, and the result or `result_omitted`."""
     IN_PROGRESS: BeginResponse.Outcome.ValueType  # 3
-    """Another attempt of this address is live, or one of its stream holds the place that is next.
-    `retry_after_ms` is set while that attempt is live; `record`, without result and checkpoint, if it is
-    of this address.
+    """Another attempt of this address is running, or another event of the stream holds the reservation.
+    `retry_after_ms` is set until that attempt's lease lapses. If the attempt belongs to this address, `record` is
+    set, without result and checkpoint.
     """
     MISMATCH: BeginResponse.Outcome.ValueType  # 4
-    """The record is that of a request with a different fingerprint. Whatever its state, nothing was changed.
-    `record` is set, without result and checkpoint. Never where every attempt was released, see Release.
+    """The record has a different fingerprint. Nothing was changed, whatever its state. `record` is set, without result
+    and checkpoint. Not returned if all attempts were released: see Release.
     """
     UNRESOLVED: BeginResponse.Outcome.ValueType  # 5
-    """Whether the effect happened is for an operator to decide. `record` has state `UNKNOWN` (the lease
-    lapsed under `HOLD`) or `DEAD_LETTERED` (`max_attempts` reached). A caller that can ask the target may
-    settle it by a Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` where the
-    effect did not happen and no longer can. The latter leaves a dead-lettered record as it is.
+    """An operator must decide whether the effect happened. `record` has the state `UNKNOWN` (the lease lapsed under
+    `HOLD`) or `DEAD_LETTERED` (`max_attempts` was reached). A caller that can query the target may resolve it by
+    calling Complete with `record.fencing_token`: `SUCCEEDED` with the result, or `RETRYABLE` if the effect did not
+    happen and no longer can. `RETRYABLE` does not change a dead-lettered record.
     """
     BACKING_OFF: BeginResponse.Outcome.ValueType  # 6
-    """The last attempt ended `RETRYABLE` and its back-off is not over. `retry_after_ms` is set."""
+    """The last attempt ended as `RETRYABLE`, and its backoff has not expired. `retry_after_ms` is set."""
     STALE: BeginResponse.Outcome.ValueType  # 7
-    """Ordering: the place is at or below the stream's last, or the epoch is lower than the stream's."""
+    """Ordering: the sequence number is at or below the stream's `last`, or the epoch is below the stream's."""
     GAP: BeginResponse.Outcome.ValueType  # 8
-    """Ordering: an earlier place has to be committed first. `retry_after_ms` is set while that one runs."""
+    """Ordering: an earlier sequence number must be committed first. `retry_after_ms` is set while an earlier event is
+    running.
+    """
     CONFLICT: BeginResponse.Outcome.ValueType  # 9
-    """Ordering: the place is reserved by another key (`STRICT_NEXT`), or the version is not the stream's
+    """Ordering: another key has reserved the sequence number (`STRICT_NEXT`), or the version differs from the stream's
     (`EXACT`).
     """
 
@@ -226,24 +230,23 @@ class BeginResponse(google.protobuf.message.Message):
     EXPECTED_SEQUENCE_FIELD_NUMBER: builtins.int
     STREAM_EPOCH_FIELD_NUMBER: builtins.int
     outcome: global___BeginResponse.Outcome.ValueType
-    """The decision. An unknown number: do not run the effect."""
+    """The decision. If you do not recognize the value, do not run the effect."""
     @property
     def attempt(self) -> onceward.v1.types_pb2.Attempt:
-        """The attempt that is now the caller's. Set on `STARTED` only."""
+        """The caller's attempt. Set only on `STARTED`."""
     @property
     def record(self) -> onceward.v1.types_pb2.Record:
-        """What is known about the address. Which outcomes set it is said there; not set otherwise."""
+        """The record. Set only for the outcomes whose comments mention it."""
     retry_after_ms: builtins.int
-    """When to Begin again, milliseconds from now. Already jittered. At least 1, and while an attempt of this
-    address runs at most what is left of its lease. 0 = there is no telling, or waiting does not help.
+    """When to retry Begin, in milliseconds from now. Includes jitter. While an attempt of this address is running, it is
+    at least 1 and at most the remaining lease. 0 = the delay is unknown, or waiting does not help.
     """
     expected_sequence: builtins.int
-    """The lowest sequence of the stream that would start now; in `EXACT` the version to compare with. Set where
-    ordering decided: `STALE`, `GAP`, `CONFLICT` and `IN_PROGRESS` because of the stream. Means nothing
-    otherwise.
+    """The lowest sequence number that could start now; in `EXACT`, the current version. Meaningful only for `STALE`,
+    `GAP`, `CONFLICT`, and an `IN_PROGRESS` that is caused by the stream.
     """
     stream_epoch: builtins.int
-    """The stream's epoch. Set where `expected_sequence` is."""
+    """The stream's epoch. Set whenever `expected_sequence` is."""
     def __init__(
         self,
         *,
@@ -261,7 +264,7 @@ global___BeginResponse = BeginResponse
 
 @typing_extensions.final
 class CompleteRequest(google.protobuf.message.Message):
-    """My attempt ended."""
+    """A request to end an attempt."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -272,36 +275,32 @@ class CompleteRequest(google.protobuf.message.Message):
     class _KindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[CompleteRequest._Kind.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         KIND_UNSPECIFIED: CompleteRequest._Kind.ValueType  # 0
-        """Refused with INVALID_ARGUMENT."""
+        """Rejected with INVALID_ARGUMENT."""
         SUCCEEDED: CompleteRequest._Kind.ValueType  # 1
         """Final: the effect happened. `result` is replayed to every later Begin."""
         FAILED: CompleteRequest._Kind.ValueType  # 2
-        """Final: the effect failed and must not be tried again. `result` and `error` are replayed to every later
-        Begin.
-        """
+        """Final: the effect failed and must not be retried. `result` and `error` are replayed to every later Begin."""
         RETRYABLE: CompleteRequest._Kind.ValueType  # 3
-        """The effect did not happen, or is idempotent itself: another attempt may start after `retry_after_ms`.
-        Attempts, fingerprint and checkpoint are kept. After a time-out of the target nobody knows that it did
-        not happen: let the lease lapse under `HOLD`, or ask the target first. Not final: the same attempt may
-        still complete with another kind until the next one starts.
+        """The effect did not happen, or is idempotent, so another attempt may start after `retry_after_ms`. The attempt
+        count, fingerprint and checkpoint are kept. After a timeout at the target the outcome is unknown: let the lease
+        lapse under `HOLD`, or query the target first. This kind is not final: until the next attempt starts, the same
+        attempt can still complete as `SUCCEEDED` or `FAILED`.
         """
 
     class Kind(_Kind, metaclass=_KindEnumTypeWrapper):
         """How the attempt ended."""
 
     KIND_UNSPECIFIED: CompleteRequest.Kind.ValueType  # 0
-    """Refused with INVALID_ARGUMENT."""
+    """Rejected with INVALID_ARGUMENT."""
     SUCCEEDED: CompleteRequest.Kind.ValueType  # 1
     """Final: the effect happened. `result` is replayed to every later Begin."""
     FAILED: CompleteRequest.Kind.ValueType  # 2
-    """Final: the effect failed and must not be tried again. `result` and `error` are replayed to every later
-    Begin.
-    """
+    """Final: the effect failed and must not be retried. `result` and `error` are replayed to every later Begin."""
     RETRYABLE: CompleteRequest.Kind.ValueType  # 3
-    """The effect did not happen, or is idempotent itself: another attempt may start after `retry_after_ms`.
-    Attempts, fingerprint and checkpoint are kept. After a time-out of the target nobody knows that it did
-    not happen: let the lease lapse under `HOLD`, or ask the target first. Not final: the same attempt may
-    still complete with another kind until the next one starts.
+    """The effect did not happen, or is idempotent, so another attempt may start after `retry_after_ms`. The attempt
+    count, fingerprint and checkpoint are kept. After a timeout at the target the outcome is unknown: let the lease
+    lapse under `HOLD`, or query the target first. This kind is not final: until the next attempt starts, the same
+    attempt can still complete as `SUCCEEDED` or `FAILED`.
     """
 
     ADDRESS_FIELD_NUMBER: builtins.int
@@ -314,34 +313,31 @@ class CompleteRequest(google.protobuf.message.Message):
     TOMBSTONE_RETENTION_MS_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
-        """Which effect: the address given to Begin, with all its parts. Required."""
+        """The address that was passed to Begin, with all its parts. Required."""
     fencing_token: builtins.int
-    """The token of the attempt, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with
-    `fail_open`.
-    """
+    """The attempt's token, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with `fail_open`."""
     kind: global___CompleteRequest.Kind.ValueType
     """How the attempt ended. Required."""
     @property
     def result(self) -> onceward.v1.types_pb2.Result:
-        """What to replay to later callers. Not set = an empty result. Not read with `RETRYABLE`."""
+        """The result to replay to later callers. Not set = an empty result. Ignored with `RETRYABLE`."""
     error: builtins.str
-    """What went wrong, for people and for the next attempt (`Record.last_error`). A text over 4 KiB is cut. Not
-    read with `SUCCEEDED`.
+    """The error message, for operators and the next attempt (`Record.last_error`). Truncated to 4 KiB. Ignored with
+    `SUCCEEDED`.
     """
     retry_after_ms: builtins.int
-    """How long no other attempt may start, milliseconds. 0 = an exponential back-off with full jitter on the
-    number of the attempt, from 1 s up to 5 min by default. More than 30 d is 30 d. Read with `RETRYABLE`
-    only.
+    """The delay before another attempt may start, in milliseconds; capped at 30 d. 0 = exponential backoff with full
+    jitter, whose upper bound by default grows from 1 s to 5 min. Read only with `RETRYABLE`.
     """
     retention_ms: builtins.int
-    """How long the result is kept, milliseconds from finishing. Brought into 1000..7776000000 (90 d); 0 = as
-    Begin said, else the namespace's. Not read with `RETRYABLE`.
+    """How long the result is kept after the record finishes, in milliseconds. Clamped to 1000..7776000000 (90 d). 0 = the
+    Begin's value, or else the namespace's. Ignored with `RETRYABLE`.
     """
     tombstone_retention_ms: builtins.int
-    """How long a second run is prevented, milliseconds from finishing: the record stays for so long without its
-    body, and answers `REPLAY` with `result_omitted`. For a queue that delivers again after weeks. Brought into
-    1000..31536000000 (365 d); 0 = the namespace's, 7 d by default. Never shorter than the result is kept. Not
-    read with `RETRYABLE`.
+    """How long a second run is prevented after the record finishes, in milliseconds. Once the body has expired, Begin
+    returns `REPLAY` with `result_omitted` for the rest of this time. Raise it for a queue that can redeliver after
+    weeks. Clamped to 1000..31536000000 (365 d), and never shorter than the result's retention. 0 = the namespace's
+    value, 7 d by default. Ignored with `RETRYABLE`.
     """
     def __init__(
         self,
@@ -362,7 +358,7 @@ global___CompleteRequest = CompleteRequest
 
 @typing_extensions.final
 class CompleteResponse(google.protobuf.message.Message):
-    """What became of the completion."""
+    """Whether the completion was stored."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -373,52 +369,50 @@ class CompleteResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[CompleteResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: CompleteResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         STORED: CompleteResponse._Outcome.ValueType  # 1
-        """Stored by this call. `late`, `restored` and `result_omitted` say more."""
+        """This call stored the completion. See also `late`, `restored` and `result_omitted`."""
         ALREADY_STORED: CompleteResponse._Outcome.ValueType  # 2
-        """The attempt had ended before this call and nothing was changed: usually a repeat whose first answer was
-        lost. `result_differs` says whether what is stored is something else.
+        """The attempt had already ended, and nothing was changed. Usually this call is a retry after a lost response.
+        `result_differs` reports whether the stored result is different.
         """
         FENCED: CompleteResponse._Outcome.ValueType  # 3
-        """The token is not the current one: another attempt took over, or an operator has forgotten the record.
-        Nothing was written. The effect of this attempt may have happened besides another's; `record` shows
-        what later callers see.
+        """The token is no longer current, because another attempt took over or an operator forgot the record. Nothing was
+        written. The effect may have run twice; `record` shows what later callers get.
         """
         SUPERSEDED: CompleteResponse._Outcome.ValueType  # 4
-        """The result is kept and replayed, but the record's place in the stream has gone to another: the stream
-        did not advance.
+        """The result is stored and will be replayed, but the attempt had lost its reservation, so the stream did not
+        advance.
         """
         NOT_FOUND: CompleteResponse._Outcome.ValueType  # 5
-        """No attempt with this token is known at this address, and nothing was written. Compare the address with
-        the one given to Begin: a part that is left out makes it another. Else the record has expired, or the
-        store has lost it without noticing, or the run was `unguarded`: a later Begin starts anew.
+        """This address has no attempt with this token, and nothing was written. Check that the address has all the parts
+        that were passed to Begin. Otherwise the record has expired, the store lost it undetected, or the run was
+        `unguarded`. A later Begin starts a new record.
         """
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
-        """Whether this completion is the record's. None of them asks for the call to be repeated."""
+        """No outcome requires a retry."""
 
     OUTCOME_UNSPECIFIED: CompleteResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     STORED: CompleteResponse.Outcome.ValueType  # 1
-    """Stored by this call. `late`, `restored` and `result_omitted` say more."""
+    """This call stored the completion. See also `late`, `restored` and `result_omitted`."""
     ALREADY_STORED: CompleteResponse.Outcome.ValueType  # 2
-    """The attempt had ended before this call and nothing was changed: usually a repeat whose first answer was
-    lost. `result_differs` says whether what is stored is something else.
+    """The attempt had already ended, and nothing was changed. Usually this call is a retry after a lost response.
+    `result_differs` reports whether the stored result is different.
     """
     FENCED: CompleteResponse.Outcome.ValueType  # 3
-    """The token is not the current one: another attempt took over, or an operator has forgotten the record.
-    Nothing was written. The effect of this attempt may have happened besides another's; `record` shows
-    what later callers see.
+    """The token is no longer current, because another attempt took over or an operator forgot the record. Nothing was
+    written. The effect may have run twice; `record` shows what later callers get.
     """
     SUPERSEDED: CompleteResponse.Outcome.ValueType  # 4
-    """The result is kept and replayed, but the record's place in the stream has gone to another: the stream
-    did not advance.
+    """The result is stored and will be replayed, but the attempt had lost its reservation, so the stream did not
+    advance.
     """
     NOT_FOUND: CompleteResponse.Outcome.ValueType  # 5
-    """No attempt with this token is known at this address, and nothing was written. Compare the address with
-    the one given to Begin: a part that is left out makes it another. Else the record has expired, or the
-    store has lost it without noticing, or the run was `unguarded`: a later Begin starts anew.
+    """This address has no attempt with this token, and nothing was written. Check that the address has all the parts
+    that were passed to Begin. Otherwise the record has expired, the store lost it undetected, or the run was
+    `unguarded`. A later Begin starts a new record.
     """
 
     OUTCOME_FIELD_NUMBER: builtins.int
@@ -431,27 +425,27 @@ class CompleteResponse(google.protobuf.message.Message):
     outcome: global___CompleteResponse.Outcome.ValueType
     """The decision."""
     late: builtins.bool
-    """The lease had lapsed or the attempt had ended without a result, nobody had taken over, and the completion
-    was stored all the same. With `STORED` only. A sign that leases are too short.
+    """The completion was stored although the lease had lapsed or the attempt had ended without a result, because no other
+    attempt had started. It suggests that leases are too short. Only with `STORED`.
     """
     restored: builtins.bool
-    """The store had lost the record and this completion brought it back, without fingerprint and without its
-    place in a stream, which the next Begin that names it commits. Only an attempt of a time whose records the
-    store knows it may have lost (`GetServerInfoResponse.gap_windows`), or that began before the store's data
-    did, is brought back; on a Redis that evicts, any whose record is not there. With `STORED` only.
+    """The store had lost the record, and this completion restored it without its fingerprint and ordering. The next Begin
+    with that sequence number commits it. A record is restored only if its attempt began within the namespace's
+    retention, and either in a known loss (`GetServerInfoResponse.gap_windows`) or before the store was created. On a
+    Redis that evicts keys, any missing record of such an age is restored. Only with `STORED`.
     """
     result_differs: builtins.bool
-    """What is stored differs from this request in kind or result; see `record`. With `ALREADY_STORED` only."""
+    """The stored kind or result differs from this request's; see `record`. Only with `ALREADY_STORED`."""
     result_omitted: builtins.bool
-    """The body was too long to be kept, or was not sent. Later callers read `result_omitted` too. Whether more
-    is missing is said by `record.result.omitted`.
+    """The body was too large to store, or was not sent. Later callers get `result_omitted` too. `record.result.omitted`
+    lists any other dropped fields.
     """
     retry_after_ms: builtins.int
-    """The back-off in force after a `RETRYABLE`, milliseconds from now. 0 with the other kinds."""
+    """The remaining backoff after `RETRYABLE`, in milliseconds. 0 for the other kinds."""
     @property
     def record(self) -> onceward.v1.types_pb2.Record:
-        """The record as it stands after the call. Its result is set where it is not the caller's own. Not set on
-        `NOT_FOUND`, and on `FENCED` when the record was forgotten.
+        """The record after this call. It includes the result only if that is not the caller's own. Not set on `NOT_FOUND`, or
+        on `FENCED` if the record was forgotten.
         """
     def __init__(
         self,
@@ -471,7 +465,7 @@ global___CompleteResponse = CompleteResponse
 
 @typing_extensions.final
 class GetRequest(google.protobuf.message.Message):
-    """What is known about this effect?"""
+    """A request to read a record."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -479,11 +473,11 @@ class GetRequest(google.protobuf.message.Message):
     WAIT_MS_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
-        """Which effect. Required."""
+        """The effect's address. Required."""
     wait_ms: builtins.int
-    """How long to wait until the record is finished (`SUCCEEDED` or `FAILED`), milliseconds. 0..30000; 0 =
-    answer at once. Ends before the call's deadline, and then answers the record as it stands, as it does at
-    once over the limit of waiters. An absent record is answered at once.
+    """How long to wait for the record to finish (`SUCCEEDED` or `FAILED`), in milliseconds. 0..30000; 0 = do not wait.
+    The wait ends before the call's deadline, and Get then returns the unfinished record. It returns immediately if
+    there is no record, or above the limit of waiting calls.
     """
     def __init__(
         self,
@@ -498,19 +492,17 @@ global___GetRequest = GetRequest
 
 @typing_extensions.final
 class GetResponse(google.protobuf.message.Message):
-    """A record, or that there is none."""
+    """The record, if there is one."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     FOUND_FIELD_NUMBER: builtins.int
     RECORD_FIELD_NUMBER: builtins.int
     found: builtins.bool
-    """There is a record. false = nothing has begun at this address, or it was forgotten, has expired or was
-    lost.
-    """
+    """False if no attempt has begun at this address, or if the record was forgotten, has expired or was lost."""
     @property
     def record(self) -> onceward.v1.types_pb2.Record:
-        """The record. Not set when not `found`."""
+        """The record. Set only if `found`."""
     def __init__(
         self,
         *,
@@ -524,7 +516,7 @@ global___GetResponse = GetResponse
 
 @typing_extensions.final
 class RenewRequest(google.protobuf.message.Message):
-    """I am still at it."""
+    """A request to extend an attempt's lease."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -534,14 +526,12 @@ class RenewRequest(google.protobuf.message.Message):
     END_LEASE_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
-        """Which effect: the address given to Begin, with all its parts. Required."""
+        """The address that was passed to Begin, with all its parts. Required."""
     fencing_token: builtins.int
-    """The token of the attempt, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with
-    `fail_open`.
-    """
+    """The attempt's token, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with `fail_open`."""
     lease_ms: builtins.int
-    """Length of the lease from now, milliseconds. 100..3600000 (1 h); 0 = the length given at Begin. A lease
-    never moves backward, nor past its total of 24 h by default.
+    """The lease duration from now, in milliseconds. 100..3600000 (1 h); 0 = the duration given to Begin. A renewal never
+    shortens the lease, or extends it past its total limit, 24 h by default.
     """
     end_lease: builtins.bool
     """End the lease now instead of extending it: the effect has stopped and its outcome is unknown. Waiting
@@ -567,7 +557,7 @@ global___RenewRequest = RenewRequest
 
 @typing_extensions.final
 class RenewResponse(google.protobuf.message.Message):
-    """Whether the attempt is still the caller's."""
+    """Whether the caller still holds the attempt."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -578,43 +568,45 @@ class RenewResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[RenewResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: RenewResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         RENEWED: RenewResponse._Outcome.ValueType  # 1
-        """The attempt is the caller's for `lease_ms` more. A lapsed lease that nobody took over is live again."""
+        """The caller holds the attempt for another `lease_ms`. This also revives a lapsed lease that was not taken over."""
         FENCED: RenewResponse._Outcome.ValueType  # 2
-        """Another attempt took over, its place in the stream went to another, or an operator has forgotten the
-        record: stop the effect if possible. If it ran, a completion is still to be sent; it may be `FENCED` or
-        `SUPERSEDED`.
+        """Another attempt took over, the attempt lost its reservation in the stream, or an operator forgot the record. Stop
+        the effect if possible. If it ran, still call Complete, which may return `FENCED` or `SUPERSEDED`.
         """
         FINISHED: RenewResponse._Outcome.ValueType  # 3
-        """The attempt has ended: completed, released, dead-lettered or resolved by an operator."""
+        """The attempt has ended: it was completed, released, dead-lettered or resolved by an operator."""
         NOT_FOUND: RenewResponse._Outcome.ValueType  # 4
-        """The record is gone, or the store lost this attempt. Stop if possible, otherwise go on and Complete."""
+        """The record no longer exists, or the store lost this attempt. Stop the effect if possible; otherwise finish it and
+        call Complete.
+        """
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
         """Whether the lease was renewed."""
 
     OUTCOME_UNSPECIFIED: RenewResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     RENEWED: RenewResponse.Outcome.ValueType  # 1
-    """The attempt is the caller's for `lease_ms` more. A lapsed lease that nobody took over is live again."""
+    """The caller holds the attempt for another `lease_ms`. This also revives a lapsed lease that was not taken over."""
     FENCED: RenewResponse.Outcome.ValueType  # 2
-    """Another attempt took over, its place in the stream went to another, or an operator has forgotten the
-    record: stop the effect if possible. If it ran, a completion is still to be sent; it may be `FENCED` or
-    `SUPERSEDED`.
+    """Another attempt took over, the attempt lost its reservation in the stream, or an operator forgot the record. Stop
+    the effect if possible. If it ran, still call Complete, which may return `FENCED` or `SUPERSEDED`.
     """
     FINISHED: RenewResponse.Outcome.ValueType  # 3
-    """The attempt has ended: completed, released, dead-lettered or resolved by an operator."""
+    """The attempt has ended: it was completed, released, dead-lettered or resolved by an operator."""
     NOT_FOUND: RenewResponse.Outcome.ValueType  # 4
-    """The record is gone, or the store lost this attempt. Stop if possible, otherwise go on and Complete."""
+    """The record no longer exists, or the store lost this attempt. Stop the effect if possible; otherwise finish it and
+    call Complete.
+    """
 
     OUTCOME_FIELD_NUMBER: builtins.int
     LEASE_MS_FIELD_NUMBER: builtins.int
     outcome: global___RenewResponse.Outcome.ValueType
     """The decision."""
     lease_ms: builtins.int
-    """What is left of the lease when the server answered, milliseconds; less than asked for at the end of the
-    total. On `RENEWED`, 0 otherwise.
+    """The remaining lease at the time of the response, in milliseconds. Near the total limit it is less than requested. 0
+    unless the outcome is `RENEWED`.
     """
     def __init__(
         self,
@@ -628,7 +620,7 @@ global___RenewResponse = RenewResponse
 
 @typing_extensions.final
 class CheckpointRequest(google.protobuf.message.Message):
-    """I have got this far."""
+    """A request to save a recovery point."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -640,21 +632,19 @@ class CheckpointRequest(google.protobuf.message.Message):
     STEP_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
-        """Which effect: the address given to Begin, with all its parts. Required."""
+        """The address that was passed to Begin, with all its parts. Required."""
     fencing_token: builtins.int
-    """The token of the attempt, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with
-    `fail_open`.
-    """
+    """The attempt's token, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with `fail_open`."""
     name: builtins.str
-    """Where the effect has got to, in the caller's words. 1..256 bytes."""
+    """The caller's name for this stage of the effect. 1..256 bytes."""
     data: builtins.bytes
-    """What the next attempt needs to go on from there; opaque to the server. At most 64 KiB by default."""
+    """Data that the next attempt needs to resume; opaque to the sidecar. At most 64 KiB by default."""
     lease_ms: builtins.int
     """As in `RenewRequest.lease_ms`."""
     step: builtins.int
-    """Number of the checkpoint, rising over all attempts of the record: go on from the one handed over in
-    `Attempt.checkpoint`. One lower than the saved is `STALE`, so that a delayed call overwrites nothing; an
-    equal one overwrites, so that a repeat is harmless. 0 = not numbered, the last to arrive wins.
+    """The checkpoint's number, which increases across all attempts of the record: continue from the step in
+    `Attempt.checkpoint`. A step below the saved one is `STALE`, so a delayed call overwrites nothing. An equal step
+    overwrites, so a retry is safe. 0 = unnumbered: the last call to arrive wins.
     """
     def __init__(
         self,
@@ -684,46 +674,48 @@ class CheckpointResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[CheckpointResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: CheckpointResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         SAVED: CheckpointResponse._Outcome.ValueType  # 1
-        """Saved in place of the one before, and the lease renewed."""
+        """The checkpoint replaced the previous one, and the lease was renewed."""
         STALE: CheckpointResponse._Outcome.ValueType  # 2
-        """A later step is saved already, and stays. The attempt is still the caller's."""
+        """A later step is already saved. Nothing was changed, and the caller still holds the attempt."""
         FENCED: CheckpointResponse._Outcome.ValueType  # 3
-        """Another attempt took over, its place in the stream went to another, or an operator has forgotten the
-        record: stop the effect if possible. If it ran, a completion is still to be sent; it may be `FENCED` or
-        `SUPERSEDED`.
+        """Another attempt took over, the attempt lost its reservation in the stream, or an operator forgot the record. Stop
+        the effect if possible. If it ran, still call Complete, which may return `FENCED` or `SUPERSEDED`.
         """
         FINISHED: CheckpointResponse._Outcome.ValueType  # 4
-        """The attempt has ended: completed, released, dead-lettered or resolved by an operator."""
+        """The attempt has ended: it was completed, released, dead-lettered or resolved by an operator."""
         NOT_FOUND: CheckpointResponse._Outcome.ValueType  # 5
-        """The record is gone, or the store lost this attempt. Stop if possible, otherwise go on and Complete."""
+        """The record no longer exists, or the store lost this attempt. Stop the effect if possible; otherwise finish it and
+        call Complete.
+        """
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
         """Whether the recovery point was saved."""
 
     OUTCOME_UNSPECIFIED: CheckpointResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     SAVED: CheckpointResponse.Outcome.ValueType  # 1
-    """Saved in place of the one before, and the lease renewed."""
+    """The checkpoint replaced the previous one, and the lease was renewed."""
     STALE: CheckpointResponse.Outcome.ValueType  # 2
-    """A later step is saved already, and stays. The attempt is still the caller's."""
+    """A later step is already saved. Nothing was changed, and the caller still holds the attempt."""
     FENCED: CheckpointResponse.Outcome.ValueType  # 3
-    """Another attempt took over, its place in the stream went to another, or an operator has forgotten the
-    record: stop the effect if possible. If it ran, a completion is still to be sent; it may be `FENCED` or
-    `SUPERSEDED`.
+    """Another attempt took over, the attempt lost its reservation in the stream, or an operator forgot the record. Stop
+    the effect if possible. If it ran, still call Complete, which may return `FENCED` or `SUPERSEDED`.
     """
     FINISHED: CheckpointResponse.Outcome.ValueType  # 4
-    """The attempt has ended: completed, released, dead-lettered or resolved by an operator."""
+    """The attempt has ended: it was completed, released, dead-lettered or resolved by an operator."""
     NOT_FOUND: CheckpointResponse.Outcome.ValueType  # 5
-    """The record is gone, or the store lost this attempt. Stop if possible, otherwise go on and Complete."""
+    """The record no longer exists, or the store lost this attempt. Stop the effect if possible; otherwise finish it and
+    call Complete.
+    """
 
     OUTCOME_FIELD_NUMBER: builtins.int
     LEASE_MS_FIELD_NUMBER: builtins.int
     outcome: global___CheckpointResponse.Outcome.ValueType
     """The decision."""
     lease_ms: builtins.int
-    """What is left of the lease when the server answered, milliseconds. On `SAVED` and `STALE`, 0 otherwise."""
+    """The remaining lease at the time of the response, in milliseconds. 0 unless the outcome is `SAVED` or `STALE`."""
     def __init__(
         self,
         *,
@@ -736,7 +728,7 @@ global___CheckpointResponse = CheckpointResponse
 
 @typing_extensions.final
 class ReleaseRequest(google.protobuf.message.Message):
-    """I did not run it."""
+    """A request to release an attempt whose effect did not run."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -744,11 +736,9 @@ class ReleaseRequest(google.protobuf.message.Message):
     FENCING_TOKEN_FIELD_NUMBER: builtins.int
     @property
     def address(self) -> onceward.v1.types_pb2.RecordAddress:
-        """Which effect: the address given to Begin, with all its parts. Required."""
+        """The address that was passed to Begin, with all its parts. Required."""
     fencing_token: builtins.int
-    """The token of the attempt, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with
-    `fail_open`.
-    """
+    """The attempt's token, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with `fail_open`."""
     def __init__(
         self,
         *,
@@ -762,7 +752,7 @@ global___ReleaseRequest = ReleaseRequest
 
 @typing_extensions.final
 class ReleaseResponse(google.protobuf.message.Message):
-    """Whether the attempt was given up."""
+    """Whether the attempt was released."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -773,35 +763,35 @@ class ReleaseResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[ReleaseResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: ReleaseResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         RELEASED: ReleaseResponse._Outcome.ValueType  # 1
-        """Given up, by this call or by an earlier one of the same attempt. The record is `RETRYABLE` without a
-        back-off; checkpoint and last error stay. So does the fingerprint where an earlier attempt may have run;
-        else the next Begin may bring a corrected request, whose fingerprint then counts.
+        """This call, or an earlier try of it, released the attempt. The record is `RETRYABLE` without a backoff, and keeps
+        its checkpoint and last error. If an earlier attempt may have run, it also keeps its fingerprint. Otherwise the
+        next Begin may send a corrected request, whose fingerprint replaces it.
         """
         FENCED: ReleaseResponse._Outcome.ValueType  # 2
-        """Another attempt took over, or an operator has forgotten the record: there was nothing to give up."""
+        """Another attempt took over, or an operator forgot the record. Nothing was released."""
         FINISHED: ReleaseResponse._Outcome.ValueType  # 3
-        """The attempt had ended otherwise: completed, dead-lettered or resolved by an operator."""
+        """The attempt had already been completed, dead-lettered or resolved by an operator."""
         NOT_FOUND: ReleaseResponse._Outcome.ValueType  # 4
-        """The record is gone, or the store lost this attempt: there was nothing to give up."""
+        """The record no longer exists, or the store lost this attempt. Nothing was released."""
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
-        """Whether the attempt was given up."""
+        """Whether the attempt was released."""
 
     OUTCOME_UNSPECIFIED: ReleaseResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     RELEASED: ReleaseResponse.Outcome.ValueType  # 1
-    """Given up, by this call or by an earlier one of the same attempt. The record is `RETRYABLE` without a
-    back-off; checkpoint and last error stay. So does the fingerprint where an earlier attempt may have run;
-    else the next Begin may bring a corrected request, whose fingerprint then counts.
+    """This call, or an earlier try of it, released the attempt. The record is `RETRYABLE` without a backoff, and keeps
+    its checkpoint and last error. If an earlier attempt may have run, it also keeps its fingerprint. Otherwise the
+    next Begin may send a corrected request, whose fingerprint replaces it.
     """
     FENCED: ReleaseResponse.Outcome.ValueType  # 2
-    """Another attempt took over, or an operator has forgotten the record: there was nothing to give up."""
+    """Another attempt took over, or an operator forgot the record. Nothing was released."""
     FINISHED: ReleaseResponse.Outcome.ValueType  # 3
-    """The attempt had ended otherwise: completed, dead-lettered or resolved by an operator."""
+    """The attempt had already been completed, dead-lettered or resolved by an operator."""
     NOT_FOUND: ReleaseResponse.Outcome.ValueType  # 4
-    """The record is gone, or the store lost this attempt: there was nothing to give up."""
+    """The record no longer exists, or the store lost this attempt. Nothing was released."""
 
     OUTCOME_FIELD_NUMBER: builtins.int
     outcome: global___ReleaseResponse.Outcome.ValueType
@@ -824,8 +814,8 @@ class BeginBatchRequest(google.protobuf.message.Message):
     ITEMS_FIELD_NUMBER: builtins.int
     @property
     def items(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___BeginRequest]:
-        """1..500 items, decided in order. Any other number fails the call with INVALID_ARGUMENT. Of the items with
-        one address that would start, one does; the others are `IN_PROGRESS`, or `resumed` with the same
+        """1..500 items, decided in order. Any other count fails the call with INVALID_ARGUMENT. If several items have the
+        same address, at most one starts an attempt. The others get `IN_PROGRESS`, or `resumed` if they have the same
         `attempt_id`. `wait_ms` must be 0.
         """
     def __init__(
@@ -839,14 +829,14 @@ global___BeginBatchRequest = BeginBatchRequest
 
 @typing_extensions.final
 class BeginBatchResponse(google.protobuf.message.Message):
-    """The answers to several Begins."""
+    """The responses to several Begins."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     ITEMS_FIELD_NUMBER: builtins.int
     @property
     def items(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___BeginBatchItem]:
-        """One answer per item of the request, in its order."""
+        """One item for each item of the request, in the same order."""
     def __init__(
         self,
         *,
@@ -858,7 +848,7 @@ global___BeginBatchResponse = BeginBatchResponse
 
 @typing_extensions.final
 class BeginBatchItem(google.protobuf.message.Message):
-    """The answer to one item of a BeginBatch."""
+    """The response to one item of a BeginBatch."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -866,12 +856,12 @@ class BeginBatchItem(google.protobuf.message.Message):
     ERROR_FIELD_NUMBER: builtins.int
     @property
     def response(self) -> global___BeginResponse:
-        """What Begin would have answered."""
+        """The response that Begin would return."""
     @property
     def error(self) -> google.rpc.status_pb2.Status:
-        """The error status that Begin would have failed with, details included: a bad item does not fail the
-        others. RESOURCE_EXHAUSTED also for an item whose answer would take the whole message over 4 MiB: call
-        Begin for that one, with the `attempt_id` that its `ErrorInfo` carries if it has started.
+        """The error that Begin would return, with its details. It does not affect the other items. RESOURCE_EXHAUSTED with
+        the reason `RESPONSE_TOO_LARGE` means that this item would make the response exceed 4 MiB. Send it as a single
+        Begin, with the `attempt_id` from `ErrorInfo` if there is one.
         """
     def __init__(
         self,
@@ -894,8 +884,8 @@ class CompleteBatchRequest(google.protobuf.message.Message):
     ITEMS_FIELD_NUMBER: builtins.int
     @property
     def items(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___CompleteRequest]:
-        """1..500 items, decided in order. Any other number fails the call with INVALID_ARGUMENT. The message as a
-        whole is bound by the limit on messages, 4 MiB.
+        """1..500 items, decided in order. Any other count fails the call with INVALID_ARGUMENT. The whole message is limited
+        to 4 MiB.
         """
     def __init__(
         self,
@@ -908,14 +898,14 @@ global___CompleteBatchRequest = CompleteBatchRequest
 
 @typing_extensions.final
 class CompleteBatchResponse(google.protobuf.message.Message):
-    """The answers to several Completes."""
+    """The responses to several Completes."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     ITEMS_FIELD_NUMBER: builtins.int
     @property
     def items(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___CompleteBatchItem]:
-        """One answer per item of the request, in its order."""
+        """One item for each item of the request, in the same order."""
     def __init__(
         self,
         *,
@@ -927,7 +917,7 @@ global___CompleteBatchResponse = CompleteBatchResponse
 
 @typing_extensions.final
 class CompleteBatchItem(google.protobuf.message.Message):
-    """The answer to one item of a CompleteBatch."""
+    """The response to one item of a CompleteBatch."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -935,12 +925,12 @@ class CompleteBatchItem(google.protobuf.message.Message):
     ERROR_FIELD_NUMBER: builtins.int
     @property
     def response(self) -> global___CompleteResponse:
-        """What Complete would have answered."""
+        """The response that Complete would return."""
     @property
     def error(self) -> google.rpc.status_pb2.Status:
-        """The error status that Complete would have failed with, details included: a bad item does not fail the
-        others. RESOURCE_EXHAUSTED also for an item whose answer would take the whole message over 4 MiB: call
-        Complete for that one, it is harmless.
+        """The error that Complete would return, with its details. It does not affect the other items. RESOURCE_EXHAUSTED
+        with the reason `RESPONSE_TOO_LARGE` means that this item would make the response exceed 4 MiB. Send it as a
+        single Complete, which is safe.
         """
     def __init__(
         self,
@@ -970,8 +960,8 @@ class SessionRequest(google.protobuf.message.Message):
     BEGIN_BATCH_FIELD_NUMBER: builtins.int
     COMPLETE_BATCH_FIELD_NUMBER: builtins.int
     correlation_id: builtins.int
-    """Chosen by the caller and copied into the answer; the server gives it no meaning. Do not use one again
-    before it is answered, or the answers cannot be told apart.
+    """Chosen by the caller and copied into the response; opaque to the sidecar. Do not reuse an id before its response
+    has arrived.
     """
     @property
     def begin(self) -> global___BeginRequest:
@@ -1018,7 +1008,7 @@ global___SessionRequest = SessionRequest
 
 @typing_extensions.final
 class SessionResponse(google.protobuf.message.Message):
-    """One answer on a Session."""
+    """One response on a Session."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1033,34 +1023,34 @@ class SessionResponse(google.protobuf.message.Message):
     BEGIN_BATCH_FIELD_NUMBER: builtins.int
     COMPLETE_BATCH_FIELD_NUMBER: builtins.int
     correlation_id: builtins.int
-    """That of the call which is answered."""
+    """The `correlation_id` of the call."""
     @property
     def begin(self) -> global___BeginResponse:
-        """The answer to a Begin."""
+        """The response to a Begin."""
     @property
     def complete(self) -> global___CompleteResponse:
-        """The answer to a Complete."""
+        """The response to a Complete."""
     @property
     def renew(self) -> global___RenewResponse:
-        """The answer to a Renew."""
+        """The response to a Renew."""
     @property
     def checkpoint(self) -> global___CheckpointResponse:
-        """The answer to a Checkpoint."""
+        """The response to a Checkpoint."""
     @property
     def get(self) -> global___GetResponse:
-        """The answer to a Get."""
+        """The response to a Get."""
     @property
     def release(self) -> global___ReleaseResponse:
-        """The answer to a Release."""
+        """The response to a Release."""
     @property
     def error(self) -> google.rpc.status_pb2.Status:
-        """The error status that the unary call would have failed with, details included."""
+        """The error that the unary call would return, with its details."""
     @property
     def begin_batch(self) -> global___BeginBatchResponse:
-        """The answers to several Begins."""
+        """The responses to several Begins."""
     @property
     def complete_batch(self) -> global___CompleteBatchResponse:
-        """The answers to several Completes."""
+        """The responses to several Completes."""
     def __init__(
         self,
         *,

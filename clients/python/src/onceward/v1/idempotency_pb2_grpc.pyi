@@ -8,30 +8,31 @@ import grpc
 import onceward.v1.idempotency_pb2
 
 class IdempotencyServiceStub:
-    """Decides who may run an effect, remembers how it ended, and tells everybody who asks later.
+    """Decides which caller may run an effect, stores its result, and replays that result to later callers.
 
-    The normal course: Begin; on `STARTED` run the effect and Renew while it runs; Complete, again and again
-    until it is answered. At any moment at most one attempt per address holds the current fencing token, and
-    the first final completion is what every later caller sees for as long as it is retained. Whether the
-    effect itself ran exactly once is decided at its target: in a database, by a row for the address in the
-    transaction of the effect, as docs/guarantees.md shows.
+    The usual sequence: call Begin; on `STARTED`, run the effect and call Renew while it runs; then call Complete, and
+    retry it until you get a response. At most one attempt per address holds the current fencing token. The first final
+    completion is what all later callers get, for as long as it is retained. Only the target can guarantee that the
+    effect itself is applied exactly once. In a database, write a row for the address in the effect's transaction, as
+    docs/guarantees.md shows.
 
-    What the protocol expects is an outcome in an OK answer. An error status means bad input or a fault, and
-    carries google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward`:
+    Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
+    google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that
+    docs/errors.md explains:
 
-    * INVALID_ARGUMENT: a field is missing, empty, too long, out of range or contradicts another. `BadRequest`
-      names every bad field at once.
-    * UNAUTHENTICATED, PERMISSION_DENIED: no or a bad credential; the namespace is not granted to it.
-    * RESOURCE_EXHAUSTED: over the limit of calls in flight, of the rate or of the size of a message.
-      `RetryInfo` says when to call again. Without it the message is too large and calling again does not help;
-      `QuotaFailure` says so, or no details at all where the transport itself refused the message.
-    * UNAVAILABLE: the store cannot answer. Nothing is known about the effect of the call: call again with the
-      same arguments, `attempt_id` included. `RetryInfo`, and `ErrorInfo` with the shard.
-    * DEADLINE_EXCEEDED: the caller's deadline passed first. Unknown and safe to repeat, as above.
-    * FAILED_PRECONDITION: this deployment cannot do what is asked.
-    * INTERNAL: a bug of the server. `ErrorInfo` has the id of the request.
+    * INVALID_ARGUMENT: a field is missing, empty, too long, out of range or contradicts another. `BadRequest` lists all
+      invalid fields.
+    * UNAUTHENTICATED: the credential is missing or invalid.
+    * PERMISSION_DENIED: the credential's role is too low, or the namespace is not granted to it.
+    * RESOURCE_EXHAUSTED: with `RetryInfo`, the sidecar is overloaded; retry after that delay. Without it, a message is
+      too large and a retry does not help. If the transport rejected the message, there are no details.
+    * UNAVAILABLE: the store did not respond or cannot serve the call, which may or may not have taken effect. Retry with
+      the same arguments, including `attempt_id`. `RetryInfo` has the delay, and `ErrorInfo` the shard.
+    * DEADLINE_EXCEEDED: the caller's deadline passed. The call may have taken effect; retry as for UNAVAILABLE.
+    * INTERNAL: a stored record is corrupt (`STORE_DAMAGED`), or the sidecar has a bug. `ErrorInfo` has the request id
+      under which the cause is logged.
 
-    Give every call a deadline. A caller that meets an outcome it does not know must not run the effect.
+    Set a deadline on every call. A caller that gets an outcome it does not recognize must not run the effect.
     """
 
     def __init__(self, channel: grpc.Channel) -> None: ...
@@ -39,131 +40,124 @@ class IdempotencyServiceStub:
         onceward.v1.idempotency_pb2.BeginRequest,
         onceward.v1.idempotency_pb2.BeginResponse,
     ]
-    """Asks whether the caller may run the effect now, and if so makes it the holder of the attempt. Atomic per
-    address.
+    """Checks whether the caller may run the effect now, and if so starts an attempt. Atomic per address.
 
     What to do on each outcome:
 
-    * `STARTED`: run the effect now, renew while it runs, then Complete; or Release, if it was not run. If
-      `attempt.maybe_executed` or `attempt.takeover` is set it may have happened: a row in its own transaction
-      says so; without one first ask the target, or go on from `attempt.checkpoint`.
-    * `REPLAY`: do not run it. `record` says how it ended: answer with that.
-    * `MISMATCH`: do not run it. The key was used for a different request: a mistake of the caller's.
-    * `IN_PROGRESS`: do not run it. Begin again after `retry_after_ms`, or wait with Get.
-    * `BACKING_OFF`: do not run it. Begin again after `retry_after_ms`.
-    * `UNRESOLVED`: do not run it. An operator has to find out whether it happened.
-    * `STALE`: drop it. The stream has moved past it, or to a higher epoch.
-    * `GAP`: do not run it. Hand the message back to the queue or park it; an earlier one has to come first.
-    * `CONFLICT`: do not run it. Read the state anew and decide anew.
+    * `STARTED`: run the effect, renew the lease while it runs, then call Complete. Call Release if you did not run it.
+      If `attempt.maybe_executed` or `attempt.takeover` is set, the effect may already have happened. Check for the row
+      that its transaction writes, query the target, or resume from `attempt.checkpoint`.
+    * `REPLAY`: do not run it. Return the result in `record`.
+    * `MISMATCH`: do not run it. The key was used for a different request, which is a client error.
+    * `IN_PROGRESS`: do not run it. Retry Begin after `retry_after_ms`, or wait with Get.
+    * `BACKING_OFF`: do not run it. Retry Begin after `retry_after_ms`.
+    * `UNRESOLVED`: do not run it. An operator must find out whether it happened.
+    * `STALE`: drop the event. The stream has moved past it, or to a higher epoch.
+    * `GAP`: do not run it. An earlier event is missing, so requeue or park the message.
+    * `CONFLICT`: do not run it. Reload the state and decide again.
 
-    When no answer arrives, call again with the same arguments, the same `attempt_id` included: an attempt
-    that did start is handed out again (`resumed`).
+    If no response arrives, retry with the same arguments, including `attempt_id`. If the attempt had started, it is
+    returned again with `resumed`.
     """
     Complete: grpc.UnaryUnaryMultiCallable[
         onceward.v1.idempotency_pb2.CompleteRequest,
         onceward.v1.idempotency_pb2.CompleteResponse,
     ]
-    """Ends the caller's attempt: the effect happened (`SUCCEEDED`), failed for good (`FAILED`) or did not
-    happen and may be tried again (`RETRYABLE`).
+    """Ends the caller's attempt: the effect happened (`SUCCEEDED`), failed permanently (`FAILED`), or did not happen and
+    may be retried (`RETRYABLE`).
 
-    Call again, with the same arguments, until it is answered; a repeat is harmless. The effect has run:
-    giving up leaves a record that says it is unknown, or lets somebody run it again. The first final
-    completion of a record wins, always. A lapsed lease is no reason not to Complete: if nobody took over,
-    the result is stored (`late`).
+    Retry with the same arguments until you get a response; the call is idempotent. If you give up, the record's
+    outcome stays unknown or the effect runs again. A record's first final completion always wins. Call Complete even
+    after the lease has lapsed: unless another attempt took over, the result is stored (`late`).
 
-    By then the effect has run, so nothing about its result, its error or its retention is refused: what is
-    too long is left out, and named in `record.result.omitted` of the answer. INVALID_ARGUMENT is about the
-    address, the token or the kind. If the message as a whole is too large (RESOURCE_EXHAUSTED without
-    `RetryInfo`), call again without the body, with `result.body_size` and `result.body_sha256`.
+    Because the effect has already run, the result, error and retention are never rejected. Result fields that are too
+    long are dropped, and reported in `result_omitted` and `record.result.omitted`. INVALID_ARGUMENT concerns only the
+    address, token or kind. If the whole message is too large (RESOURCE_EXHAUSTED without `RetryInfo`), retry without
+    the body, and set `result.body_size` and `result.body_sha256`.
     """
     Get: grpc.UnaryUnaryMultiCallable[
         onceward.v1.idempotency_pb2.GetRequest,
         onceward.v1.idempotency_pb2.GetResponse,
     ]
-    """Reads a record, if asked for after waiting until it is finished. Never changes anything, never extends
-    anything.
-    """
+    """Reads a record, optionally waiting until it is finished. It changes nothing and extends no lease or retention."""
     Renew: grpc.UnaryUnaryMultiCallable[
         onceward.v1.idempotency_pb2.RenewRequest,
         onceward.v1.idempotency_pb2.RenewResponse,
     ]
-    """Heartbeat: moves the lease of the caller's attempt forward. Works on a lapsed lease too, until somebody
-    takes over. Call it well before the lease ends, a third of the lease being usual. On `FENCED` and
-    `FINISHED` stop the effect if possible.
+    """Extends the lease of the caller's attempt. A lapsed lease can be renewed until another attempt takes over. Call it
+    well before the lease ends, typically after a third of it. On `FENCED` or `FINISHED`, stop the effect if possible.
     """
     Checkpoint: grpc.UnaryUnaryMultiCallable[
         onceward.v1.idempotency_pb2.CheckpointRequest,
         onceward.v1.idempotency_pb2.CheckpointResponse,
     ]
-    """Saves a named recovery point of the caller's attempt, and renews the lease as Renew does. The point is
-    handed to the next attempt, in `Attempt.checkpoint`.
+    """Saves a named recovery point and renews the lease, as Renew does. The next attempt gets the recovery point in
+    `Attempt.checkpoint`.
     """
     Release: grpc.UnaryUnaryMultiCallable[
         onceward.v1.idempotency_pb2.ReleaseRequest,
         onceward.v1.idempotency_pb2.ReleaseResponse,
     ]
-    """Gives the caller's attempt up unexecuted: the next Begin starts at once, and the attempt is not counted.
-    Where no other attempt of the record has run, that Begin may correct the request under the same key.
+    """Releases an attempt whose effect did not run. The attempt is not counted, and the next Begin starts immediately. If
+    no other attempt of the record has run, that Begin may use the same key for a corrected request.
 
-    It says that the effect did not happen. After a time-out of the target nobody knows that: let the lease
-    lapse under `HOLD`, or ask the target, then Complete.
+    Do not call it after a timeout at the target, because the outcome is then unknown. Let the lease lapse under
+    `HOLD`, or query the target and call Complete.
     """
     BeginBatch: grpc.UnaryUnaryMultiCallable[
         onceward.v1.idempotency_pb2.BeginBatchRequest,
         onceward.v1.idempotency_pb2.BeginBatchResponse,
     ]
-    """Begins several addresses in one message: the same decisions as Begin, in order, each on its own. There is
-    no atomicity across items.
-    """
+    """Runs several Begins in one call, in order. Each item is decided separately; the batch is not atomic."""
     CompleteBatch: grpc.UnaryUnaryMultiCallable[
         onceward.v1.idempotency_pb2.CompleteBatchRequest,
         onceward.v1.idempotency_pb2.CompleteBatchResponse,
     ]
-    """Completes several attempts in one message: the same decisions as Complete, in order, each on its own.
-    There is no atomicity across items. Call again with the items that have no answer or a passing error.
+    """Runs several Completes in one call, in order. Each item is decided separately; the batch is not atomic. Retry the
+    items that got no response or a transient error.
     """
     Session: grpc.StreamStreamMultiCallable[
         onceward.v1.idempotency_pb2.SessionRequest,
         onceward.v1.idempotency_pb2.SessionResponse,
     ]
-    """The calls above on one stream, which costs less per call than a unary call each.
+    """Carries the calls above on one stream, which is cheaper than a unary call for each.
 
-    Calls are decided, and answered, in any order: wait for the answer to one before sending another that
-    depends on it. Every call gets one answer, with its `correlation_id`; what would be the error status of
-    the unary call is an `error` in the answer, and the stream goes on. Limits hold per call as for unary
-    calls.
+    Calls may be processed in any order, so wait for a call's response before you send one that depends on it. Each
+    call gets one response with its `correlation_id`. If a call fails, its response has an `error` and the stream
+    continues. Each call has the same limits as a unary call.
 
-    When the caller closes its side, the server answers what it has received and ends the stream with OK; a
-    server that stops ends it with UNAVAILABLE. A
-    broken stream leaves every unanswered call unknown: open another and send those calls again, with the
-    same arguments. Credentials, trace context and deadline are those of the stream.
+    When the caller closes its side, the sidecar responds to the calls it has received and ends the stream with OK. A
+    sidecar that shuts down ends it with UNAVAILABLE. If the stream breaks, calls without a response may or may not
+    have taken effect: resend them on a new stream with the same arguments. All calls use the stream's credential,
+    trace context and deadline.
     """
 
 class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
-    """Decides who may run an effect, remembers how it ended, and tells everybody who asks later.
+    """Decides which caller may run an effect, stores its result, and replays that result to later callers.
 
-    The normal course: Begin; on `STARTED` run the effect and Renew while it runs; Complete, again and again
-    until it is answered. At any moment at most one attempt per address holds the current fencing token, and
-    the first final completion is what every later caller sees for as long as it is retained. Whether the
-    effect itself ran exactly once is decided at its target: in a database, by a row for the address in the
-    transaction of the effect, as docs/guarantees.md shows.
+    The usual sequence: call Begin; on `STARTED`, run the effect and call Renew while it runs; then call Complete, and
+    retry it until you get a response. At most one attempt per address holds the current fencing token. The first final
+    completion is what all later callers get, for as long as it is retained. Only the target can guarantee that the
+    effect itself is applied exactly once. In a database, write a row for the address in the effect's transaction, as
+    docs/guarantees.md shows.
 
-    What the protocol expects is an outcome in an OK answer. An error status means bad input or a fault, and
-    carries google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward`:
+    Expected cases are outcomes in an OK response. An error status means invalid input or a failure. It has
+    google.rpc.Status details (`grpc-status-details-bin`), with `ErrorInfo.domain` = `onceward` and a reason that
+    docs/errors.md explains:
 
-    * INVALID_ARGUMENT: a field is missing, empty, too long, out of range or contradicts another. `BadRequest`
-      names every bad field at once.
-    * UNAUTHENTICATED, PERMISSION_DENIED: no or a bad credential; the namespace is not granted to it.
-    * RESOURCE_EXHAUSTED: over the limit of calls in flight, of the rate or of the size of a message.
-      `RetryInfo` says when to call again. Without it the message is too large and calling again does not help;
-      `QuotaFailure` says so, or no details at all where the transport itself refused the message.
-    * UNAVAILABLE: the store cannot answer. Nothing is known about the effect of the call: call again with the
-      same arguments, `attempt_id` included. `RetryInfo`, and `ErrorInfo` with the shard.
-    * DEADLINE_EXCEEDED: the caller's deadline passed first. Unknown and safe to repeat, as above.
-    * FAILED_PRECONDITION: this deployment cannot do what is asked.
-    * INTERNAL: a bug of the server. `ErrorInfo` has the id of the request.
+    * INVALID_ARGUMENT: a field is missing, empty, too long, out of range or contradicts another. `BadRequest` lists all
+      invalid fields.
+    * UNAUTHENTICATED: the credential is missing or invalid.
+    * PERMISSION_DENIED: the credential's role is too low, or the namespace is not granted to it.
+    * RESOURCE_EXHAUSTED: with `RetryInfo`, the sidecar is overloaded; retry after that delay. Without it, a message is
+      too large and a retry does not help. If the transport rejected the message, there are no details.
+    * UNAVAILABLE: the store did not respond or cannot serve the call, which may or may not have taken effect. Retry with
+      the same arguments, including `attempt_id`. `RetryInfo` has the delay, and `ErrorInfo` the shard.
+    * DEADLINE_EXCEEDED: the caller's deadline passed. The call may have taken effect; retry as for UNAVAILABLE.
+    * INTERNAL: a stored record is corrupt (`STORE_DAMAGED`), or the sidecar has a bug. `ErrorInfo` has the request id
+      under which the cause is logged.
 
-    Give every call a deadline. A caller that meets an outcome it does not know must not run the effect.
+    Set a deadline on every call. A caller that gets an outcome it does not recognize must not run the effect.
     """
 
     @abc.abstractmethod
@@ -172,25 +166,24 @@ class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.idempotency_pb2.BeginRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.idempotency_pb2.BeginResponse:
-        """Asks whether the caller may run the effect now, and if so makes it the holder of the attempt. Atomic per
-        address.
+        """Checks whether the caller may run the effect now, and if so starts an attempt. Atomic per address.
 
         What to do on each outcome:
 
-        * `STARTED`: run the effect now, renew while it runs, then Complete; or Release, if it was not run. If
-          `attempt.maybe_executed` or `attempt.takeover` is set it may have happened: a row in its own transaction
-          says so; without one first ask the target, or go on from `attempt.checkpoint`.
-        * `REPLAY`: do not run it. `record` says how it ended: answer with that.
-        * `MISMATCH`: do not run it. The key was used for a different request: a mistake of the caller's.
-        * `IN_PROGRESS`: do not run it. Begin again after `retry_after_ms`, or wait with Get.
-        * `BACKING_OFF`: do not run it. Begin again after `retry_after_ms`.
-        * `UNRESOLVED`: do not run it. An operator has to find out whether it happened.
-        * `STALE`: drop it. The stream has moved past it, or to a higher epoch.
-        * `GAP`: do not run it. Hand the message back to the queue or park it; an earlier one has to come first.
-        * `CONFLICT`: do not run it. Read the state anew and decide anew.
+        * `STARTED`: run the effect, renew the lease while it runs, then call Complete. Call Release if you did not run it.
+          If `attempt.maybe_executed` or `attempt.takeover` is set, the effect may already have happened. Check for the row
+          that its transaction writes, query the target, or resume from `attempt.checkpoint`.
+        * `REPLAY`: do not run it. Return the result in `record`.
+        * `MISMATCH`: do not run it. The key was used for a different request, which is a client error.
+        * `IN_PROGRESS`: do not run it. Retry Begin after `retry_after_ms`, or wait with Get.
+        * `BACKING_OFF`: do not run it. Retry Begin after `retry_after_ms`.
+        * `UNRESOLVED`: do not run it. An operator must find out whether it happened.
+        * `STALE`: drop the event. The stream has moved past it, or to a higher epoch.
+        * `GAP`: do not run it. An earlier event is missing, so requeue or park the message.
+        * `CONFLICT`: do not run it. Reload the state and decide again.
 
-        When no answer arrives, call again with the same arguments, the same `attempt_id` included: an attempt
-        that did start is handed out again (`resumed`).
+        If no response arrives, retry with the same arguments, including `attempt_id`. If the attempt had started, it is
+        returned again with `resumed`.
         """
     @abc.abstractmethod
     def Complete(
@@ -198,18 +191,17 @@ class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.idempotency_pb2.CompleteRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.idempotency_pb2.CompleteResponse:
-        """Ends the caller's attempt: the effect happened (`SUCCEEDED`), failed for good (`FAILED`) or did not
-        happen and may be tried again (`RETRYABLE`).
+        """Ends the caller's attempt: the effect happened (`SUCCEEDED`), failed permanently (`FAILED`), or did not happen and
+        may be retried (`RETRYABLE`).
 
-        Call again, with the same arguments, until it is answered; a repeat is harmless. The effect has run:
-        giving up leaves a record that says it is unknown, or lets somebody run it again. The first final
-        completion of a record wins, always. A lapsed lease is no reason not to Complete: if nobody took over,
-        the result is stored (`late`).
+        Retry with the same arguments until you get a response; the call is idempotent. If you give up, the record's
+        outcome stays unknown or the effect runs again. A record's first final completion always wins. Call Complete even
+        after the lease has lapsed: unless another attempt took over, the result is stored (`late`).
 
-        By then the effect has run, so nothing about its result, its error or its retention is refused: what is
-        too long is left out, and named in `record.result.omitted` of the answer. INVALID_ARGUMENT is about the
-        address, the token or the kind. If the message as a whole is too large (RESOURCE_EXHAUSTED without
-        `RetryInfo`), call again without the body, with `result.body_size` and `result.body_sha256`.
+        Because the effect has already run, the result, error and retention are never rejected. Result fields that are too
+        long are dropped, and reported in `result_omitted` and `record.result.omitted`. INVALID_ARGUMENT concerns only the
+        address, token or kind. If the whole message is too large (RESOURCE_EXHAUSTED without `RetryInfo`), retry without
+        the body, and set `result.body_size` and `result.body_sha256`.
         """
     @abc.abstractmethod
     def Get(
@@ -217,18 +209,15 @@ class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.idempotency_pb2.GetRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.idempotency_pb2.GetResponse:
-        """Reads a record, if asked for after waiting until it is finished. Never changes anything, never extends
-        anything.
-        """
+        """Reads a record, optionally waiting until it is finished. It changes nothing and extends no lease or retention."""
     @abc.abstractmethod
     def Renew(
         self,
         request: onceward.v1.idempotency_pb2.RenewRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.idempotency_pb2.RenewResponse:
-        """Heartbeat: moves the lease of the caller's attempt forward. Works on a lapsed lease too, until somebody
-        takes over. Call it well before the lease ends, a third of the lease being usual. On `FENCED` and
-        `FINISHED` stop the effect if possible.
+        """Extends the lease of the caller's attempt. A lapsed lease can be renewed until another attempt takes over. Call it
+        well before the lease ends, typically after a third of it. On `FENCED` or `FINISHED`, stop the effect if possible.
         """
     @abc.abstractmethod
     def Checkpoint(
@@ -236,8 +225,8 @@ class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.idempotency_pb2.CheckpointRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.idempotency_pb2.CheckpointResponse:
-        """Saves a named recovery point of the caller's attempt, and renews the lease as Renew does. The point is
-        handed to the next attempt, in `Attempt.checkpoint`.
+        """Saves a named recovery point and renews the lease, as Renew does. The next attempt gets the recovery point in
+        `Attempt.checkpoint`.
         """
     @abc.abstractmethod
     def Release(
@@ -245,11 +234,11 @@ class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.idempotency_pb2.ReleaseRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.idempotency_pb2.ReleaseResponse:
-        """Gives the caller's attempt up unexecuted: the next Begin starts at once, and the attempt is not counted.
-        Where no other attempt of the record has run, that Begin may correct the request under the same key.
+        """Releases an attempt whose effect did not run. The attempt is not counted, and the next Begin starts immediately. If
+        no other attempt of the record has run, that Begin may use the same key for a corrected request.
 
-        It says that the effect did not happen. After a time-out of the target nobody knows that: let the lease
-        lapse under `HOLD`, or ask the target, then Complete.
+        Do not call it after a timeout at the target, because the outcome is then unknown. Let the lease lapse under
+        `HOLD`, or query the target and call Complete.
         """
     @abc.abstractmethod
     def BeginBatch(
@@ -257,17 +246,15 @@ class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.idempotency_pb2.BeginBatchRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.idempotency_pb2.BeginBatchResponse:
-        """Begins several addresses in one message: the same decisions as Begin, in order, each on its own. There is
-        no atomicity across items.
-        """
+        """Runs several Begins in one call, in order. Each item is decided separately; the batch is not atomic."""
     @abc.abstractmethod
     def CompleteBatch(
         self,
         request: onceward.v1.idempotency_pb2.CompleteBatchRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.idempotency_pb2.CompleteBatchResponse:
-        """Completes several attempts in one message: the same decisions as Complete, in order, each on its own.
-        There is no atomicity across items. Call again with the items that have no answer or a passing error.
+        """Runs several Completes in one call, in order. Each item is decided separately; the batch is not atomic. Retry the
+        items that got no response or a transient error.
         """
     @abc.abstractmethod
     def Session(
@@ -275,17 +262,16 @@ class IdempotencyServiceServicer(metaclass=abc.ABCMeta):
         request_iterator: collections.abc.Iterator[onceward.v1.idempotency_pb2.SessionRequest],
         context: grpc.ServicerContext,
     ) -> collections.abc.Iterator[onceward.v1.idempotency_pb2.SessionResponse]:
-        """The calls above on one stream, which costs less per call than a unary call each.
+        """Carries the calls above on one stream, which is cheaper than a unary call for each.
 
-        Calls are decided, and answered, in any order: wait for the answer to one before sending another that
-        depends on it. Every call gets one answer, with its `correlation_id`; what would be the error status of
-        the unary call is an `error` in the answer, and the stream goes on. Limits hold per call as for unary
-        calls.
+        Calls may be processed in any order, so wait for a call's response before you send one that depends on it. Each
+        call gets one response with its `correlation_id`. If a call fails, its response has an `error` and the stream
+        continues. Each call has the same limits as a unary call.
 
-        When the caller closes its side, the server answers what it has received and ends the stream with OK; a
-        server that stops ends it with UNAVAILABLE. A
-        broken stream leaves every unanswered call unknown: open another and send those calls again, with the
-        same arguments. Credentials, trace context and deadline are those of the stream.
+        When the caller closes its side, the sidecar responds to the calls it has received and ends the stream with OK. A
+        sidecar that shuts down ends it with UNAVAILABLE. If the stream breaks, calls without a response may or may not
+        have taken effect: resend them on a new stream with the same arguments. All calls use the stream's credential,
+        trace context and deadline.
         """
 
 def add_IdempotencyServiceServicer_to_server(servicer: IdempotencyServiceServicer, server: grpc.Server) -> None: ...

@@ -178,7 +178,7 @@ class InboxSource(google.protobuf.message.Message):
     source: builtins.str
     """The path or the topic's name."""
     backlog_bytes: builtins.int
-    """Size of the events that a target has yet to receive, bytes, including a fixed overhead per event."""
+    """Size of the events that a target has yet to receive, in bytes, including a fixed overhead per event."""
     backlog_bytes_max: builtins.int
     """The limit on `backlog_bytes`. 0 = the source has no inbox in this sidecar's settings."""
     backlog_entries: builtins.int
@@ -186,7 +186,7 @@ class InboxSource(google.protobuf.message.Message):
     backlog_entries_max: builtins.int
     """The limit on `backlog_entries`. 0 = the source has no inbox in this sidecar's settings."""
     kept_bytes: builtins.int
-    """Size of the delivered events that are kept for Replay, bytes."""
+    """Size of the delivered events that are kept for Replay, in bytes."""
     @property
     def oldest_kept_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When the oldest kept event was accepted. Not set = none is kept."""
@@ -298,7 +298,7 @@ class Delivery(google.protobuf.message.Message):
     key: builtins.str
     """The event's key: the sender's event id, or `EnqueueRequest.key`."""
     stream: builtins.str
-    """The event's stream, as its sender named it, cut to 256 bytes. Empty = none."""
+    """The event's stream, as its sender named it, truncated to 256 bytes. Empty = none."""
     sequence: builtins.int
     """The event's position in its stream. Not set = none."""
     @property
@@ -307,7 +307,7 @@ class Delivery(google.protobuf.message.Message):
     attempts: builtins.int
     """Attempts since the event was accepted or last redriven. A failure to connect is not an attempt."""
     last_error: builtins.str
-    """Why the latest attempt failed, cut to 1 KiB. Empty = none has failed."""
+    """Why the latest attempt failed, truncated to 1 KiB. Empty = none has failed."""
     state: global___Delivery.State.ValueType
     """Why the delivery is unfinished."""
     event_id: builtins.str
@@ -369,11 +369,11 @@ class ListDeliveriesRequest(google.protobuf.message.Message):
     key: builtins.str
     """Only events with this key, in any subscription. `<key> <subscription>` selects one. Empty = all."""
     from_ms: builtins.int
-    """Only events accepted at or after this time, milliseconds since 1970. 0 = no lower bound."""
+    """Only events accepted at or after this time, in milliseconds since 1970. 0 = no lower bound."""
     to_ms: builtins.int
-    """Only events accepted before this time, milliseconds since 1970. 0 = no upper bound."""
+    """Only events accepted before this time, in milliseconds since 1970. 0 = no upper bound."""
     page_size: builtins.int
-    """The most deliveries in a page. 0..1000; 0 = 100."""
+    """The maximum number of deliveries in a page. 0..1000; 0 = 100."""
     page_token: builtins.str
     """`next_page_token` of the previous page, whose request had the same selection. Empty = the first page."""
     state: global___Delivery.State.ValueType
@@ -530,9 +530,9 @@ class StoredEvent(google.protobuf.message.Message):
     """The HTTP method."""
     @property
     def headers(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___EventHeader]:
-        """The request's headers, in order. Credentials, cookies and signatures are left out, and so is the query."""
+        """The request's headers, in order. Credentials, cookies and signatures are omitted, and so is the query."""
     body_size: builtins.int
-    """Length of the body, bytes."""
+    """Length of the body, in bytes."""
     body_chunks: builtins.int
     """The number of chunks that GetEvent returns the body in, at least 1."""
     open_deliveries: builtins.int
@@ -640,7 +640,7 @@ class ListGapsRequest(google.protobuf.message.Message):
     to_ms: builtins.int
     """The same for events accepted before this time. As in ListDeliveries."""
     page_size: builtins.int
-    """The most streams in a page. 0..1000; 0 = 100."""
+    """The maximum number of streams in a page. 0..1000; 0 = 100."""
     page_token: builtins.str
     """As in ListDeliveries."""
     def __init__(
@@ -775,13 +775,13 @@ class RedriveRequest(google.protobuf.message.Message):
     to_ms: builtins.int
     """As in ListDeliveries."""
     page_size: builtins.int
-    """The most deliveries that this call changes. 0..1000; 0 = 100."""
+    """The maximum number of deliveries that this call changes. 0..1000; 0 = 100."""
     page_token: builtins.str
     """As in ListDeliveries."""
     reason: builtins.str
-    """Why, for the audit log. 0..4096 bytes."""
+    """The reason, for the audit log. 0..4096 bytes."""
     actor: builtins.str
-    """Who decided, for the audit log. 0..256 bytes."""
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     dry_run: builtins.bool
     """Count the deliveries and change nothing."""
     def __init__(
@@ -828,7 +828,7 @@ global___RedriveResponse = RedriveResponse
 
 @typing_extensions.final
 class DiscardRequest(google.protobuf.message.Message):
-    """Which deliveries to give up."""
+    """Which deliveries to discard."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 

@@ -8,11 +8,11 @@ from onceward.v1 import inbox_pb2 as onceward_dot_v1_dot_inbox__pb2
 class InboxServiceStub(object):
     """The inbox stores events and delivers them over HTTP, at least once, with retries and in order.
 
-    A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one
-    target. A delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
+    A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one target. A
+    delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
 
     A call that takes a `page_token` reads at most 1000 entries of an index. A page may be empty and still be followed by
-    others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are those of
+    others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are the same as in
     IdempotencyService.
 
     With access control, Enqueue needs the role `caller`, the List calls `observer`, and the others `operator`.
@@ -69,11 +69,11 @@ class InboxServiceStub(object):
 class InboxServiceServicer(object):
     """The inbox stores events and delivers them over HTTP, at least once, with retries and in order.
 
-    A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one
-    target. A delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
+    A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one target. A
+    delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
 
     A call that takes a `page_token` reads at most 1000 entries of an index. A page may be empty and still be followed by
-    others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are those of
+    others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are the same as in
     IdempotencyService.
 
     With access control, Enqueue needs the role `caller`, the List calls `observer`, and the others `operator`.
@@ -125,7 +125,7 @@ class InboxServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def Discard(self, request, context):
-        """Gives up deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
+        """Discards deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
         delivery with an attempt in progress is skipped. In an `order: next` stream this leaves a gap. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -192,11 +192,11 @@ def add_InboxServiceServicer_to_server(servicer, server):
 class InboxService(object):
     """The inbox stores events and delivers them over HTTP, at least once, with retries and in order.
 
-    A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one
-    target. A delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
+    A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one target. A
+    delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
 
     A call that takes a `page_token` reads at most 1000 entries of an index. A page may be empty and still be followed by
-    others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are those of
+    others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are the same as in
     IdempotencyService.
 
     With access control, Enqueue needs the role `caller`, the List calls `observer`, and the others `operator`.

@@ -9,11 +9,11 @@ import onceward.v1.inbox_pb2
 class InboxServiceStub:
     """The inbox stores events and delivers them over HTTP, at least once, with retries and in order.
 
-    A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one
-    target. A delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
+    A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one target. A
+    delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
 
     A call that takes a `page_token` reads at most 1000 entries of an index. A page may be empty and still be followed by
-    others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are those of
+    others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are the same as in
     IdempotencyService.
 
     With access control, Enqueue needs the role `caller`, the List calls `observer`, and the others `operator`.
@@ -59,7 +59,7 @@ class InboxServiceStub:
         onceward.v1.inbox_pb2.DiscardRequest,
         onceward.v1.inbox_pb2.DiscardResponse,
     ]
-    """Gives up deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
+    """Discards deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
     delivery with an attempt in progress is skipped. In an `order: next` stream this leaves a gap. Audited.
     """
     Replay: grpc.UnaryUnaryMultiCallable[
@@ -71,11 +71,11 @@ class InboxServiceStub:
 class InboxServiceServicer(metaclass=abc.ABCMeta):
     """The inbox stores events and delivers them over HTTP, at least once, with retries and in order.
 
-    A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one
-    target. A delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
+    A source is a webhook path with `targets`, or a topic. A queue holds the deliveries of one source to one target. A
+    delivery has a record like any other effect, which decides duplicates, order, backoff and dead letters.
 
     A call that takes a `page_token` reads at most 1000 entries of an index. A page may be empty and still be followed by
-    others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are those of
+    others: repeat the call until `next_page_token` is empty. Pages are not a snapshot. Errors are the same as in
     IdempotencyService.
 
     With access control, Enqueue needs the role `caller`, the List calls `observer`, and the others `operator`.
@@ -134,7 +134,7 @@ class InboxServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.inbox_pb2.DiscardRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.inbox_pb2.DiscardResponse:
-        """Gives up deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
+        """Discards deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
         delivery with an attempt in progress is skipped. In an `order: next` stream this leaves a gap. Audited.
         """
     @abc.abstractmethod

@@ -21,7 +21,7 @@ DESCRIPTOR: google.protobuf.descriptor.FileDescriptor
 
 @typing_extensions.final
 class AcquireRequest(google.protobuf.message.Message):
-    """May I have it?"""
+    """A request to acquire a lease."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -32,25 +32,29 @@ class AcquireRequest(google.protobuf.message.Message):
     OWNER_FIELD_NUMBER: builtins.int
     ATTEMPT_ID_FIELD_NUMBER: builtins.int
     namespace: builtins.str
-    """Unit of policy, credentials and metrics, as in `RecordAddress.namespace`. Empty = `default`."""
+    """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
     resource: builtins.str
-    """What is to be held: a job, an account, a file. 1..512 bytes of any UTF-8."""
+    """The resource's name, such as a job, account or file. 1..512 bytes of any UTF-8."""
     ttl_ms: builtins.int
-    """Length of the lease, milliseconds. 100..300000 by default, 0 = the default, 30000. Make it longer than the
-    caller's longest pause, not than the work: renew while working.
+    """The lease duration, in milliseconds. By default 100..300000, and 0 = 30000. It must exceed the caller's longest
+    pause, but need not cover the whole work: renew while working.
     """
     wait_ms: builtins.int
-    """How long to wait while somebody else holds it, milliseconds. 0..30000; 0 = answer at once. Ends before the
-    call's deadline. Over the limit of waiting calls the answer is `BUSY` at once.
+    """How long to wait while another caller holds the lease, in milliseconds. 0..30000; 0 = do not wait. The wait ends
+    before the call's deadline. Above the limit of waiting calls, Acquire returns `BUSY` immediately.
     """
     owner: builtins.str
-    """Who asks, for people: a host, a pod, a process. 0..256 bytes. Never a safety check."""
+    """Names the caller for operators, such as a host, pod or process. 0..256 bytes. It is not verified, and does not
+    affect the outcome.
+    """
     attempt_id: builtins.str
-    """The caller's nonce for this try, 0..64 bytes: a fresh random id, kept in the memory of the process that
-    asks. An Acquire repeated with it while the lease lives gets its own lease back, with the same token, so
-    that a lost answer never collides with itself. Empty = the server makes one; a lost answer then reads
-    `BUSY` until the lease ends. Of a call whose caller has gone the server gives the lease back only where it
-    made the id itself: under the caller's own a repeat of the call may have it already.
+    """A new random id for each acquisition, kept in the calling process's memory. 0..64 bytes. It becomes the `lease_id`.
+    While the lease lasts, an Acquire retried with the same id returns the same lease and token, so a lost response
+    does not block its own caller.
+
+    Empty = the sidecar generates one. After a lost response, retries then get `BUSY` until the lease ends. If the
+    caller disconnects during the call, the sidecar releases the lease only if it generated the id, because a retry
+    with the caller's id may already hold the lease.
     """
     def __init__(
         self,
@@ -68,7 +72,7 @@ global___AcquireRequest = AcquireRequest
 
 @typing_extensions.final
 class AcquireResponse(google.protobuf.message.Message):
-    """Whether the lease is the caller's."""
+    """Whether the caller got the lease."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -79,21 +83,21 @@ class AcquireResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[AcquireResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: AcquireResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         ACQUIRED: AcquireResponse._Outcome.ValueType  # 1
-        """The lease is the caller's for `validity_ms`."""
+        """The caller holds the lease for `validity_ms`."""
         BUSY: AcquireResponse._Outcome.ValueType  # 2
-        """Somebody else holds it."""
+        """Another caller holds the lease."""
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
         """The decision."""
 
     OUTCOME_UNSPECIFIED: AcquireResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     ACQUIRED: AcquireResponse.Outcome.ValueType  # 1
-    """The lease is the caller's for `validity_ms`."""
+    """The caller holds the lease for `validity_ms`."""
     BUSY: AcquireResponse.Outcome.ValueType  # 2
-    """Somebody else holds it."""
+    """Another caller holds the lease."""
 
     OUTCOME_FIELD_NUMBER: builtins.int
     LEASE_ID_FIELD_NUMBER: builtins.int
@@ -104,20 +108,20 @@ class AcquireResponse(google.protobuf.message.Message):
     outcome: global___AcquireResponse.Outcome.ValueType
     """The decision."""
     lease_id: builtins.str
-    """What Renew, Release and KeepAlive know the lease by. A secret of the holder's. On `ACQUIRED` only."""
+    """Identifies the lease in Renew, Release and KeepAlive. Keep it secret. Set only on `ACQUIRED`."""
     fencing_token: builtins.int
-    """Pass it with every write to the resource. Strictly increases with every lease of the resource; increasing,
-    not dense. On `ACQUIRED` only.
+    """Pass it with every write to the resource. It strictly increases with each lease on the resource, but tokens are not
+    consecutive. Set only on `ACQUIRED`.
     """
     validity_ms: builtins.int
-    """How long the lease may be relied on from the moment this answer was made, milliseconds: less than was asked
-    for by the time that taking it took, and by an allowance for clocks that differ. On `ACQUIRED` only.
+    """How long the caller may rely on the lease from the time of the response, in milliseconds. It is the requested
+    duration minus the time that acquiring took and an allowance for clock drift. Set only on `ACQUIRED`.
     """
     owner: builtins.str
-    """Who holds it, as its Acquire said. On `BUSY`, where that is known."""
+    """The current holder's `owner`. Set on `BUSY`, if it is known."""
     retry_after_ms: builtins.int
-    """When to ask again, milliseconds from now, already jittered; at least 1, at most what is left of the lease.
-    On `BUSY` only.
+    """When to retry, in milliseconds from now. Includes jitter; at least 1 and at most the remaining lease. Set only on
+    `BUSY`.
     """
     def __init__(
         self,
@@ -135,7 +139,7 @@ global___AcquireResponse = AcquireResponse
 
 @typing_extensions.final
 class LeaseServiceRenewRequest(google.protobuf.message.Message):
-    """I need it longer."""
+    """A request to extend a lease."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -153,8 +157,8 @@ class LeaseServiceRenewRequest(google.protobuf.message.Message):
     fencing_token: builtins.int
     """From Acquire. Required."""
     ttl_ms: builtins.int
-    """Length of the lease from now, milliseconds; 0 = the default of Acquire. A shorter one than what is left does
-    not shorten it.
+    """The lease duration from now, in milliseconds; 0 = the same default as in Acquire. A renewal never shortens the
+    lease.
     """
     def __init__(
         self,
@@ -171,7 +175,7 @@ global___LeaseServiceRenewRequest = LeaseServiceRenewRequest
 
 @typing_extensions.final
 class LeaseServiceRenewResponse(google.protobuf.message.Message):
-    """Whether the lease is still the caller's."""
+    """Whether the caller still holds the lease."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -182,28 +186,28 @@ class LeaseServiceRenewResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[LeaseServiceRenewResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: LeaseServiceRenewResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         RENEWED: LeaseServiceRenewResponse._Outcome.ValueType  # 1
-        """The lease is the caller's for `validity_ms`."""
+        """The caller holds the lease for `validity_ms`."""
         LOST: LeaseServiceRenewResponse._Outcome.ValueType  # 2
-        """It has run out, was released, or was taken away. Stop touching the resource."""
+        """The lease has expired, or was released or revoked. Stop using the resource."""
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
         """The decision."""
 
     OUTCOME_UNSPECIFIED: LeaseServiceRenewResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     RENEWED: LeaseServiceRenewResponse.Outcome.ValueType  # 1
-    """The lease is the caller's for `validity_ms`."""
+    """The caller holds the lease for `validity_ms`."""
     LOST: LeaseServiceRenewResponse.Outcome.ValueType  # 2
-    """It has run out, was released, or was taken away. Stop touching the resource."""
+    """The lease has expired, or was released or revoked. Stop using the resource."""
 
     OUTCOME_FIELD_NUMBER: builtins.int
     VALIDITY_MS_FIELD_NUMBER: builtins.int
     outcome: global___LeaseServiceRenewResponse.Outcome.ValueType
     """The decision."""
     validity_ms: builtins.int
-    """As in `AcquireResponse.validity_ms`. On `RENEWED`, 0 otherwise."""
+    """As in `AcquireResponse.validity_ms`. 0 unless the outcome is `RENEWED`."""
     def __init__(
         self,
         *,
@@ -216,7 +220,7 @@ global___LeaseServiceRenewResponse = LeaseServiceRenewResponse
 
 @typing_extensions.final
 class LeaseServiceReleaseRequest(google.protobuf.message.Message):
-    """I am done with it."""
+    """A request to release a lease."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -246,7 +250,7 @@ global___LeaseServiceReleaseRequest = LeaseServiceReleaseRequest
 
 @typing_extensions.final
 class LeaseServiceReleaseResponse(google.protobuf.message.Message):
-    """Whether there was something to give back."""
+    """Whether the lease was released."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -257,21 +261,21 @@ class LeaseServiceReleaseResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[LeaseServiceReleaseResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: LeaseServiceReleaseResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         RELEASED: LeaseServiceReleaseResponse._Outcome.ValueType  # 1
-        """Given back by this call, or by an earlier one of the same lease as far as that is still known."""
+        """This call released the lease, or an earlier call did and that is still on record."""
         LOST: LeaseServiceReleaseResponse._Outcome.ValueType  # 2
-        """It was not the caller's any more: run out and taken by another, or taken away."""
+        """The caller no longer held the lease: it had expired and was acquired by another caller, or it was revoked."""
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
         """The decision."""
 
     OUTCOME_UNSPECIFIED: LeaseServiceReleaseResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     RELEASED: LeaseServiceReleaseResponse.Outcome.ValueType  # 1
-    """Given back by this call, or by an earlier one of the same lease as far as that is still known."""
+    """This call released the lease, or an earlier call did and that is still on record."""
     LOST: LeaseServiceReleaseResponse.Outcome.ValueType  # 2
-    """It was not the caller's any more: run out and taken by another, or taken away."""
+    """The caller no longer held the lease: it had expired and was acquired by another caller, or it was revoked."""
 
     OUTCOME_FIELD_NUMBER: builtins.int
     outcome: global___LeaseServiceReleaseResponse.Outcome.ValueType
@@ -287,7 +291,7 @@ global___LeaseServiceReleaseResponse = LeaseServiceReleaseResponse
 
 @typing_extensions.final
 class KeepAliveRequest(google.protobuf.message.Message):
-    """Keep it for me."""
+    """A message that starts or continues automatic renewal."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -299,24 +303,25 @@ class KeepAliveRequest(google.protobuf.message.Message):
     EVERY_MS_FIELD_NUMBER: builtins.int
     VALIDITY_MS_FIELD_NUMBER: builtins.int
     namespace: builtins.str
-    """As in Acquire. Read in the first message of a stream."""
+    """As in Acquire. Read only in the first message."""
     resource: builtins.str
-    """As in Acquire. Read in the first message of a stream."""
+    """As in Acquire. Read only in the first message."""
     lease_id: builtins.str
-    """From Acquire. Read in the first message of a stream; required there."""
+    """From Acquire. Required in the first message, and ignored afterwards."""
     fencing_token: builtins.int
-    """From Acquire. Read in the first message of a stream; required there."""
+    """From Acquire. Required in the first message, and ignored afterwards."""
     ttl_ms: builtins.int
-    """Length that each renewal asks for, milliseconds; 0 = as before, in the first message the default of Acquire."""
+    """The duration of each renewal, in milliseconds. 0 = unchanged, or in the first message the same default as in
+    Acquire.
+    """
     every_ms: builtins.int
-    """The server stops renewing when no message has come for so long, milliseconds. 0..300000; 0 = it renews for
-    as long as the stream is open, which a proxy in between keeps open for a caller that is gone. Read in the first
-    message of a stream.
+    """The sidecar stops renewing if no message arrives for this long, in milliseconds. 0..300000. 0 = renew while the
+    stream is open; a proxy can then keep the lease of a dead caller alive. Read only in the first message.
     """
     validity_ms: builtins.int
-    """What Acquire or Renew told last, less what has passed since, milliseconds: `LOST` comes before it is over. At most
-    the longest lease. 0 = not known: the server counts from a third of `ttl_ms`, of the default where that is 0, which
-    is too long for a lease that was acquired for less. Read in the first message of a stream.
+    """What remains of the validity that Acquire or Renew last returned, in milliseconds, so that `LOST` can be sent
+    before it expires. At most the maximum lease duration. 0 = unknown: the sidecar assumes a third of `ttl_ms`, or of
+    its default, which is too long if the lease was acquired for less. Read only in the first message.
     """
     def __init__(
         self,
@@ -335,7 +340,7 @@ global___KeepAliveRequest = KeepAliveRequest
 
 @typing_extensions.final
 class KeepAliveResponse(google.protobuf.message.Message):
-    """How the lease stands."""
+    """The current state of the lease."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -346,35 +351,37 @@ class KeepAliveResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[KeepAliveResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: KeepAliveResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         RENEWED: KeepAliveResponse._Outcome.ValueType  # 1
-        """Renewed: the lease is the caller's for `validity_ms`."""
+        """The lease was renewed, and the caller holds it for `validity_ms`."""
         LOST: KeepAliveResponse._Outcome.ValueType  # 2
-        """The lease is, or is about to be, the caller's no more. Stop touching the resource. Comes before the
-        validity told last has passed. The last message of the stream.
+        """The lease is lost or about to expire. Stop using the resource. Sent before the last reported validity expires, as
+        the stream's last message.
         """
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
-        """What has happened."""
+        """Whether the caller still holds the lease."""
 
     OUTCOME_UNSPECIFIED: KeepAliveResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     RENEWED: KeepAliveResponse.Outcome.ValueType  # 1
-    """Renewed: the lease is the caller's for `validity_ms`."""
+    """The lease was renewed, and the caller holds it for `validity_ms`."""
     LOST: KeepAliveResponse.Outcome.ValueType  # 2
-    """The lease is, or is about to be, the caller's no more. Stop touching the resource. Comes before the
-    validity told last has passed. The last message of the stream.
+    """The lease is lost or about to expire. Stop using the resource. Sent before the last reported validity expires, as
+    the stream's last message.
     """
 
     OUTCOME_FIELD_NUMBER: builtins.int
     VALIDITY_MS_FIELD_NUMBER: builtins.int
     REASON_FIELD_NUMBER: builtins.int
     outcome: global___KeepAliveResponse.Outcome.ValueType
-    """What has happened."""
+    """Whether the caller still holds the lease."""
     validity_ms: builtins.int
-    """As in `AcquireResponse.validity_ms`. On `LOST` what is left of the validity told last, to stop in."""
+    """As in `AcquireResponse.validity_ms`. On `LOST`, what remains of the last reported validity: the time that the
+    caller has to stop.
+    """
     reason: builtins.str
-    """On `LOST` why, for people."""
+    """On `LOST`, a human-readable reason."""
     def __init__(
         self,
         *,
@@ -388,7 +395,7 @@ global___KeepAliveResponse = KeepAliveResponse
 
 @typing_extensions.final
 class InspectRequest(google.protobuf.message.Message):
-    """Who has it?"""
+    """A request for the holder of a lease."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -410,17 +417,17 @@ global___InspectRequest = InspectRequest
 
 @typing_extensions.final
 class InspectResponse(google.protobuf.message.Message):
-    """How the lease of a resource stands."""
+    """The current lease on a resource."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     HELD_FIELD_NUMBER: builtins.int
     LEASE_FIELD_NUMBER: builtins.int
     held: builtins.bool
-    """Somebody holds it."""
+    """Whether the lease is held."""
     @property
     def lease(self) -> global___Lease:
-        """The lease. Not set when nobody holds it."""
+        """The lease. Set only if `held`."""
     def __init__(
         self,
         *,
@@ -449,14 +456,14 @@ class Lease(google.protobuf.message.Message):
     resource: builtins.str
     """As in Acquire."""
     owner: builtins.str
-    """As the holder's Acquire said."""
+    """The `owner` that the holder passed to Acquire."""
     fencing_token: builtins.int
     """The holder's token."""
     ttl_ms: builtins.int
-    """What is left of it unless it is renewed, milliseconds."""
+    """The time until the lease expires unless it is renewed, in milliseconds."""
     @property
     def acquired_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
-        """When it was acquired, by the store's clock. Not set where the nodes do not know it."""
+        """When it was acquired, by the store's clock. Not set if the lease nodes do not know that."""
     def __init__(
         self,
         *,
@@ -474,7 +481,7 @@ global___Lease = Lease
 
 @typing_extensions.final
 class ListRequest(google.protobuf.message.Message):
-    """Which leases are held?"""
+    """A request to list leases."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -484,9 +491,9 @@ class ListRequest(google.protobuf.message.Message):
     namespace: builtins.str
     """As in Acquire."""
     page_size: builtins.int
-    """Most leases in one page, 1..1000; 0 = 100."""
+    """The maximum number of leases in a page. 0..1000; 0 = 100."""
     page_token: builtins.str
-    """`ListResponse.next_page_token` of the page before. Empty = the first page."""
+    """`next_page_token` of the previous page. Empty = the first page."""
     def __init__(
         self,
         *,
@@ -500,7 +507,7 @@ global___ListRequest = ListRequest
 
 @typing_extensions.final
 class ListResponse(google.protobuf.message.Message):
-    """Some of the leases of a namespace."""
+    """One page of leases."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -508,9 +515,9 @@ class ListResponse(google.protobuf.message.Message):
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
     @property
     def leases(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Lease]:
-        """Leases that are held. A page may be short, even empty, and still have a next."""
+        """The leases that are held. A short or empty page may still be followed by others."""
     next_page_token: builtins.str
-    """Pass it on to get the next page. Empty = there is none."""
+    """Requests the next page. Opaque. Empty = this is the last page."""
     def __init__(
         self,
         *,
@@ -523,7 +530,7 @@ global___ListResponse = ListResponse
 
 @typing_extensions.final
 class ForceReleaseRequest(google.protobuf.message.Message):
-    """Take it away."""
+    """A request to revoke a lease."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -537,12 +544,12 @@ class ForceReleaseRequest(google.protobuf.message.Message):
     resource: builtins.str
     """As in Acquire."""
     reason: builtins.str
-    """Why, for the audit log. 1..4096 bytes. Required."""
+    """The reason, for the audit log. 1..4096 bytes. Required."""
     actor: builtins.str
-    """Who decides, for the audit log. 0..256 bytes."""
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     fencing_token: builtins.int
-    """The token of the lease that was looked at (`Lease.fencing_token`): if another one is held by now, the answer is
-    `FENCED`. 0 = whoever holds it.
+    """The `Lease.fencing_token` that the operator saw. If the lease is now held with another token, the outcome is
+    `FENCED`. 0 = revoke any lease.
     """
     def __init__(
         self,
@@ -559,7 +566,7 @@ global___ForceReleaseRequest = ForceReleaseRequest
 
 @typing_extensions.final
 class ForceReleaseResponse(google.protobuf.message.Message):
-    """What became of it."""
+    """Whether the lease was revoked."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -570,33 +577,33 @@ class ForceReleaseResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[ForceReleaseResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: ForceReleaseResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         RELEASED: ForceReleaseResponse._Outcome.ValueType  # 1
-        """Somebody held it, and does no more."""
+        """The lease was held, and is now revoked."""
         NOT_HELD: ForceReleaseResponse._Outcome.ValueType  # 2
-        """Nobody held it. The token was raised all the same where anything was known of the resource, but for one above
-        the `fencing_token` of the request.
+        """The lease was not held. If the resource is known, its token was still raised, unless it was already above the
+        request's `fencing_token`.
         """
         FENCED: ForceReleaseResponse._Outcome.ValueType  # 3
-        """Somebody else holds it than the one looked at, and still does: look again, with Inspect."""
+        """The lease is held with another token, and was not revoked. Call Inspect again."""
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
-        """What was found."""
+        """The decision."""
 
     OUTCOME_UNSPECIFIED: ForceReleaseResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     RELEASED: ForceReleaseResponse.Outcome.ValueType  # 1
-    """Somebody held it, and does no more."""
+    """The lease was held, and is now revoked."""
     NOT_HELD: ForceReleaseResponse.Outcome.ValueType  # 2
-    """Nobody held it. The token was raised all the same where anything was known of the resource, but for one above
-    the `fencing_token` of the request.
+    """The lease was not held. If the resource is known, its token was still raised, unless it was already above the
+    request's `fencing_token`.
     """
     FENCED: ForceReleaseResponse.Outcome.ValueType  # 3
-    """Somebody else holds it than the one looked at, and still does: look again, with Inspect."""
+    """The lease is held with another token, and was not revoked. Call Inspect again."""
 
     OUTCOME_FIELD_NUMBER: builtins.int
     outcome: global___ForceReleaseResponse.Outcome.ValueType
-    """What was found."""
+    """The decision."""
     def __init__(
         self,
         *,
@@ -608,7 +615,7 @@ global___ForceReleaseResponse = ForceReleaseResponse
 
 @typing_extensions.final
 class CheckFenceRequest(google.protobuf.message.Message):
-    """Is this token the latest?"""
+    """A request to check a fencing token."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -620,8 +627,8 @@ class CheckFenceRequest(google.protobuf.message.Message):
     resource: builtins.str
     """As in Acquire."""
     fencing_token: builtins.int
-    """The token in question. Required. One above all that is known of the resource means that its nodes have lost
-    data, and is answered with UNAVAILABLE.
+    """The token to check. Required. A token above every known token of the resource indicates a data loss, and the call
+    fails with UNAVAILABLE.
     """
     def __init__(
         self,
@@ -647,26 +654,24 @@ class CheckFenceResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[CheckFenceResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: CheckFenceResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         CURRENT: CheckFenceResponse._Outcome.ValueType  # 1
-        """It is the latest token of the resource. Whether its lease still lives is not said."""
+        """It is the resource's latest token. Its lease may or may not have expired."""
         STALE: CheckFenceResponse._Outcome.ValueType  # 2
-        """A later one was given out, or it was taken away: refuse the write. On lease nodes also said of a token 26
-        hours after the last sign of it; of one that the store of the records has forgotten by then nothing is
-        known (UNAVAILABLE).
+        """A later token was issued, or the lease was revoked: reject the write. A token is remembered for 26 hours after
+        its last use. After that, lease nodes return `STALE`, and the record store fails the call with UNAVAILABLE.
         """
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
         """The decision."""
 
     OUTCOME_UNSPECIFIED: CheckFenceResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     CURRENT: CheckFenceResponse.Outcome.ValueType  # 1
-    """It is the latest token of the resource. Whether its lease still lives is not said."""
+    """It is the resource's latest token. Its lease may or may not have expired."""
     STALE: CheckFenceResponse.Outcome.ValueType  # 2
-    """A later one was given out, or it was taken away: refuse the write. On lease nodes also said of a token 26
-    hours after the last sign of it; of one that the store of the records has forgotten by then nothing is
-    known (UNAVAILABLE).
+    """A later token was issued, or the lease was revoked: reject the write. A token is remembered for 26 hours after
+    its last use. After that, lease nodes return `STALE`, and the record store fails the call with UNAVAILABLE.
     """
 
     OUTCOME_FIELD_NUMBER: builtins.int

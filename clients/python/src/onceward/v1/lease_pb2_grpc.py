@@ -8,18 +8,17 @@ from onceward.v1 import lease_pb2 as onceward_dot_v1_dot_lease__pb2
 class LeaseServiceStub(object):
     """Exclusive leases on named resources, with fencing tokens.
 
-    A lease says who may touch a resource now; it is no permission to write. A holder that was paused, or whose
-    clock ran slow, finds out too late that its time is over. So pass `fencing_token` with every write and let
-    the resource refuse one that is lower than the highest it has seen: the tokens of a resource strictly
-    increase, whoever holds the lease and whatever minority of the lease nodes was restarted.
+    A lease alone does not make a write safe: a holder that was paused, or whose clock ran slow, can miss its expiry.
+    Pass `fencing_token` with every write, and have the resource reject a token below the highest that it has seen. A
+    resource's tokens strictly increase across all holders, even if a minority of the lease nodes restarts.
 
-    Where the leases are kept is the deployment's: on an odd number of independent Redis masters, of which a
-    majority has to agree (Redlock, with a token accepted by a majority), or in the store of the records, as the
-    only node. AdminService.GetServerInfo tells which.
+    Depending on the configuration, leases are stored in the record store, or on an odd number of independent Redis
+    masters of which a majority must agree (Redlock, with tokens that a majority accepts). AdminService.GetServerInfo
+    reports which.
 
-    That the nodes cannot answer is UNAVAILABLE, never `BUSY` or `LOST`: nothing is known about the effect of the
-    call then, and calling again with the same arguments, `attempt_id` included, is safe. The other error
-    statuses are those of IdempotencyService.
+    If the nodes do not respond, a call fails with UNAVAILABLE and never returns `BUSY` or `LOST`. It may have taken
+    effect, and can safely be retried with the same arguments, including `attempt_id`. Other errors are the same as in
+    IdempotencyService.
     """
 
     def __init__(self, channel):
@@ -73,88 +72,84 @@ class LeaseServiceStub(object):
 class LeaseServiceServicer(object):
     """Exclusive leases on named resources, with fencing tokens.
 
-    A lease says who may touch a resource now; it is no permission to write. A holder that was paused, or whose
-    clock ran slow, finds out too late that its time is over. So pass `fencing_token` with every write and let
-    the resource refuse one that is lower than the highest it has seen: the tokens of a resource strictly
-    increase, whoever holds the lease and whatever minority of the lease nodes was restarted.
+    A lease alone does not make a write safe: a holder that was paused, or whose clock ran slow, can miss its expiry.
+    Pass `fencing_token` with every write, and have the resource reject a token below the highest that it has seen. A
+    resource's tokens strictly increase across all holders, even if a minority of the lease nodes restarts.
 
-    Where the leases are kept is the deployment's: on an odd number of independent Redis masters, of which a
-    majority has to agree (Redlock, with a token accepted by a majority), or in the store of the records, as the
-    only node. AdminService.GetServerInfo tells which.
+    Depending on the configuration, leases are stored in the record store, or on an odd number of independent Redis
+    masters of which a majority must agree (Redlock, with tokens that a majority accepts). AdminService.GetServerInfo
+    reports which.
 
-    That the nodes cannot answer is UNAVAILABLE, never `BUSY` or `LOST`: nothing is known about the effect of the
-    call then, and calling again with the same arguments, `attempt_id` included, is safe. The other error
-    statuses are those of IdempotencyService.
+    If the nodes do not respond, a call fails with UNAVAILABLE and never returns `BUSY` or `LOST`. It may have taken
+    effect, and can safely be retried with the same arguments, including `attempt_id`. Other errors are the same as in
+    IdempotencyService.
     """
 
     def Acquire(self, request, context):
-        """Takes the lease of a resource, if asked for after waiting for it. Callers that wait in one process take
-        turns in the order of their calls, and a call that does not wait does not overtake them; between processes
-        nobody's turn is kept.
+        """Acquires the lease on a resource, optionally waiting for it. Calls that wait in one sidecar are served in order of
+        arrival, and a call that does not wait cannot overtake them. There is no such order across sidecars.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Renew(self, request, context):
-        """Moves the end of the caller's lease. Call it well before the lease ends, a third of its length being usual,
-        or let KeepAlive do it. On `LOST` stop touching the resource at once.
+        """Extends the caller's lease. Call it well before the lease ends, typically after a third of it, or use KeepAlive. On
+        `LOST`, stop using the resource immediately.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Release(self, request, context):
-        """Gives the caller's lease back, so that the next one need not wait for its end.
+        """Releases the caller's lease, so that the next caller need not wait for it to expire.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def KeepAlive(self, request_iterator, context):
-        """Renews the caller's lease for as long as the stream lives. The first message names the lease and starts the
-        renewing; each later message of the caller's renews at once, and may set another length. The server
-        answers every renewal with `RENEWED`, and says `LOST` before the validity it last told has passed: because
-        the lease is somebody else's, or because no renewal succeeded in time, whatever the reason. `LOST` is the
-        last message of a stream.
+        """Renews the caller's lease while the stream is open. The first message identifies the lease and starts the renewals.
+        Each later message triggers an immediate renewal and may change the duration. The sidecar sends `RENEWED` after
+        every renewal. If the lease is lost, or no renewal succeeds in time for any reason, it sends `LOST` before the last
+        reported validity expires. `LOST` is the stream's last message.
 
-        With `every_ms` the server renews only as long as the caller sends a message at least that often: for
-        callers that can hang with the connection still open.
+        With `every_ms`, the sidecar renews only while the caller sends a message at least that often. This covers callers
+        that hang with their connection open.
 
-        When the caller closes its side or the stream breaks, the renewing ends and the lease runs out by itself;
-        it is not released. A server that stops ends the stream with UNAVAILABLE (`SHUTTING_DOWN`): open another one
-        elsewhere before the validity told last has passed.
+        If the caller closes its side or the stream breaks, renewals stop. The lease is not released, but expires. A
+        sidecar that shuts down ends the stream with UNAVAILABLE (`SHUTTING_DOWN`): open a stream to another sidecar before
+        the last reported validity expires.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Inspect(self, request, context):
-        """Tells who holds the lease of a resource. For people: by the time the answer arrives it may be untrue.
+        """Returns the holder of a resource's lease. For display only, because the holder can change at any time.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def List(self, request, context):
-        """Lists the leases that are held in a namespace, in no order. For people, as Inspect.
+        """Lists the leases that are held in a namespace, in no particular order. For display only, like Inspect.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ForceRelease(self, request, context):
-        """Takes a lease away from its holder and raises the token: the holder's Renew is `LOST`, its token is below
-        the next holder's. The holder is not told before it asks. Audited.
+        """Revokes a lease and raises the resource's token. The holder's next Renew returns `LOST`, and its token is below the
+        next holder's. The holder is not notified before that renewal. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CheckFence(self, request, context):
-        """Says whether a token is the latest of its resource, for a resource that cannot compare tokens itself. It is
-        not atomic with the write that follows: between the two another holder may write. A conditional write in
-        the resource's own database is always better.
+        """Checks whether a token is the latest for its resource, for resources that cannot compare tokens themselves. Another
+        holder can write between this check and your write, so prefer a conditional write in the resource's own database.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -213,18 +208,17 @@ def add_LeaseServiceServicer_to_server(servicer, server):
 class LeaseService(object):
     """Exclusive leases on named resources, with fencing tokens.
 
-    A lease says who may touch a resource now; it is no permission to write. A holder that was paused, or whose
-    clock ran slow, finds out too late that its time is over. So pass `fencing_token` with every write and let
-    the resource refuse one that is lower than the highest it has seen: the tokens of a resource strictly
-    increase, whoever holds the lease and whatever minority of the lease nodes was restarted.
+    A lease alone does not make a write safe: a holder that was paused, or whose clock ran slow, can miss its expiry.
+    Pass `fencing_token` with every write, and have the resource reject a token below the highest that it has seen. A
+    resource's tokens strictly increase across all holders, even if a minority of the lease nodes restarts.
 
-    Where the leases are kept is the deployment's: on an odd number of independent Redis masters, of which a
-    majority has to agree (Redlock, with a token accepted by a majority), or in the store of the records, as the
-    only node. AdminService.GetServerInfo tells which.
+    Depending on the configuration, leases are stored in the record store, or on an odd number of independent Redis
+    masters of which a majority must agree (Redlock, with tokens that a majority accepts). AdminService.GetServerInfo
+    reports which.
 
-    That the nodes cannot answer is UNAVAILABLE, never `BUSY` or `LOST`: nothing is known about the effect of the
-    call then, and calling again with the same arguments, `attempt_id` included, is safe. The other error
-    statuses are those of IdempotencyService.
+    If the nodes do not respond, a call fails with UNAVAILABLE and never returns `BUSY` or `LOST`. It may have taken
+    effect, and can safely be retried with the same arguments, including `attempt_id`. Other errors are the same as in
+    IdempotencyService.
     """
 
     @staticmethod

@@ -22,7 +22,7 @@ DESCRIPTOR: google.protobuf.descriptor.FileDescriptor
 
 @typing_extensions.final
 class AdvanceRequest(google.protobuf.message.Message):
-    """Is it this place's turn?"""
+    """A request to move a stream."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -39,23 +39,25 @@ class AdvanceRequest(google.protobuf.message.Message):
     stream: builtins.str
     """As in `RecordAddress.stream`. 1..256 bytes."""
     mode: onceward.v1.types_pb2.Ordering.Mode.ValueType
-    """When the stream may move. Required. In `EXACT` it moves from `expected` to `sequence`; in the others as for
-    Begin. An unknown stream stands before place 1 in `STRICT_NEXT` and `EXACT`, and takes what comes first in
-    the others.
+    """When the stream may move. Required. In `EXACT` it moves from `expected` to `sequence`; the other modes work as in
+    Begin. An unknown stream is at 0 in `STRICT_NEXT` and `EXACT`, and accepts any first sequence number in the other
+    modes.
     """
     sequence: builtins.int
-    """The place to move to. 0..2^64-2."""
+    """The sequence number to move to. 0..2^64-2."""
     expected: builtins.int
-    """In `EXACT` the place that the stream must stand at, below `sequence`; 0 for one that has not begun. Must be
-    0 in the other modes.
+    """In `EXACT`, the stream's expected position, which must be below `sequence`; 0 for a new stream. Must be 0 in the
+    other modes.
     """
     epoch: builtins.int
-    """Generation of the stream's producer, as in `Ordering.epoch`. A higher one restarts the stream before place 1."""
+    """The generation of the stream's producer, as in `Ordering.epoch`. A higher epoch restarts the stream, with 1 as its
+    first sequence number.
+    """
     tiebreak: builtins.int
     """As in `Ordering.tiebreak`."""
     attempt_id: builtins.str
-    """The caller's nonce for this try, 0..64 bytes. A repeat of the last advance with it is `ADVANCED` again, so
-    that a lost answer does no harm. Empty = a repeat is `DUPLICATE`.
+    """A random id for this call and its retries. 0..64 bytes. Retrying the stream's latest advance with the same id
+    returns `ADVANCED` again, so a lost response is harmless. Empty = a retry returns `DUPLICATE`.
     """
     def __init__(
         self,
@@ -86,17 +88,17 @@ class AdvanceResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[AdvanceResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: AdvanceResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         ADVANCED: AdvanceResponse._Outcome.ValueType  # 1
-        """The stream stands at `sequence` now, by this call or by an earlier one of the same try."""
+        """This call, or an earlier try with the same `attempt_id`, moved the stream to `sequence`."""
         DUPLICATE: AdvanceResponse._Outcome.ValueType  # 2
-        """The stream stands at `sequence` already, by another try."""
+        """Another call has already moved the stream to `sequence`."""
         STALE: AdvanceResponse._Outcome.ValueType  # 3
         """The stream has moved past `sequence`."""
         GAP: AdvanceResponse._Outcome.ValueType  # 4
-        """An earlier place has to come first (`STRICT_NEXT`)."""
+        """An earlier sequence number is missing (`STRICT_NEXT`)."""
         CONFLICT: AdvanceResponse._Outcome.ValueType  # 5
-        """The stream does not stand at `expected` (`EXACT`), or an ordered attempt of the stream is running."""
+        """The stream is not at `expected` (`EXACT`), or an ordered attempt of the stream is running."""
         FENCED: AdvanceResponse._Outcome.ValueType  # 6
         """`epoch` is lower than the stream's."""
 
@@ -104,17 +106,17 @@ class AdvanceResponse(google.protobuf.message.Message):
         """The decision."""
 
     OUTCOME_UNSPECIFIED: AdvanceResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     ADVANCED: AdvanceResponse.Outcome.ValueType  # 1
-    """The stream stands at `sequence` now, by this call or by an earlier one of the same try."""
+    """This call, or an earlier try with the same `attempt_id`, moved the stream to `sequence`."""
     DUPLICATE: AdvanceResponse.Outcome.ValueType  # 2
-    """The stream stands at `sequence` already, by another try."""
+    """Another call has already moved the stream to `sequence`."""
     STALE: AdvanceResponse.Outcome.ValueType  # 3
     """The stream has moved past `sequence`."""
     GAP: AdvanceResponse.Outcome.ValueType  # 4
-    """An earlier place has to come first (`STRICT_NEXT`)."""
+    """An earlier sequence number is missing (`STRICT_NEXT`)."""
     CONFLICT: AdvanceResponse.Outcome.ValueType  # 5
-    """The stream does not stand at `expected` (`EXACT`), or an ordered attempt of the stream is running."""
+    """The stream is not at `expected` (`EXACT`), or an ordered attempt of the stream is running."""
     FENCED: AdvanceResponse.Outcome.ValueType  # 6
     """`epoch` is lower than the stream's."""
 
@@ -125,11 +127,11 @@ class AdvanceResponse(google.protobuf.message.Message):
     outcome: global___AdvanceResponse.Outcome.ValueType
     """The decision."""
     last: builtins.int
-    """The place committed last, after the call. Not set where none was."""
+    """The last committed sequence number after this call. Not set if there is none."""
     stream_epoch: builtins.int
     """The stream's epoch."""
     retry_after_ms: builtins.int
-    """On `CONFLICT` with a running attempt: when to ask again, milliseconds from now. 0 otherwise."""
+    """When to retry after a `CONFLICT` with a running attempt, in milliseconds from now. 0 otherwise."""
     def __init__(
         self,
         *,
@@ -146,7 +148,7 @@ global___AdvanceResponse = AdvanceResponse
 
 @typing_extensions.final
 class SequenceServiceGetRequest(google.protobuf.message.Message):
-    """Where does the stream stand?"""
+    """A request to read a stream's position."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -168,7 +170,7 @@ global___SequenceServiceGetRequest = SequenceServiceGetRequest
 
 @typing_extensions.final
 class SequenceServiceGetResponse(google.protobuf.message.Message):
-    """Where a stream stands."""
+    """A stream's position."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -179,18 +181,18 @@ class SequenceServiceGetResponse(google.protobuf.message.Message):
     RESERVATION_FIELD_NUMBER: builtins.int
     UPDATED_AT_FIELD_NUMBER: builtins.int
     found: builtins.bool
-    """The stream is known. false = nothing was ever begun in it, or its state was lost."""
+    """False if the stream has never been used, or if its position was lost."""
     last: builtins.int
-    """The place committed last. A stream that has committed none stands just before its first place: before
-    `initial`, or before the one that it has adopted. Not set where that first place is 0.
+    """The last committed sequence number. Before the first commit it is one below the stream's first sequence number,
+    which is `initial` or the adopted one. Not set if that first number is 0.
     """
     epoch: builtins.int
     """The stream's epoch."""
     tiebreak: builtins.int
-    """Tiebreak of the last place in `LAST_WRITE_WINS`. 2^64-1 where nothing ties with it, as after a Reset."""
+    """The tiebreak of the last commit in `LAST_WRITE_WINS`. 2^64-1 if no event can tie with it, as after a Reset."""
     @property
     def reservation(self) -> global___Reservation:
-        """The place that an attempt holds. Not set when none does."""
+        """The sequence number that an attempt has reserved. Not set if there is none."""
     @property
     def updated_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When the stream last changed."""
@@ -212,7 +214,7 @@ global___SequenceServiceGetResponse = SequenceServiceGetResponse
 
 @typing_extensions.final
 class Reservation(google.protobuf.message.Message):
-    """A place of a stream that an attempt holds."""
+    """A sequence number that an attempt has reserved."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -220,14 +222,14 @@ class Reservation(google.protobuf.message.Message):
     LEASE_MS_FIELD_NUMBER: builtins.int
     REVOKED_FIELD_NUMBER: builtins.int
     sequence: builtins.int
-    """The place."""
+    """The sequence number."""
     lease_ms: builtins.int
-    """What is left of the attempt's lease, milliseconds. 0 = it has lapsed, and the place waits for its own key
-    (or, where gaps are fine, for a newer place).
+    """The attempt's remaining lease, in milliseconds. 0 = it has lapsed, and the stream waits for a retry with the same
+    key or, in a mode that allows gaps, for a newer event.
     """
     revoked: builtins.bool
-    """A higher epoch, a Skip or a Reset came: the attempt keeps others out until its lease ends, and will not move
-    the stream.
+    """A higher epoch, Skip or Reset revoked the reservation. The attempt blocks other events until its lease ends, but
+    will not advance the stream.
     """
     def __init__(
         self,
@@ -242,7 +244,7 @@ global___Reservation = Reservation
 
 @typing_extensions.final
 class ResetRequest(google.protobuf.message.Message):
-    """Set it there."""
+    """A request to set a stream's position."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -258,18 +260,18 @@ class ResetRequest(google.protobuf.message.Message):
     stream: builtins.str
     """As in Advance."""
     expected_last: builtins.int
-    """Where the operator saw the stream stand. Absent = it was unknown, or stood before place 0; a stream that cannot be
-    read (STORE_DAMAGED) is overwritten then.
+    """The position (`last`) that the operator saw. Not set = the stream was unknown or before sequence 0. If it is not
+    set, an unreadable stream (STORE_DAMAGED) is overwritten too.
     """
     to: builtins.int
-    """Where it is to stand: the next place is the one after. 0..2^64-2."""
+    """The new position; the stream continues after it. 0..2^64-2."""
     reason: builtins.str
-    """Why, for the audit log. 1..4096 bytes. Required."""
+    """The reason, for the audit log. 1..4096 bytes. Required."""
     actor: builtins.str
-    """Who decides, for the audit log. 0..256 bytes."""
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     epoch: builtins.int
-    """The epoch to put it into: that of its producer, or the producer's first event raises it and begins anew. Absent =
-    the one that it is in; 0 for an unknown stream.
+    """The new epoch. Use the producer's epoch, or its next event raises the epoch and restarts the stream. Not set = keep
+    the current epoch, which is 0 for an unknown stream.
     """
     def __init__(
         self,
@@ -293,7 +295,7 @@ global___ResetRequest = ResetRequest
 
 @typing_extensions.final
 class ResetResponse(google.protobuf.message.Message):
-    """What became of it."""
+    """Whether the stream was reset."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -304,28 +306,28 @@ class ResetResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[ResetResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: ResetResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         RESET: ResetResponse._Outcome.ValueType  # 1
-        """The stream stands at `to`."""
+        """The stream is now at `to`."""
         CONFLICT: ResetResponse._Outcome.ValueType  # 2
-        """The stream does not stand at `expected_last`: look again."""
+        """The stream is not at `expected_last`. Read its position again."""
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
         """The decision."""
 
     OUTCOME_UNSPECIFIED: ResetResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     RESET: ResetResponse.Outcome.ValueType  # 1
-    """The stream stands at `to`."""
+    """The stream is now at `to`."""
     CONFLICT: ResetResponse.Outcome.ValueType  # 2
-    """The stream does not stand at `expected_last`: look again."""
+    """The stream is not at `expected_last`. Read its position again."""
 
     OUTCOME_FIELD_NUMBER: builtins.int
     LAST_FIELD_NUMBER: builtins.int
     outcome: global___ResetResponse.Outcome.ValueType
     """The decision."""
     last: builtins.int
-    """The place committed last, after the call. Not set where none was."""
+    """The last committed sequence number after this call. Not set if there is none."""
     def __init__(
         self,
         *,
@@ -340,7 +342,7 @@ global___ResetResponse = ResetResponse
 
 @typing_extensions.final
 class SkipRequest(google.protobuf.message.Message):
-    """Step over it."""
+    """A request to skip sequence numbers."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -355,13 +357,13 @@ class SkipRequest(google.protobuf.message.Message):
     stream: builtins.str
     """As in Advance."""
     expected_last: builtins.int
-    """Where the operator saw the stream stand. Absent = it stood before place 0."""
+    """The position (`last`) that the operator saw. Not set = the stream was before sequence 0."""
     to: builtins.int
-    """The last place to step over, above `expected_last`. 0..2^64-2."""
+    """The last sequence number to skip, which must be above `expected_last`. 0..2^64-2."""
     reason: builtins.str
-    """Why, for the audit log. 1..4096 bytes. Required."""
+    """The reason, for the audit log. 1..4096 bytes. Required."""
     actor: builtins.str
-    """Who decides, for the audit log. 0..256 bytes."""
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     def __init__(
         self,
         *,
@@ -380,7 +382,7 @@ global___SkipRequest = SkipRequest
 
 @typing_extensions.final
 class SkipResponse(google.protobuf.message.Message):
-    """What became of it."""
+    """Whether the sequence numbers were skipped."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -391,32 +393,32 @@ class SkipResponse(google.protobuf.message.Message):
     class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[SkipResponse._Outcome.ValueType], builtins.type):  # noqa: F821
         DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
         OUTCOME_UNSPECIFIED: SkipResponse._Outcome.ValueType  # 0
-        """Never in an answer."""
+        """Never in a response."""
         SKIPPED: SkipResponse._Outcome.ValueType  # 1
-        """The stream stands at `to`."""
+        """The stream is now at `to`."""
         CONFLICT: SkipResponse._Outcome.ValueType  # 2
-        """The stream does not stand at `expected_last`: look again."""
+        """The stream is not at `expected_last`. Read its position again."""
         NOT_FOUND: SkipResponse._Outcome.ValueType  # 3
-        """The stream is unknown. Reset makes it known."""
+        """The stream is unknown. Use Reset to create it."""
 
     class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
         """The decision."""
 
     OUTCOME_UNSPECIFIED: SkipResponse.Outcome.ValueType  # 0
-    """Never in an answer."""
+    """Never in a response."""
     SKIPPED: SkipResponse.Outcome.ValueType  # 1
-    """The stream stands at `to`."""
+    """The stream is now at `to`."""
     CONFLICT: SkipResponse.Outcome.ValueType  # 2
-    """The stream does not stand at `expected_last`: look again."""
+    """The stream is not at `expected_last`. Read its position again."""
     NOT_FOUND: SkipResponse.Outcome.ValueType  # 3
-    """The stream is unknown. Reset makes it known."""
+    """The stream is unknown. Use Reset to create it."""
 
     OUTCOME_FIELD_NUMBER: builtins.int
     LAST_FIELD_NUMBER: builtins.int
     outcome: global___SkipResponse.Outcome.ValueType
     """The decision."""
     last: builtins.int
-    """The place committed last, after the call. Not set where none was."""
+    """The last committed sequence number after this call. Not set if there is none."""
     def __init__(
         self,
         *,
@@ -441,7 +443,7 @@ class ListStreamsRequest(google.protobuf.message.Message):
     namespace: builtins.str
     """As in Advance."""
     page_size: builtins.int
-    """Most streams in a page. 0..1000; 0 = 100. A page may hold fewer, even none, and be followed by others."""
+    """The maximum number of streams in a page. 0..1000; 0 = 100. A short or empty page may still be followed by others."""
     page_token: builtins.str
     """`next_page_token` of the previous page. Empty = the first page."""
     def __init__(
@@ -465,9 +467,9 @@ class ListStreamsResponse(google.protobuf.message.Message):
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
     @property
     def streams(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___BlockedStream]:
-        """The streams, in no promised order."""
+        """The streams, in no particular order."""
     next_page_token: builtins.str
-    """Asks for the next page. Opaque. Empty = this is the last page."""
+    """Requests the next page. Opaque. Empty = this is the last page."""
     def __init__(
         self,
         *,
