@@ -78,8 +78,9 @@ export const POLICIES = {
   fail_open: setting(
     flag,
     "false",
-    "Return STARTED without a token (`unguarded`) when the store is unreachable, so an effect may run twice. When " +
-      "set as the default policy, it also keeps gRPC health and /readyz ready.",
+    "Return STARTED without a token (`unguarded`) when the store is unreachable, so an effect may run twice. It " +
+      "never applies to a Begin with `HOLD` or a stream. When set as the default policy, it also keeps gRPC health " +
+      "and /readyz ready.",
   ),
 } as const;
 
