@@ -56,7 +56,7 @@ export function redriveCommand(): Command {
 
 export function discardCommand(): Command {
   const command = actionCommand("discard")
-    .description("Gives up deliveries permanently. A stream with order: next then has a gap to skip.")
+    .description("Discards deliveries permanently. A stream with order: next then has a gap to skip.")
     .option("--state <state>", "waiting, parked or dead (default: dead)", parseDeliveryState)
     .addHelpText("after", "\nExit status: 1 if a delivery was skipped because it is being sent, 0 otherwise.");
   const discard = (source: string, options: ActionOptions & { readonly state?: DeliveryState }) => {

@@ -16,7 +16,7 @@ export function inboxCommand(): Command {
     .addCommand(showCommand().summary("show a stored event and its deliveries"))
     .addCommand(gapsCommand().summary("show the missing events and dead letters that block streams"))
     .addCommand(redriveCommand().summary("retry dead letters"))
-    .addCommand(discardCommand().summary("give up deliveries"))
+    .addCommand(discardCommand().summary("permanently discard deliveries"))
     .addCommand(replayCommand().summary("send stored events to a target"));
   return withExample(
     command,
