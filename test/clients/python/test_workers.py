@@ -1,5 +1,6 @@
 """The client in real gunicorn and Celery worker processes."""
 
+import os
 import socket
 import subprocess
 import sys
@@ -79,6 +80,30 @@ os._exit(0)
 
 def test_a_fork_under_gevent_waits_for_the_thread_that_takes_grpcs_lock(key):
     assert subprocess.check_output([sys.executable, "-c", GEVENT_FORKS, key], timeout=120, text=True) == "0\n"
+
+
+REPEATED_FORKS = """
+import onceward, os, signal, sys
+client = onceward.Client()
+
+def charge_and_fork(depth):
+    client.once("charge", sys.argv[1], os.getpid)
+    if depth == 0:
+        return
+    if (pid := os.fork()) == 0:
+        signal.alarm(60)  # Ends a child that hangs.
+        charge_and_fork(depth - 1)
+        os._exit(0)
+    assert os.waitpid(pid, 0)[1] == 0
+
+for _ in range(10):
+    charge_and_fork(2)
+"""
+
+
+@pytest.mark.parametrize("fork_support", [{}, {"GRPC_ENABLE_FORK_SUPPORT": "0"}, {"GRPC_ENABLE_FORK_SUPPORT": "1"}])
+def test_children_and_grandchildren_work_after_a_fork_right_after_a_call(key, fork_support):
+    subprocess.run([sys.executable, "-c", REPEATED_FORKS, key], env=os.environ | fork_support, timeout=240, check=True)
 
 
 @pytest.fixture(scope="module")

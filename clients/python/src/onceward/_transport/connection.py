@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
+import glob
 import importlib
 import os
 import sys
@@ -22,9 +24,12 @@ _OPTIONS: list[tuple[str, Any]] = [
     ("grpc.max_reconnect_backoff_ms", 2000),
 ]
 
-_GEVENT_WAIT_SECONDS = 1.0
-"""The pool may also have the application's own tasks, so the wait for it is bounded."""
+STOP_WAIT_SECONDS = 2.0
+"""gRPC does not stop while the application has gRPC objects of its own, so the wait is bounded."""
+_GRPC_THREAD_NAMES = (b"grpc_", b"event_engine", b"lifeguard")
 
+_closed_at = float("-inf")
+"""When a blocking channel was last closed."""
 _channels: dict[int, int] = {}
 """The ids of the open blocking channels, each with the process that opened it."""
 _async_processes: set[int] = set()
@@ -45,17 +50,27 @@ def _init_gevent() -> None:
     importlib.import_module("grpc.experimental.gevent").init_gevent()
 
 
-def wait_for_gevent_threads() -> None:
-    """Closing the last channel wakes a thread of gevent's pool, which takes a lock in gRPC.
+def is_grpc_stopping() -> bool:
+    """Whether gRPC is still shutting down, which it does in background threads after its last channel is closed.
 
-    A fork at that moment would leave the lock held in the child, whose first call would then hang.
+    Its fork handlers do not wait for those threads. A child that is forked meanwhile inherits their locks, and hangs at
+    its first call. Keeping gRPC initialized instead makes children hang or exit with several releases of grpcio.
     """
-    if _init_gevent.cache_info().currsize == 0:
-        return
-    pool = importlib.import_module("gevent").get_hub().threadpool
-    end = time.monotonic() + _GEVENT_WAIT_SECONDS
-    while len(pool) > 0 and time.monotonic() < end:
-        time.sleep(0.001)
+    return time.monotonic() < _closed_at + STOP_WAIT_SECONDS and (_has_gevent_tasks() or _has_grpc_threads())
+
+
+def _has_gevent_tasks() -> bool:
+    """Under gevent, gRPC also uses a thread of gevent's pool."""
+    return _init_gevent.cache_info().currsize > 0 and len(importlib.import_module("gevent").get_hub().threadpool) > 0
+
+
+def _has_grpc_threads() -> bool:
+    """Always false on systems other than Linux."""
+    for name in glob.glob("/proc/self/task/*/comm"):
+        with contextlib.suppress(OSError), open(name, "rb") as file:  # The thread may have just ended.
+            if file.read().startswith(_GRPC_THREAD_NAMES):
+                return True
+    return False
 
 
 def open_channel(target: str, tls: Tls | None) -> grpc.Channel:
@@ -74,7 +89,9 @@ def open_channel(target: str, tls: Tls | None) -> grpc.Channel:
 
 def close_channel(channel: grpc.Channel) -> None:
     """Closes a channel from `open_channel`."""
+    global _closed_at  # noqa: PLW0603
     channel.close()
+    _closed_at = time.monotonic()
     _channels.pop(id(channel), None)
 
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import functools
 import os
 import threading
+import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from concurrent.futures import TimeoutError as FutureTimeoutError
@@ -16,7 +18,7 @@ from google.protobuf.message import Message
 from ..v1.idempotency_pb2 import SessionRequest, SessionResponse
 from ..v1.idempotency_pb2_grpc import IdempotencyServiceStub
 from .calls import call_alone, goes_alone, metadata_of, unary_method
-from .connection import check_process, close_channel, open_channel, wait_for_gevent_threads
+from .connection import STOP_WAIT_SECONDS, check_process, close_channel, is_grpc_stopping, open_channel
 from .credentials import Tls
 from .endpoint import Credentials, Endpoint
 from .mailbox import Call, Mailbox
@@ -32,6 +34,7 @@ class _Link:
     def __init__(self, target: str, tls: Tls | None) -> None:
         self.tls = tls
         self.channel = open_channel(target, tls)
+        _register_fork_hook()
         self.stub = IdempotencyServiceStub(self.channel)
         self.stream: _Stream | None = None
         self.calls = 0
@@ -52,7 +55,6 @@ class ThreadConnection:
         self._lock = threading.RLock()  # A finalizer can make a call in any thread, at any time.
         self._link: _Link | None = None
         self._is_closed = False
-        _connections.add(self)
 
     def _enter(self) -> _Link:
         """Counts a call. Opens a channel for the first one, after a fork, and when the TLS files have changed."""
@@ -63,6 +65,7 @@ class ThreadConnection:
             if self._link is None or self._link.tls is not tls:
                 self.disconnect_if_idle()  # Otherwise its last call closes it.
                 self._link = _Link(self._endpoint.target, tls)
+                _connections.add(self)
             self._link.calls += 1
             return self._link
 
@@ -133,13 +136,11 @@ class ThreadConnection:
             self._is_closed = True
             self._disconnect()
 
-    def disconnect_if_idle(self) -> bool:
-        """Closes the channel unless a call is using it, and returns whether it did. The next call opens a new one."""
+    def disconnect_if_idle(self) -> None:
+        """Closes the channel unless a call is using it. The next call opens a new one."""
         with self._lock:
-            if self._link is None or self._link.calls > 0:
-                return False
-            self._disconnect()
-            return True
+            if self._link is not None and self._link.calls == 0:
+                self._disconnect()
 
     def _disconnect(self) -> None:
         if self._link is not None:
@@ -151,13 +152,23 @@ _connections: WeakSet[ThreadConnection] = WeakSet()
 
 
 def _before_fork() -> None:
-    closed = [connection.disconnect_if_idle() for connection in list(_connections)]
-    if any(closed):
-        wait_for_gevent_threads()
+    end = time.monotonic() + STOP_WAIT_SECONDS
+    while True:
+        for connection in list(_connections):  # In every round, because another thread may have made a call.
+            connection.disconnect_if_idle()
+        if not is_grpc_stopping() or time.monotonic() >= end:
+            return
+        time.sleep(0.001)
 
 
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=_before_fork, after_in_child=_connections.clear)
+@functools.cache
+def _register_fork_hook() -> None:
+    """Called once a channel exists, because the hook that is registered last runs first.
+
+    With GRPC_ENABLE_FORK_SUPPORT=1, gRPC's own hook pauses the threads that closing a channel waits for.
+    """
+    if hasattr(os, "register_at_fork"):
+        os.register_at_fork(before=_before_fork, after_in_child=_connections.clear)
 
 
 class _Stream:
