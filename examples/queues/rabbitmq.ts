@@ -1,11 +1,13 @@
 /** Inserts each order from a RabbitMQ queue into PostgreSQL once, even if this process is killed. */
+import { AsyncLocalStorage } from "node:async_hooks";
 import amqp, { type Message } from "amqplib";
 import pg from "pg";
 import { Fatal, type OnceAttempt, openOnceward } from "../../clients/typescript/src/index.ts";
 
 const { AMQP_URL = "amqp://127.0.0.1", QUEUE = "orders", DEAD_LETTERS = "orders.dead", DATABASE_URL } = process.env;
 const options = { repeatable: true, maxAttempts: 10, retryForMs: 1_200_000, tombstoneRetentionMs: 30 * 86_400_000 };
-const onceward = openOnceward();
+const current = new AsyncLocalStorage<Message | null>();
+const onceward = openOnceward({ traceparent: () => current.getStore()?.properties.headers?.traceparent?.toString() });
 const database = new pg.Pool({ connectionString: DATABASE_URL, max: 16 });
 const channel = await (await amqp.connect(AMQP_URL)).createConfirmChannel();
 
@@ -51,4 +53,4 @@ function stop(reason: unknown): never {
 channel.on("return", ({ fields }) => stop(`the queue ${fields.routingKey} does not exist`));
 channel.on("close", () => stop("the channel was closed"));
 await channel.prefetch(16);
-await channel.consume(QUEUE, (message) => void receive(message).catch(stop));
+await channel.consume(QUEUE, (message) => void current.run(message, receive, message).catch(stop));

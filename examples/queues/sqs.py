@@ -3,6 +3,7 @@
 import json
 import os
 import threading
+from functools import partial
 from typing import Any
 
 import boto3
@@ -11,6 +12,7 @@ import psycopg
 import onceward
 
 QUEUE, DEAD_LETTERS = os.environ["QUEUE_URL"], os.environ["DEAD_LETTERS"]
+NAME = QUEUE.rpartition("/")[2]
 sqs, client = boto3.client("sqs"), onceward.Client(repeatable=True, max_attempts=10, tombstone=30 * 86_400)
 VISIBILITY = sqs.get_queue_attributes(QueueUrl=QUEUE, AttributeNames=["All"])["Attributes"]["VisibilityTimeout"]
 ALL = {"MessageAttributeNames": ["All"], "MessageSystemAttributeNames": ["All"]}
@@ -24,6 +26,10 @@ def apply(body: str) -> None:
     with psycopg.connect(os.environ["DATABASE_URL"], autocommit=True) as database:
         insert = "INSERT INTO orders (id) VALUES (%s)"
         onceward.attempt().in_tx(database, lambda: database.execute(insert, [order]).rowcount)
+
+
+def attribute(message: dict[str, Any], name: str) -> Any:
+    return message.get("MessageAttributes", {}).get(name, {}).get("StringValue")
 
 
 def keep_invisible(receipt: str, done: threading.Event) -> None:
@@ -45,10 +51,11 @@ def dead_letter(message: dict[str, Any], key: str, reason: str) -> None:
 
 while True:  # One message at a time, which keeps a FIFO group in order. For throughput, run more processes.
     for message in sqs.receive_message(QueueUrl=QUEUE, WaitTimeSeconds=20, **ALL).get("Messages", []):
-        key = message.get("MessageAttributes", {}).get("idempotency-key", {}).get("StringValue", message["MessageId"])
+        key = attribute(message, "idempotency-key") or message["MessageId"]
+        trace = partial(attribute, message, "traceparent")
         body, receipt, done = message["Body"], message["ReceiptHandle"], threading.Event()
         threading.Thread(target=keep_invisible, args=(receipt, done), daemon=True).start()
-        verdict = client.handle(QUEUE.rpartition("/")[2], key, apply, body, fingerprint=body, retry_for=1200)
+        verdict = client.handle(NAME, key, apply, body, fingerprint=body, retry_for=1200, traceparent=trace)
         done.set()
         if verdict.outcome == "REFUSED" and len(key.encode()) <= 512:
             raise SystemExit(verdict.error)  # An option is wrong; the message is not.

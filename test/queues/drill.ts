@@ -23,6 +23,7 @@ export interface DrillMessage {
   /** The partition or FIFO group, from 0 to LANES - 1. */
   readonly lane: number;
   readonly body: string;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** An empty topic or queue. */

@@ -1,6 +1,8 @@
 /** Faults that every adapter must survive, for any broker: a killed sidecar, a frozen consumer, a crash under HOLD. */
 import { randomUUID } from "node:crypto";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { openOnceward } from "../../clients/typescript/src/index.ts";
+import { trace } from "../support/traced.ts";
 import type { DrillMessage, DrillQueue } from "./drill.ts";
 import { eventually, kill, type Lab, openLab, type Program } from "./lab.ts";
 
@@ -102,6 +104,22 @@ async function poisonedRecipe(lab: Lab, subject: Subject): Promise<void> {
   expect(reasons.get("x".repeat(513))).toContain("512");
 }
 
+async function tracedRecipe(lab: Lab, subject: Subject): Promise<void> {
+  const queue = await subject.createQueue();
+  const headers: Record<string, string>[] = [trace().metadata, trace().metadata, { traceparent: "é\n1" }, {}];
+  const sent = orders(headers.length).map((order, n) => ({ ...order, headers: headers[n] ?? {} }));
+  await queue.send(sent);
+  await lab.startConsumer(await subject.recipe(), queue.env);
+  await drained(queue);
+  expect((await lab.rows()).sort()).toEqual(idsOf(sent));
+  const client = openOnceward({ address: lab.address });
+  const operation = queue.env.QUEUE_URL?.replace(/^.*\//, "") ?? `/${queue.env.QUEUE}`;
+  const found = await Promise.all(sent.map(({ id }) => client.get({ operation, key: id })));
+  client.close();
+  const stored = found.map((outcome) => outcome.kind === "found" && outcome.record.traceparent);
+  expect(stored).toEqual([headers[0]?.traceparent, headers[1]?.traceparent, "", ""]);
+}
+
 export function describeFaults(subject: Subject): void {
   describe("a consumer process", { timeout: TEST_MS_MAX }, () => {
     let lab: Lab;
@@ -118,5 +136,6 @@ export function describeFaults(subject: Subject): void {
     it("applies nothing twice after it was frozen beyond its lease", () => frozen(lab, subject));
     it("dead-letters what a crash interrupted under HOLD, and runs nothing twice", () => crashUnderHold(lab, subject));
     it("from the recipe dead-letters poison messages, and continues", () => poisonedRecipe(lab, subject));
+    it("from the recipe passes on a message's trace, and ignores an invalid one", () => tracedRecipe(lab, subject));
   });
 }

@@ -83,8 +83,8 @@ export async function startRabbitmq() {
         env: { AMQP_URL: url, QUEUE: name, DEAD_LETTERS: deadLetters },
         isOrdered: false,
         async send(messages: readonly DrillMessage[]) {
-          for (const { id, body } of messages) {
-            const headers = id === "" ? {} : { "idempotency-key": id };
+          for (const { id, body, headers: more } of messages) {
+            const headers = { ...(id !== "" && { "idempotency-key": id }), ...more };
             channel.sendToQueue(name, Buffer.from(body), { persistent: true, headers });
           }
           await channel.waitForConfirms();

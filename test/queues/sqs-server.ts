@@ -94,8 +94,8 @@ async function createQueue(client: SQS, env: Record<string, string>, base: strin
     sendOne: (MessageBody: string, more: Partial<SendMessageCommandInput> = {}) =>
       client.sendMessage({ QueueUrl: queueUrl, MessageBody, ...inGroup("group"), ...more }),
     async send(messages: readonly DrillMessage[]) {
-      const entries = messages.map(({ id, lane, body }, index) => ({
-        ...{ Id: String(index), MessageBody: body, MessageAttributes: strings({ "idempotency-key": id }) },
+      const entries = messages.map(({ id, lane, body, headers }, index) => ({
+        ...{ Id: String(index), MessageBody: body, MessageAttributes: strings({ "idempotency-key": id, ...headers }) },
         ...inGroup(`lane-${lane}`),
       }));
       while (entries.length > 0) await client.sendMessageBatch({ QueueUrl: queueUrl, Entries: entries.splice(0, 10) });

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import hashlib
 import logging
-import re
 import sys
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -19,7 +18,7 @@ from uuid import UUID
 
 from ._errors import OncewardError, Outcome
 from ._handle import Action, Pause, Verdict, handle_message
-from ._options import LIMITS, Duration, Key, seconds_of, settings_of
+from ._options import LIMITS, TRACEPARENT, Duration, Key, seconds_of, settings_of
 
 if TYPE_CHECKING:
     from ._client import AsyncClient, Client
@@ -44,7 +43,6 @@ _FINGERPRINT_BYTES_MAX = 1024 * 1024
 """A longer body is hashed here, because a call to the sidecar is limited to 4 MiB."""
 _REASON_MAX = 1000
 _WARNING_INTERVAL = 60.0
-_TRACEPARENT = re.compile(r"[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}")
 
 
 class ConsumerStopped(OncewardError):
@@ -229,7 +227,7 @@ def _trace_of(headers: Mapping[str, Any]) -> Iterator[str | None]:
     """Yields the message's trace context. If the application uses OpenTelemetry, also makes it the current one."""
     found = {name: headers.get(name) for name in ("traceparent", "tracestate")}
     carrier = {n: v.decode(errors="replace") if isinstance(v, bytes) else str(v) for n, v in found.items() if v}
-    if not _TRACEPARENT.fullmatch(carrier.get("traceparent", "")):
+    if not TRACEPARENT.fullmatch(carrier.get("traceparent", "")):
         yield None
     elif "opentelemetry.trace" not in sys.modules:
         yield carrier["traceparent"]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import secrets
 import socket
 from collections.abc import Callable, Mapping
@@ -22,6 +23,7 @@ Key = str | int | UUID
 
 DEFAULT_WAIT = 10.0
 LIMITS = {"namespace": 63, "key": 512, "operation": 128, "stream": 256}
+TRACEPARENT = re.compile(r"[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}")
 _OWNER = socket.gethostname()
 
 
@@ -121,8 +123,8 @@ def settings_of(operation: str, key: Key, *layers: Mapping[str, Any]) -> Setting
     settings.detached = options.get("detached", False)
     settings.returns = options.get("returns")
     settings.ask = options.get("ask")
-    if get := options.get("traceparent"):
-        settings.traceparent = (get() or "").strip()
+    if (get := options.get("traceparent")) and TRACEPARENT.fullmatch(traceparent := (get() or "").strip()):
+        settings.traceparent = traceparent  # It may come from a message, and gRPC raises on an invalid header.
     _set_address(settings, operation, key, options)
     _set_durations(settings, options)
     _set_ordering(settings, options)
