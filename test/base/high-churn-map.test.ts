@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { HighChurnMap } from "../../src/base/high-churn-map.ts";
+import "../support/seeded.ts";
 
 describe("a map of what comes and goes", () => {
   it("is a map, whatever is put in, taken out and asked for", () => {

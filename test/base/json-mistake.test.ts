@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { jsonMistake } from "../../src/base/json-mistake.ts";
+import "../support/seeded.ts";
 
 function isJson(text: string): boolean {
   try {

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { onOneLine, truncateUtf8 } from "../../src/base/text.ts";
+import "../support/seeded.ts";
 
 /** Includes halves of surrogate pairs. */
 const anyText = fc.string({ unit: fc.constantFrom("a", "é", "订", "🎉", "\ud83c", "\udf89") });

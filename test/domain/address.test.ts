@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { SLOT_COUNT } from "../../src/base/units.ts";
 import { locationOf, type RecordAddress } from "../../src/domain/address.ts";
+import "../support/seeded.ts";
 
 function at(namespace: string, operation: string, stream: string, key: string): RecordAddress {
   return { namespace, operation, stream, key };

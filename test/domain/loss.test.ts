@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { epochUs, fencingToken } from "../../src/base/units.ts";
 import { isLost, LOSSES_MAX, type Loss, withLoss } from "../../src/domain/loss.ts";
+import "../support/seeded.ts";
 
 const loss = (from: number, to: number, what = "gone"): Loss => ({ from: epochUs(from), to: epochUs(to), what });
 const all = (...losses: readonly Loss[]) => losses.reduce(withLoss, []);

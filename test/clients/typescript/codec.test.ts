@@ -15,6 +15,7 @@ import { readMessage } from "../../../clients/typescript/src/json-messages.ts";
 import { joinItems } from "../../../clients/typescript/src/session-messages.ts";
 import { inPieces } from "../../support/pieces.ts";
 import { protos } from "../../support/protos.ts";
+import "../../support/seeded.ts";
 
 const { service } = protos().onceward.v1.IdempotencyService;
 

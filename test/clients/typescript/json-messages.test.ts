@@ -8,6 +8,7 @@ import { ProtobufReader } from "../../../clients/typescript/src/gen/protobuf-rea
 import { messageBytes, ProtobufWriter } from "../../../clients/typescript/src/gen/protobuf-writer.ts";
 import { readMessage, writeMessage } from "../../../clients/typescript/src/json-messages.ts";
 import { protos } from "../../support/protos.ts";
+import "../../support/seeded.ts";
 
 const { AdminService, IdempotencyService, InboxService, LeaseService, SequenceService } = protos().onceward.v1;
 const METHODS = Object.fromEntries(

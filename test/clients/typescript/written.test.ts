@@ -9,6 +9,7 @@ import {
 } from "../../../clients/typescript/src/gen/protobuf-writer.ts";
 import { PendingCall, PendingCalls, SentMessage } from "../../../clients/typescript/src/pending-calls.ts";
 import { joinItems, NO_MESSAGE } from "../../../clients/typescript/src/session-messages.ts";
+import "../../support/seeded.ts";
 
 function bytesIn(message: Buffer): Buffer[] {
   const found: Buffer[] = [];

@@ -6,6 +6,7 @@ import { readMessage, writeMessage } from "../../../src/api/table-codec.ts";
 import { anyMessage, loadedMessage } from "../../support/any-message.ts";
 import { inPieces } from "../../support/pieces.ts";
 import { bytesField, numberField } from "../../support/protobuf.ts";
+import "../../support/seeded.ts";
 
 /** What is declared within another message is read and written there. */
 const DECLARED_WITHIN = /\.[A-Z]\w*\.[A-Z]/;

@@ -7,6 +7,7 @@ import { Unreadable } from "../../../src/api/protobuf-reader.ts";
 import { inPieces } from "../../support/pieces.ts";
 import { bytesField, numberField } from "../../support/protobuf.ts";
 import { protos } from "../../support/protos.ts";
+import "../../support/seeded.ts";
 
 const { IdempotencyService } = protos().onceward.v1;
 

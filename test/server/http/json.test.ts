@@ -5,6 +5,7 @@ import { OncewardError } from "../../../src/base/errors.ts";
 import { readJsonMessage } from "../../../src/server/http/json-reader.ts";
 import { toJson } from "../../../src/server/http/json-writer.ts";
 import { anyMessage, loadedMessage } from "../../support/any-message.ts";
+import "../../support/seeded.ts";
 
 const REQUESTS = Object.entries(METHODS)
   .filter(([name, { requestStream }]) => name.startsWith("onceward.") && !requestStream)

@@ -15,6 +15,7 @@ import { packResult } from "../../../src/store/format/sections.ts";
 import { type UnpackedRecord, unpackRecord } from "../../../src/store/format/unpack-record.ts";
 import { anyBytes, anyRecord, anyU32 } from "../../support/any-record.ts";
 import { plain } from "../../support/plain.ts";
+import "../../support/seeded.ts";
 
 const NAME = "shard main, slot 7";
 

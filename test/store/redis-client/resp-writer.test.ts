@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { Command } from "ioredis";
 import { expect, it } from "vitest";
 import { RespWriter } from "../../../src/store/redis-client/resp-writer.ts";
+import "../../support/seeded.ts";
 
 const argument = fc.oneof(
   fc.string({ unit: "binary", maxLength: 300 }),

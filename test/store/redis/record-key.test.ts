@@ -5,6 +5,7 @@ import { locationOf } from "../../../src/domain/address.ts";
 import { recordKey } from "../../../src/store/redis/scripts/keys.ts";
 import { writeRecordKey } from "../../../src/store/redis/scripts/record-key.ts";
 import { RespWriter } from "../../../src/store/redis-client/resp-writer.ts";
+import "../../support/seeded.ts";
 
 it("the key of a record goes out as it is, whatever its slot", () => {
   const [out, expected] = [new RespWriter(), new RespWriter()];

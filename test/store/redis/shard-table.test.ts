@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { SLOT_COUNT, type Slot, slot } from "../../../src/base/units.ts";
 import { type ShardTable, shardTable } from "../../../src/store/redis/shards/shard-table.ts";
+import "../../support/seeded.ts";
 
 const SLOTS = Array.from({ length: SLOT_COUNT }, (_, n) => slot(n));
 /** Tolerance for a fifth of 4096 slots: a fair share is rarely a tenth off. */

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { HeavyHitters } from "../../../src/telemetry/retries/heavy-hitters.ts";
 import { RETRY_WINDOW_MS, RetryTracker } from "../../../src/telemetry/retries/retry-tracker.ts";
 import { address } from "../../support/commands.ts";
+import "../../support/seeded.ts";
 
 describe("heavy hitters", () => {
   it("counts exactly while there is room, most first", () => {

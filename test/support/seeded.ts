@@ -1,0 +1,4 @@
+/** Importing this makes the file's property tests repeatable. ONCEWARD_SEED selects other cases. */
+import fc from "fast-check";
+
+fc.configureGlobal({ seed: Number(process.env.ONCEWARD_SEED ?? 1) });
