@@ -1,4 +1,4 @@
-import { Agent, type IncomingMessage, request } from "node:http";
+import { Agent, type AgentOptions, type IncomingMessage, request } from "node:http";
 import { type Guard, guardWork } from "./guard.ts";
 import { expectAnswer, type Stopwatch, type Work } from "./loops.ts";
 import { DEADLINE_MS, randomKey, randomTextResult } from "./payloads.ts";
@@ -9,9 +9,9 @@ export function httpWork(address: string, calls: GuardCalls): Work {
   return guardWork(httpGuard(address), calls);
 }
 
-export function httpGuard(address: string): Guard<string> {
+export function httpGuard(address: string, pool: AgentOptions = {}): Guard<string> {
   // With a timeout, the agent also closes an idle connection before the server's keep-alive period ends.
-  const agent = new Agent({ keepAlive: true, timeout: DEADLINE_MS });
+  const agent = new Agent({ keepAlive: true, timeout: DEADLINE_MS, ...pool });
   const body = JSON.stringify({ note: randomTextResult(89) });
   const post = (key: string) =>
     new Promise<IncomingMessage>((resolve, reject) => {

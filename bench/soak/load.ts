@@ -3,6 +3,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { runAtRate, runLoops, type Work } from "../load/loops.ts";
 import { OFFERED } from "../load/protocol.ts";
 import { mergedAndSorted, percentile, spread } from "../statistics.ts";
+import { cpuUsedUs } from "../support/cpu.ts";
 import { KINDS, type Kind, type Mix } from "./mix.ts";
 
 const PEAK_BURSTS = 5;
@@ -33,6 +34,11 @@ export interface Served {
   readonly p99Ms: number;
 }
 
+interface Peak {
+  readonly rate: number;
+  readonly cpu: number;
+}
+
 export class Load {
   readonly errors = new Errors();
   readonly #mix: Mix;
@@ -44,8 +50,11 @@ export class Load {
     this.#signal = signal;
   }
 
-  /** Operations per second of all kinds together, by callers that take the kinds in turn. */
-  async peak({ loops, warmUpMs }: { readonly loops: number; readonly warmUpMs: number }): Promise<number> {
+  /**
+   * Operations per second of all kinds together, by callers that take the kinds in turn, and the share of a core that
+   * process `pid` used. Well below 1, something else than that process limited the rate.
+   */
+  async peak({ loops, warmUpMs, pid }: Record<"loops" | "warmUpMs" | "pid", number>): Promise<Peak> {
     let [started, served] = [0, 0];
     const work: Work = {
       step: async (stopwatch) => {
@@ -54,13 +63,14 @@ export class Load {
         if (await this.#succeeds(kind, () => this.#mix[kind].step(stopwatch))) served++;
       },
     };
-    const rates: number[] = [];
-    while (rates.length < Math.ceil(warmUpMs / PEAK_BURST_MS) + PEAK_BURSTS) {
-      served = 0;
+    const bursts: Peak[] = [];
+    while (bursts.length < Math.ceil(warmUpMs / PEAK_BURST_MS) + PEAK_BURSTS) {
+      const [servedBefore, cpuBefore] = [served, cpuUsedUs(pid)];
       const { seconds } = await runLoops(work, { loops, ms: PEAK_BURST_MS });
-      rates.push(served / seconds);
+      bursts.push({ rate: (served - servedBefore) / seconds, cpu: (cpuUsedUs(pid) - cpuBefore) / 1e6 / seconds });
     }
-    return spread(rates.slice(-PEAK_BURSTS)).median;
+    const median = (field: keyof Peak) => spread(bursts.slice(-PEAK_BURSTS).map((burst) => burst[field])).median;
+    return { rate: median("rate"), cpu: median("cpu") };
   }
 
   /**

@@ -16,9 +16,14 @@ export type Mix = Readonly<Record<Kind, Work>>;
 const EVENT_BYTES = 1000;
 /** More than one chunk, so that the embedded inbox writes a payload file. */
 const LARGE_EVENT = { bytes: 400_000, every: 1000 } as const;
+/**
+ * The connections of each kind of HTTP traffic, used in turn so that their number is steady. Without a limit, a short
+ * stall opens hundreds, and the run then measures the listener's accept queue. Waiting for one counts as latency.
+ */
+const POOL = { maxSockets: 64, scheduling: "fifo" } as const;
 
 export function openMix({ address, http, retention }: SoakSidecar, upstream: Upstream): Mix {
-  const guard = httpGuard(http);
+  const guard = httpGuard(http, POOL);
   const checkedGuard: Guard<string> = {
     ...guard,
     firstCall: async (key, stopwatch) => void (await upstream.expect(key, () => guard.firstCall(key, stopwatch))),
@@ -33,7 +38,7 @@ export function openMix({ address, http, retention }: SoakSidecar, upstream: Ups
 
 /** A first call lasts until the event is delivered, so that the peak rate builds no backlog. */
 function webhooks(url: string, upstream: Upstream): Guard<WebhookEvent> {
-  const agent = new Agent({ keepAlive: true, timeout: DEADLINE_MS });
+  const agent = new Agent({ keepAlive: true, timeout: DEADLINE_MS, ...POOL });
   const [small, large] = [jsonOf(EVENT_BYTES), jsonOf(LARGE_EVENT.bytes)];
   let events = 0;
   return {

@@ -39,19 +39,20 @@ interface Measure extends Tolerance {
 }
 
 const SERVED_SHARE_MIN = 0.99;
-/** LevelDB keeps deleted data until a compaction reaches it. */
-const LEVELDB = { share: 0.15, slack: 8, digits: 1 } as const;
+/** Compactions make a sawtooth whose top is up to three times its bottom. The top is steadier than the median. */
+const LEVELDB = { rank: 0.9, share: 0.15, slack: 8, digits: 1 } as const;
 /** Other work on the machine moves a p99 far more than a size. */
 const LATENCY = { share: 0.5, slack: 5, digits: 1 } as const;
 
 const MEASURES: readonly Measure[] = [
   { field: "anonymousMb", name: "Anonymous memory, MB", share: 0.05, slack: 0, digits: 1 },
   { field: "mappedMb", name: "Resident mapped files, MB", ...LEVELDB },
-  { field: "descriptors", name: "File descriptors", share: 0.1, slack: 16, digits: 0 },
+  { field: "descriptors", name: "File descriptors", rank: 0.1, share: 0.1, slack: 16, digits: 0 },
   { field: "recordsMb", name: "Records on disk, MB", store: "embedded", ...LEVELDB },
   { field: "inboxMb", name: "Inbox on disk, MB", store: "embedded", ...LEVELDB },
   { field: "payloadFiles", name: "Inbox payload files", store: "embedded", share: 0.1, slack: 4, digits: 0 },
-  { field: "redisMb", name: "Redis used_memory, MB", store: "redis", share: 0.05, slack: 0, digits: 1 },
+  { field: "sweepLagSeconds", name: "Expiry lag, s", store: "embedded", share: 0, slack: 2, digits: 1 },
+  { field: "redisMb", name: "Redis used_memory, MB", store: "redis", share: 0.05, slack: 1, digits: 1 },
   { field: "redisKeys", name: "Redis keys", store: "redis", share: 0.05, slack: 0, digits: 0 },
   { field: "grpcP99Ms", name: "gRPC p99, ms", ...LATENCY },
   { field: "guardP99Ms", name: "Guard p99, ms", ...LATENCY },
@@ -84,6 +85,8 @@ export function judge(soak: Soak): { readonly tables: readonly string[]; readonl
     `The run ${failures.length === 0 ? "passed" : "failed"}: ${whole(served)} of ${whole(planned)} operations ` +
     `succeeded, with the sidecar at ${cpu}% of a core.\n` +
     `Errors: ${whole(errors)}. Lost deliveries: ${whole(lost)}. Repeated deliveries: ${whole(repeated)}.`;
+  const historyMb = samples.at(-1)?.historyMb;
+  const history = historyMb ? `\nLevelDB's LOG and MANIFEST files reached ${decimals(historyMb, 1)} MB.` : "";
   const header = ["Measure", "Trend", "1st quarter", "2nd", "3rd", "4th", "Highest", "Tolerance"];
-  return { tables: [table(header, rows, 2), summary], failures };
+  return { tables: [table(header, rows, 2), summary + history], failures };
 }

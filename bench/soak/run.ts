@@ -40,12 +40,17 @@ export async function runSoak(store: Store, options: Options, { workspace, progr
   const { recordMs, resultMs } = sidecar.retention;
   const loops = options.loops ?? PEAK_CALLERS;
   progress.note(`${store}: warming up until records expire (${recordMs / 1000} s), then measuring the peak`);
-  const peak = await load.peak({ loops, warmUpMs: recordMs });
+  const { rate: peak, cpu } = await load.peak({ loops, warmUpMs: recordMs, pid: sidecar.pid });
   const perSecond = Math.max(1, Math.round((options.rate ?? peak / 2) / KINDS.length));
   const [offered, seconds] = [perSecond * KINDS.length, options.minutes * 60];
-  const rates = `${whole(offered)} operations/s for ${options.minutes} min (peak ${whole(peak)}/s, ${loops} callers)`;
+  const lines = [
+    `store     ${sidecar.redis ? `Redis ${sidecar.redis}, on a Unix socket, without persistence` : "embedded"}`,
+    `retention results and delivered events ${resultMs / 1000} s, records ${recordMs / 1000} s`,
+    `peak      ${whole(peak)} operations/s with ${loops} callers, with the sidecar at ${whole(100 * cpu)}% of a core`,
+    `load      ${whole(offered)} operations/s for ${options.minutes} min`,
+  ];
   const file = join(tmpdir(), `onceward-soak-${store}-${Date.now()}.jsonl`);
-  progress.note(`${store}: offering ${rates}\n${store}: writing samples to ${file}`);
+  progress.note([...lines, `samples   ${file}`].join("\n"));
 
   const samples = await offerAndSample({ load, sidecar, perSecond, seconds, stopped }, (sample) => {
     const { count: errors } = load.errors;
@@ -60,11 +65,6 @@ export async function runSoak(store: Store, options: Options, { workspace, progr
   const { lost, repeated } = upstream;
   const { count: errors, messages } = load.errors;
   const soak: Soak = { store, peak, offered, seconds, samples, errors, messages: [...messages], lost, repeated };
-  const lines = [
-    `store     ${sidecar.redis ? `Redis ${sidecar.redis}, on a Unix socket, without persistence` : "embedded"}`,
-    `retention results and delivered events ${resultMs / 1000} s, records ${recordMs / 1000} s`,
-    `load      ${rates}`,
-  ];
   return { soak, lines };
 }
 

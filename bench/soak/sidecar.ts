@@ -1,5 +1,5 @@
 /** Starts the sidecar of a soak and its store, and reads what they use. */
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ROOT } from "../../scripts/support/run.ts";
 import { SECRET } from "../inbox/traffic.ts";
@@ -22,6 +22,9 @@ export interface Usage {
   /** Including the payload files. */
   readonly inboxMb?: number;
   readonly payloadFiles?: number;
+  /** LevelDB's LOG and MANIFEST files, which only a restart resets. They are part of the sizes above. */
+  readonly historyMb?: number;
+  readonly sweepLagSeconds: number;
   readonly redisMb?: number;
   readonly redisKeys?: number;
 }
@@ -30,6 +33,7 @@ const MB = 1e6;
 /** How often the records are replaced in a run that is long enough. */
 const TURNOVERS = 30;
 const RECORD_SECONDS_MIN = 10;
+const SCRAPE_MS_MAX = 30_000;
 const DELIVERY_CONCURRENCY = 64;
 /** The lower limit of a webhook's `remember` in the minified bundle. */
 const REMEMBER_MIN = /min:[\w$]+(?=,max:[\w$]+\}\),"30d","How long an event is deduplicated)/;
@@ -67,6 +71,7 @@ export async function startSoakSidecar(workspace: Workspace, store: Store, upstr
     anonymousMb: anonymousMb(sidecar.pid),
     mappedMb: mappedMb(sidecar.pid),
     descriptors: readdirSync(`/proc/${sidecar.pid}/fd`).length,
+    sweepLagSeconds: await scrapeSweepLag(sidecar.ops),
     ...(info ? { redisMb: (await info.usedMemory()) / MB, redisKeys: await info.keys() } : diskUsage(directory)),
   });
   const close = () => info?.close();
@@ -81,7 +86,21 @@ function diskUsage(directory: string): Partial<Usage> {
     recordsMb: bytesIn(directory) / MB,
     inboxMb: (bytesIn(inbox) + bytesIn(payloads)) / MB,
     payloadFiles: readdirSync(payloads).length,
+    historyMb: (historyBytes(directory) + historyBytes(inbox)) / MB,
   };
+}
+
+function historyBytes(database: string): number {
+  const names = readdirSync(database).filter((name) => /^(LOG|MANIFEST)/.test(name));
+  return names.reduce((sum, name) => sum + statSync(join(database, name)).size, 0);
+}
+
+/** Reads all metrics, as Prometheus does, so that scrapes are part of the load. NaN on Redis. */
+async function scrapeSweepLag(ops: string): Promise<number> {
+  // A new connection each time, because the server could close an idle one just as it is reused.
+  const init = { headers: { connection: "close" }, signal: AbortSignal.timeout(SCRAPE_MS_MAX) };
+  const metrics = await (await fetch(`http://${ops}/metrics`, init)).text();
+  return Number(/^onceward_sweep_lag_seconds\S* (\S+)$/m.exec(metrics)?.[1]);
 }
 
 /**

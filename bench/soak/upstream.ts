@@ -39,17 +39,16 @@ export class Upstream implements Disposable {
   async expect(id: string, send: () => Promise<void>): Promise<number> {
     const { promise, resolve } = Promise.withResolvers<number | undefined>();
     this.#expected.set(id, resolve);
-    const overdue = setTimeout(resolve, LOST_AFTER_MS, undefined).unref();
-    try {
-      await send();
-      const bytes = await promise;
-      if (bytes !== undefined) return bytes;
-      this.#lost++;
-      throw new Error(`a request was acknowledged, but not delivered within ${LOST_AFTER_MS / 1000} s`);
-    } finally {
-      clearTimeout(overdue);
+    const overdue = setTimeout(() => {
       this.#expected.delete(id);
-    }
+      resolve(undefined);
+    }, LOST_AFTER_MS).unref();
+    await send(); // If it rejects, the request may still arrive once.
+    const bytes = await promise;
+    clearTimeout(overdue);
+    if (bytes !== undefined) return bytes;
+    this.#lost++;
+    throw new Error(`a request was acknowledged, but not delivered within ${LOST_AFTER_MS / 1000} s`);
   }
 
   [Symbol.dispose](): void {

@@ -44,6 +44,15 @@ describe("the soak's rule", () => {
     expect(verdictOf(value)).toBe("grows");
   });
 
+  it("judges a slow, deep sawtooth by its top", () => {
+    const tolerance = { share: 0.15, slack: 0, rank: 0.9 };
+    for (let phase = 0; phase < 45; phase++) {
+      const series = Array.from({ length: SAMPLES }, (_, n) => 40 + 2 * sawtooth(n + phase, 45));
+      const leaking = series.map((value, n) => value + n / 3);
+      expect([series, leaking].map((one) => trendOf(one, tolerance).verdict)).toEqual(["level", "grows"]);
+    }
+  });
+
   it("allows a small value to vary by the slack", () => {
     expect(verdictOf((at) => 2 + 4 * at, 5)).toBe("level");
     expect(verdictOf((at) => 2 + 12 * at, 5)).toBe("grows");
@@ -93,6 +102,13 @@ describe("a soak", () => {
     expect(upstream.repeated).toBe(0);
     await post();
     expect(upstream.repeated).toBe(1);
+  });
+
+  it("does not count a request as repeated if it arrives after its sender gave up", async () => {
+    using upstream = await Upstream.start();
+    await expect(upstream.expect("a", () => Promise.reject(new Error("timeout")))).rejects.toThrow("timeout");
+    await (await fetch(`http://${upstream.address}`, { method: "POST", headers: { "idempotency-key": "a" } })).text();
+    expect(upstream.repeated).toBe(0);
   });
 
   it("keeps offering load after an error, and counts latency from the scheduled start", async () => {
