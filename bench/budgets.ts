@@ -20,15 +20,15 @@ const BUDGETS = {
   P3: more("items per core: BeginBatch(100) / Begin", 6, 10),
   P4: less("Redis CPU per pair: onceward / bare scripts", 1.8, 1.4),
   P5: more("embedded store, durable pairs per second", 10_000, 15_000),
-  P6: less("event-loop delay p99 under that load, ms", 20, 10),
+  P6: less("embedded store, event-loop delay p99, ms", 20, 10),
   P7: less("caller CPU per duplicate: client / Powertools", 0.5, 0.25),
   P8: less("caller CPU per duplicate: client / node-idempotency", 1.4, 1),
   "P9-idle": less("resident memory when idle, MB", 90, 75),
   "P9-load": less("resident memory under load, MB", 150, 120),
   P10: less("start to ready, ms", 300, 200),
   P11: less("Redis memory per effect over a week, 900-byte results, bytes", 580, 580),
-  "P11-compact-100": less("the same with compact tombstones, 100-byte results, bytes", 170, 170),
-  "P11-compact-900": less("the same with compact tombstones, 900-byte results, bytes", 310, 310),
+  "P11-compact-100": less("Redis memory per effect with compact tombstones, 100-byte results, bytes", 170, 170),
+  "P11-compact-900": less("Redis memory per effect with compact tombstones, 900-byte results, bytes", 310, 310),
   "P11-single": less("Redis CPU per effect, single calls: default settings / b3cb2b8", 1.1, 1.1),
   "P11-batched": less("Redis CPU per effect, batched: default settings / b3cb2b8", 1.25, 1.25),
   "P11-compact-single": less("Redis CPU per effect, single calls: compact tombstones / b3cb2b8", 1.35, 1.35),
@@ -85,6 +85,10 @@ function wasMeasured({ measured }: Checked): boolean {
   return Number.isFinite(measured.median);
 }
 
+export function isBudgetTable(text: string): boolean {
+  return text.startsWith("| budget ");
+}
+
 /** Empty when none of them was measured. */
 export function budgetTable(all: readonly Checked[]): string {
   const rows = all.filter(wasMeasured).map((checked) => {
@@ -94,7 +98,7 @@ export function budgetTable(all: readonly Checked[]): string {
     const range = (values: readonly number[]) => values.map((value) => value.toFixed(digits)).join("–");
     const marks = [String(floor), String(goal), reachedMark(checked)];
     const ranges = [range([lowerQuartile, upperQuartile]), range(confidence)];
-    return [`${checked.id} ${what}`, median.toFixed(digits), ...ranges, ...marks];
+    return [what, median.toFixed(digits), ...ranges, ...marks];
   });
   const header = ["budget", "measured", "quartiles", "95% CI of the median", "floor", "goal", "reaches"];
   return rows.length === 0 ? "" : table(header, rows);

@@ -1,4 +1,5 @@
 import { readFileSync, writeFileSync } from "node:fs";
+import { isBudgetTable } from "./budgets.ts";
 import { SOAK_STORES, SUITES, type SuiteName } from "./options.ts";
 import type { SuiteResult } from "./suite.ts";
 
@@ -9,15 +10,17 @@ export const SECTIONS: readonly Section[] = SUITES.flatMap((suite): Section[] =>
   suite === "soak" ? SOAK_STORES.map((store) => `soak-${store}` as const) : [suite],
 );
 
+const MANUAL = "../docs/performance.md";
+
 /** Where the last run of a suite is kept, from this folder. */
 export function pageOf(suite: Section): string {
-  return ["side-by-side", "embedded", "scale", "process"].includes(suite) ? "RESULTS.md" : "../docs/performance.md";
+  return ["side-by-side", "embedded", "scale"].includes(suite) ? "RESULTS.md" : MANUAL;
 }
 
 type Run = Pick<SuiteResult, "heading" | "tables" | "figures">;
 
 /** Pages that quote figures, from this folder. */
-const QUOTING_PAGES = ["../README.md", "../docs/performance.md"];
+const QUOTING_PAGES = ["../README.md", MANUAL];
 
 /** Writes a run into its page, in place of the last one of its suite. */
 export function saveRun(suite: Section, run: Run): void {
@@ -40,6 +43,8 @@ export function replaceFigures(page: string, figures: Run["figures"]): string {
 export function replaceRun(page: string, suite: Section, { heading, tables }: Run): string {
   const section = new RegExp(`(<!-- last run: ${suite} -->\\n)[\\s\\S]*?(<!-- end -->)`);
   if (!section.test(page)) throw new Error(`${pageOf(suite)} has no place for ${suite}`);
-  const parts = ["```text", ...heading, "```", "", tables.filter(Boolean).join("\n\n"), ""].join("\n");
+  // The manual states each figure once, and a budget would repeat it.
+  const kept = tables.filter((text) => text !== "" && !(pageOf(suite) === MANUAL && isBudgetTable(text)));
+  const parts = ["```text", ...heading, "```", "", kept.join("\n\n"), ""].join("\n");
   return page.replace(section, (_, start: string, end: string) => `${start}${parts}${end}`);
 }

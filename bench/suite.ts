@@ -16,8 +16,8 @@ export interface SuiteResult {
   readonly tables: readonly string[];
   /** Values that the README and the manual quote, by name. */
   readonly figures?: Readonly<Record<string, string>>;
-  /** What `--save` writes instead of the heading and tables, if the suite's parts can run separately. */
-  readonly sections?: ReadonlyMap<Section, Pick<SuiteResult, "heading" | "tables">>;
+  /** What `--save` writes instead, if that differs from what is printed. */
+  readonly sections?: ReadonlyMap<Section, Pick<SuiteResult, "heading" | "tables" | "figures">>;
   /** Why the run failed. It is still printed and saved. */
   readonly failures?: readonly string[];
   /** For programs. */

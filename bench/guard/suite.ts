@@ -7,7 +7,7 @@ import { describeSets, runSets } from "../side-by-side/sets.ts";
 import { relativeCpu } from "../side-by-side/summary.ts";
 import { variantsNamed } from "../side-by-side/variants.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
-import { decimals, table, whole } from "../table.ts";
+import { decimals, ratio, table, whole } from "../table.ts";
 
 const LOOPS = 64;
 const SERVICE = "service";
@@ -31,7 +31,8 @@ export async function guard(options: Options, deps: SuiteDeps): Promise<SuiteRes
   const [service, ...others] = summarizePaths(variants, { alone, loaded });
   if (service === undefined) throw new Error("the service was not measured");
   const added = others.map((path) => addedTo(service, path));
-  const budgets: Checked[] = [{ id: "P16", measured: relativeCpu(loaded, "guard", "proxy") }];
+  const relative = relativeCpu(loaded, "guard", "proxy");
+  const budgets: Checked[] = [{ id: "P16", measured: relative }];
   const header = ["Path", "Added p50, ms", "Added p99, ms", "Requests/s", "Added CPU, µs", "Redis CPU, µs"];
   const rows = added.map(({ name, p50Ms, p99Ms, perSecond, serverUs, redisUs }) => [
     ROWS[name] ?? name,
@@ -40,7 +41,8 @@ export async function guard(options: Options, deps: SuiteDeps): Promise<SuiteRes
   ]);
   const baseline =
     `The service alone takes ${decimals(service.p50Ms, 2)} ms (p50), ${decimals(service.p99Ms, 2)} ms (p99) ` +
-    `and ${whole(service.serverUs)} µs of CPU per request.`;
+    `and ${whole(service.serverUs)} µs of CPU per request.\n` +
+    `For a first request, the guard takes ${ratio(relative)} times the CPU of the plain proxy (median and quartiles).`;
   return {
     heading: [...machineLines(machine), `run       ${describeSets(options)}, 1 and ${loops} callers, seed ${seed}`],
     tables: [table(header, rows), baseline, budgetTable(budgets)],

@@ -154,7 +154,7 @@ function startTable(starts: readonly Starts[]): string {
     whole(cpuMs.median),
   ]);
   const header = ["sidecar", "start to ready, ms, median", "quartiles", "startup CPU, ms"];
-  return `The budgets apply to the bundle that npm run build produces.\n\n${table(header, rows)}`;
+  return table(header, rows);
 }
 
 function memoryTable(memory: readonly Memory[], loops: number): string {
@@ -165,5 +165,5 @@ function memoryTable(memory: readonly Memory[], loops: number): string {
     whole(callsPerSecond),
   ]);
   const header = ["sidecar", "resident when idle, MB", "under load, MB", "calls/s under load"];
-  return `Load: ${loops} callers, new keys with 5 % duplicates.\n\n${table(header, rows)}`;
+  return `Load: ${loops} callers, new keys with 5% duplicates.\n\n${table(header, rows)}`;
 }

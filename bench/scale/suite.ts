@@ -29,17 +29,13 @@ export async function scale(options: Options, deps: SuiteDeps): Promise<SuiteRes
   const expiry = [await embeddedExpiry(size.expiring, deps), await redisExpiry(size.expiring, deps)];
   const shards = await measureShards({ rounds: size.scaleRounds, burstMs: size.burstMs, seed }, deps);
   const budgets = [...checksOf(sizes, week), ...layoutChecks(week, layouts)];
+  const heading = [...machineLines(machine), `run       ${size.scaleRounds} rounds, seed ${seed}`];
+  const tables = [layoutsTable(layouts), sizesTable(sizes), expiryTable(expiry), shardsTable(shards), budgetTable(budgets)];
   return {
-    heading: [...machineLines(machine), `run       ${size.scaleRounds} rounds, seed ${seed}`],
-    tables: [
-      weekTable(week),
-      layoutsTable(layouts),
-      sizesTable(sizes),
-      expiryTable(expiry),
-      shardsTable(shards),
-      budgetTable(budgets),
-    ],
-    figures: weekFigures(week),
+    heading,
+    tables: [weekTable(week), ...tables],
+    // The week is saved as the figures of the manual's sizing tables.
+    sections: new Map([["scale", { heading, tables, figures: weekFigures(week) }]]),
     results: resultsOf({
       suite: options.suite,
       machine,
