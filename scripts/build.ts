@@ -11,10 +11,10 @@ import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { brotliCompressSync, constants } from "node:zlib";
-import { build } from "esbuild";
+import { build, type Plugin } from "esbuild";
 import { loadPayloads, PACKED_PAYLOADS } from "../examples/webhooks/webhooks.ts";
 import { billOfMaterials } from "./support/bill-of-materials.ts";
-import { PLUGINS } from "./support/bundling.ts";
+import { COMMAND_PLUGINS, SIDECAR, SIDECAR_PLUGINS } from "./support/bundling.ts";
 import { compileEagerly } from "./support/compile-eagerly.ts";
 import { buildConsole } from "./support/console-bundle.ts";
 import { folderOf, noticesOf, type Package, readPackage, withNeeds } from "./support/packages.ts";
@@ -60,24 +60,10 @@ const isForImage = process.argv.includes("--image");
 const isForPackage = process.argv.includes("--package");
 
 rmSync(OUT, { recursive: true, force: true });
-const { metafile } = await build({
-  entryPoints: { main: join(ROOT, "src/main.ts") },
-  outdir: OUT,
-  outExtension: { ".js": ".mjs" },
-  bundle: true,
-  metafile: true,
-  splitting: true, // what a command does not need is not read
-  chunkNames: "[name]-[hash]", // beside the entry: all have one place
-  platform: "node",
-  format: "esm",
-  target: "node24",
-  legalComments: "linked",
-  external: NATIVE,
-  plugins: [...PLUGINS],
-  minify: true,
-  banner: { js: HEAD },
-  logLevel: "warning",
-});
+const inputs = [
+  ...(await bundle({ main: join(ROOT, "src/main.ts") }, COMMAND_PLUGINS)),
+  ...(await bundle({ serve: SIDECAR }, SIDECAR_PLUGINS)),
+];
 for (const name of globSync("*.mjs", { cwd: OUT })) {
   const path = join(OUT, name);
   writeFileSync(path, compileEagerly(readFileSync(path, "utf8")));
@@ -88,9 +74,7 @@ for (const asset of assets) place(asset);
 const page = await buildConsole();
 mkdirSync(join(OUT, "console"));
 for (const [name, bytes] of page.files) writeFileSync(join(OUT, "console", name), bytes);
-const bundled = [...Object.keys(metafile.inputs), ...assets, ...page.inputs]
-  .map(folderOf)
-  .filter((folder) => folder !== undefined);
+const bundled = [...inputs, ...assets, ...page.inputs].map(folderOf).filter((folder) => folder !== undefined);
 const inside = [...new Set(bundled)].map(readPackage);
 if (isForImage) inside.push(...placeNative());
 else inside.push(packPayloads());
@@ -100,6 +84,29 @@ writeFileSync(join(OUT, "sbom.cdx.json"), billOfMaterials(inside));
 if (!isForPackage) await fillCompiled();
 const bytes = globSync("*.mjs", { cwd: OUT }).reduce((sum, name) => sum + statSync(join(OUT, name)).size, 0);
 process.stdout.write(`dist/onceward.mjs: ${Math.round(bytes / 1024)} KiB in all\n`);
+
+/** Writes one entry point and its chunks, and returns the files that went into them. */
+async function bundle(entryPoints: Record<string, string>, plugins: readonly Plugin[]): Promise<string[]> {
+  const { metafile } = await build({
+    entryPoints,
+    outdir: OUT,
+    outExtension: { ".js": ".mjs" },
+    bundle: true,
+    metafile: true,
+    splitting: true, // what a command does not need is not read
+    chunkNames: "[name]-[hash]", // beside the entry: all have one place
+    platform: "node",
+    format: "esm",
+    target: "node24",
+    legalComments: "linked",
+    external: NATIVE,
+    plugins: [...plugins],
+    minify: true,
+    banner: { js: HEAD },
+    logLevel: "warning",
+  });
+  return Object.keys(metafile.inputs);
+}
 
 /** Puts a file of the project where it has the same place under `dist/`. */
 function place(file: string): void {

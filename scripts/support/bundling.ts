@@ -1,6 +1,6 @@
 /** How single files are changed on their way into the packaged program. */
 import { readFileSync } from "node:fs";
-import { dirname, relative, sep } from "node:path";
+import { dirname, join, relative, sep } from "node:path";
 import type { Plugin } from "esbuild";
 import { ROOT } from "./run.ts";
 
@@ -24,7 +24,8 @@ const placed: Plugin = {
 
 /**
  * Node's own modules are required rather than imported: an import reads every export of them, and so loads what nobody
- * asks for, such as the whole of undici behind node:http.
+ * asks for, such as the whole of undici behind node:http. Each name is exported separately, so that the bundle keeps
+ * only those in use, and does not copy the module for each file that imports it.
  */
 const required: Plugin = {
   name: "required",
@@ -32,9 +33,14 @@ const required: Plugin = {
     onResolve({ filter: /^node:/ }, ({ path, kind }) =>
       kind === "import-statement" ? { path, namespace: "required" } : { path, external: true },
     );
-    onLoad({ filter: /.*/, namespace: "required" }, ({ path }) => ({
-      contents: `module.exports = require(${JSON.stringify(path)})`,
-    }));
+    onLoad({ filter: /.*/, namespace: "required" }, ({ path }) => {
+      const names = Object.keys(process.getBuiltinModule(path) ?? {});
+      const lines = names.map(
+        (name, n) => `const e${n} = /* @__PURE__ */ read("${name}"); export { e${n} as ${name} };`,
+      );
+      const head = `const all = require("${path}"); const read = (name) => all[name]; export default all;`;
+      return { contents: [head, ...lines].join("\n") };
+    });
   },
 };
 
@@ -56,4 +62,32 @@ const databaseBeside: Plugin = {
   },
 };
 
-export const PLUGINS: readonly Plugin[] = [placed, required, databaseBeside];
+/** The sidecar is bundled apart from the commands. Sharing files with them would split it into dozens more. */
+export const SIDECAR = join(ROOT, "src/app/serve.ts");
+
+const sidecarApart: Plugin = {
+  name: "sidecar-apart",
+  setup({ onResolve }) {
+    onResolve({ filter: /\/app\/serve\.ts$/ }, () => ({ path: "./serve.mjs", external: true }));
+  },
+};
+
+/**
+ * esbuild groups modules by the entry points that reach them. If everything that loads on demand also imports the
+ * sidecar, all that the sidecar always needs lands in one file.
+ */
+const oneCore: Plugin = {
+  name: "one-core",
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /\.ts$/ }, ({ path, kind, resolveDir }) =>
+      kind === "dynamic-import" ? { path: relative(ROOT, join(resolveDir, path)), namespace: "on-demand" } : undefined,
+    );
+    onLoad({ filter: /.*/, namespace: "on-demand" }, ({ path }) => ({
+      contents: `import ${JSON.stringify(SIDECAR)}; export * from ${JSON.stringify(`./${path}`)};`,
+      resolveDir: ROOT,
+    }));
+  },
+};
+
+export const COMMAND_PLUGINS: readonly Plugin[] = [sidecarApart, placed, required, databaseBeside];
+export const SIDECAR_PLUGINS: readonly Plugin[] = [oneCore, placed, required, databaseBeside];

@@ -10,6 +10,8 @@ export interface Script {
 /** The piece that reads the time. Tests that move the clock replace it. */
 const CLOCK = "lib/clock.lua";
 const HEADER_COMMENT = /^--\[\[\n[\s\S]*?\n\]\]\n/;
+/** Comments are a third of a script, and would take memory here and in Redis. */
+const COMMENT_LINE = /^[ ]*-- (?!@).*\n/gm;
 const INCLUDE = /^[ ]*-- @include (\S+)$/gm;
 
 export function scriptOf(text: string): Script {
@@ -29,20 +31,22 @@ export class ScriptLoader {
 
   constructor(folder: URL, clockSnippet: string | undefined) {
     this.#folder = folder;
-    this.#clock = clockSnippet ?? this.read(CLOCK);
+    this.#clock = clockSnippet ?? this.#read(CLOCK);
   }
 
-  /** Returns a file unchanged. */
-  read(path: string): string {
-    const text = this.#texts.get(path) ?? readFileSync(new URL(path, this.#folder), "utf8");
+  /** Returns a file without its comments. The code is ASCII, and Latin-1 strings take half the memory. */
+  #read(path: string): string {
+    const text =
+      this.#texts.get(path) ??
+      readFileSync(new URL(path, this.#folder), "latin1").replace(HEADER_COMMENT, "").replace(COMMENT_LINE, "");
     this.#texts.set(path, text);
     return text;
   }
 
-  /** Returns a file without its head, and with its pieces, which may include other pieces. */
+  /** Returns a file with its pieces, which may include other pieces. */
   composed(path: string): string {
-    return (path === CLOCK ? this.#clock : this.read(path))
-      .replace(HEADER_COMMENT, "")
-      .replace(INCLUDE, (_line, piece: string) => this.composed(piece));
+    return (path === CLOCK ? this.#clock : this.#read(path)).replace(INCLUDE, (_line, piece: string) =>
+      this.composed(piece),
+    );
   }
 }
