@@ -60,11 +60,12 @@ export function toStoredResult(input: ResultInput, inlineMax: number): StoredRes
   const { body, unsent } = input;
   const kept = unsent === undefined && body.length <= inlineMax;
   const digested = !kept || body.length > 0;
-  const omitted = overBounds(input);
+  const metadata = Object.entries(input.metadata);
+  const omitted = overBounds(input, metadata);
   return {
     body: kept ? body : undefined,
     contentType: omitted.includes("content_type") ? "" : input.contentType,
-    metadata: omitted.includes("metadata") ? [] : byName(input.metadata),
+    metadata: omitted.includes("metadata") ? [] : metadata.length > 1 ? metadata.sort(byName) : metadata,
     reference: omitted.includes("reference") ? "" : input.reference,
     bodySize: unsent?.size ?? body.length,
     bodySha256: digested ? (unsent?.sha256 ?? sha256(body)) : undefined,
@@ -81,13 +82,15 @@ export function withSmallBodyInline(result: StoredResult): StoredResult {
   return isSmall ? { ...result, bodySha256: undefined } : result;
 }
 
-function byName(metadata: ResultInput["metadata"]): StoredResult["metadata"] {
-  return Object.entries(metadata).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
+type Metadata = StoredResult["metadata"];
+
+function byName([a]: Metadata[number], [b]: Metadata[number]): number {
+  return a < b ? -1 : a > b ? 1 : 0;
 }
 
 const NOTHING_OMITTED: readonly Omittable[] = [];
 
-function overBounds({ contentType, metadata, reference }: ResultInput): readonly Omittable[] {
+function overBounds({ contentType, reference }: ResultInput, metadata: Metadata): readonly Omittable[] {
   const over = {
     metadata: metadataBytes(metadata) > METADATA_BYTES_MAX,
     reference: isLonger(reference, REFERENCE_BYTES_MAX),
@@ -99,9 +102,9 @@ function overBounds({ contentType, metadata, reference }: ResultInput): readonly
 }
 
 /** Length of all names and values together, in bytes. */
-export function metadataBytes(metadata: ResultInput["metadata"]): number {
+export function metadataBytes(metadata: Metadata): number {
   let bytes = 0;
-  for (const [name, value] of Object.entries(metadata)) bytes += Buffer.byteLength(name) + Buffer.byteLength(value);
+  for (const [name, value] of metadata) bytes += Buffer.byteLength(name) + Buffer.byteLength(value);
   return bytes;
 }
 

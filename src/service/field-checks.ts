@@ -131,7 +131,7 @@ export class FieldChecks {
     if (value === null) return undefined;
     this.text("result.content_type", value.contentType, CONTENT_TYPE);
     this.text("result.reference", value.reference, REFERENCE);
-    this.#length("result.metadata", metadataBytes(value.metadata), METADATA);
+    this.#length("result.metadata", metadataBytes(Object.entries(value.metadata)), METADATA);
     return resultInput(value);
   }
 
@@ -147,5 +147,7 @@ export function resultInput(value: Result__Output | null): ResultInput | undefin
   const { body, contentType, metadata, reference, bodySize, bodySha256 } = value;
   const unsent = body.length > 0 || bodySize === "0" ? undefined : unsentBody(Number(bodySize), bodySha256);
   const isSet = body.length > 0 || unsent !== undefined || contentType !== "" || reference !== "";
-  return isSet || metadataBytes(metadata) > 0 ? { body, contentType, metadata, reference, unsent } : undefined;
+  return isSet || metadataBytes(Object.entries(metadata)) > 0
+    ? { body, contentType, metadata, reference, unsent }
+    : undefined;
 }

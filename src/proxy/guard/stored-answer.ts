@@ -68,13 +68,13 @@ export function toHttpResult({ status, headers, body }: EndedAnswer): HttpResult
     else known.push(value);
   }
   const stored = [...values].map(([header, all]) => {
-    const [name, value] = storedHeader(header, all.join("\n"));
-    return { name, value, bytes: Buffer.byteLength(name) + Buffer.byteLength(value) };
+    const entry = storedHeader(header, all.join("\n"));
+    return { name: entry[0], value: entry[1], bytes: metadataBytes([entry]) };
   });
   const metadata: Record<string, string> = {};
   metadata[STATUS] = String(status);
   if (body === undefined) metadata[STREAMED] = "true";
-  let bytes = metadataBytes(metadata);
+  let bytes = metadataBytes(Object.entries(metadata));
   for (const header of stored.sort((a, b) => a.bytes - b.bytes)) {
     bytes += header.bytes;
     if (bytes <= METADATA_BYTES_MAX) metadata[header.name] = header.value;

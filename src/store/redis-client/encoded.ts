@@ -3,7 +3,7 @@ import { invariant } from "../../base/assert.ts";
 import { RespWriter } from "./resp-writer.ts";
 import type { Script } from "./script.ts";
 
-export type Argument = string | number | Buffer;
+export type Argument = string | number | Uint8Array;
 
 /**
  * A command that is written as bytes beforehand. It can be sent once, and drops its bytes then: answered commands stay

@@ -172,7 +172,7 @@ export class ProtobufWriter {
   #varint(value: number): void {
     let rest = value;
     while (rest >= TWO_TO_28) {
-      this.#bytes[this.#at++] = (rest % 128) | 0x80;
+      this.#bytes[this.#at++] = (rest & 0x7f) | 0x80; // exact for all safe integers, and faster than %
       rest = Math.floor(rest / 128);
     }
     while (rest > 0x7f) {

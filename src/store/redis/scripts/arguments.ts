@@ -1,5 +1,5 @@
 /** Turns commands into the arguments of scripts, which the heads of `scripts/*.lua` describe under ARGV. */
-import { type DurationMs, epochMs, fencingToken } from "../../../base/units.ts";
+import { epochMs, fencingToken } from "../../../base/units.ts";
 import type { BeginCommand } from "../../../domain/begin.ts";
 import type { CheckpointCommand } from "../../../domain/checkpoint.ts";
 import type { CompleteCommand } from "../../../domain/complete.ts";
@@ -11,9 +11,10 @@ import type { ResolveCommand } from "../../../domain/resolve.ts";
 import { type StoredResult, withSmallBodyInline } from "../../../domain/result.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";
 import { packBody } from "../../format/body.ts";
+import { ByteWriter } from "../../format/byte-writer.ts";
 import { omittedFlags } from "../../format/omitted-fields.ts";
 import { checksumOf, hasSeparateBody, packInPlace, STATES } from "../../format/record.ts";
-import { EMPTY_SECTION, packCheckpoint, packFingerprint, packResult } from "../../format/sections.ts";
+import { EMPTY_SECTION, packCheckpoint, packFingerprint, packResult, writeResult } from "../../format/sections.ts";
 import type { StoreCallOptions } from "../../port.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
 import type { RespWriter } from "../../redis-client/resp-writer.ts";
@@ -51,36 +52,35 @@ export function writeBegin(
 
 /** Length of what every Complete begins with: its numbers, the length of its error, and the two checksums. */
 const COMPLETE_BYTES = 38;
-const CHECKSUM_OFFSET = 30;
+
+/** One writer is enough, because packing is synchronous. */
+const writer = new ByteWriter();
 
 export function completeArguments(command: CompleteCommand, id: string, format: StoreFormat): Argument[] {
   const { kind, retention } = command;
-  const numbers = Buffer.allocUnsafe(COMPLETE_BYTES);
-  numbers.writeBigUInt64BE(command.token, 0);
-  numbers.writeUInt8(STATES.indexOf(kind) + 1, 8);
-  numbers.writeUInt8(omittedFlags(command.result) + (retention.compact ? 1 : 0), 9);
-  writeDurations(numbers, 10, [command.retentionMs, retention.result, retention.tombstone]);
-  const error = command.error === "" ? EMPTY_SECTION : Buffer.from(command.error);
-  numbers.writeUInt16BE(error.length, 28);
-  if (kind === "retryable") {
-    numbers.fill(0, CHECKSUM_OFFSET);
-    return [Buffer.concat([numbers, error, packRetry(command)])];
-  }
-  const { section, body, checksum, inlineChecksum } = resultArguments(id, kind, command.result, format);
-  numbers.writeUInt32BE(inlineChecksum, numbers.writeUInt32BE(checksum, CHECKSUM_OFFSET));
-  const all = Buffer.concat([numbers, error, section]);
-  return body.length === 0 ? [all] : [all, body];
+  const { section, body, checksum, inlineChecksum } =
+    kind === "retryable" ? NO_RESULT : resultArguments(id, kind, command.result, format);
+  writer.restart(COMPLETE_BYTES);
+  writer.text(command.error);
+  writer.uint64At(0, command.token);
+  writer.uint8At(8, STATES.indexOf(kind) + 1);
+  writer.uint8At(9, omittedFlags(command.result) + (retention.compact ? 1 : 0));
+  writer.uint48At(10, command.retentionMs);
+  writer.uint48At(16, retention.result);
+  writer.uint48At(22, retention.tombstone);
+  writer.uint16At(28, writer.end - COMPLETE_BYTES);
+  writer.uint32At(30, checksum);
+  writer.uint32At(34, inlineChecksum);
+  writer.bytes(kind === "retryable" ? packRetry(command) : section);
+  return body.length === 0 ? [writer.finish()] : [writer.finish(), body];
 }
 
 function packRetry({ retryAfterMs, backoff, retention, jitter }: CompleteCommand): Buffer {
   const retry = Buffer.allocUnsafe(32);
-  writeDurations(retry, 0, [retryAfterMs, backoff.base, backoff.cap, retention.unfinished]);
+  for (const [n, ms] of [retryAfterMs, backoff.base, backoff.cap, retention.unfinished].entries())
+    retry.writeUIntBE(ms, n * 6, 6);
   retry.writeDoubleBE(jitter, 24);
   return retry;
-}
-
-function writeDurations(into: Buffer, from: number, durations: readonly DurationMs[]): void {
-  for (const [n, duration] of durations.entries()) into.writeUIntBE(duration, from + n * 6, 6);
 }
 
 export function renewArguments(command: RenewCommand): Argument[] {
@@ -140,7 +140,7 @@ interface ResultArguments {
   /** The section that is stored in the record. */
   readonly section: Buffer;
   /** The body that is stored under a key of its own; empty if there is none. */
-  readonly body: Buffer;
+  readonly body: Uint8Array;
   readonly checksum: number;
   /**
    * The checksum if the script moves a small body into the record. Only the script can decide that, because the
@@ -161,11 +161,17 @@ function resultArguments(
   const separate = hasSeparateBody(result) ? result?.body : undefined;
   const checksum = checksumOf(id, state, separate !== undefined, section);
   if (result === undefined || separate === undefined) return { ...NO_RESULT, section, checksum };
-  const stored = packBody(separate, format);
-  const body = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
+  const body = packBody(separate, format);
   const inline = withSmallBodyInline(result);
-  const inlineChecksum = hasSeparateBody(inline) ? 0 : checksumOf(id, state, false, packResult(inline));
-  return { section, body, checksum, inlineChecksum };
+  if (hasSeparateBody(inline)) return { section, body, checksum, inlineChecksum: 0 };
+  writer.restart();
+  writeResult(writer, inline);
+  return {
+    section,
+    body,
+    checksum,
+    inlineChecksum: checksumOf(id, state, false, writer.buffer.subarray(0, writer.end)),
+  };
 }
 
 function token(value: bigint): string {
