@@ -4,7 +4,7 @@ import { expectAnswer, type Stopwatch, type Work } from "./loops.ts";
 import { DEADLINE_MS, randomKey, randomTextResult } from "./payloads.ts";
 import type { GuardCalls } from "./protocol.ts";
 
-/** POST requests of 100 bytes with an `Idempotency-Key`, on keep-alive connections, to a proxy or directly to a service. */
+/** POST requests of 100 bytes with an `Idempotency-Key` on keep-alive connections, to a proxy or a service. */
 export function httpWork(address: string, calls: GuardCalls): Work {
   return guardWork(httpGuard(address), calls);
 }

@@ -30,7 +30,13 @@ export async function scale(options: Options, deps: SuiteDeps): Promise<SuiteRes
   const shards = await measureShards({ rounds: size.scaleRounds, burstMs: size.burstMs, seed }, deps);
   const budgets = [...checksOf(sizes, week), ...layoutChecks(week, layouts)];
   const heading = [...machineLines(machine), `run       ${size.scaleRounds} rounds, seed ${seed}`];
-  const tables = [layoutsTable(layouts), sizesTable(sizes), expiryTable(expiry), shardsTable(shards), budgetTable(budgets)];
+  const tables = [
+    layoutsTable(layouts),
+    sizesTable(sizes),
+    expiryTable(expiry),
+    shardsTable(shards),
+    budgetTable(budgets),
+  ];
   return {
     heading,
     tables: [weekTable(week), ...tables],

@@ -123,7 +123,7 @@ export async function startProgram(
  * are sent on a message, so that one level's do not go out while another is measured, or when there are hundreds.
  */
 export async function startSwitched(workspace: Workspace, name: string, options: SidecarOptions) {
-  const collector = await startCollector(workspace);
+  const collector = await startProgram(workspace, "collector", "caller");
   const env = {
     OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `http://${collector.address}/v1/traces`,
     OTEL_TRACES_SAMPLER: "parentbased_traceidratio",
@@ -143,11 +143,6 @@ export async function startSwitched(workspace: Workspace, name: string, options:
     await done;
   };
   return { ...sidecar, switchTo: (level: Level) => tell(level), sendSpans: () => tell(SEND_SPANS) };
-}
-
-/** An HTTP server that responds to every request with an empty 200. */
-export function startCollector(workspace: Workspace): Promise<Server> {
-  return startProgram(workspace, "collector", "caller");
 }
 
 /** Makes sure that a Redis can be started. */
