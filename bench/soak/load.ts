@@ -17,7 +17,7 @@ const IN_FLIGHT_MAX = 15_000;
 const MESSAGES_MAX = 5;
 
 /** Counts errors, and keeps the first few messages. */
-export class Errors {
+class Errors {
   readonly messages = new Set<string>();
   count = 0;
 
