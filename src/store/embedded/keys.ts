@@ -13,6 +13,8 @@
  * | `u`, length of namespace (1), namespace, created at in ms (6), id | empty: an unfinished record | 33 and up |
  * | `i`, name of an index, 0, row | empty: a row of an index for operators, see `store/indexes/port.ts` | |
  *
+ * An empty value is never read. On disk it is empty or one zero byte, see `leveldb/database.ts`.
+ *
  * Records and bodies are sorted by expiry, which is roughly the order in which they are written. If they were sorted by
  * their random ids, LevelDB would write them again and again while it merges its files.
  *

@@ -1,7 +1,7 @@
 import { ClassicLevel } from "classic-level";
 import type { KeyRange } from "../keys.ts";
 
-/** An entry to store, or to delete if `value` is undefined. */
+/** An entry to store, or to delete if `value` is undefined. An empty value is for a key that only needs to exist. */
 export interface Write {
   readonly key: Buffer;
   readonly value: Uint8Array | undefined;
@@ -62,6 +62,8 @@ const LEVEL_OPTIONS = {
 
 const PAGE_KEYS = 1000;
 const NO_KEY = Buffer.alloc(0);
+/** Stored in place of an empty value, because classic-level 3.0.0 leaks 32 bytes of memory for each of those. */
+const FILLER = Buffer.of(0);
 
 /** Opens a LevelDB. */
 export const openDatabase: OpenDatabase = async (directory, { create, tuning }) => {
@@ -92,7 +94,7 @@ export const openDatabase: OpenDatabase = async (directory, { create, tuning }) 
       const batch = level.batch();
       for (const { key, value } of writes) {
         if (value === undefined) batch.del(key);
-        else batch.put(key, value as Buffer); // the encoding accepts any Uint8Array
+        else batch.put(key, value.length === 0 ? FILLER : (value as Buffer)); // the encoding accepts any Uint8Array
       }
       await batch.write({ sync: true });
     },
