@@ -12,18 +12,21 @@ export const ATTEMPT_HEADER = "Onceward-Attempt";
 /** Names the inbox's replay run that a delivery belongs to. */
 export const REPLAY_HEADER = "Onceward-Replay";
 const OWN: ReadonlySet<string> = new Set([TOKEN_HEADER.toLowerCase(), ATTEMPT_HEADER.toLowerCase()]);
-/** The longest of the names above. */
-const LENGTH_MAX = 22;
+/** Most headers have another length, and need not be converted to lower case. */
+const DROPPED_LENGTHS: ReadonlySet<number> = new Set([...HOP_BY_HOP, ...OWN].map((name) => name.length));
 
 /** The headers that concern whoever gets the message at last. */
 export function endToEnd(raw: RawHeaders): string[] {
   const kept: string[] = [];
   let named: ReadonlySet<string> | undefined;
   for (let n = 0; n + 1 < raw.length; n += 2) {
-    const [name = "", value = ""] = [raw[n], raw[n + 1]];
-    const lower = name.length <= LENGTH_MAX ? name.toLowerCase() : "";
-    if (lower === "connection" && !/^(keep-alive|close)$/i.test(value)) named = connectionOptions(raw);
-    if (HOP_BY_HOP.has(lower) || OWN.has(lower)) continue;
+    const name = raw[n] ?? "";
+    const value = raw[n + 1] ?? "";
+    if (DROPPED_LENGTHS.has(name.length)) {
+      const lower = name.toLowerCase();
+      if (lower === "connection" && !/^(keep-alive|close)$/i.test(value)) named = connectionOptions(raw);
+      if (HOP_BY_HOP.has(lower) || OWN.has(lower)) continue;
+    }
     kept.push(name, value);
   }
   return named === undefined ? kept : without(kept, named);
@@ -47,7 +50,7 @@ function connectionOptions(raw: RawHeaders): ReadonlySet<string> {
 
 /** All values of a header; the name in lower case. */
 export function valuesOf(raw: RawHeaders, name: string): readonly string[] {
-  return raw.filter((_, n) => n % 2 === 1 && raw[n - 1]?.toLowerCase() === name);
+  return raw.filter((_, n) => n % 2 === 1 && raw[n - 1]?.length === name.length && raw[n - 1]?.toLowerCase() === name);
 }
 
 /** Names and values in pairs, as Node takes trailers. */

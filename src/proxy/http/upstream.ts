@@ -53,13 +53,16 @@ export class Upstream {
 
   /** Starts a request; its caller sends the body and takes the events. */
   request({ method, path, headers }: ServiceRequest, signal?: AbortSignal): ClientRequest {
-    return request({ ...this.#options, method, path, headers, signal });
+    // Node copies the options three times, so each one counts.
+    const options: ClientRequestArgs = Object.assign({ method, path, headers }, this.#options);
+    if (signal !== undefined) options.signal = signal;
+    return request(options);
   }
 
   /** Notes work that must come to its end, whether or not its caller waits for it. It never rejects. */
   hold(work: Promise<void>): void {
     this.#work.add(work);
-    void work.finally(() => this.#work.delete(work));
+    void work.then(() => this.#work.delete(work));
   }
 
   /** Resolves when all such work has ended. */
