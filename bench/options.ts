@@ -147,8 +147,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
   const rounds = integer("rounds", values.rounds);
   const warmUp = integer("warm-up", values["warm-up"]);
   const sets = integer("sets", values.sets) ?? size.sets;
-  if (values.save && (values.quick || against !== undefined))
-    throw new UsageError("--save keeps whole runs of a suite, without --quick and --against");
+  if (values.save && values.quick) throw new UsageError("--save keeps only full runs, so leave out --quick");
   if (against !== undefined) checkAgainst({ against, suite, only, sets });
   return {
     suite,

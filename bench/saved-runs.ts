@@ -3,10 +3,10 @@ import { isBudgetTable } from "./budgets.ts";
 import { SOAK_STORES, SUITES, type SuiteName } from "./options.ts";
 import type { SuiteResult } from "./suite.ts";
 
-/** A place for a saved run. Each suite has one, except that the soak has one per store. */
-export type Section = SuiteName | `soak-${(typeof SOAK_STORES)[number]}`;
+/** A place for a saved run. Each suite has one, as does `--against`, but the soak has one per store. */
+export type Section = SuiteName | "against" | `soak-${(typeof SOAK_STORES)[number]}`;
 
-export const SECTIONS: readonly Section[] = SUITES.flatMap((suite): Section[] =>
+export const SECTIONS: readonly Section[] = [...SUITES, "against" as const].flatMap((suite): Section[] =>
   suite === "soak" ? SOAK_STORES.map((store) => `soak-${store}` as const) : [suite],
 );
 
@@ -14,7 +14,7 @@ const MANUAL = "../docs/performance.md";
 
 /** Where the last run of a suite is kept, from this folder. */
 export function pageOf(suite: Section): string {
-  return ["side-by-side", "embedded", "scale"].includes(suite) ? "RESULTS.md" : MANUAL;
+  return ["side-by-side", "against", "embedded", "scale"].includes(suite) ? "RESULTS.md" : MANUAL;
 }
 
 type Run = Pick<SuiteResult, "heading" | "tables" | "figures">;

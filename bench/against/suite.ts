@@ -68,9 +68,11 @@ export async function compareBuilds(
     `warm-up   ${describeWarmUp(warmUp)}`,
   ];
   const noise = Object.fromEntries(comparisons.map(({ variant, of, copies }) => [`${variant}, ${of}`, copies]));
+  const tables = [comparisonTable(comparisons), NOTES, startsTable(starts)];
   return {
     heading,
-    tables: [comparisonTable(comparisons), NOTES, startsTable(starts)],
+    tables,
+    sections: new Map([["against", { heading, tables }]]),
     results: resultsOf({
       suite: "against",
       machine,

@@ -17,7 +17,7 @@ export function report({ summaries, offered, budgets }: Figures): string[] {
     costs(summaries),
     "Ratios, paired by round: median (quartiles).",
     ratios(summaries),
-    noise(summaries),
+    noiseLine(summaries),
     "Latency per call in ms at saturation (closed loop): each caller waits for its response before the next call.",
     latencies(summaries),
     ...(offered.length === 0 ? [] : [offeredTitle(offered), offeredTable(offered)]),
@@ -64,7 +64,7 @@ function ratios(summaries: readonly Summary[]): string {
 }
 
 /** What two copies of one thing differ by is what no difference between two things may be below. */
-function noise(summaries: readonly Summary[]): string {
+export function noiseLine(summaries: readonly Summary[]): string {
   const copy = summaries.find(({ name }) => name === ECHO_COPY);
   if (copy === undefined) return "Without echo-copy this run does not show its own noise.";
   const { throughput, perServerCore } = copy.ratios;

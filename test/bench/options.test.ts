@@ -64,8 +64,7 @@ describe("the options of the bench", () => {
     [["--against", ""], "--against needs the folder of a checkout"],
     [["--against", "/other", "--sets", "4"], "--against needs at least 5 sets of processes"],
     [["--against", "/other", "--only", "redis,echo"], "--against compares sidecars, which echo is not"],
-    [["--save", "--quick"], "--save keeps whole runs of a suite"],
-    [["--save", "--against", "/other"], "--save keeps whole runs of a suite"],
+    [["--save", "--quick"], "--save keeps only full runs"],
     [["scale", "--against", "/other"], "--against compares builds side by side, and not scale"],
   ])("refuse %j", (args, problem) => {
     expect(() => readOptions(args)).toThrow(UsageError);
