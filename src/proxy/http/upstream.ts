@@ -62,7 +62,7 @@ export class Upstream {
   /** Notes work that must come to its end, whether or not its caller waits for it. It never rejects. */
   hold(work: Promise<void>): void {
     this.#work.add(work);
-    void work.then(() => this.#work.delete(work));
+    void work.finally(() => this.#work.delete(work));
   }
 
   /** Resolves when all such work has ended. */
