@@ -1,5 +1,5 @@
 /** Starts the sidecar of a soak and its store, and reads what they use. */
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ROOT } from "../../scripts/support/run.ts";
 import { SECRET } from "../inbox/traffic.ts";
@@ -109,12 +109,12 @@ async function scrapeSweepLag(ops: string): Promise<number> {
  */
 function bundleWithShortRemember(folder: string): string {
   const program = copyBundle(ROOT, folder);
-  const modules = readdirSync(dirname(program)).filter((name) => name.endsWith(".mjs"));
-  for (const path of modules.map((name) => join(dirname(program), name))) {
-    const code = readFileSync(path, "utf8");
-    if (!REMEMBER_MIN.test(code)) continue;
-    writeFileSync(path, code.replace(REMEMBER_MIN, "min:1000"));
-    return program;
-  }
-  throw new Error("cannot find the limit of `remember` in the bundle: update REMEMBER_MIN in bench/soak/sidecar.ts");
+  // The sidecar and the commands each have a copy of the limit.
+  const paths = globSync(join(dirname(program), "*.mjs")).filter((path) =>
+    REMEMBER_MIN.test(readFileSync(path, "utf8")),
+  );
+  if (paths.length === 0)
+    throw new Error("cannot find the limit of `remember` in the bundle: update REMEMBER_MIN in bench/soak/sidecar.ts");
+  for (const path of paths) writeFileSync(path, readFileSync(path, "utf8").replace(REMEMBER_MIN, "min:1000"));
+  return program;
 }
