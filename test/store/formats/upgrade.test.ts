@@ -1,3 +1,4 @@
+import { setTimeout as pause } from "node:timers/promises";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { durationMs } from "../../../src/base/units.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
@@ -25,7 +26,10 @@ async function runEffect(store: IdempotencyStore, { stream = "", compact = false
   const effect = subjectOf(live(store), { stream });
   await effect.fail((await effect.start()).record.token, { retryAfterMs: 1 });
   let begun = await effect.begin();
-  while (begun.kind === "backing_off") begun = await effect.begin();
+  while (begun.kind === "backing_off") {
+    await pause(1); // The embedded store responds without I/O, which would starve the timer that moves its clock.
+    begun = await effect.begin();
+  }
   const { token } = narrow("started", begun).record;
   await effect.finish(token, { result: result({ body: BODY }), retention: { result: HOUR, tombstone: DAY, compact } });
   const { record } = narrow("replay", await effect.begin());
