@@ -102,6 +102,7 @@ export interface InboxSettings {
 /** Reads the `inbox` field of a webhook or topic. */
 export function readLimits(content: unknown, remember: DurationMs, label: string, problems: string[]): InboxLimits {
   const limits = readFields(limitFields(), readMapping(content ?? {}, label, problems), { label, problems });
+  if (problems.length > 0) return limits; // an invalid duration is undefined
   // Once its record has expired, a replay could not tell whether the target has had an event.
   return { ...limits, keep: durationMs(Math.min(limits.keep, remember)) };
 }

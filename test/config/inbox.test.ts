@@ -68,6 +68,9 @@ describe("the inbox's settings", () => {
   });
 
   it.each([
+    [hook({ remember: "40s" }), "webhooks[0].remember: "],
+    [topic({ remember: "soon" }), "topics[0].remember: "],
+    [topic({ inbox: { keep: "soon" } }), "topics[0].inbox.keep: "],
     [hook({ targets: ["upstrem"] }), "upstrem is not defined under targets: did you mean upstream?"],
     [hook({ targets: ["audit"] }), "audit is not defined under targets: add it with its url"],
     [hook({ targets: ["https://audit.example"] }), "Define each url in the top-level targets section"],
