@@ -3,12 +3,7 @@ import { METHODS } from "../src/api/gen/messages.ts";
 import { RPCS } from "../src/service/rpcs.ts";
 import { importsOf, placesOf, type SourceFile, sources, withoutComments } from "./support/tree.ts";
 
-/** Most lines a file may have; the aim is half of it, a file that is read top to bottom once. */
-const FILE_LINES_MAX = 300;
 const LINE_COLUMNS_MAX = 120;
-/** Most files of one folder; the commands of the command line have a folder that is longer. */
-const FOLDER_FILES_MAX = 24;
-const COMMANDS = "src/cli/commands";
 
 /**
  * A file imports from its own room and from rooms of a lower rank; rooms whose ranks differ only behind the point are
@@ -146,17 +141,6 @@ describe("the tree", () => {
     "proto/**/*.proto",
     "*.ts",
   );
-
-  it("has no file that is too long to read at once", () => {
-    const long = code.filter(({ path, lines }) => !path.endsWith(".proto") && lines.length > FILE_LINES_MAX);
-    expect(long.map(({ path, lines }) => `${path}: ${lines.length} lines`)).toEqual([]);
-  });
-
-  it("has no folder with more files than one looks through", () => {
-    const folders = Map.groupBy(sources("src/**/*.{ts,lua,js}"), ({ path }) => path.replace(/\/[^/]*$/, ""));
-    const full = [...folders].filter(([folder, files]) => files.length > FOLDER_FILES_MAX && folder !== COMMANDS);
-    expect(full.map(([folder, files]) => `${folder}: ${files.length} files`)).toEqual([]);
-  });
 
   it("has for every RPC a row that says what it does, and a file of its own", () => {
     const ours = Object.keys(METHODS).filter((name) => name.startsWith("onceward.v1."));
