@@ -1,9 +1,8 @@
 /** Compares unknown records with a provider's CSV export, for the CLI and the console. It changes nothing itself. */
-import { sha256 } from "@noble/hashes/sha2.js";
-import { bytesToHex } from "@noble/hashes/utils.js";
 import { CsvError, readCsv } from "../csv/read.ts";
-import { type Address, onlyIfUnchanged, type Seen } from "./bulk.ts";
+import { onlyIfUnchanged, type Seen } from "./bulk.ts";
 import { ChangedKeys } from "./changed-keys.ts";
+import { downstreamKeyOf } from "./downstream-key.ts";
 import { type Columns, type ExportRow, ExportRows } from "./export-rows.ts";
 import { FirstRows } from "./first-rows.ts";
 import { isScientific, unwrapped } from "./spreadsheet.ts";
@@ -98,16 +97,6 @@ export function resolutionOf({ record, row, result }: Found, { reason, actor }: 
       : { body: new TextEncoder().encode(JSON.stringify(result)), contentType: "application/json" };
   const audited = { reason: `${reason} (row ${row} of the export)`, actor };
   return { ...onlyIfUnchanged(record), ...audited, resolution: "SUCCEEDED", result: stored } as const;
-}
-
-/** The key that the clients give an effect for its provider. */
-function downstreamKeyOf({ namespace, operation, stream, key }: Address, part: string | undefined): string {
-  const digest = sha256.create();
-  for (const text of [namespace, operation, stream, key, ...(part === undefined ? [] : [part])]) {
-    const bytes = new TextEncoder().encode(text);
-    digest.update(Uint8Array.of(0, 0, bytes.length >> 8, bytes.length & 0xff)).update(bytes);
-  }
-  return bytesToHex(digest.digest());
 }
 
 class Comparison {
