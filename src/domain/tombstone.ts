@@ -33,8 +33,13 @@ export function reduced(record: FinishedRecord): FinishedRecord {
     state: "succeeded",
     compaction: "done",
     fingerprint: fingerprint && hashedFingerprint(fingerprint),
-    result: result && reducedResult(result.bodySize > 0, fieldsOf(result)),
+    result: result && withoutContent(result),
   };
+}
+
+/** Keeps only which fields the result had. */
+export function withoutContent(result: StoredResult): StoredResult {
+  return reducedResult(result.bodySize > 0, fieldsOf(result));
 }
 
 function fieldsOf({ metadata, reference, contentType, omitted }: StoredResult): Omittable[] {

@@ -2,6 +2,7 @@
 import type { Role } from "../config/access/grant.ts";
 import { byAddress, byNamespace, inHandler } from "./access/scope.ts";
 import { acceptLoss } from "./admin/accept-loss.ts";
+import { erase } from "./admin/erase.ts";
 import { findRecords } from "./admin/find-records.ts";
 import { forget } from "./admin/forget.ts";
 import { getActivity } from "./admin/get-activity.ts";
@@ -98,6 +99,7 @@ export const RPCS = {
     ListAudit: { priority: "normal", role: "operator", scope: byNamespace, run: listAudit },
     Resolve: { priority: "normal", role: "operator", scope: byAddress, run: resolve },
     Forget: { priority: "normal", role: "operator", scope: byAddress, run: forget },
+    Erase: { priority: "normal", role: "operator", scope: byAddress, run: erase },
     Upgrade: { priority: "normal", role: "operator", scope: inHandler, run: upgrade },
     AcceptLoss: { priority: "normal", role: "operator", scope: inHandler, run: acceptLoss },
     GetServerInfo: { priority: "normal", role: "observer", scope: inHandler, run: getServerInfo },

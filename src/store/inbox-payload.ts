@@ -4,7 +4,14 @@ import { OncewardError } from "../base/errors.ts";
 import { freeIfUnshared } from "../base/free-buffer.ts";
 import { epochMs } from "../base/units.ts";
 import type { InboxSource } from "../domain/inbox/entry.ts";
-import { CHUNK_BYTES, chunkCount, type EventHead, type EventRequest, type NewEvent } from "../domain/inbox/event.ts";
+import {
+  CHUNK_BYTES,
+  chunkCount,
+  type EventHead,
+  type EventRequest,
+  isErased,
+  type NewEvent,
+} from "../domain/inbox/event.ts";
 import type { InboxStore } from "./inbox-port.ts";
 
 export interface EncodedPayload extends Pick<EventHead, "bodyBytes" | "payloadBytes" | "checksum"> {
@@ -101,6 +108,7 @@ async function* bodyParts(event: StoredEvent): AsyncGenerator<Buffer> {
 
 async function readChunk(event: StoredEvent, index: number): Promise<Buffer> {
   const { inbox, source, head } = event;
+  if (isErased(head)) throw new OncewardError("STORE_DAMAGED", `event ${head.position.eventId} was erased: discard it`);
   const chunk = await inbox.chunk(source, head, index);
   if (chunk === undefined) throw damaged(event, `chunk ${index} is missing`);
   const expected = Math.min(CHUNK_BYTES, head.bodyBytes - index * CHUNK_BYTES) + (index === 0 ? bodyOffsetOf(head) : 0);

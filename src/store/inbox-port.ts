@@ -66,6 +66,11 @@ export interface InboxStore {
    * to decode and verify it.
    */
   chunk(source: InboxSource, head: EventHead, index: number): Promise<Buffer | undefined>;
+  /**
+   * Deletes the payload of an event that has no entries. Its head stays until it is trimmed, and never gets an entry
+   * again: `add` reports a duplicate, and `replay` reports it as missing.
+   */
+  erase(source: InboxSource, eventId: string): Promise<EraseEventOutcome>;
   /** Every source of the namespace that ever stored an event, sorted by name, whether it is configured or not. */
   sources(namespace: string): Promise<readonly SourceStatus[]>;
   /**
@@ -111,6 +116,9 @@ export type AddOutcome = { readonly kind: "accepted" | "duplicate" | "mismatch" 
 
 /** `present`: every target already has the entry. `missing`: the event is no longer stored. */
 export type ReplayOutcome = { readonly kind: "added" | "present" | "missing" } | Full;
+
+/** `open`: the event has entries, and nothing was changed. */
+export type EraseEventOutcome = "erased" | "open" | "missing";
 
 /**
  * `done` removes an entry in any state. `wake` makes a parked entry due now, and returns a dead one to the line, where

@@ -4,6 +4,7 @@ import type { AdvanceCommand, AdvanceOutcome } from "../domain/advance.ts";
 import type { BeginCommand, BeginOutcome } from "../domain/begin.ts";
 import type { CheckpointCommand, CheckpointOutcome } from "../domain/checkpoint.ts";
 import type { CompleteCommand, CompleteOutcome } from "../domain/complete.ts";
+import type { EraseOutcome } from "../domain/erase.ts";
 import type { ForgetCommand, ForgetOutcome } from "../domain/forget.ts";
 import type { GetOutcome } from "../domain/get.ts";
 import type {
@@ -68,6 +69,8 @@ export interface IdempotencyStore {
   release(at: RecordAddress, command: ReleaseCommand): Promise<ReleaseOutcome>;
   resolve(at: RecordAddress, command: ResolveCommand): Promise<ResolveOutcome>;
   forget(at: RecordAddress, command: ForgetCommand): Promise<ForgetOutcome>;
+  /** Removes a finished record's result and errors. Its retention and everything that decides a Begin stay. */
+  erase(at: RecordAddress): Promise<EraseOutcome>;
   get(at: RecordAddress, options?: StoreCallOptions): Promise<GetOutcome>;
   /** The streams in which the records of this store have their places. */
   readonly sequences: SequenceStore;

@@ -46,7 +46,7 @@ const SPECIFIED: Readonly<Record<Role, Readonly<Record<string, readonly string[]
   operator: {
     SequenceService: ["Reset", "Skip"],
     LeaseService: ["ForceRelease"],
-    AdminService: ["Resolve", "Forget", "ReadResult", "ListAudit", "Upgrade", "AcceptLoss"],
+    AdminService: ["Resolve", "Forget", "Erase", "ReadResult", "ListAudit", "Upgrade", "AcceptLoss"],
     InboxService: ["GetEvent", "Redrive", "Discard", "Replay"],
   },
 };

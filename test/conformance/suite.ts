@@ -8,6 +8,7 @@ import { clockCases } from "./clock.cases.ts";
 import { completeCases } from "./complete.cases.ts";
 import { correctedCases } from "./corrected.cases.ts";
 import { endLeaseCases } from "./end-lease.cases.ts";
+import { eraseCases } from "./erase.cases.ts";
 import { forgetCases } from "./forget.cases.ts";
 import type { Harness, OpenHarness } from "./harness.ts";
 import { historyCases } from "./history.cases.ts";
@@ -61,6 +62,7 @@ export function conformance(name: string, open: OpenHarness): void {
     historyCases(on);
     resolveCases(on);
     forgetCases(on);
+    eraseCases(on);
     listCases(on);
     addressCases(on);
     retentionCases(on);

@@ -4,6 +4,7 @@ import { decideAdvance, type StreamDecision } from "../../src/domain/advance.ts"
 import { type BeginCommand, decideBegin } from "../../src/domain/begin.ts";
 import { type CheckpointCommand, decideCheckpoint } from "../../src/domain/checkpoint.ts";
 import { type CompleteCommand, decideComplete } from "../../src/domain/complete.ts";
+import { decideErase } from "../../src/domain/erase.ts";
 import { decideForget, type ForgetCommand } from "../../src/domain/forget.ts";
 import { decideGet, type GetOutcome } from "../../src/domain/get.ts";
 import { type Loss, withLoss } from "../../src/domain/loss.ts";
@@ -108,6 +109,10 @@ class ReferenceStore implements IdempotencyStore {
 
   async forget(at: RecordAddress, command: ForgetCommand) {
     return this.#apply(at, (record, moment) => decideForget(record, command, moment));
+  }
+
+  async erase(at: RecordAddress) {
+    return this.#apply(at, decideErase);
   }
 
   async get(at: RecordAddress, options: StoreCallOptions = {}): Promise<GetOutcome> {

@@ -12,11 +12,14 @@ import type { CallerInfo as _onceward_v1_CallerInfo, CallerInfo__Output as _once
 import type { Checkpoint as _onceward_v1_Checkpoint, Checkpoint__Output as _onceward_v1_Checkpoint__Output } from './onceward/v1/Checkpoint.ts';
 import type { Defaults as _onceward_v1_Defaults, Defaults__Output as _onceward_v1_Defaults__Output } from './onceward/v1/Defaults.ts';
 import type { EndedAttempt as _onceward_v1_EndedAttempt, EndedAttempt__Output as _onceward_v1_EndedAttempt__Output } from './onceward/v1/EndedAttempt.ts';
+import type { EraseRequest as _onceward_v1_EraseRequest, EraseRequest__Output as _onceward_v1_EraseRequest__Output } from './onceward/v1/EraseRequest.ts';
+import type { EraseResponse as _onceward_v1_EraseResponse, EraseResponse__Output as _onceward_v1_EraseResponse__Output } from './onceward/v1/EraseResponse.ts';
 import type { FindRecordsRequest as _onceward_v1_FindRecordsRequest, FindRecordsRequest__Output as _onceward_v1_FindRecordsRequest__Output } from './onceward/v1/FindRecordsRequest.ts';
 import type { FindRecordsResponse as _onceward_v1_FindRecordsResponse, FindRecordsResponse__Output as _onceward_v1_FindRecordsResponse__Output } from './onceward/v1/FindRecordsResponse.ts';
 import type { Fingerprint as _onceward_v1_Fingerprint, Fingerprint__Output as _onceward_v1_Fingerprint__Output } from './onceward/v1/Fingerprint.ts';
 import type { ForgetRequest as _onceward_v1_ForgetRequest, ForgetRequest__Output as _onceward_v1_ForgetRequest__Output } from './onceward/v1/ForgetRequest.ts';
 import type { ForgetResponse as _onceward_v1_ForgetResponse, ForgetResponse__Output as _onceward_v1_ForgetResponse__Output } from './onceward/v1/ForgetResponse.ts';
+import type { FoundEvent as _onceward_v1_FoundEvent, FoundEvent__Output as _onceward_v1_FoundEvent__Output } from './onceward/v1/FoundEvent.ts';
 import type { GapWindow as _onceward_v1_GapWindow, GapWindow__Output as _onceward_v1_GapWindow__Output } from './onceward/v1/GapWindow.ts';
 import type { GetActivityRequest as _onceward_v1_GetActivityRequest, GetActivityRequest__Output as _onceward_v1_GetActivityRequest__Output } from './onceward/v1/GetActivityRequest.ts';
 import type { GetActivityResponse as _onceward_v1_GetActivityResponse, GetActivityResponse__Output as _onceward_v1_GetActivityResponse__Output } from './onceward/v1/GetActivityResponse.ts';
@@ -84,11 +87,14 @@ export interface ProtoGrpcType {
       Checkpoint: MessageTypeDefinition<_onceward_v1_Checkpoint, _onceward_v1_Checkpoint__Output>
       Defaults: MessageTypeDefinition<_onceward_v1_Defaults, _onceward_v1_Defaults__Output>
       EndedAttempt: MessageTypeDefinition<_onceward_v1_EndedAttempt, _onceward_v1_EndedAttempt__Output>
+      EraseRequest: MessageTypeDefinition<_onceward_v1_EraseRequest, _onceward_v1_EraseRequest__Output>
+      EraseResponse: MessageTypeDefinition<_onceward_v1_EraseResponse, _onceward_v1_EraseResponse__Output>
       FindRecordsRequest: MessageTypeDefinition<_onceward_v1_FindRecordsRequest, _onceward_v1_FindRecordsRequest__Output>
       FindRecordsResponse: MessageTypeDefinition<_onceward_v1_FindRecordsResponse, _onceward_v1_FindRecordsResponse__Output>
       Fingerprint: MessageTypeDefinition<_onceward_v1_Fingerprint, _onceward_v1_Fingerprint__Output>
       ForgetRequest: MessageTypeDefinition<_onceward_v1_ForgetRequest, _onceward_v1_ForgetRequest__Output>
       ForgetResponse: MessageTypeDefinition<_onceward_v1_ForgetResponse, _onceward_v1_ForgetResponse__Output>
+      FoundEvent: MessageTypeDefinition<_onceward_v1_FoundEvent, _onceward_v1_FoundEvent__Output>
       GapWindow: MessageTypeDefinition<_onceward_v1_GapWindow, _onceward_v1_GapWindow__Output>
       GetActivityRequest: MessageTypeDefinition<_onceward_v1_GetActivityRequest, _onceward_v1_GetActivityRequest__Output>
       GetActivityResponse: MessageTypeDefinition<_onceward_v1_GetActivityResponse, _onceward_v1_GetActivityResponse__Output>

@@ -67,6 +67,16 @@ export interface EventHead {
   readonly uploadId: string;
 }
 
+/** An erased event keeps its head, so that a redelivery is a duplicate and its body is not stored again. */
+export function erasedHead(head: EventHead): EventHead {
+  return { ...head, bodyBytes: 0, payloadBytes: 0, checksum: 0 };
+}
+
+/** Every other payload contains at least the request. Builds that do not know this report a missing chunk. */
+export function isErased({ payloadBytes }: EventHead): boolean {
+  return payloadBytes === 0;
+}
+
 /** The first chunk starts with the request, so even an empty body has one. */
 export function chunkCount(bodyBytes: number): number {
   return Math.max(1, Math.ceil(bodyBytes / CHUNK_BYTES));

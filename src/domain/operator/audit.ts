@@ -9,7 +9,7 @@ const AUDIT_ROWS_MAX = 100_000;
 /** Stands for the namespace of actions that affect the whole store. */
 export const WHOLE_STORE = "*";
 export const AUDIT_ACTIONS = [
-  ...["resolve", "forget", "read_result", "skip", "reset", "force_release"],
+  ...["resolve", "forget", "erase", "read_result", "read_event", "skip", "reset", "force_release"],
   ...["redrive", "discard", "replay", "upgrade", "accept_loss"],
 ] as const;
 

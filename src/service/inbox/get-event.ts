@@ -3,10 +3,10 @@ import type { GetEventRequest__Output } from "../../api/gen/onceward/v1/GetEvent
 import type { GetEventResponse } from "../../api/gen/onceward/v1/GetEventResponse.ts";
 import type { TargetRecord } from "../../api/gen/onceward/v1/TargetRecord.ts";
 import { invalidArgument, OncewardError } from "../../base/errors.ts";
-import { OPERATION_BYTES_MAX, UPSTREAM } from "../../base/limits.ts";
+import { ERROR_BYTES_MAX, OPERATION_BYTES_MAX, OWNER_BYTES_MAX, UPSTREAM } from "../../base/limits.ts";
 import { locationOf } from "../../domain/address.ts";
 import type { InboxSource } from "../../domain/inbox/entry.ts";
-import { chunkCount, type EventHead } from "../../domain/inbox/event.ts";
+import { chunkCount, type EventHead, isErased } from "../../domain/inbox/event.ts";
 import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
 import { readBodyChunk, readPayload, type StoredEvent } from "../../store/inbox-payload.ts";
 import type { InboxStore, Page, Selection } from "../../store/inbox-port.ts";
@@ -15,12 +15,15 @@ import { FieldChecks } from "../field-checks.ts";
 import { recordMessage } from "../record-message.ts";
 import { deliveryRecord } from "./delivery-record.ts";
 import { eventFields } from "./event-fields.ts";
+import { addressOfEvent } from "./events-at.ts";
 import { listQueues } from "./list-queues.ts";
 import { readFilter, selectEvents, unknownSource } from "./selection.ts";
 
 /** Headers that may hold a credential or signature, or repeat a URL whose query may hold one. */
 const CREDENTIAL =
   /auth|cookie|token|secret|key|pass|credential|session|jwt|oidc|assertion|cert|sig|hmac|hash|ur[il]|path|referer/i;
+
+const NO_PAYLOAD = { body: Buffer.alloc(0), payloadError: "" };
 
 /** Returns a stored event, each target's record, and one chunk of the body. */
 export async function getEvent(deps: ServiceDeps, request: GetEventRequest__Output): Promise<GetEventResponse> {
@@ -32,6 +35,8 @@ export async function getEvent(deps: ServiceDeps, request: GetEventRequest__Outp
   const filter = { ...readFilter(fields, source, request, request.pageToken), limit: 1 };
   if ((request.eventId === "") === (request.key === "")) fields.reject("key", "is required, or event_id, but not both");
   if (!/^([\w-]{32})?$/.test(request.eventId)) fields.reject("event_id", "must be the 32 characters of an event id");
+  fields.text("reason", request.reason, { min: 0, max: ERROR_BYTES_MAX });
+  fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX });
   fields.check();
   const { queues = [], sources = [] } = await listQueues(deps, source);
   if (!sources.some((known) => known.source === source.source)) throw unknownSource(source.namespace);
@@ -45,14 +50,18 @@ export async function getEvent(deps: ServiceDeps, request: GetEventRequest__Outp
   if (request.chunk >= bodyChunks) throw invalidArgument([{ field: "chunk", problem: `must be below ${bodyChunks}` }]);
   const names = queues.flatMap((queue) => (queue.source === source.source && queue.target) || []);
   const [{ body, ...payload }, targets] = await Promise.all([
-    payloadFields(deps, { inbox, source, head }, request.chunk),
+    request.withoutPayload || isErased(head) ? NO_PAYLOAD : payloadFields(deps, { inbox, source, head }, request.chunk),
     Promise.all(names.map((target) => targetRecord(deps, source, head, target))),
   ]);
-  // Trimming may have deleted the event since its head was read.
-  if (payload.payloadError && (await inbox.head(source, head.position.eventId)) === undefined) return {};
+  if (payload.payloadError) {
+    // The event may have been trimmed or erased since its head was read.
+    const latest = await inbox.head(source, head.position.eventId);
+    if (latest === undefined || isErased(latest)) return {};
+  }
   const { bodyBytes: bodySize, openEntries: openDeliveries, details } = head;
   const about = { bodySize, bodyChunks, openDeliveries, traceparent: details.traceparent ?? "" };
-  return { event: { ...eventFields(head), ...payload, ...about }, targets, body };
+  const erasure = { erased: isErased(head), address: addressOfEvent(source, head) };
+  return { event: { ...eventFields(head), ...payload, ...about, ...erasure }, targets, body };
 }
 
 /** A key and stream give the event's id. Without the stream or the subscription, the events are searched. */

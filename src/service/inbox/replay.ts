@@ -2,7 +2,7 @@ import type { ReplayRequest__Output } from "../../api/gen/onceward/v1/ReplayRequ
 import type { ReplayResponse } from "../../api/gen/onceward/v1/ReplayResponse.ts";
 import { NAMESPACE_PATTERN, OPERATION_BYTES_MAX } from "../../base/limits.ts";
 import { type Entry, entryOf, type InboxQueue } from "../../domain/inbox/entry.ts";
-import { EVENT_OVERHEAD_BYTES, type EventHead } from "../../domain/inbox/event.ts";
+import { EVENT_OVERHEAD_BYTES, type EventHead, isErased } from "../../domain/inbox/event.ts";
 import { isFinished } from "../../domain/record.ts";
 import type { Full, InboxStore } from "../../store/inbox-port.ts";
 import type { Caller } from "../caller.ts";
@@ -57,8 +57,9 @@ function readRun(fields: FieldChecks, { source, target }: InboxQueue, run: strin
   return run;
 }
 
-/** False if the target has finished with the event, or has it in its queue. */
+/** False if the event was erased, or the target has finished with it or has it in its queue. */
 async function needsEntry(deps: ServiceDeps, { inbox, queue, run }: Replay, head: EventHead): Promise<boolean> {
+  if (isErased(head)) return false;
   const { outcome } = await deliveryRecord(deps, queue, head, run);
   if (outcome.kind === "found" && isFinished(outcome.record)) return false;
   if (head.openEntries === 0) return true;

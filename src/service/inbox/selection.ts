@@ -55,8 +55,13 @@ export function readFilter(
 ): Pick<Selection, "streamId" | "key" | "cursor"> {
   const stream = fields.text("stream", request.stream, STREAM);
   const key = fields.text("key", request.key, { min: 0, max: KEY_BYTES_MAX });
+  const streamId = stream === "" ? undefined : streamIdFor(source, stream);
+  return { streamId, key: key || undefined, cursor: readCursor(fields, cursor) };
+}
+
+export function readCursor(fields: FieldChecks, cursor: string): string {
   if (cursor !== "" && !CURSOR.test(cursor)) fields.reject("page_token", "must be next_page_token of the last page");
-  return { streamId: stream === "" ? undefined : streamIdFor(source, stream), key: key || undefined, cursor };
+  return cursor;
 }
 
 /**

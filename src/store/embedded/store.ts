@@ -5,6 +5,7 @@ import { locationOf, type RecordAddress, type RecordLocation } from "../../domai
 import { type BeginCommand, decideBegin } from "../../domain/begin.ts";
 import { type CheckpointCommand, decideCheckpoint } from "../../domain/checkpoint.ts";
 import { type CompleteCommand, decideComplete } from "../../domain/complete.ts";
+import { decideErase } from "../../domain/erase.ts";
 import { decideForget, type ForgetCommand, isConditional } from "../../domain/forget.ts";
 import { decideGet } from "../../domain/get.ts";
 import type { Decision, StoredRecord } from "../../domain/record.ts";
@@ -162,6 +163,10 @@ export class EmbeddedStore implements IdempotencyStore {
   forget(at: RecordAddress, command: ForgetCommand) {
     const forgets = isConditional(command) ? "readable" : "anything";
     return this.#apply(at, { decide: (record, context) => decideForget(record, command, context), forgets });
+  }
+
+  erase(at: RecordAddress) {
+    return this.#apply(at, { decide: decideErase });
   }
 
   get(at: RecordAddress) {

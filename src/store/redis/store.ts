@@ -1,13 +1,16 @@
+import { OncewardError } from "../../base/errors.ts";
 import type { Slot } from "../../base/units.ts";
 import { locationOf, type RecordAddress } from "../../domain/address.ts";
 import type { BeginCommand, BeginOutcome } from "../../domain/begin.ts";
 import type { CheckpointCommand, CheckpointOutcome } from "../../domain/checkpoint.ts";
 import type { CompleteCommand, CompleteOutcome } from "../../domain/complete.ts";
+import { type EraseOutcome, eraseFound } from "../../domain/erase.ts";
 import type { ForgetCommand, ForgetOutcome } from "../../domain/forget.ts";
 import type { GetOutcome } from "../../domain/get.ts";
 import type { ReleaseCommand, ReleaseOutcome } from "../../domain/release.ts";
 import type { RenewCommand, RenewOutcome } from "../../domain/renew.ts";
 import type { ResolveCommand, ResolveOutcome } from "../../domain/resolve.ts";
+import type { StoreFormat } from "../../domain/store-format.ts";
 import type { LazyInbox } from "../inbox-access.ts";
 import type { LossConfirmation } from "../loss-port.ts";
 import type {
@@ -34,6 +37,9 @@ import { RedisSequences } from "./sequences.ts";
 import { type Callbacks, settleAll } from "./settle-all.ts";
 import type { Shard } from "./shards/shard.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
+
+/** An erase is repeated if the record expired, was compacted or was forgotten after it was read. */
+const ERASE_TRIES_MAX = 3;
 
 /** Records in one Redis or in several. Each call runs one script, on the shard that holds the record's slot. */
 export class RedisStore implements IdempotencyStore {
@@ -101,6 +107,17 @@ export class RedisStore implements IdempotencyStore {
       read: replies.forgetOutcome,
       audit: auditCall(command.audit, this.#shards),
     });
+  }
+
+  /** A finished record never changes, except for its number of duplicates, so it can be rewritten outside Redis. */
+  async erase(at: RecordAddress): Promise<EraseOutcome> {
+    for (let tries = 0; tries < ERASE_TRIES_MAX; tries++) {
+      const { outcome, write } = eraseFound(await this.get(at));
+      if (write === undefined) return outcome;
+      const given = (_id: string, format: StoreFormat) => args.eraseArguments(write, format);
+      if (await this.#run(at, { script: "erase", args: given, read: replies.wasErased })) return outcome;
+    }
+    throw new OncewardError("STORE_UNAVAILABLE", "the record kept changing while it was erased: retry");
   }
 
   get(at: RecordAddress, options: StoreCallOptions = {}): Promise<GetOutcome> {

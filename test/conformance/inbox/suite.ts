@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe } from "vitest";
 import type { InboxHarness } from "../../support/inbox-harness.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import { addCases } from "./add.cases.ts";
+import { eraseCases } from "./erase.cases.ts";
 import { listCases } from "./list.cases.ts";
 import { payloadCases } from "./payload.cases.ts";
 import { randomCases } from "./random.cases.ts";
@@ -17,6 +18,7 @@ export function inboxConformance(name: string, open: () => Promise<InboxHarness>
     });
     afterAll(() => harness?.close());
     const setUp = () => ({ ...harness, queue: new TestQueue(harness.inbox) });
-    for (const cases of [addCases, payloadCases, stepCases, listCases, trimCases, randomCases]) cases(setUp);
+    for (const cases of [addCases, payloadCases, stepCases, listCases, trimCases, eraseCases, randomCases])
+      cases(setUp);
   });
 }

@@ -28,6 +28,7 @@ export const RPCS = {
   "AdminService/ListAudit": ["/onceward.v1.AdminService/ListAudit", "ListAuditRequest", "ListAuditResponse"],
   "AdminService/Resolve": ["/onceward.v1.AdminService/Resolve", "ResolveRequest", "ResolveResponse"],
   "AdminService/Forget": ["/onceward.v1.AdminService/Forget", "ForgetRequest", "ForgetResponse"],
+  "AdminService/Erase": ["/onceward.v1.AdminService/Erase", "EraseRequest", "EraseResponse"],
   "AdminService/Upgrade": ["/onceward.v1.AdminService/Upgrade", "UpgradeRequest", "UpgradeResponse"],
   "AdminService/AcceptLoss": ["/onceward.v1.AdminService/AcceptLoss", "AcceptLossRequest", "AcceptLossResponse"],
   "AdminService/GetServerInfo": ["/onceward.v1.AdminService/GetServerInfo", "GetServerInfoRequest", "GetServerInfoResponse"],
@@ -334,6 +335,19 @@ export interface Messages {
     readonly outcome: "OUTCOME_UNSPECIFIED" | "ACCEPTED" | "DUPLICATE" | "MISMATCH";
     readonly eventId: string;
   };
+  EraseRequest: {
+    readonly address: Messages["RecordAddress"] | undefined;
+    readonly reason: string;
+    readonly actor: string;
+    readonly pageToken: string;
+  };
+  EraseResponse: {
+    readonly records: readonly Messages["RecordAddress"][];
+    readonly eventIds: readonly string[];
+    readonly outcome: "OUTCOME_UNSPECIFIED" | "ERASED" | "NOT_FOUND" | "UNFINISHED" | "UNDELIVERED";
+    readonly unfinished: Messages["Record"] | undefined;
+    readonly nextPageToken: string;
+  };
   EventHeader: {
     readonly name: string;
     readonly value: string;
@@ -345,6 +359,7 @@ export interface Messages {
     readonly stream: string;
     readonly scope: string;
     readonly path: string;
+    readonly exact: boolean;
     readonly operation?: string;
     readonly _operation?: "operation";
   };
@@ -352,7 +367,9 @@ export interface Messages {
     readonly records: readonly Messages["Record"][];
     readonly operationsTried: readonly string[];
     readonly streamsTried: readonly string[];
+    readonly events: readonly Messages["FoundEvent"][];
     readonly operationsIncomplete: boolean;
+    readonly searchIncomplete: boolean;
   };
   Fingerprint: {
     readonly algorithm: string;
@@ -386,6 +403,18 @@ export interface Messages {
     readonly outcome: "OUTCOME_UNSPECIFIED" | "FORGOTTEN" | "NOT_FOUND" | "FENCED";
     readonly record: Messages["Record"] | undefined;
   };
+  FoundEvent: {
+    readonly source: string;
+    readonly eventId: string;
+    readonly key: string;
+    readonly stream: string;
+    readonly subscription: string;
+    readonly acceptedAt: Instant | undefined;
+    readonly openDeliveries: number;
+    readonly erased: boolean;
+    readonly sequence?: Uint64;
+    readonly _sequence?: "sequence";
+  };
   GapWindow: {
     readonly shard: string;
     readonly beganAt: Instant | undefined;
@@ -405,6 +434,9 @@ export interface Messages {
     readonly stream: string;
     readonly chunk: number;
     readonly pageToken: string;
+    readonly withoutPayload: boolean;
+    readonly reason: string;
+    readonly actor: string;
   };
   GetEventResponse: {
     readonly targets: readonly Messages["TargetRecord"][];
@@ -924,6 +956,8 @@ export interface Messages {
     readonly openDeliveries: number;
     readonly traceparent: string;
     readonly payloadError: string;
+    readonly erased: boolean;
+    readonly address: Messages["RecordAddress"] | undefined;
     readonly sequence?: Uint64;
     readonly _sequence?: "sequence";
   };
@@ -1009,18 +1043,21 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   EndedAttempt: [[1,"number","uint32"], [2,"fencingToken","uint64"], [3,"startedAt","instant"], [4,"endedAt","instant"], [5,"ending",["ENDING_UNSPECIFIED","RETRYABLE","LAPSED"]], [6,"traceparent","string"], [7,"owner","string"], [8,"error","string"]],
   EnqueueRequest: [[1,"namespace","string"], [2,"topic","string"], [3,"key","string"], [4,"body","bytes"], [5,"contentType","string"], [6,"stream","string"], [7,"sequence","uint64","optional","_sequence"]],
   EnqueueResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","ACCEPTED","DUPLICATE","MISMATCH"]], [2,"eventId","string"]],
+  EraseRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"], [4,"pageToken","string"]],
+  EraseResponse: [[2,"records","RecordAddress","repeated"], [3,"eventIds","string","repeated"], [1,"outcome",["OUTCOME_UNSPECIFIED","ERASED","NOT_FOUND","UNFINISHED","UNDELIVERED"]], [4,"unfinished","Record"], [5,"nextPageToken","string"]],
   EventHeader: [[1,"name","string"], [2,"value","string"]],
-  FindRecordsRequest: [[6,"scopeParts","string","map"], [1,"namespace","string"], [2,"key","string"], [4,"stream","string"], [5,"scope","string"], [7,"path","string"], [3,"operation","string","optional","_operation"]],
-  FindRecordsResponse: [[1,"records","Record","repeated"], [2,"operationsTried","string","repeated"], [3,"streamsTried","string","repeated"], [4,"operationsIncomplete","bool"]],
+  FindRecordsRequest: [[6,"scopeParts","string","map"], [1,"namespace","string"], [2,"key","string"], [4,"stream","string"], [5,"scope","string"], [7,"path","string"], [8,"exact","bool"], [3,"operation","string","optional","_operation"]],
+  FindRecordsResponse: [[1,"records","Record","repeated"], [2,"operationsTried","string","repeated"], [3,"streamsTried","string","repeated"], [5,"events","FoundEvent","repeated"], [4,"operationsIncomplete","bool"], [6,"searchIncomplete","bool"]],
   Fingerprint: [[4,"algorithm","string"], [1,"digest","bytes","optional","source"], [2,"payload","bytes","optional","source"], [3,"json","string","optional","source"]],
   ForceReleaseRequest: [[1,"namespace","string"], [2,"resource","string"], [3,"reason","string"], [4,"actor","string"], [5,"fencingToken","uint64"]],
   ForceReleaseResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RELEASED","NOT_HELD","FENCED"]]],
   ForgetRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"], [4,"fencingToken","uint64"], [5,"onlyUnfinished","bool"], [6,"unlessInProgress","bool"], [7,"seenUpdatedAtMs","uint64"]],
   ForgetResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","FORGOTTEN","NOT_FOUND","FENCED"]], [2,"record","Record"]],
+  FoundEvent: [[1,"source","string"], [2,"eventId","string"], [3,"key","string"], [4,"stream","string"], [6,"subscription","string"], [7,"acceptedAt","instant"], [8,"openDeliveries","uint32"], [9,"erased","bool"], [5,"sequence","uint64","optional","_sequence"]],
   GapWindow: [[1,"shard","string"], [2,"beganAt","instant"], [3,"noticedAt","instant"]],
   GetActivityRequest: [[1,"namespace","string"]],
   GetActivityResponse: [[1,"samples","ActivitySample","repeated"]],
-  GetEventRequest: [[1,"namespace","string"], [2,"source","string"], [3,"eventId","string"], [4,"key","string"], [5,"stream","string"], [6,"chunk","uint32"], [7,"pageToken","string"]],
+  GetEventRequest: [[1,"namespace","string"], [2,"source","string"], [3,"eventId","string"], [4,"key","string"], [5,"stream","string"], [6,"chunk","uint32"], [7,"pageToken","string"], [8,"withoutPayload","bool"], [9,"reason","string"], [10,"actor","string"]],
   GetEventResponse: [[2,"targets","TargetRecord","repeated"], [1,"event","StoredEvent"], [3,"body","bytes"], [4,"nextPageToken","string"]],
   GetRequest: [[1,"address","RecordAddress"], [2,"waitMs","uint64"]],
   GetResponse: [[1,"found","bool"], [2,"record","Record"]],
@@ -1094,7 +1131,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   Shard: [[1,"name","string"], [2,"state",["STATE_UNSPECIFIED","SERVING","UNAVAILABLE","REFUSED"]], [3,"address","string"], [4,"reason","string"], [5,"lanes","string"], [6,"masterName","string"]],
   SkipRequest: [[1,"namespace","string"], [2,"stream","string"], [4,"to","uint64"], [5,"reason","string"], [6,"actor","string"], [3,"expectedLast","uint64","optional","_expectedLast"]],
   SkipResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","SKIPPED","CONFLICT","NOT_FOUND"]], [2,"last","uint64","optional","_last"]],
-  StoredEvent: [[8,"headers","EventHeader","repeated"], [1,"eventId","string"], [2,"key","string"], [3,"stream","string"], [5,"subscription","string"], [6,"acceptedAt","instant"], [7,"method","string"], [9,"bodySize","uint64"], [10,"bodyChunks","uint32"], [11,"openDeliveries","uint32"], [12,"traceparent","string"], [13,"payloadError","string"], [4,"sequence","uint64","optional","_sequence"]],
+  StoredEvent: [[8,"headers","EventHeader","repeated"], [1,"eventId","string"], [2,"key","string"], [3,"stream","string"], [5,"subscription","string"], [6,"acceptedAt","instant"], [7,"method","string"], [9,"bodySize","uint64"], [10,"bodyChunks","uint32"], [11,"openDeliveries","uint32"], [12,"traceparent","string"], [13,"payloadError","string"], [14,"erased","bool"], [15,"address","RecordAddress"], [4,"sequence","uint64","optional","_sequence"]],
   StreamGap: [[2,"missing","SequenceRange","repeated"], [3,"dead","uint64","repeated"], [1,"stream","string"], [4,"recordStream","string"], [5,"last","uint64","optional","_last"]],
   TargetRecord: [[1,"target","string"], [2,"record","Record"]],
   Topology: [[1,"shards","Shard","repeated"], [2,"slots","uint32"]],

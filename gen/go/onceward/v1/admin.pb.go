@@ -22,6 +22,69 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// What happened.
+type EraseResponse_Outcome int32
+
+const (
+	// Never in a response.
+	EraseResponse_OUTCOME_UNSPECIFIED EraseResponse_Outcome = 0
+	// `records` and `event_ids` are erased, by this call or an earlier one.
+	EraseResponse_ERASED EraseResponse_Outcome = 1
+	// This page has no record or event with the address.
+	EraseResponse_NOT_FOUND EraseResponse_Outcome = 2
+	// The record `unfinished` was not erased, because an attempt may still need its checkpoint or store a result. Wait
+	// for it to finish, or call Resolve.
+	EraseResponse_UNFINISHED EraseResponse_Outcome = 3
+	// The event was not erased, because a target has not received it yet. Wait for the delivery, or call
+	// InboxService.Discard.
+	EraseResponse_UNDELIVERED EraseResponse_Outcome = 4
+)
+
+// Enum value maps for EraseResponse_Outcome.
+var (
+	EraseResponse_Outcome_name = map[int32]string{
+		0: "OUTCOME_UNSPECIFIED",
+		1: "ERASED",
+		2: "NOT_FOUND",
+		3: "UNFINISHED",
+		4: "UNDELIVERED",
+	}
+	EraseResponse_Outcome_value = map[string]int32{
+		"OUTCOME_UNSPECIFIED": 0,
+		"ERASED":              1,
+		"NOT_FOUND":           2,
+		"UNFINISHED":          3,
+		"UNDELIVERED":         4,
+	}
+)
+
+func (x EraseResponse_Outcome) Enum() *EraseResponse_Outcome {
+	p := new(EraseResponse_Outcome)
+	*p = x
+	return p
+}
+
+func (x EraseResponse_Outcome) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (EraseResponse_Outcome) Descriptor() protoreflect.EnumDescriptor {
+	return file_onceward_v1_admin_proto_enumTypes[0].Descriptor()
+}
+
+func (EraseResponse_Outcome) Type() protoreflect.EnumType {
+	return &file_onceward_v1_admin_proto_enumTypes[0]
+}
+
+func (x EraseResponse_Outcome) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use EraseResponse_Outcome.Descriptor instead.
+func (EraseResponse_Outcome) EnumDescriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{9, 0}
+}
+
 // What the operator found.
 type ResolveRequest_Resolution int32
 
@@ -64,11 +127,11 @@ func (x ResolveRequest_Resolution) String() string {
 }
 
 func (ResolveRequest_Resolution) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[0].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[1].Descriptor()
 }
 
 func (ResolveRequest_Resolution) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[0]
+	return &file_onceward_v1_admin_proto_enumTypes[1]
 }
 
 func (x ResolveRequest_Resolution) Number() protoreflect.EnumNumber {
@@ -77,7 +140,7 @@ func (x ResolveRequest_Resolution) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ResolveRequest_Resolution.Descriptor instead.
 func (ResolveRequest_Resolution) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{15, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{18, 0}
 }
 
 // Whether the record was resolved.
@@ -129,11 +192,11 @@ func (x ResolveResponse_Outcome) String() string {
 }
 
 func (ResolveResponse_Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[1].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[2].Descriptor()
 }
 
 func (ResolveResponse_Outcome) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[1]
+	return &file_onceward_v1_admin_proto_enumTypes[2]
 }
 
 func (x ResolveResponse_Outcome) Number() protoreflect.EnumNumber {
@@ -142,7 +205,7 @@ func (x ResolveResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ResolveResponse_Outcome.Descriptor instead.
 func (ResolveResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{16, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{19, 0}
 }
 
 // Whether there was a record to forget.
@@ -187,11 +250,11 @@ func (x ForgetResponse_Outcome) String() string {
 }
 
 func (ForgetResponse_Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[2].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[3].Descriptor()
 }
 
 func (ForgetResponse_Outcome) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[2]
+	return &file_onceward_v1_admin_proto_enumTypes[3]
 }
 
 func (x ForgetResponse_Outcome) Number() protoreflect.EnumNumber {
@@ -200,7 +263,7 @@ func (x ForgetResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ForgetResponse_Outcome.Descriptor instead.
 func (ForgetResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{18, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{21, 0}
 }
 
 // Whether the node votes.
@@ -244,11 +307,11 @@ func (x LeaseNode_State) String() string {
 }
 
 func (LeaseNode_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[3].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[4].Descriptor()
 }
 
 func (LeaseNode_State) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[3]
+	return &file_onceward_v1_admin_proto_enumTypes[4]
 }
 
 func (x LeaseNode_State) Number() protoreflect.EnumNumber {
@@ -257,7 +320,7 @@ func (x LeaseNode_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LeaseNode_State.Descriptor instead.
 func (LeaseNode_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{23, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{26, 0}
 }
 
 // Whether the shard is used.
@@ -305,11 +368,11 @@ func (x Shard_State) String() string {
 }
 
 func (Shard_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[4].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[5].Descriptor()
 }
 
 func (Shard_State) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[4]
+	return &file_onceward_v1_admin_proto_enumTypes[5]
 }
 
 func (x Shard_State) Number() protoreflect.EnumNumber {
@@ -318,7 +381,7 @@ func (x Shard_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Shard_State.Descriptor instead.
 func (Shard_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{25, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{28, 0}
 }
 
 // Whether the store was upgraded.
@@ -366,11 +429,11 @@ func (x UpgradeResponse_Outcome) String() string {
 }
 
 func (UpgradeResponse_Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[5].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[6].Descriptor()
 }
 
 func (UpgradeResponse_Outcome) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[5]
+	return &file_onceward_v1_admin_proto_enumTypes[6]
 }
 
 func (x UpgradeResponse_Outcome) Number() protoreflect.EnumNumber {
@@ -379,7 +442,7 @@ func (x UpgradeResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use UpgradeResponse_Outcome.Descriptor instead.
 func (UpgradeResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{45, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{48, 0}
 }
 
 // Which unfinished records to list.
@@ -821,7 +884,8 @@ type FindRecordsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The namespace, as in `RecordAddress.namespace`. Empty = `default`.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// A record's key, a webhook's event id, or with `scope` an HTTP request's `Idempotency-Key`. 1..4096 bytes.
+	// A record's key, an event's key or id, or an HTTP request's `Idempotency-Key`, which needs `scope` once the request
+	// has finished. A UUID is also found in other letter case. 1..4096 bytes.
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// Try only this operation, which may be empty. Not set = all known operations.
 	Operation *string `protobuf:"bytes,3,opt,name=operation,proto3,oneof" json:"operation,omitempty"`
@@ -834,7 +898,9 @@ type FindRecordsRequest struct {
 	// The values of further parts of that scope, by their name in `ONCEWARD_HTTP_SCOPE`, such as `header:x-tenant`.
 	ScopeParts map[string]string `protobuf:"bytes,6,rep,name=scope_parts,json=scopeParts,proto3" json:"scope_parts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The request's path. Needed only for a route with the preset `acp`, which scopes keys by path. 0..4096 bytes.
-	Path          string `protobuf:"bytes,7,opt,name=path,proto3" json:"path,omitempty"`
+	Path string `protobuf:"bytes,7,opt,name=path,proto3" json:"path,omitempty"`
+	// Only look up records with exactly this key: no other letter case, no events and no search. Cheap enough to poll.
+	Exact         bool `protobuf:"varint,8,opt,name=exact,proto3" json:"exact,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -918,6 +984,13 @@ func (x *FindRecordsRequest) GetPath() string {
 	return ""
 }
 
+func (x *FindRecordsRequest) GetExact() bool {
+	if x != nil {
+		return x.Exact
+	}
+	return false
+}
+
 // What was found, and where the sidecar searched.
 type FindRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -930,8 +1003,13 @@ type FindRecordsResponse struct {
 	StreamsTried []string `protobuf:"bytes,3,rep,name=streams_tried,json=streamsTried,proto3" json:"streams_tried,omitempty"`
 	// The namespace has more operations than the store remembers. Set `operation` to try another one.
 	OperationsIncomplete bool `protobuf:"varint,4,opt,name=operations_incomplete,json=operationsIncomplete,proto3" json:"operations_incomplete,omitempty"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// The inbox events that have the key. An event has no record until its delivery is attempted.
+	Events []*FoundEvent `protobuf:"bytes,5,rep,name=events,proto3" json:"events,omitempty"`
+	// The search stopped at its limit before it had read every unfinished record and stored event. Set `scope`, `stream`
+	// or `operation` to look the key up directly.
+	SearchIncomplete bool `protobuf:"varint,6,opt,name=search_incomplete,json=searchIncomplete,proto3" json:"search_incomplete,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *FindRecordsResponse) Reset() {
@@ -992,6 +1070,294 @@ func (x *FindRecordsResponse) GetOperationsIncomplete() bool {
 	return false
 }
 
+func (x *FindRecordsResponse) GetEvents() []*FoundEvent {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+func (x *FindRecordsResponse) GetSearchIncomplete() bool {
+	if x != nil {
+		return x.SearchIncomplete
+	}
+	return false
+}
+
+// An event in the inbox. InboxService.GetEvent returns the rest of it.
+type FoundEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The path or topic.
+	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// Identifies the event within its source.
+	EventId string `protobuf:"bytes,2,opt,name=event_id,json=eventId,proto3" json:"event_id,omitempty"`
+	// The sender's event id, or `EnqueueRequest.key`.
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// The event's stream, as its sender named it. Empty = none.
+	Stream string `protobuf:"bytes,4,opt,name=stream,proto3" json:"stream,omitempty"`
+	// The event's position in its stream. Not set = none.
+	Sequence *uint64 `protobuf:"varint,5,opt,name=sequence,proto3,oneof" json:"sequence,omitempty"`
+	// Distinguishes the copies that a sender delivers under one id to several subscriptions. Empty = none.
+	Subscription string `protobuf:"bytes,6,opt,name=subscription,proto3" json:"subscription,omitempty"`
+	// When the event was accepted.
+	AcceptedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=accepted_at,json=acceptedAt,proto3" json:"accepted_at,omitempty"`
+	// Deliveries that are waiting, parked or dead.
+	OpenDeliveries uint32 `protobuf:"varint,8,opt,name=open_deliveries,json=openDeliveries,proto3" json:"open_deliveries,omitempty"`
+	// Erase has removed the event's body, query and headers.
+	Erased        bool `protobuf:"varint,9,opt,name=erased,proto3" json:"erased,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoundEvent) Reset() {
+	*x = FoundEvent{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoundEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoundEvent) ProtoMessage() {}
+
+func (x *FoundEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoundEvent.ProtoReflect.Descriptor instead.
+func (*FoundEvent) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *FoundEvent) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *FoundEvent) GetEventId() string {
+	if x != nil {
+		return x.EventId
+	}
+	return ""
+}
+
+func (x *FoundEvent) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *FoundEvent) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+func (x *FoundEvent) GetSequence() uint64 {
+	if x != nil && x.Sequence != nil {
+		return *x.Sequence
+	}
+	return 0
+}
+
+func (x *FoundEvent) GetSubscription() string {
+	if x != nil {
+		return x.Subscription
+	}
+	return ""
+}
+
+func (x *FoundEvent) GetAcceptedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.AcceptedAt
+	}
+	return nil
+}
+
+func (x *FoundEvent) GetOpenDeliveries() uint32 {
+	if x != nil {
+		return x.OpenDeliveries
+	}
+	return 0
+}
+
+func (x *FoundEvent) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
+}
+
+// What to erase.
+type EraseRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The record's address. For an inbox event: the address of any of its deliveries, or its path or topic as
+	// `operation`, its key, and its stream as the sender named it. Required.
+	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	// The reason, for the audit log. Keep personal data out of it. 1..4096 bytes. Required.
+	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
+	Actor string `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
+	// `next_page_token` of the previous response. Empty = start.
+	PageToken     string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EraseRequest) Reset() {
+	*x = EraseRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EraseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EraseRequest) ProtoMessage() {}
+
+func (x *EraseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EraseRequest.ProtoReflect.Descriptor instead.
+func (*EraseRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *EraseRequest) GetAddress() *RecordAddress {
+	if x != nil {
+		return x.Address
+	}
+	return nil
+}
+
+func (x *EraseRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *EraseRequest) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+func (x *EraseRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// What was erased, or what prevents it.
+type EraseResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What happened.
+	Outcome EraseResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=onceward.v1.EraseResponse_Outcome" json:"outcome,omitempty"`
+	// The records that are erased.
+	Records []*RecordAddress `protobuf:"bytes,2,rep,name=records,proto3" json:"records,omitempty"`
+	// The inbox events that are erased.
+	EventIds []string `protobuf:"bytes,3,rep,name=event_ids,json=eventIds,proto3" json:"event_ids,omitempty"`
+	// With `UNFINISHED`, the record, without its checkpoint.
+	Unfinished *Record `protobuf:"bytes,4,opt,name=unfinished,proto3" json:"unfinished,omitempty"`
+	// Continues the search for the event, or for further copies of it. Empty = this was the last page.
+	NextPageToken string `protobuf:"bytes,5,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EraseResponse) Reset() {
+	*x = EraseResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EraseResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EraseResponse) ProtoMessage() {}
+
+func (x *EraseResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EraseResponse.ProtoReflect.Descriptor instead.
+func (*EraseResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *EraseResponse) GetOutcome() EraseResponse_Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return EraseResponse_OUTCOME_UNSPECIFIED
+}
+
+func (x *EraseResponse) GetRecords() []*RecordAddress {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *EraseResponse) GetEventIds() []string {
+	if x != nil {
+		return x.EventIds
+	}
+	return nil
+}
+
+func (x *EraseResponse) GetUnfinished() *Record {
+	if x != nil {
+		return x.Unfinished
+	}
+	return nil
+}
+
+func (x *EraseResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
 // Which result to read.
 type ReadResultRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1007,7 +1373,7 @@ type ReadResultRequest struct {
 
 func (x *ReadResultRequest) Reset() {
 	*x = ReadResultRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[7]
+	mi := &file_onceward_v1_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1019,7 +1385,7 @@ func (x *ReadResultRequest) String() string {
 func (*ReadResultRequest) ProtoMessage() {}
 
 func (x *ReadResultRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[7]
+	mi := &file_onceward_v1_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1032,7 +1398,7 @@ func (x *ReadResultRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResultRequest.ProtoReflect.Descriptor instead.
 func (*ReadResultRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{7}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ReadResultRequest) GetAddress() *RecordAddress {
@@ -1068,7 +1434,7 @@ type ReadResultResponse struct {
 
 func (x *ReadResultResponse) Reset() {
 	*x = ReadResultResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	mi := &file_onceward_v1_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1080,7 +1446,7 @@ func (x *ReadResultResponse) String() string {
 func (*ReadResultResponse) ProtoMessage() {}
 
 func (x *ReadResultResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[8]
+	mi := &file_onceward_v1_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1093,7 +1459,7 @@ func (x *ReadResultResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResultResponse.ProtoReflect.Descriptor instead.
 func (*ReadResultResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{8}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ReadResultResponse) GetRecord() *Record {
@@ -1115,7 +1481,7 @@ type ListNamespacesRequest struct {
 
 func (x *ListNamespacesRequest) Reset() {
 	*x = ListNamespacesRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[9]
+	mi := &file_onceward_v1_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1127,7 +1493,7 @@ func (x *ListNamespacesRequest) String() string {
 func (*ListNamespacesRequest) ProtoMessage() {}
 
 func (x *ListNamespacesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[9]
+	mi := &file_onceward_v1_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1140,7 +1506,7 @@ func (x *ListNamespacesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamespacesRequest.ProtoReflect.Descriptor instead.
 func (*ListNamespacesRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{9}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListNamespacesRequest) GetRecount() bool {
@@ -1161,7 +1527,7 @@ type ListNamespacesResponse struct {
 
 func (x *ListNamespacesResponse) Reset() {
 	*x = ListNamespacesResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[10]
+	mi := &file_onceward_v1_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1173,7 +1539,7 @@ func (x *ListNamespacesResponse) String() string {
 func (*ListNamespacesResponse) ProtoMessage() {}
 
 func (x *ListNamespacesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[10]
+	mi := &file_onceward_v1_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1186,7 +1552,7 @@ func (x *ListNamespacesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamespacesResponse.ProtoReflect.Descriptor instead.
 func (*ListNamespacesResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{10}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListNamespacesResponse) GetNamespaces() []*NamespaceSummary {
@@ -1215,7 +1581,7 @@ type NamespaceSummary struct {
 
 func (x *NamespaceSummary) Reset() {
 	*x = NamespaceSummary{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[11]
+	mi := &file_onceward_v1_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1227,7 +1593,7 @@ func (x *NamespaceSummary) String() string {
 func (*NamespaceSummary) ProtoMessage() {}
 
 func (x *NamespaceSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[11]
+	mi := &file_onceward_v1_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1240,7 +1606,7 @@ func (x *NamespaceSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceSummary.ProtoReflect.Descriptor instead.
 func (*NamespaceSummary) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *NamespaceSummary) GetNamespace() string {
@@ -1301,7 +1667,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[12]
+	mi := &file_onceward_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1313,7 +1679,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[12]
+	mi := &file_onceward_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1326,7 +1692,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{12}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListAuditRequest) GetNamespace() string {
@@ -1391,7 +1757,7 @@ type ListAuditResponse struct {
 
 func (x *ListAuditResponse) Reset() {
 	*x = ListAuditResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[13]
+	mi := &file_onceward_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1403,7 +1769,7 @@ func (x *ListAuditResponse) String() string {
 func (*ListAuditResponse) ProtoMessage() {}
 
 func (x *ListAuditResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[13]
+	mi := &file_onceward_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1416,7 +1782,7 @@ func (x *ListAuditResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditResponse.ProtoReflect.Descriptor instead.
 func (*ListAuditResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListAuditResponse) GetEntries() []*AuditEntry {
@@ -1442,8 +1808,8 @@ type AuditEntry struct {
 	At *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
 	// The namespace, or `*` for an action that affects the whole store.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// `resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay`, `upgrade` or
-	// `accept_loss`. Later versions may add others.
+	// `resolve`, `forget`, `erase`, `read_result`, `read_event`, `skip`, `reset`, `force_release`, `redrive`, `discard`,
+	// `replay`, `upgrade` or `accept_loss`. Later versions may add others.
 	Action string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
 	// `done` if the entry was written together with the action. An action that takes several steps has two entries:
 	// `requested` before it starts, then its outcome, such as `done` or `not_held`. After `failed`, a part of it may
@@ -1471,7 +1837,7 @@ type AuditEntry struct {
 
 func (x *AuditEntry) Reset() {
 	*x = AuditEntry{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[14]
+	mi := &file_onceward_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1483,7 +1849,7 @@ func (x *AuditEntry) String() string {
 func (*AuditEntry) ProtoMessage() {}
 
 func (x *AuditEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[14]
+	mi := &file_onceward_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1496,7 +1862,7 @@ func (x *AuditEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditEntry.ProtoReflect.Descriptor instead.
 func (*AuditEntry) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AuditEntry) GetId() string {
@@ -1621,7 +1987,7 @@ type ResolveRequest struct {
 
 func (x *ResolveRequest) Reset() {
 	*x = ResolveRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[15]
+	mi := &file_onceward_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1633,7 +1999,7 @@ func (x *ResolveRequest) String() string {
 func (*ResolveRequest) ProtoMessage() {}
 
 func (x *ResolveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[15]
+	mi := &file_onceward_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1646,7 +2012,7 @@ func (x *ResolveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveRequest.ProtoReflect.Descriptor instead.
 func (*ResolveRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ResolveRequest) GetAddress() *RecordAddress {
@@ -1723,7 +2089,7 @@ type ResolveResponse struct {
 
 func (x *ResolveResponse) Reset() {
 	*x = ResolveResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[16]
+	mi := &file_onceward_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1735,7 +2101,7 @@ func (x *ResolveResponse) String() string {
 func (*ResolveResponse) ProtoMessage() {}
 
 func (x *ResolveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[16]
+	mi := &file_onceward_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1748,7 +2114,7 @@ func (x *ResolveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveResponse.ProtoReflect.Descriptor instead.
 func (*ResolveResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ResolveResponse) GetOutcome() ResolveResponse_Outcome {
@@ -1784,7 +2150,7 @@ type ForgetRequest struct {
 
 func (x *ForgetRequest) Reset() {
 	*x = ForgetRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[17]
+	mi := &file_onceward_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1796,7 +2162,7 @@ func (x *ForgetRequest) String() string {
 func (*ForgetRequest) ProtoMessage() {}
 
 func (x *ForgetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[17]
+	mi := &file_onceward_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1809,7 +2175,7 @@ func (x *ForgetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetRequest.ProtoReflect.Descriptor instead.
 func (*ForgetRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ForgetRequest) GetAddress() *RecordAddress {
@@ -1874,7 +2240,7 @@ type ForgetResponse struct {
 
 func (x *ForgetResponse) Reset() {
 	*x = ForgetResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[18]
+	mi := &file_onceward_v1_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1886,7 +2252,7 @@ func (x *ForgetResponse) String() string {
 func (*ForgetResponse) ProtoMessage() {}
 
 func (x *ForgetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[18]
+	mi := &file_onceward_v1_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1899,7 +2265,7 @@ func (x *ForgetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetResponse.ProtoReflect.Descriptor instead.
 func (*ForgetResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ForgetResponse) GetOutcome() ForgetResponse_Outcome {
@@ -1925,7 +2291,7 @@ type GetServerInfoRequest struct {
 
 func (x *GetServerInfoRequest) Reset() {
 	*x = GetServerInfoRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[19]
+	mi := &file_onceward_v1_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1937,7 +2303,7 @@ func (x *GetServerInfoRequest) String() string {
 func (*GetServerInfoRequest) ProtoMessage() {}
 
 func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[19]
+	mi := &file_onceward_v1_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1950,7 +2316,7 @@ func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
 // The configuration and health of the sidecar that responds.
@@ -1988,7 +2354,7 @@ type GetServerInfoResponse struct {
 
 func (x *GetServerInfoResponse) Reset() {
 	*x = GetServerInfoResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[20]
+	mi := &file_onceward_v1_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2000,7 +2366,7 @@ func (x *GetServerInfoResponse) String() string {
 func (*GetServerInfoResponse) ProtoMessage() {}
 
 func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[20]
+	mi := &file_onceward_v1_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2013,7 +2379,7 @@ func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoResponse.ProtoReflect.Descriptor instead.
 func (*GetServerInfoResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{20}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetServerInfoResponse) GetVersion() string {
@@ -2115,7 +2481,7 @@ type CallerInfo struct {
 
 func (x *CallerInfo) Reset() {
 	*x = CallerInfo{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[21]
+	mi := &file_onceward_v1_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2127,7 +2493,7 @@ func (x *CallerInfo) String() string {
 func (*CallerInfo) ProtoMessage() {}
 
 func (x *CallerInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[21]
+	mi := &file_onceward_v1_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2140,7 +2506,7 @@ func (x *CallerInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerInfo.ProtoReflect.Descriptor instead.
 func (*CallerInfo) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{21}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CallerInfo) GetName() string {
@@ -2183,7 +2549,7 @@ type LeaseInfo struct {
 
 func (x *LeaseInfo) Reset() {
 	*x = LeaseInfo{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[22]
+	mi := &file_onceward_v1_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2195,7 +2561,7 @@ func (x *LeaseInfo) String() string {
 func (*LeaseInfo) ProtoMessage() {}
 
 func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[22]
+	mi := &file_onceward_v1_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2208,7 +2574,7 @@ func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseInfo.ProtoReflect.Descriptor instead.
 func (*LeaseInfo) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LeaseInfo) GetKind() string {
@@ -2261,7 +2627,7 @@ type LeaseNode struct {
 
 func (x *LeaseNode) Reset() {
 	*x = LeaseNode{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[23]
+	mi := &file_onceward_v1_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2273,7 +2639,7 @@ func (x *LeaseNode) String() string {
 func (*LeaseNode) ProtoMessage() {}
 
 func (x *LeaseNode) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[23]
+	mi := &file_onceward_v1_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2286,7 +2652,7 @@ func (x *LeaseNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseNode.ProtoReflect.Descriptor instead.
 func (*LeaseNode) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{23}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LeaseNode) GetAddress() string {
@@ -2323,7 +2689,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[24]
+	mi := &file_onceward_v1_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2335,7 +2701,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[24]
+	mi := &file_onceward_v1_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2348,7 +2714,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{24}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Topology) GetShards() []*Shard {
@@ -2389,7 +2755,7 @@ type Shard struct {
 
 func (x *Shard) Reset() {
 	*x = Shard{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[25]
+	mi := &file_onceward_v1_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2401,7 +2767,7 @@ func (x *Shard) String() string {
 func (*Shard) ProtoMessage() {}
 
 func (x *Shard) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[25]
+	mi := &file_onceward_v1_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2414,7 +2780,7 @@ func (x *Shard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shard.ProtoReflect.Descriptor instead.
 func (*Shard) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{25}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Shard) GetName() string {
@@ -2541,7 +2907,7 @@ type Limits struct {
 
 func (x *Limits) Reset() {
 	*x = Limits{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[26]
+	mi := &file_onceward_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2553,7 +2919,7 @@ func (x *Limits) String() string {
 func (*Limits) ProtoMessage() {}
 
 func (x *Limits) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[26]
+	mi := &file_onceward_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2566,7 +2932,7 @@ func (x *Limits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limits.ProtoReflect.Descriptor instead.
 func (*Limits) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{26}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Limits) GetLeaseMinMs() uint64 {
@@ -2829,7 +3195,7 @@ type Defaults struct {
 
 func (x *Defaults) Reset() {
 	*x = Defaults{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[27]
+	mi := &file_onceward_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2841,7 +3207,7 @@ func (x *Defaults) String() string {
 func (*Defaults) ProtoMessage() {}
 
 func (x *Defaults) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[27]
+	mi := &file_onceward_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2854,7 +3220,7 @@ func (x *Defaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Defaults.ProtoReflect.Descriptor instead.
 func (*Defaults) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{27}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Defaults) GetLeaseMs() uint64 {
@@ -2935,7 +3301,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[28]
+	mi := &file_onceward_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2947,7 +3313,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[28]
+	mi := &file_onceward_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2960,7 +3326,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{28}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Warning) GetCode() string {
@@ -3000,7 +3366,7 @@ type GapWindow struct {
 
 func (x *GapWindow) Reset() {
 	*x = GapWindow{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[29]
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3012,7 +3378,7 @@ func (x *GapWindow) String() string {
 func (*GapWindow) ProtoMessage() {}
 
 func (x *GapWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[29]
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3025,7 +3391,7 @@ func (x *GapWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GapWindow.ProtoReflect.Descriptor instead.
 func (*GapWindow) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{29}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GapWindow) GetShard() string {
@@ -3060,7 +3426,7 @@ type GetActivityRequest struct {
 
 func (x *GetActivityRequest) Reset() {
 	*x = GetActivityRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[30]
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3072,7 +3438,7 @@ func (x *GetActivityRequest) String() string {
 func (*GetActivityRequest) ProtoMessage() {}
 
 func (x *GetActivityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[30]
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3085,7 +3451,7 @@ func (x *GetActivityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetActivityRequest.ProtoReflect.Descriptor instead.
 func (*GetActivityRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{30}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GetActivityRequest) GetNamespace() string {
@@ -3106,7 +3472,7 @@ type GetActivityResponse struct {
 
 func (x *GetActivityResponse) Reset() {
 	*x = GetActivityResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[31]
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3118,7 +3484,7 @@ func (x *GetActivityResponse) String() string {
 func (*GetActivityResponse) ProtoMessage() {}
 
 func (x *GetActivityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[31]
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3131,7 +3497,7 @@ func (x *GetActivityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetActivityResponse.ProtoReflect.Descriptor instead.
 func (*GetActivityResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{31}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GetActivityResponse) GetSamples() []*ActivitySample {
@@ -3167,7 +3533,7 @@ type ActivitySample struct {
 
 func (x *ActivitySample) Reset() {
 	*x = ActivitySample{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3179,7 +3545,7 @@ func (x *ActivitySample) String() string {
 func (*ActivitySample) ProtoMessage() {}
 
 func (x *ActivitySample) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3192,7 +3558,7 @@ func (x *ActivitySample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivitySample.ProtoReflect.Descriptor instead.
 func (*ActivitySample) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ActivitySample) GetAt() *timestamppb.Timestamp {
@@ -3260,7 +3626,7 @@ type GetStatsRequest struct {
 
 func (x *GetStatsRequest) Reset() {
 	*x = GetStatsRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3272,7 +3638,7 @@ func (x *GetStatsRequest) String() string {
 func (*GetStatsRequest) ProtoMessage() {}
 
 func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3285,7 +3651,7 @@ func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsRequest.ProtoReflect.Descriptor instead.
 func (*GetStatsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 // Statistics of the sidecar that responds, and of the store.
@@ -3311,7 +3677,7 @@ type GetStatsResponse struct {
 
 func (x *GetStatsResponse) Reset() {
 	*x = GetStatsResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	mi := &file_onceward_v1_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3323,7 +3689,7 @@ func (x *GetStatsResponse) String() string {
 func (*GetStatsResponse) ProtoMessage() {}
 
 func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	mi := &file_onceward_v1_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3336,7 +3702,7 @@ func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsResponse.ProtoReflect.Descriptor instead.
 func (*GetStatsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *GetStatsResponse) GetNamespaces() []*NamespaceStats {
@@ -3390,7 +3756,7 @@ type GetRetryStatsRequest struct {
 
 func (x *GetRetryStatsRequest) Reset() {
 	*x = GetRetryStatsRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	mi := &file_onceward_v1_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3402,7 +3768,7 @@ func (x *GetRetryStatsRequest) String() string {
 func (*GetRetryStatsRequest) ProtoMessage() {}
 
 func (x *GetRetryStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	mi := &file_onceward_v1_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3415,7 +3781,7 @@ func (x *GetRetryStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRetryStatsRequest.ProtoReflect.Descriptor instead.
 func (*GetRetryStatsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{38}
 }
 
 // The retry analytics of one sidecar.
@@ -3436,7 +3802,7 @@ type GetRetryStatsResponse struct {
 
 func (x *GetRetryStatsResponse) Reset() {
 	*x = GetRetryStatsResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[36]
+	mi := &file_onceward_v1_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3448,7 +3814,7 @@ func (x *GetRetryStatsResponse) String() string {
 func (*GetRetryStatsResponse) ProtoMessage() {}
 
 func (x *GetRetryStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[36]
+	mi := &file_onceward_v1_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3461,7 +3827,7 @@ func (x *GetRetryStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRetryStatsResponse.ProtoReflect.Descriptor instead.
 func (*GetRetryStatsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *GetRetryStatsResponse) GetSince() *timestamppb.Timestamp {
@@ -3524,7 +3890,7 @@ type OperationRetries struct {
 
 func (x *OperationRetries) Reset() {
 	*x = OperationRetries{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[37]
+	mi := &file_onceward_v1_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3536,7 +3902,7 @@ func (x *OperationRetries) String() string {
 func (*OperationRetries) ProtoMessage() {}
 
 func (x *OperationRetries) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[37]
+	mi := &file_onceward_v1_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3549,7 +3915,7 @@ func (x *OperationRetries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationRetries.ProtoReflect.Descriptor instead.
 func (*OperationRetries) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{37}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *OperationRetries) GetNamespace() string {
@@ -3657,7 +4023,7 @@ type RetryAnomaly struct {
 
 func (x *RetryAnomaly) Reset() {
 	*x = RetryAnomaly{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[38]
+	mi := &file_onceward_v1_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3669,7 +4035,7 @@ func (x *RetryAnomaly) String() string {
 func (*RetryAnomaly) ProtoMessage() {}
 
 func (x *RetryAnomaly) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[38]
+	mi := &file_onceward_v1_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3682,7 +4048,7 @@ func (x *RetryAnomaly) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAnomaly.ProtoReflect.Descriptor instead.
 func (*RetryAnomaly) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{38}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RetryAnomaly) GetNamespace() string {
@@ -3765,7 +4131,7 @@ type RetriedOperation struct {
 
 func (x *RetriedOperation) Reset() {
 	*x = RetriedOperation{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[39]
+	mi := &file_onceward_v1_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3777,7 +4143,7 @@ func (x *RetriedOperation) String() string {
 func (*RetriedOperation) ProtoMessage() {}
 
 func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[39]
+	mi := &file_onceward_v1_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3790,7 +4156,7 @@ func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedOperation.ProtoReflect.Descriptor instead.
 func (*RetriedOperation) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{39}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RetriedOperation) GetNamespace() string {
@@ -3836,7 +4202,7 @@ type RetriedRecord struct {
 
 func (x *RetriedRecord) Reset() {
 	*x = RetriedRecord{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[40]
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3848,7 +4214,7 @@ func (x *RetriedRecord) String() string {
 func (*RetriedRecord) ProtoMessage() {}
 
 func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[40]
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3861,7 +4227,7 @@ func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedRecord.ProtoReflect.Descriptor instead.
 func (*RetriedRecord) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{40}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RetriedRecord) GetAddress() *RecordAddress {
@@ -3903,7 +4269,7 @@ type NamespaceStats struct {
 
 func (x *NamespaceStats) Reset() {
 	*x = NamespaceStats{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[41]
+	mi := &file_onceward_v1_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3915,7 +4281,7 @@ func (x *NamespaceStats) String() string {
 func (*NamespaceStats) ProtoMessage() {}
 
 func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[41]
+	mi := &file_onceward_v1_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3928,7 +4294,7 @@ func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceStats.ProtoReflect.Descriptor instead.
 func (*NamespaceStats) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{41}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *NamespaceStats) GetNamespace() string {
@@ -3974,7 +4340,7 @@ type OutcomeCount struct {
 
 func (x *OutcomeCount) Reset() {
 	*x = OutcomeCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[42]
+	mi := &file_onceward_v1_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3986,7 +4352,7 @@ func (x *OutcomeCount) String() string {
 func (*OutcomeCount) ProtoMessage() {}
 
 func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[42]
+	mi := &file_onceward_v1_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3999,7 +4365,7 @@ func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutcomeCount.ProtoReflect.Descriptor instead.
 func (*OutcomeCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{42}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *OutcomeCount) GetRpc() string {
@@ -4038,7 +4404,7 @@ type UnfinishedCount struct {
 
 func (x *UnfinishedCount) Reset() {
 	*x = UnfinishedCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	mi := &file_onceward_v1_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4050,7 +4416,7 @@ func (x *UnfinishedCount) String() string {
 func (*UnfinishedCount) ProtoMessage() {}
 
 func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	mi := &file_onceward_v1_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4063,7 +4429,7 @@ func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfinishedCount.ProtoReflect.Descriptor instead.
 func (*UnfinishedCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{43}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *UnfinishedCount) GetState() Record_State {
@@ -4102,7 +4468,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[44]
+	mi := &file_onceward_v1_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4114,7 +4480,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[44]
+	mi := &file_onceward_v1_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4127,7 +4493,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{44}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *UpgradeRequest) GetCheck() bool {
@@ -4169,7 +4535,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[45]
+	mi := &file_onceward_v1_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4181,7 +4547,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[45]
+	mi := &file_onceward_v1_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4194,7 +4560,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{45}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *UpgradeResponse) GetOutcome() UpgradeResponse_Outcome {
@@ -4240,7 +4606,7 @@ type AcceptLossRequest struct {
 
 func (x *AcceptLossRequest) Reset() {
 	*x = AcceptLossRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[46]
+	mi := &file_onceward_v1_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4252,7 +4618,7 @@ func (x *AcceptLossRequest) String() string {
 func (*AcceptLossRequest) ProtoMessage() {}
 
 func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[46]
+	mi := &file_onceward_v1_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4265,7 +4631,7 @@ func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossRequest.ProtoReflect.Descriptor instead.
 func (*AcceptLossRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{46}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *AcceptLossRequest) GetCheck() bool {
@@ -4300,7 +4666,7 @@ type AcceptLossResponse struct {
 
 func (x *AcceptLossResponse) Reset() {
 	*x = AcceptLossResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[47]
+	mi := &file_onceward_v1_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4312,7 +4678,7 @@ func (x *AcceptLossResponse) String() string {
 func (*AcceptLossResponse) ProtoMessage() {}
 
 func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[47]
+	mi := &file_onceward_v1_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4325,7 +4691,7 @@ func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossResponse.ProtoReflect.Descriptor instead.
 func (*AcceptLossResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{47}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *AcceptLossResponse) GetShards() []*WaitingShard {
@@ -4348,7 +4714,7 @@ type WaitingShard struct {
 
 func (x *WaitingShard) Reset() {
 	*x = WaitingShard{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[48]
+	mi := &file_onceward_v1_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4360,7 +4726,7 @@ func (x *WaitingShard) String() string {
 func (*WaitingShard) ProtoMessage() {}
 
 func (x *WaitingShard) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[48]
+	mi := &file_onceward_v1_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4373,7 +4739,7 @@ func (x *WaitingShard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingShard.ProtoReflect.Descriptor instead.
 func (*WaitingShard) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{48}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WaitingShard) GetName() string {
@@ -4403,7 +4769,7 @@ type OldSidecar struct {
 
 func (x *OldSidecar) Reset() {
 	*x = OldSidecar{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[49]
+	mi := &file_onceward_v1_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4415,7 +4781,7 @@ func (x *OldSidecar) String() string {
 func (*OldSidecar) ProtoMessage() {}
 
 func (x *OldSidecar) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[49]
+	mi := &file_onceward_v1_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4428,7 +4794,7 @@ func (x *OldSidecar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldSidecar.ProtoReflect.Descriptor instead.
 func (*OldSidecar) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{49}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *OldSidecar) GetShard() string {
@@ -4487,7 +4853,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x06states\x18\x05 \x03(\v2\x1c.onceward.v1.UnfinishedCountR\x06states\x125\n" +
 	"\bfirst_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\afirstAt\x123\n" +
 	"\alast_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x06lastAt\x126\n" +
-	"\bexamples\x18\b \x03(\v2\x1a.onceward.v1.RecordAddressR\bexamples\"\xc8\x02\n" +
+	"\bexamples\x18\b \x03(\v2\x1a.onceward.v1.RecordAddressR\bexamples\"\xde\x02\n" +
 	"\x12FindRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12!\n" +
@@ -4496,17 +4862,55 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x05scope\x18\x05 \x01(\tR\x05scope\x12P\n" +
 	"\vscope_parts\x18\x06 \x03(\v2/.onceward.v1.FindRecordsRequest.ScopePartsEntryR\n" +
 	"scopeParts\x12\x12\n" +
-	"\x04path\x18\a \x01(\tR\x04path\x1a=\n" +
+	"\x04path\x18\a \x01(\tR\x04path\x12\x14\n" +
+	"\x05exact\x18\b \x01(\bR\x05exact\x1a=\n" +
 	"\x0fScopePartsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\f\n" +
 	"\n" +
-	"_operation\"\xc9\x01\n" +
+	"_operation\"\xa7\x02\n" +
 	"\x13FindRecordsResponse\x12-\n" +
 	"\arecords\x18\x01 \x03(\v2\x13.onceward.v1.RecordR\arecords\x12)\n" +
 	"\x10operations_tried\x18\x02 \x03(\tR\x0foperationsTried\x12#\n" +
 	"\rstreams_tried\x18\x03 \x03(\tR\fstreamsTried\x123\n" +
-	"\x15operations_incomplete\x18\x04 \x01(\bR\x14operationsIncomplete\"w\n" +
+	"\x15operations_incomplete\x18\x04 \x01(\bR\x14operationsIncomplete\x12/\n" +
+	"\x06events\x18\x05 \x03(\v2\x17.onceward.v1.FoundEventR\x06events\x12+\n" +
+	"\x11search_incomplete\x18\x06 \x01(\bR\x10searchIncomplete\"\xb9\x02\n" +
+	"\n" +
+	"FoundEvent\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x19\n" +
+	"\bevent_id\x18\x02 \x01(\tR\aeventId\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x16\n" +
+	"\x06stream\x18\x04 \x01(\tR\x06stream\x12\x1f\n" +
+	"\bsequence\x18\x05 \x01(\x04H\x00R\bsequence\x88\x01\x01\x12\"\n" +
+	"\fsubscription\x18\x06 \x01(\tR\fsubscription\x12;\n" +
+	"\vaccepted_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"acceptedAt\x12'\n" +
+	"\x0fopen_deliveries\x18\b \x01(\rR\x0eopenDeliveries\x12\x16\n" +
+	"\x06erased\x18\t \x01(\bR\x06erasedB\v\n" +
+	"\t_sequence\"\x91\x01\n" +
+	"\fEraseRequest\x124\n" +
+	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05actor\x18\x03 \x01(\tR\x05actor\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x04 \x01(\tR\tpageToken\"\xdd\x02\n" +
+	"\rEraseResponse\x12<\n" +
+	"\aoutcome\x18\x01 \x01(\x0e2\".onceward.v1.EraseResponse.OutcomeR\aoutcome\x124\n" +
+	"\arecords\x18\x02 \x03(\v2\x1a.onceward.v1.RecordAddressR\arecords\x12\x1b\n" +
+	"\tevent_ids\x18\x03 \x03(\tR\beventIds\x123\n" +
+	"\n" +
+	"unfinished\x18\x04 \x01(\v2\x13.onceward.v1.RecordR\n" +
+	"unfinished\x12&\n" +
+	"\x0fnext_page_token\x18\x05 \x01(\tR\rnextPageToken\"^\n" +
+	"\aOutcome\x12\x17\n" +
+	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\n" +
+	"\n" +
+	"\x06ERASED\x10\x01\x12\r\n" +
+	"\tNOT_FOUND\x10\x02\x12\x0e\n" +
+	"\n" +
+	"UNFINISHED\x10\x03\x12\x0f\n" +
+	"\vUNDELIVERED\x10\x04\"w\n" +
 	"\x11ReadResultRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
@@ -4840,7 +5244,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"OldSidecar\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12>\n" +
-	"\rlast_write_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vlastWriteAt2\xe6\b\n" +
+	"\rlast_write_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vlastWriteAt2\xa6\t\n" +
 	"\fAdminService\x12P\n" +
 	"\vListRecords\x12\x1f.onceward.v1.ListRecordsRequest\x1a .onceward.v1.ListRecordsResponse\x12S\n" +
 	"\fGroupRecords\x12 .onceward.v1.GroupRecordsRequest\x1a!.onceward.v1.GroupRecordsResponse\x12P\n" +
@@ -4850,7 +5254,8 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x0eListNamespaces\x12\".onceward.v1.ListNamespacesRequest\x1a#.onceward.v1.ListNamespacesResponse\x12J\n" +
 	"\tListAudit\x12\x1d.onceward.v1.ListAuditRequest\x1a\x1e.onceward.v1.ListAuditResponse\x12D\n" +
 	"\aResolve\x12\x1b.onceward.v1.ResolveRequest\x1a\x1c.onceward.v1.ResolveResponse\x12A\n" +
-	"\x06Forget\x12\x1a.onceward.v1.ForgetRequest\x1a\x1b.onceward.v1.ForgetResponse\x12D\n" +
+	"\x06Forget\x12\x1a.onceward.v1.ForgetRequest\x1a\x1b.onceward.v1.ForgetResponse\x12>\n" +
+	"\x05Erase\x12\x19.onceward.v1.EraseRequest\x1a\x1a.onceward.v1.EraseResponse\x12D\n" +
 	"\aUpgrade\x12\x1b.onceward.v1.UpgradeRequest\x1a\x1c.onceward.v1.UpgradeResponse\x12M\n" +
 	"\n" +
 	"AcceptLoss\x12\x1e.onceward.v1.AcceptLossRequest\x1a\x1f.onceward.v1.AcceptLossResponse\x12V\n" +
@@ -4872,165 +5277,177 @@ func file_onceward_v1_admin_proto_rawDescGZIP() []byte {
 	return file_onceward_v1_admin_proto_rawDescData
 }
 
-var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
+var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_onceward_v1_admin_proto_goTypes = []any{
-	(ResolveRequest_Resolution)(0), // 0: onceward.v1.ResolveRequest.Resolution
-	(ResolveResponse_Outcome)(0),   // 1: onceward.v1.ResolveResponse.Outcome
-	(ForgetResponse_Outcome)(0),    // 2: onceward.v1.ForgetResponse.Outcome
-	(LeaseNode_State)(0),           // 3: onceward.v1.LeaseNode.State
-	(Shard_State)(0),               // 4: onceward.v1.Shard.State
-	(UpgradeResponse_Outcome)(0),   // 5: onceward.v1.UpgradeResponse.Outcome
-	(*ListRecordsRequest)(nil),     // 6: onceward.v1.ListRecordsRequest
-	(*ListRecordsResponse)(nil),    // 7: onceward.v1.ListRecordsResponse
-	(*GroupRecordsRequest)(nil),    // 8: onceward.v1.GroupRecordsRequest
-	(*GroupRecordsResponse)(nil),   // 9: onceward.v1.GroupRecordsResponse
-	(*RecordGroup)(nil),            // 10: onceward.v1.RecordGroup
-	(*FindRecordsRequest)(nil),     // 11: onceward.v1.FindRecordsRequest
-	(*FindRecordsResponse)(nil),    // 12: onceward.v1.FindRecordsResponse
-	(*ReadResultRequest)(nil),      // 13: onceward.v1.ReadResultRequest
-	(*ReadResultResponse)(nil),     // 14: onceward.v1.ReadResultResponse
-	(*ListNamespacesRequest)(nil),  // 15: onceward.v1.ListNamespacesRequest
-	(*ListNamespacesResponse)(nil), // 16: onceward.v1.ListNamespacesResponse
-	(*NamespaceSummary)(nil),       // 17: onceward.v1.NamespaceSummary
-	(*ListAuditRequest)(nil),       // 18: onceward.v1.ListAuditRequest
-	(*ListAuditResponse)(nil),      // 19: onceward.v1.ListAuditResponse
-	(*AuditEntry)(nil),             // 20: onceward.v1.AuditEntry
-	(*ResolveRequest)(nil),         // 21: onceward.v1.ResolveRequest
-	(*ResolveResponse)(nil),        // 22: onceward.v1.ResolveResponse
-	(*ForgetRequest)(nil),          // 23: onceward.v1.ForgetRequest
-	(*ForgetResponse)(nil),         // 24: onceward.v1.ForgetResponse
-	(*GetServerInfoRequest)(nil),   // 25: onceward.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),  // 26: onceward.v1.GetServerInfoResponse
-	(*CallerInfo)(nil),             // 27: onceward.v1.CallerInfo
-	(*LeaseInfo)(nil),              // 28: onceward.v1.LeaseInfo
-	(*LeaseNode)(nil),              // 29: onceward.v1.LeaseNode
-	(*Topology)(nil),               // 30: onceward.v1.Topology
-	(*Shard)(nil),                  // 31: onceward.v1.Shard
-	(*Limits)(nil),                 // 32: onceward.v1.Limits
-	(*Defaults)(nil),               // 33: onceward.v1.Defaults
-	(*Warning)(nil),                // 34: onceward.v1.Warning
-	(*GapWindow)(nil),              // 35: onceward.v1.GapWindow
-	(*GetActivityRequest)(nil),     // 36: onceward.v1.GetActivityRequest
-	(*GetActivityResponse)(nil),    // 37: onceward.v1.GetActivityResponse
-	(*ActivitySample)(nil),         // 38: onceward.v1.ActivitySample
-	(*GetStatsRequest)(nil),        // 39: onceward.v1.GetStatsRequest
-	(*GetStatsResponse)(nil),       // 40: onceward.v1.GetStatsResponse
-	(*GetRetryStatsRequest)(nil),   // 41: onceward.v1.GetRetryStatsRequest
-	(*GetRetryStatsResponse)(nil),  // 42: onceward.v1.GetRetryStatsResponse
-	(*OperationRetries)(nil),       // 43: onceward.v1.OperationRetries
-	(*RetryAnomaly)(nil),           // 44: onceward.v1.RetryAnomaly
-	(*RetriedOperation)(nil),       // 45: onceward.v1.RetriedOperation
-	(*RetriedRecord)(nil),          // 46: onceward.v1.RetriedRecord
-	(*NamespaceStats)(nil),         // 47: onceward.v1.NamespaceStats
-	(*OutcomeCount)(nil),           // 48: onceward.v1.OutcomeCount
-	(*UnfinishedCount)(nil),        // 49: onceward.v1.UnfinishedCount
-	(*UpgradeRequest)(nil),         // 50: onceward.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),        // 51: onceward.v1.UpgradeResponse
-	(*AcceptLossRequest)(nil),      // 52: onceward.v1.AcceptLossRequest
-	(*AcceptLossResponse)(nil),     // 53: onceward.v1.AcceptLossResponse
-	(*WaitingShard)(nil),           // 54: onceward.v1.WaitingShard
-	(*OldSidecar)(nil),             // 55: onceward.v1.OldSidecar
-	nil,                            // 56: onceward.v1.FindRecordsRequest.ScopePartsEntry
-	nil,                            // 57: onceward.v1.AuditEntry.DetailsEntry
-	(Record_State)(0),              // 58: onceward.v1.Record.State
-	(*Record)(nil),                 // 59: onceward.v1.Record
-	(*timestamppb.Timestamp)(nil),  // 60: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 61: onceward.v1.RecordAddress
-	(*Result)(nil),                 // 62: onceward.v1.Result
+	(EraseResponse_Outcome)(0),     // 0: onceward.v1.EraseResponse.Outcome
+	(ResolveRequest_Resolution)(0), // 1: onceward.v1.ResolveRequest.Resolution
+	(ResolveResponse_Outcome)(0),   // 2: onceward.v1.ResolveResponse.Outcome
+	(ForgetResponse_Outcome)(0),    // 3: onceward.v1.ForgetResponse.Outcome
+	(LeaseNode_State)(0),           // 4: onceward.v1.LeaseNode.State
+	(Shard_State)(0),               // 5: onceward.v1.Shard.State
+	(UpgradeResponse_Outcome)(0),   // 6: onceward.v1.UpgradeResponse.Outcome
+	(*ListRecordsRequest)(nil),     // 7: onceward.v1.ListRecordsRequest
+	(*ListRecordsResponse)(nil),    // 8: onceward.v1.ListRecordsResponse
+	(*GroupRecordsRequest)(nil),    // 9: onceward.v1.GroupRecordsRequest
+	(*GroupRecordsResponse)(nil),   // 10: onceward.v1.GroupRecordsResponse
+	(*RecordGroup)(nil),            // 11: onceward.v1.RecordGroup
+	(*FindRecordsRequest)(nil),     // 12: onceward.v1.FindRecordsRequest
+	(*FindRecordsResponse)(nil),    // 13: onceward.v1.FindRecordsResponse
+	(*FoundEvent)(nil),             // 14: onceward.v1.FoundEvent
+	(*EraseRequest)(nil),           // 15: onceward.v1.EraseRequest
+	(*EraseResponse)(nil),          // 16: onceward.v1.EraseResponse
+	(*ReadResultRequest)(nil),      // 17: onceward.v1.ReadResultRequest
+	(*ReadResultResponse)(nil),     // 18: onceward.v1.ReadResultResponse
+	(*ListNamespacesRequest)(nil),  // 19: onceward.v1.ListNamespacesRequest
+	(*ListNamespacesResponse)(nil), // 20: onceward.v1.ListNamespacesResponse
+	(*NamespaceSummary)(nil),       // 21: onceward.v1.NamespaceSummary
+	(*ListAuditRequest)(nil),       // 22: onceward.v1.ListAuditRequest
+	(*ListAuditResponse)(nil),      // 23: onceward.v1.ListAuditResponse
+	(*AuditEntry)(nil),             // 24: onceward.v1.AuditEntry
+	(*ResolveRequest)(nil),         // 25: onceward.v1.ResolveRequest
+	(*ResolveResponse)(nil),        // 26: onceward.v1.ResolveResponse
+	(*ForgetRequest)(nil),          // 27: onceward.v1.ForgetRequest
+	(*ForgetResponse)(nil),         // 28: onceward.v1.ForgetResponse
+	(*GetServerInfoRequest)(nil),   // 29: onceward.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),  // 30: onceward.v1.GetServerInfoResponse
+	(*CallerInfo)(nil),             // 31: onceward.v1.CallerInfo
+	(*LeaseInfo)(nil),              // 32: onceward.v1.LeaseInfo
+	(*LeaseNode)(nil),              // 33: onceward.v1.LeaseNode
+	(*Topology)(nil),               // 34: onceward.v1.Topology
+	(*Shard)(nil),                  // 35: onceward.v1.Shard
+	(*Limits)(nil),                 // 36: onceward.v1.Limits
+	(*Defaults)(nil),               // 37: onceward.v1.Defaults
+	(*Warning)(nil),                // 38: onceward.v1.Warning
+	(*GapWindow)(nil),              // 39: onceward.v1.GapWindow
+	(*GetActivityRequest)(nil),     // 40: onceward.v1.GetActivityRequest
+	(*GetActivityResponse)(nil),    // 41: onceward.v1.GetActivityResponse
+	(*ActivitySample)(nil),         // 42: onceward.v1.ActivitySample
+	(*GetStatsRequest)(nil),        // 43: onceward.v1.GetStatsRequest
+	(*GetStatsResponse)(nil),       // 44: onceward.v1.GetStatsResponse
+	(*GetRetryStatsRequest)(nil),   // 45: onceward.v1.GetRetryStatsRequest
+	(*GetRetryStatsResponse)(nil),  // 46: onceward.v1.GetRetryStatsResponse
+	(*OperationRetries)(nil),       // 47: onceward.v1.OperationRetries
+	(*RetryAnomaly)(nil),           // 48: onceward.v1.RetryAnomaly
+	(*RetriedOperation)(nil),       // 49: onceward.v1.RetriedOperation
+	(*RetriedRecord)(nil),          // 50: onceward.v1.RetriedRecord
+	(*NamespaceStats)(nil),         // 51: onceward.v1.NamespaceStats
+	(*OutcomeCount)(nil),           // 52: onceward.v1.OutcomeCount
+	(*UnfinishedCount)(nil),        // 53: onceward.v1.UnfinishedCount
+	(*UpgradeRequest)(nil),         // 54: onceward.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),        // 55: onceward.v1.UpgradeResponse
+	(*AcceptLossRequest)(nil),      // 56: onceward.v1.AcceptLossRequest
+	(*AcceptLossResponse)(nil),     // 57: onceward.v1.AcceptLossResponse
+	(*WaitingShard)(nil),           // 58: onceward.v1.WaitingShard
+	(*OldSidecar)(nil),             // 59: onceward.v1.OldSidecar
+	nil,                            // 60: onceward.v1.FindRecordsRequest.ScopePartsEntry
+	nil,                            // 61: onceward.v1.AuditEntry.DetailsEntry
+	(Record_State)(0),              // 62: onceward.v1.Record.State
+	(*Record)(nil),                 // 63: onceward.v1.Record
+	(*timestamppb.Timestamp)(nil),  // 64: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 65: onceward.v1.RecordAddress
+	(*Result)(nil),                 // 66: onceward.v1.Result
 }
 var file_onceward_v1_admin_proto_depIdxs = []int32{
-	58, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
-	59, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
-	58, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
-	10, // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
-	49, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
-	60, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
-	60, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
-	61, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
-	56, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
-	59, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
-	61, // 10: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
-	59, // 11: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
-	17, // 12: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
-	49, // 13: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
-	60, // 14: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
-	20, // 15: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
-	60, // 16: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	57, // 17: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
-	61, // 18: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
-	0,  // 19: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
-	62, // 20: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
-	1,  // 21: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
-	61, // 22: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
-	2,  // 23: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
-	59, // 24: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
-	30, // 25: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
-	32, // 26: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
-	33, // 27: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
-	34, // 28: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
-	35, // 29: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
-	28, // 30: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
-	27, // 31: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
-	29, // 32: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
-	3,  // 33: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
-	31, // 34: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
-	4,  // 35: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
-	60, // 36: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
-	60, // 37: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
-	60, // 38: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
-	38, // 39: onceward.v1.GetActivityResponse.samples:type_name -> onceward.v1.ActivitySample
-	60, // 40: onceward.v1.ActivitySample.at:type_name -> google.protobuf.Timestamp
-	47, // 41: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
-	45, // 42: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
-	46, // 43: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
-	60, // 44: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
-	43, // 45: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
-	44, // 46: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
-	60, // 47: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
-	60, // 48: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
-	61, // 49: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
-	48, // 50: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
-	49, // 51: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
-	60, // 52: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
-	58, // 53: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
-	5,  // 54: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
-	55, // 55: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
-	54, // 56: onceward.v1.AcceptLossResponse.shards:type_name -> onceward.v1.WaitingShard
-	60, // 57: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
-	6,  // 58: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
-	8,  // 59: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
-	11, // 60: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
-	13, // 61: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
-	15, // 62: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
-	18, // 63: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
-	21, // 64: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
-	23, // 65: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
-	50, // 66: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
-	52, // 67: onceward.v1.AdminService.AcceptLoss:input_type -> onceward.v1.AcceptLossRequest
-	25, // 68: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
-	39, // 69: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
-	36, // 70: onceward.v1.AdminService.GetActivity:input_type -> onceward.v1.GetActivityRequest
-	41, // 71: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
-	7,  // 72: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
-	9,  // 73: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
-	12, // 74: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
-	14, // 75: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
-	16, // 76: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
-	19, // 77: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
-	22, // 78: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
-	24, // 79: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
-	51, // 80: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
-	53, // 81: onceward.v1.AdminService.AcceptLoss:output_type -> onceward.v1.AcceptLossResponse
-	26, // 82: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
-	40, // 83: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
-	37, // 84: onceward.v1.AdminService.GetActivity:output_type -> onceward.v1.GetActivityResponse
-	42, // 85: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
-	72, // [72:86] is the sub-list for method output_type
-	58, // [58:72] is the sub-list for method input_type
-	58, // [58:58] is the sub-list for extension type_name
-	58, // [58:58] is the sub-list for extension extendee
-	0,  // [0:58] is the sub-list for field type_name
+	62, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
+	63, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
+	62, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
+	11, // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
+	53, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
+	64, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
+	64, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
+	65, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
+	60, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
+	63, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
+	14, // 10: onceward.v1.FindRecordsResponse.events:type_name -> onceward.v1.FoundEvent
+	64, // 11: onceward.v1.FoundEvent.accepted_at:type_name -> google.protobuf.Timestamp
+	65, // 12: onceward.v1.EraseRequest.address:type_name -> onceward.v1.RecordAddress
+	0,  // 13: onceward.v1.EraseResponse.outcome:type_name -> onceward.v1.EraseResponse.Outcome
+	65, // 14: onceward.v1.EraseResponse.records:type_name -> onceward.v1.RecordAddress
+	63, // 15: onceward.v1.EraseResponse.unfinished:type_name -> onceward.v1.Record
+	65, // 16: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
+	63, // 17: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
+	21, // 18: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
+	53, // 19: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
+	64, // 20: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
+	24, // 21: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
+	64, // 22: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	61, // 23: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
+	65, // 24: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
+	1,  // 25: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
+	66, // 26: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
+	2,  // 27: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
+	65, // 28: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
+	3,  // 29: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
+	63, // 30: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
+	34, // 31: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
+	36, // 32: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
+	37, // 33: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
+	38, // 34: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
+	39, // 35: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
+	32, // 36: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
+	31, // 37: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
+	33, // 38: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
+	4,  // 39: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
+	35, // 40: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
+	5,  // 41: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
+	64, // 42: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
+	64, // 43: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
+	64, // 44: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
+	42, // 45: onceward.v1.GetActivityResponse.samples:type_name -> onceward.v1.ActivitySample
+	64, // 46: onceward.v1.ActivitySample.at:type_name -> google.protobuf.Timestamp
+	51, // 47: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
+	49, // 48: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
+	50, // 49: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
+	64, // 50: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
+	47, // 51: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
+	48, // 52: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
+	64, // 53: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
+	64, // 54: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
+	65, // 55: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
+	52, // 56: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
+	53, // 57: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
+	64, // 58: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
+	62, // 59: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
+	6,  // 60: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
+	59, // 61: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
+	58, // 62: onceward.v1.AcceptLossResponse.shards:type_name -> onceward.v1.WaitingShard
+	64, // 63: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
+	7,  // 64: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
+	9,  // 65: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
+	12, // 66: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
+	17, // 67: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
+	19, // 68: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
+	22, // 69: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
+	25, // 70: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
+	27, // 71: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
+	15, // 72: onceward.v1.AdminService.Erase:input_type -> onceward.v1.EraseRequest
+	54, // 73: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
+	56, // 74: onceward.v1.AdminService.AcceptLoss:input_type -> onceward.v1.AcceptLossRequest
+	29, // 75: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
+	43, // 76: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
+	40, // 77: onceward.v1.AdminService.GetActivity:input_type -> onceward.v1.GetActivityRequest
+	45, // 78: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
+	8,  // 79: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
+	10, // 80: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
+	13, // 81: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
+	18, // 82: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
+	20, // 83: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
+	23, // 84: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
+	26, // 85: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
+	28, // 86: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
+	16, // 87: onceward.v1.AdminService.Erase:output_type -> onceward.v1.EraseResponse
+	55, // 88: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
+	57, // 89: onceward.v1.AdminService.AcceptLoss:output_type -> onceward.v1.AcceptLossResponse
+	30, // 90: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
+	44, // 91: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
+	41, // 92: onceward.v1.AdminService.GetActivity:output_type -> onceward.v1.GetActivityResponse
+	46, // 93: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
+	79, // [79:94] is the sub-list for method output_type
+	64, // [64:79] is the sub-list for method input_type
+	64, // [64:64] is the sub-list for extension type_name
+	64, // [64:64] is the sub-list for extension extendee
+	0,  // [0:64] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_admin_proto_init() }
@@ -5042,14 +5459,15 @@ func file_onceward_v1_admin_proto_init() {
 	file_onceward_v1_admin_proto_msgTypes[0].OneofWrappers = []any{}
 	file_onceward_v1_admin_proto_msgTypes[2].OneofWrappers = []any{}
 	file_onceward_v1_admin_proto_msgTypes[5].OneofWrappers = []any{}
-	file_onceward_v1_admin_proto_msgTypes[32].OneofWrappers = []any{}
+	file_onceward_v1_admin_proto_msgTypes[7].OneofWrappers = []any{}
+	file_onceward_v1_admin_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_admin_proto_rawDesc), len(file_onceward_v1_admin_proto_rawDesc)),
-			NumEnums:      6,
-			NumMessages:   52,
+			NumEnums:      7,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

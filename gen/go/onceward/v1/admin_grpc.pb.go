@@ -27,6 +27,7 @@ const (
 	AdminService_ListAudit_FullMethodName      = "/onceward.v1.AdminService/ListAudit"
 	AdminService_Resolve_FullMethodName        = "/onceward.v1.AdminService/Resolve"
 	AdminService_Forget_FullMethodName         = "/onceward.v1.AdminService/Forget"
+	AdminService_Erase_FullMethodName          = "/onceward.v1.AdminService/Erase"
 	AdminService_Upgrade_FullMethodName        = "/onceward.v1.AdminService/Upgrade"
 	AdminService_AcceptLoss_FullMethodName     = "/onceward.v1.AdminService/AcceptLoss"
 	AdminService_GetServerInfo_FullMethodName  = "/onceward.v1.AdminService/GetServerInfo"
@@ -51,7 +52,8 @@ type AdminServiceClient interface {
 	// Groups the unfinished records of a namespace by operation and last error. One call reads a limited part of the
 	// index: repeat it until `next_page_token` is empty, and add up the groups that have the same `id`.
 	GroupRecords(ctx context.Context, in *GroupRecordsRequest, opts ...grpc.CallOption) (*GroupRecordsResponse, error)
-	// Finds the records, finished or not, that have a key. It tries every known operation of the namespace. An empty
+	// Finds the records, finished or not, and the inbox events that have a key. It tries every known operation of the
+	// namespace. If that finds nothing, it searches a limited number of unfinished records and stored events. An empty
 	// response does not prove that the effect did not run: see what was tried.
 	FindRecords(ctx context.Context, in *FindRecordsRequest, opts ...grpc.CallOption) (*FindRecordsResponse, error)
 	// Returns a finished record with the body of its result. Audited.
@@ -69,6 +71,11 @@ type AdminServiceClient interface {
 	// a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
 	// that started after you read the record. Audited.
 	Forget(ctx context.Context, in *ForgetRequest, opts ...grpc.CallOption) (*ForgetResponse, error)
+	// Removes the result and errors of a finished record. The record stays, so its effect does not run again, and Begin
+	// replays it without its result. If the operation is a webhook path or topic, it also removes the event's body, query
+	// and headers, and erases the records of all its deliveries. Repeat it until `next_page_token` is empty. It cannot be
+	// undone, and is safe to retry. Audited.
+	Erase(ctx context.Context, in *EraseRequest, opts ...grpc.CallOption) (*EraseResponse, error)
 	// Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
 	// It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
 	// after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
@@ -176,6 +183,16 @@ func (c *adminServiceClient) Forget(ctx context.Context, in *ForgetRequest, opts
 	return out, nil
 }
 
+func (c *adminServiceClient) Erase(ctx context.Context, in *EraseRequest, opts ...grpc.CallOption) (*EraseResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(EraseResponse)
+	err := c.cc.Invoke(ctx, AdminService_Erase_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminServiceClient) Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpgradeResponse)
@@ -252,7 +269,8 @@ type AdminServiceServer interface {
 	// Groups the unfinished records of a namespace by operation and last error. One call reads a limited part of the
 	// index: repeat it until `next_page_token` is empty, and add up the groups that have the same `id`.
 	GroupRecords(context.Context, *GroupRecordsRequest) (*GroupRecordsResponse, error)
-	// Finds the records, finished or not, that have a key. It tries every known operation of the namespace. An empty
+	// Finds the records, finished or not, and the inbox events that have a key. It tries every known operation of the
+	// namespace. If that finds nothing, it searches a limited number of unfinished records and stored events. An empty
 	// response does not prove that the effect did not run: see what was tried.
 	FindRecords(context.Context, *FindRecordsRequest) (*FindRecordsResponse, error)
 	// Returns a finished record with the body of its result. Audited.
@@ -270,6 +288,11 @@ type AdminServiceServer interface {
 	// a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
 	// that started after you read the record. Audited.
 	Forget(context.Context, *ForgetRequest) (*ForgetResponse, error)
+	// Removes the result and errors of a finished record. The record stays, so its effect does not run again, and Begin
+	// replays it without its result. If the operation is a webhook path or topic, it also removes the event's body, query
+	// and headers, and erases the records of all its deliveries. Repeat it until `next_page_token` is empty. It cannot be
+	// undone, and is safe to retry. Audited.
+	Erase(context.Context, *EraseRequest) (*EraseResponse, error)
 	// Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
 	// It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
 	// after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
@@ -320,6 +343,9 @@ func (UnimplementedAdminServiceServer) Resolve(context.Context, *ResolveRequest)
 }
 func (UnimplementedAdminServiceServer) Forget(context.Context, *ForgetRequest) (*ForgetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Forget not implemented")
+}
+func (UnimplementedAdminServiceServer) Erase(context.Context, *EraseRequest) (*EraseResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Erase not implemented")
 }
 func (UnimplementedAdminServiceServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
@@ -504,6 +530,24 @@ func _AdminService_Forget_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_Erase_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EraseRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).Erase(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_Erase_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).Erase(ctx, req.(*EraseRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_Upgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UpgradeRequest)
 	if err := dec(in); err != nil {
@@ -650,6 +694,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Forget",
 			Handler:    _AdminService_Forget_Handler,
+		},
+		{
+			MethodName: "Erase",
+			Handler:    _AdminService_Erase_Handler,
 		},
 		{
 			MethodName: "Upgrade",

@@ -938,7 +938,13 @@ type GetEventRequest struct {
 	// Which chunk of the body to return, from 0. Must be below `StoredEvent.body_chunks`.
 	Chunk uint32 `protobuf:"varint,6,opt,name=chunk,proto3" json:"chunk,omitempty"`
 	// `next_page_token` of the previous response. Empty = start the search.
-	PageToken     string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Leave out the method, headers and body. Such a call is not audited.
+	WithoutPayload bool `protobuf:"varint,8,opt,name=without_payload,json=withoutPayload,proto3" json:"without_payload,omitempty"`
+	// The reason, for the audit log. 0..4096 bytes.
+	Reason string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
+	Actor         string `protobuf:"bytes,10,opt,name=actor,proto3" json:"actor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1018,6 +1024,27 @@ func (x *GetEventRequest) GetChunk() uint32 {
 func (x *GetEventRequest) GetPageToken() string {
 	if x != nil {
 		return x.PageToken
+	}
+	return ""
+}
+
+func (x *GetEventRequest) GetWithoutPayload() bool {
+	if x != nil {
+		return x.WithoutPayload
+	}
+	return false
+}
+
+func (x *GetEventRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *GetEventRequest) GetActor() string {
+	if x != nil {
+		return x.Actor
 	}
 	return ""
 }
@@ -1123,7 +1150,11 @@ type StoredEvent struct {
 	// W3C trace context of the request that brought the event. Empty = none.
 	Traceparent string `protobuf:"bytes,12,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
 	// Why the stored request cannot be read. The method, headers and body are then empty. Empty = it is intact.
-	PayloadError  string `protobuf:"bytes,13,opt,name=payload_error,json=payloadError,proto3" json:"payload_error,omitempty"`
+	PayloadError string `protobuf:"bytes,13,opt,name=payload_error,json=payloadError,proto3" json:"payload_error,omitempty"`
+	// AdminService.Erase has removed the method, headers and body. The event cannot be replayed.
+	Erased bool `protobuf:"varint,14,opt,name=erased,proto3" json:"erased,omitempty"`
+	// The address to pass to AdminService.Erase.
+	Address       *RecordAddress `protobuf:"bytes,15,opt,name=address,proto3" json:"address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1247,6 +1278,20 @@ func (x *StoredEvent) GetPayloadError() string {
 		return x.PayloadError
 	}
 	return ""
+}
+
+func (x *StoredEvent) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
+}
+
+func (x *StoredEvent) GetAddress() *RecordAddress {
+	if x != nil {
+		return x.Address
+	}
+	return nil
 }
 
 // One HTTP header.
@@ -2387,7 +2432,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\n" +
 	"deliveries\x18\x01 \x03(\v2\x15.onceward.v1.DeliveryR\n" +
 	"deliveries\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xc1\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x98\x02\n" +
 	"\x0fGetEventRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x19\n" +
@@ -2396,12 +2441,16 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\x06stream\x18\x05 \x01(\tR\x06stream\x12\x14\n" +
 	"\x05chunk\x18\x06 \x01(\rR\x05chunk\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\a \x01(\tR\tpageToken\"\xb3\x01\n" +
+	"page_token\x18\a \x01(\tR\tpageToken\x12'\n" +
+	"\x0fwithout_payload\x18\b \x01(\bR\x0ewithoutPayload\x12\x16\n" +
+	"\x06reason\x18\t \x01(\tR\x06reason\x12\x14\n" +
+	"\x05actor\x18\n" +
+	" \x01(\tR\x05actor\"\xb3\x01\n" +
 	"\x10GetEventResponse\x12.\n" +
 	"\x05event\x18\x01 \x01(\v2\x18.onceward.v1.StoredEventR\x05event\x123\n" +
 	"\atargets\x18\x02 \x03(\v2\x19.onceward.v1.TargetRecordR\atargets\x12\x12\n" +
 	"\x04body\x18\x03 \x01(\fR\x04body\x12&\n" +
-	"\x0fnext_page_token\x18\x04 \x01(\tR\rnextPageToken\"\xdb\x03\n" +
+	"\x0fnext_page_token\x18\x04 \x01(\tR\rnextPageToken\"\xa9\x04\n" +
 	"\vStoredEvent\x12\x19\n" +
 	"\bevent_id\x18\x01 \x01(\tR\aeventId\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
@@ -2418,7 +2467,9 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"bodyChunks\x12'\n" +
 	"\x0fopen_deliveries\x18\v \x01(\rR\x0eopenDeliveries\x12 \n" +
 	"\vtraceparent\x18\f \x01(\tR\vtraceparent\x12#\n" +
-	"\rpayload_error\x18\r \x01(\tR\fpayloadErrorB\v\n" +
+	"\rpayload_error\x18\r \x01(\tR\fpayloadError\x12\x16\n" +
+	"\x06erased\x18\x0e \x01(\bR\x06erased\x124\n" +
+	"\aaddress\x18\x0f \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddressB\v\n" +
 	"\t_sequence\"7\n" +
 	"\vEventHeader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -2578,31 +2629,32 @@ var file_onceward_v1_inbox_proto_depIdxs = []int32{
 	15, // 10: onceward.v1.GetEventResponse.targets:type_name -> onceward.v1.TargetRecord
 	26, // 11: onceward.v1.StoredEvent.accepted_at:type_name -> google.protobuf.Timestamp
 	14, // 12: onceward.v1.StoredEvent.headers:type_name -> onceward.v1.EventHeader
-	28, // 13: onceward.v1.TargetRecord.record:type_name -> onceward.v1.Record
-	18, // 14: onceward.v1.ListGapsResponse.gaps:type_name -> onceward.v1.StreamGap
-	19, // 15: onceward.v1.StreamGap.missing:type_name -> onceward.v1.SequenceRange
-	1,  // 16: onceward.v1.DiscardRequest.state:type_name -> onceward.v1.Delivery.State
-	2,  // 17: onceward.v1.InboxService.Enqueue:input_type -> onceward.v1.EnqueueRequest
-	4,  // 18: onceward.v1.InboxService.ListQueues:input_type -> onceward.v1.ListQueuesRequest
-	9,  // 19: onceward.v1.InboxService.ListDeliveries:input_type -> onceward.v1.ListDeliveriesRequest
-	11, // 20: onceward.v1.InboxService.GetEvent:input_type -> onceward.v1.GetEventRequest
-	16, // 21: onceward.v1.InboxService.ListGaps:input_type -> onceward.v1.ListGapsRequest
-	20, // 22: onceward.v1.InboxService.Redrive:input_type -> onceward.v1.RedriveRequest
-	22, // 23: onceward.v1.InboxService.Discard:input_type -> onceward.v1.DiscardRequest
-	24, // 24: onceward.v1.InboxService.Replay:input_type -> onceward.v1.ReplayRequest
-	3,  // 25: onceward.v1.InboxService.Enqueue:output_type -> onceward.v1.EnqueueResponse
-	5,  // 26: onceward.v1.InboxService.ListQueues:output_type -> onceward.v1.ListQueuesResponse
-	10, // 27: onceward.v1.InboxService.ListDeliveries:output_type -> onceward.v1.ListDeliveriesResponse
-	12, // 28: onceward.v1.InboxService.GetEvent:output_type -> onceward.v1.GetEventResponse
-	17, // 29: onceward.v1.InboxService.ListGaps:output_type -> onceward.v1.ListGapsResponse
-	21, // 30: onceward.v1.InboxService.Redrive:output_type -> onceward.v1.RedriveResponse
-	23, // 31: onceward.v1.InboxService.Discard:output_type -> onceward.v1.DiscardResponse
-	25, // 32: onceward.v1.InboxService.Replay:output_type -> onceward.v1.ReplayResponse
-	25, // [25:33] is the sub-list for method output_type
-	17, // [17:25] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	27, // 13: onceward.v1.StoredEvent.address:type_name -> onceward.v1.RecordAddress
+	28, // 14: onceward.v1.TargetRecord.record:type_name -> onceward.v1.Record
+	18, // 15: onceward.v1.ListGapsResponse.gaps:type_name -> onceward.v1.StreamGap
+	19, // 16: onceward.v1.StreamGap.missing:type_name -> onceward.v1.SequenceRange
+	1,  // 17: onceward.v1.DiscardRequest.state:type_name -> onceward.v1.Delivery.State
+	2,  // 18: onceward.v1.InboxService.Enqueue:input_type -> onceward.v1.EnqueueRequest
+	4,  // 19: onceward.v1.InboxService.ListQueues:input_type -> onceward.v1.ListQueuesRequest
+	9,  // 20: onceward.v1.InboxService.ListDeliveries:input_type -> onceward.v1.ListDeliveriesRequest
+	11, // 21: onceward.v1.InboxService.GetEvent:input_type -> onceward.v1.GetEventRequest
+	16, // 22: onceward.v1.InboxService.ListGaps:input_type -> onceward.v1.ListGapsRequest
+	20, // 23: onceward.v1.InboxService.Redrive:input_type -> onceward.v1.RedriveRequest
+	22, // 24: onceward.v1.InboxService.Discard:input_type -> onceward.v1.DiscardRequest
+	24, // 25: onceward.v1.InboxService.Replay:input_type -> onceward.v1.ReplayRequest
+	3,  // 26: onceward.v1.InboxService.Enqueue:output_type -> onceward.v1.EnqueueResponse
+	5,  // 27: onceward.v1.InboxService.ListQueues:output_type -> onceward.v1.ListQueuesResponse
+	10, // 28: onceward.v1.InboxService.ListDeliveries:output_type -> onceward.v1.ListDeliveriesResponse
+	12, // 29: onceward.v1.InboxService.GetEvent:output_type -> onceward.v1.GetEventResponse
+	17, // 30: onceward.v1.InboxService.ListGaps:output_type -> onceward.v1.ListGapsResponse
+	21, // 31: onceward.v1.InboxService.Redrive:output_type -> onceward.v1.RedriveResponse
+	23, // 32: onceward.v1.InboxService.Discard:output_type -> onceward.v1.DiscardResponse
+	25, // 33: onceward.v1.InboxService.Replay:output_type -> onceward.v1.ReplayResponse
+	26, // [26:34] is the sub-list for method output_type
+	18, // [18:26] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_inbox_proto_init() }

@@ -53,7 +53,7 @@ type InboxServiceClient interface {
 	ListQueues(ctx context.Context, in *ListQueuesRequest, opts ...grpc.CallOption) (*ListQueuesResponse, error)
 	// Lists the unfinished deliveries of a queue, by stream and then in delivery order.
 	ListDeliveries(ctx context.Context, in *ListDeliveriesRequest, opts ...grpc.CallOption) (*ListDeliveriesResponse, error)
-	// Returns a stored event, its record for each target, and one chunk of its body.
+	// Returns a stored event, its record for each target, and one chunk of its body. Audited.
 	GetEvent(ctx context.Context, in *GetEventRequest, opts ...grpc.CallOption) (*GetEventResponse, error)
 	// Lists the `order: next` streams of a queue that are blocked by a missing event or a dead letter.
 	ListGaps(ctx context.Context, in *ListGapsRequest, opts ...grpc.CallOption) (*ListGapsResponse, error)
@@ -178,7 +178,7 @@ type InboxServiceServer interface {
 	ListQueues(context.Context, *ListQueuesRequest) (*ListQueuesResponse, error)
 	// Lists the unfinished deliveries of a queue, by stream and then in delivery order.
 	ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error)
-	// Returns a stored event, its record for each target, and one chunk of its body.
+	// Returns a stored event, its record for each target, and one chunk of its body. Audited.
 	GetEvent(context.Context, *GetEventRequest) (*GetEventResponse, error)
 	// Lists the `order: next` streams of a queue that are blocked by a missing event or a dead letter.
 	ListGaps(context.Context, *ListGapsRequest) (*ListGapsResponse, error)

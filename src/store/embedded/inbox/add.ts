@@ -1,7 +1,7 @@
 /** Adds events and entries to the embedded inbox. */
 import { invariant } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
-import type { EventHead, NewEvent } from "../../../domain/inbox/event.ts";
+import { type EventHead, isErased, type NewEvent } from "../../../domain/inbox/event.ts";
 import { UPLOAD_ID_LENGTH, unpackHead } from "../../format/event-head.ts";
 import { encodePayload, newHead } from "../../inbox-payload.ts";
 import type { AddOptions, AddOutcome, ReplayOutcome } from "../../inbox-port.ts";
@@ -97,6 +97,7 @@ function addEntries(
   writes: Writes,
   { head, options }: { readonly head: EventHead; readonly options: AddOptions & { readonly run: string } },
 ): ReplayOutcome {
+  if (isErased(head)) return { kind: "missing" };
   const plan = source.plan(head, { ...options, shortage: space.shortage() });
   if (plan.kind !== "room") return plan;
   source.reopenEvent(writes, head, plan);

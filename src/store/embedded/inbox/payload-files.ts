@@ -56,6 +56,11 @@ export class PayloadFiles {
 
   /** Never rejects: a file that stays is deleted when the inbox is next opened. */
   async delete(uploadId: string): Promise<void> {
-    await rm(join(this.#directory, uploadId), { force: true }).catch(() => {});
+    await this.erase(uploadId).catch(() => {});
+  }
+
+  /** Rejects if the file exists and cannot be deleted. */
+  async erase(uploadId: string): Promise<void> {
+    await rm(join(this.#directory, uploadId), { force: true });
   }
 }

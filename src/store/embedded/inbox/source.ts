@@ -6,7 +6,7 @@ import {
   positionIn,
   sourceIdOf,
 } from "../../../domain/inbox/entry.ts";
-import { countedBytes, type EventHead } from "../../../domain/inbox/event.ts";
+import { countedBytes, type EventHead, erasedHead } from "../../../domain/inbox/event.ts";
 import { packHead, unpackHead } from "../../format/event-head.ts";
 import {
   type AddOptions,
@@ -119,6 +119,13 @@ export class Source {
     writes.delete(eventKey(this.id, kept.position));
     if (head === undefined) return;
     writes.setHead(headKey(this.id, head.position.eventId), undefined);
+    writes.delete(chunkKey(head.uploadId));
+  }
+
+  /** Deletes a delivered event's payload, except for its file. */
+  eraseEvent(writes: Writes, head: EventHead): void {
+    this.record.keptBytes = Math.max(0, this.record.keptBytes - head.payloadBytes);
+    writes.setHead(headKey(this.id, head.position.eventId), packHead(erasedHead(head)));
     writes.delete(chunkKey(head.uploadId));
   }
 

@@ -9,6 +9,7 @@ import { type IndexRange, readEntryPage, readEventPage } from "../../inbox-page.
 import type {
   AddOptions,
   EntrySet,
+  EraseEventOutcome,
   Retention,
   Selection,
   SourceStatus,
@@ -23,7 +24,7 @@ import { ReopeningDatabase } from "../leveldb/reopening-database.ts";
 import type { KnownLosses } from "../losses.ts";
 import type { OpenedDatabase } from "../open-database.ts";
 import { type AddContext, addEvent, replayEvent } from "./add.ts";
-import { InboxDisk } from "./disk.ts";
+import { InboxDisk, Writes } from "./disk.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { chunkKey, eventKey, headKey, toKey } from "./keys.ts";
 import type { PayloadFiles } from "./payload-files.ts";
@@ -121,6 +122,19 @@ export class EmbeddedInbox implements LoadedInbox {
     }
     const key = chunkKey(uploadId);
     return payloadBytes > INLINE_READ_BYTES_MAX ? this.#disk.readLarge(key) : this.#disk.read(key);
+  }
+
+  async erase(at: InboxSource, eventId: string): Promise<EraseEventOutcome> {
+    const source = this.#sourceAt(at);
+    const head = unpackHead(this.#disk.readHead(headKey(source.id, eventId)));
+    const writes = new Writes();
+    if (head?.openEntries === 0) source.eraseEvent(writes, head);
+    source.save(writes);
+    await this.#disk.commit(writes);
+    if (head?.openEntries !== 0) return head === undefined ? "missing" : "open";
+    this.#hasGarbage = true;
+    await this.#deps.files.erase(head.uploadId).catch((cause) => Promise.reject(this.#disk.toError(cause)));
+    return "erased";
   }
 
   async sources(namespace: string) {

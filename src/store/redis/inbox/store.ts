@@ -5,7 +5,15 @@ import { CHUNK_BYTES, type EventHead, type NewEvent } from "../../../domain/inbo
 import { unpackHead } from "../../format/event-head.ts";
 import type { LoadedInbox } from "../../inbox-access.ts";
 import { type IndexRange, type IndexRow, readEntryPage, readEventPage } from "../../inbox-page.ts";
-import type { AddOptions, EntrySet, Retention, Selection, StepOutcome, StepRequest } from "../../inbox-port.ts";
+import type {
+  AddOptions,
+  EntrySet,
+  EraseEventOutcome,
+  Retention,
+  Selection,
+  StepOutcome,
+  StepRequest,
+} from "../../inbox-port.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
 import { ScriptLoader, scriptOf } from "../../redis-client/script.ts";
 import type { ShardSet } from "../shards/shard-set.ts";
@@ -98,6 +106,19 @@ export class RedisInbox implements LoadedInbox {
     return (await shard.get(keys.chunk(uploadId, index), Math.min(payloadBytes, CHUNK_BYTES))) ?? undefined;
   }
 
+  async erase(at: InboxSource, eventId: string): Promise<EraseEventOutcome> {
+    const { shard, keys } = this.#locate(at);
+    const head = await this.head(at, eventId);
+    if (head === undefined) return "missing";
+    const chunks = keys.chunks(head);
+    const reply = await shard.run(
+      "erase",
+      [keys.counts, keys.head(eventId), ...chunks],
+      [head.uploadId, chunks.length],
+    );
+    return String(reply) as EraseEventOutcome; // what `erase.lua` says under Returns
+  }
+
   async sources(namespace: string) {
     return readSources(this.#shardOf(inboxSlot(namespace)), namespace);
   }
@@ -143,5 +164,5 @@ function members(shard: InboxShard, key: string, { after, before, limit }: Index
 function readScripts(clockSnippet: string | undefined): InboxScripts {
   const lua = new ScriptLoader(new URL("../scripts/", import.meta.url), clockSnippet);
   const read = (name: keyof InboxScripts) => scriptOf(lua.composed(`inbox/${name}.lua`));
-  return { add: read("add"), step: read("step"), status: read("status"), trim: read("trim") };
+  return { add: read("add"), step: read("step"), status: read("status"), trim: read("trim"), erase: read("erase") };
 }

@@ -1,10 +1,11 @@
 /** Turns commands into the arguments of scripts, which the heads of `scripts/*.lua` describe under ARGV. */
 import { epochMs, fencingToken } from "../../../base/units.ts";
+import { locationOf } from "../../../domain/address.ts";
 import type { BeginCommand } from "../../../domain/begin.ts";
 import type { CheckpointCommand } from "../../../domain/checkpoint.ts";
 import type { CompleteCommand } from "../../../domain/complete.ts";
 import type { ForgetCommand } from "../../../domain/forget.ts";
-import type { FinishedRecord, RunningRecord } from "../../../domain/record.ts";
+import type { FinishedRecord, RunningRecord, StoredRecord } from "../../../domain/record.ts";
 import type { ReleaseCommand } from "../../../domain/release.ts";
 import type { RenewCommand } from "../../../domain/renew.ts";
 import type { ResolveCommand } from "../../../domain/resolve.ts";
@@ -13,7 +14,7 @@ import type { StoreFormat } from "../../../domain/store-format.ts";
 import { packBody } from "../../format/body.ts";
 import { ByteWriter } from "../../format/byte-writer.ts";
 import { omittedFlags } from "../../format/omitted-fields.ts";
-import { checksumOf, hasSeparateBody, packInPlace, STATES } from "../../format/record.ts";
+import { checksumOf, hasSeparateBody, packInPlace, packRecord, STATES } from "../../format/record.ts";
 import { EMPTY_SECTION, packCheckpoint, packFingerprint, packResult, writeResult } from "../../format/sections.ts";
 import type { StoreCallOptions } from "../../port.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
@@ -130,6 +131,11 @@ export function forgetArguments(command: ForgetCommand): Argument[] {
     flags + (command.unlessLive ? UNLESS_LIVE : 0),
     command.seenUpdatedAt ?? "",
   ];
+}
+
+export function eraseArguments(erased: StoredRecord, format: StoreFormat): Argument[] {
+  const { id, slot, streamId } = locationOf(erased.address);
+  return [packRecord(erased, id, format < 2 || streamId === undefined ? undefined : slot).record];
 }
 
 export function getArguments(options: StoreCallOptions): Argument[] {

@@ -10,6 +10,7 @@ const TRANSITIONS = [
   "release",
   "resolve",
   "forget",
+  "erase",
   "get",
   "advance",
   "reset",

@@ -259,6 +259,10 @@ export function forgetOutcome(reply: StoreReply, context: ReplyContext): ForgetO
   return kind === "forgotten" && tagged.length > 1 ? { kind, wasLive: tagged[1] === 1 } : { kind };
 }
 
+export function wasErased(reply: StoreReply, context: ReplyContext): boolean {
+  return outcomeIn(requireTag(reply, context), context, ["erased", "changed"]).kind === "erased";
+}
+
 export function getOutcome(reply: StoreReply, context: ReplyContext): GetOutcome {
   const tagged = requireTag(reply, context);
   const kind = storeReplyTag(tagged);

@@ -251,10 +251,13 @@ class FindRecordsRequest(google.protobuf.message.Message):
     SCOPE_FIELD_NUMBER: builtins.int
     SCOPE_PARTS_FIELD_NUMBER: builtins.int
     PATH_FIELD_NUMBER: builtins.int
+    EXACT_FIELD_NUMBER: builtins.int
     namespace: builtins.str
     """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
     key: builtins.str
-    """A record's key, a webhook's event id, or with `scope` an HTTP request's `Idempotency-Key`. 1..4096 bytes."""
+    """A record's key, an event's key or id, or an HTTP request's `Idempotency-Key`, which needs `scope` once the request
+    has finished. A UUID is also found in other letter case. 1..4096 bytes.
+    """
     operation: builtins.str
     """Try only this operation, which may be empty. Not set = all known operations."""
     stream: builtins.str
@@ -270,6 +273,8 @@ class FindRecordsRequest(google.protobuf.message.Message):
         """The values of further parts of that scope, by their name in `ONCEWARD_HTTP_SCOPE`, such as `header:x-tenant`."""
     path: builtins.str
     """The request's path. Needed only for a route with the preset `acp`, which scopes keys by path. 0..4096 bytes."""
+    exact: builtins.bool
+    """Only look up records with exactly this key: no other letter case, no events and no search. Cheap enough to poll."""
     def __init__(
         self,
         *,
@@ -280,9 +285,10 @@ class FindRecordsRequest(google.protobuf.message.Message):
         scope: builtins.str = ...,
         scope_parts: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
         path: builtins.str = ...,
+        exact: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "operation", b"operation"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "key", b"key", "namespace", b"namespace", "operation", b"operation", "path", b"path", "scope", b"scope", "scope_parts", b"scope_parts", "stream", b"stream"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "exact", b"exact", "key", b"key", "namespace", b"namespace", "operation", b"operation", "path", b"path", "scope", b"scope", "scope_parts", b"scope_parts", "stream", b"stream"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_operation", b"_operation"]) -> typing_extensions.Literal["operation"] | None: ...
 
 global___FindRecordsRequest = FindRecordsRequest
@@ -297,6 +303,8 @@ class FindRecordsResponse(google.protobuf.message.Message):
     OPERATIONS_TRIED_FIELD_NUMBER: builtins.int
     STREAMS_TRIED_FIELD_NUMBER: builtins.int
     OPERATIONS_INCOMPLETE_FIELD_NUMBER: builtins.int
+    EVENTS_FIELD_NUMBER: builtins.int
+    SEARCH_INCOMPLETE_FIELD_NUMBER: builtins.int
     @property
     def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
         """The records, without checkpoint data. Of a result only the content type and size are set: use ReadResult for the
@@ -310,6 +318,13 @@ class FindRecordsResponse(google.protobuf.message.Message):
         """The streams that were tried. The empty string stands for records without a stream."""
     operations_incomplete: builtins.bool
     """The namespace has more operations than the store remembers. Set `operation` to try another one."""
+    @property
+    def events(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___FoundEvent]:
+        """The inbox events that have the key. An event has no record until its delivery is attempted."""
+    search_incomplete: builtins.bool
+    """The search stopped at its limit before it had read every unfinished record and stored event. Set `scope`, `stream`
+    or `operation` to look the key up directly.
+    """
     def __init__(
         self,
         *,
@@ -317,10 +332,176 @@ class FindRecordsResponse(google.protobuf.message.Message):
         operations_tried: collections.abc.Iterable[builtins.str] | None = ...,
         streams_tried: collections.abc.Iterable[builtins.str] | None = ...,
         operations_incomplete: builtins.bool = ...,
+        events: collections.abc.Iterable[global___FoundEvent] | None = ...,
+        search_incomplete: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["operations_incomplete", b"operations_incomplete", "operations_tried", b"operations_tried", "records", b"records", "streams_tried", b"streams_tried"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["events", b"events", "operations_incomplete", b"operations_incomplete", "operations_tried", b"operations_tried", "records", b"records", "search_incomplete", b"search_incomplete", "streams_tried", b"streams_tried"]) -> None: ...
 
 global___FindRecordsResponse = FindRecordsResponse
+
+@typing_extensions.final
+class FoundEvent(google.protobuf.message.Message):
+    """An event in the inbox. InboxService.GetEvent returns the rest of it."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    SOURCE_FIELD_NUMBER: builtins.int
+    EVENT_ID_FIELD_NUMBER: builtins.int
+    KEY_FIELD_NUMBER: builtins.int
+    STREAM_FIELD_NUMBER: builtins.int
+    SEQUENCE_FIELD_NUMBER: builtins.int
+    SUBSCRIPTION_FIELD_NUMBER: builtins.int
+    ACCEPTED_AT_FIELD_NUMBER: builtins.int
+    OPEN_DELIVERIES_FIELD_NUMBER: builtins.int
+    ERASED_FIELD_NUMBER: builtins.int
+    source: builtins.str
+    """The path or topic."""
+    event_id: builtins.str
+    """Identifies the event within its source."""
+    key: builtins.str
+    """The sender's event id, or `EnqueueRequest.key`."""
+    stream: builtins.str
+    """The event's stream, as its sender named it. Empty = none."""
+    sequence: builtins.int
+    """The event's position in its stream. Not set = none."""
+    subscription: builtins.str
+    """Distinguishes the copies that a sender delivers under one id to several subscriptions. Empty = none."""
+    @property
+    def accepted_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When the event was accepted."""
+    open_deliveries: builtins.int
+    """Deliveries that are waiting, parked or dead."""
+    erased: builtins.bool
+    """Erase has removed the event's body, query and headers."""
+    def __init__(
+        self,
+        *,
+        source: builtins.str = ...,
+        event_id: builtins.str = ...,
+        key: builtins.str = ...,
+        stream: builtins.str = ...,
+        sequence: builtins.int | None = ...,
+        subscription: builtins.str = ...,
+        accepted_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        open_deliveries: builtins.int = ...,
+        erased: builtins.bool = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "sequence", b"sequence"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "erased", b"erased", "event_id", b"event_id", "key", b"key", "open_deliveries", b"open_deliveries", "sequence", b"sequence", "source", b"source", "stream", b"stream", "subscription", b"subscription"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing_extensions.Literal["_sequence", b"_sequence"]) -> typing_extensions.Literal["sequence"] | None: ...
+
+global___FoundEvent = FoundEvent
+
+@typing_extensions.final
+class EraseRequest(google.protobuf.message.Message):
+    """What to erase."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ADDRESS_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    ACTOR_FIELD_NUMBER: builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    @property
+    def address(self) -> onceward.v1.types_pb2.RecordAddress:
+        """The record's address. For an inbox event: the address of any of its deliveries, or its path or topic as
+        `operation`, its key, and its stream as the sender named it. Required.
+        """
+    reason: builtins.str
+    """The reason, for the audit log. Keep personal data out of it. 1..4096 bytes. Required."""
+    actor: builtins.str
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
+    page_token: builtins.str
+    """`next_page_token` of the previous response. Empty = start."""
+    def __init__(
+        self,
+        *,
+        address: onceward.v1.types_pb2.RecordAddress | None = ...,
+        reason: builtins.str = ...,
+        actor: builtins.str = ...,
+        page_token: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["address", b"address"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "address", b"address", "page_token", b"page_token", "reason", b"reason"]) -> None: ...
+
+global___EraseRequest = EraseRequest
+
+@typing_extensions.final
+class EraseResponse(google.protobuf.message.Message):
+    """What was erased, or what prevents it."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    class _Outcome:
+        ValueType = typing.NewType("ValueType", builtins.int)
+        V: typing_extensions.TypeAlias = ValueType
+
+    class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[EraseResponse._Outcome.ValueType], builtins.type):  # noqa: F821
+        DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+        OUTCOME_UNSPECIFIED: EraseResponse._Outcome.ValueType  # 0
+        """Never in a response."""
+        ERASED: EraseResponse._Outcome.ValueType  # 1
+        """`records` and `event_ids` are erased, by this call or an earlier one."""
+        NOT_FOUND: EraseResponse._Outcome.ValueType  # 2
+        """This page has no record or event with the address."""
+        UNFINISHED: EraseResponse._Outcome.ValueType  # 3
+        """The record `unfinished` was not erased, because an attempt may still need its checkpoint or store a result. Wait
+        for it to finish, or call Resolve.
+        """
+        UNDELIVERED: EraseResponse._Outcome.ValueType  # 4
+        """The event was not erased, because a target has not received it yet. Wait for the delivery, or call
+        InboxService.Discard.
+        """
+
+    class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
+        """What happened."""
+
+    OUTCOME_UNSPECIFIED: EraseResponse.Outcome.ValueType  # 0
+    """Never in a response."""
+    ERASED: EraseResponse.Outcome.ValueType  # 1
+    """`records` and `event_ids` are erased, by this call or an earlier one."""
+    NOT_FOUND: EraseResponse.Outcome.ValueType  # 2
+    """This page has no record or event with the address."""
+    UNFINISHED: EraseResponse.Outcome.ValueType  # 3
+    """The record `unfinished` was not erased, because an attempt may still need its checkpoint or store a result. Wait
+    for it to finish, or call Resolve.
+    """
+    UNDELIVERED: EraseResponse.Outcome.ValueType  # 4
+    """The event was not erased, because a target has not received it yet. Wait for the delivery, or call
+    InboxService.Discard.
+    """
+
+    OUTCOME_FIELD_NUMBER: builtins.int
+    RECORDS_FIELD_NUMBER: builtins.int
+    EVENT_IDS_FIELD_NUMBER: builtins.int
+    UNFINISHED_FIELD_NUMBER: builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    outcome: global___EraseResponse.Outcome.ValueType
+    """What happened."""
+    @property
+    def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.RecordAddress]:
+        """The records that are erased."""
+    @property
+    def event_ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The inbox events that are erased."""
+    @property
+    def unfinished(self) -> onceward.v1.types_pb2.Record:
+        """With `UNFINISHED`, the record, without its checkpoint."""
+    next_page_token: builtins.str
+    """Continues the search for the event, or for further copies of it. Empty = this was the last page."""
+    def __init__(
+        self,
+        *,
+        outcome: global___EraseResponse.Outcome.ValueType = ...,
+        records: collections.abc.Iterable[onceward.v1.types_pb2.RecordAddress] | None = ...,
+        event_ids: collections.abc.Iterable[builtins.str] | None = ...,
+        unfinished: onceward.v1.types_pb2.Record | None = ...,
+        next_page_token: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["unfinished", b"unfinished"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["event_ids", b"event_ids", "next_page_token", b"next_page_token", "outcome", b"outcome", "records", b"records", "unfinished", b"unfinished"]) -> None: ...
+
+global___EraseResponse = EraseResponse
 
 @typing_extensions.final
 class ReadResultRequest(google.protobuf.message.Message):
@@ -557,8 +738,8 @@ class AuditEntry(google.protobuf.message.Message):
     namespace: builtins.str
     """The namespace, or `*` for an action that affects the whole store."""
     action: builtins.str
-    """`resolve`, `forget`, `read_result`, `skip`, `reset`, `force_release`, `redrive`, `discard`, `replay`, `upgrade` or
-    `accept_loss`. Later versions may add others.
+    """`resolve`, `forget`, `erase`, `read_result`, `read_event`, `skip`, `reset`, `force_release`, `redrive`, `discard`,
+    `replay`, `upgrade` or `accept_loss`. Later versions may add others.
     """
     outcome: builtins.str
     """`done` if the entry was written together with the action. An action that takes several steps has two entries:

@@ -56,6 +56,11 @@ class AdminServiceStub(object):
                 request_serializer=onceward_dot_v1_dot_admin__pb2.ForgetRequest.SerializeToString,
                 response_deserializer=onceward_dot_v1_dot_admin__pb2.ForgetResponse.FromString,
                 )
+        self.Erase = channel.unary_unary(
+                '/onceward.v1.AdminService/Erase',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.EraseRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.EraseResponse.FromString,
+                )
         self.Upgrade = channel.unary_unary(
                 '/onceward.v1.AdminService/Upgrade',
                 request_serializer=onceward_dot_v1_dot_admin__pb2.UpgradeRequest.SerializeToString,
@@ -113,7 +118,8 @@ class AdminServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def FindRecords(self, request, context):
-        """Finds the records, finished or not, that have a key. It tries every known operation of the namespace. An empty
+        """Finds the records, finished or not, and the inbox events that have a key. It tries every known operation of the
+        namespace. If that finds nothing, it searches a limited number of unfinished records and stored events. An empty
         response does not prove that the effect did not run: see what was tried.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -155,6 +161,16 @@ class AdminServiceServicer(object):
         attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
         a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
         that started after you read the record. Audited.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def Erase(self, request, context):
+        """Removes the result and errors of a finished record. The record stays, so its effect does not run again, and Begin
+        replays it without its result. If the operation is a webhook path or topic, it also removes the event's body, query
+        and headers, and erases the records of all its deliveries. Repeat it until `next_page_token` is empty. It cannot be
+        undone, and is safe to retry. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -249,6 +265,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.Forget,
                     request_deserializer=onceward_dot_v1_dot_admin__pb2.ForgetRequest.FromString,
                     response_serializer=onceward_dot_v1_dot_admin__pb2.ForgetResponse.SerializeToString,
+            ),
+            'Erase': grpc.unary_unary_rpc_method_handler(
+                    servicer.Erase,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.EraseRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.EraseResponse.SerializeToString,
             ),
             'Upgrade': grpc.unary_unary_rpc_method_handler(
                     servicer.Upgrade,
@@ -425,6 +446,23 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/Forget',
             onceward_dot_v1_dot_admin__pb2.ForgetRequest.SerializeToString,
             onceward_dot_v1_dot_admin__pb2.ForgetResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def Erase(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/Erase',
+            onceward_dot_v1_dot_admin__pb2.EraseRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.EraseResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 

@@ -33,7 +33,8 @@ class AdminServiceStub:
         onceward.v1.admin_pb2.FindRecordsRequest,
         onceward.v1.admin_pb2.FindRecordsResponse,
     ]
-    """Finds the records, finished or not, that have a key. It tries every known operation of the namespace. An empty
+    """Finds the records, finished or not, and the inbox events that have a key. It tries every known operation of the
+    namespace. If that finds nothing, it searches a limited number of unfinished records and stored events. An empty
     response does not prove that the effect did not run: see what was tried.
     """
     ReadResult: grpc.UnaryUnaryMultiCallable[
@@ -68,6 +69,15 @@ class AdminServiceStub:
     attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
     a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
     that started after you read the record. Audited.
+    """
+    Erase: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.EraseRequest,
+        onceward.v1.admin_pb2.EraseResponse,
+    ]
+    """Removes the result and errors of a finished record. The record stays, so its effect does not run again, and Begin
+    replays it without its result. If the operation is a webhook path or topic, it also removes the event's body, query
+    and headers, and erases the records of all its deliveries. Repeat it until `next_page_token` is empty. It cannot be
+    undone, and is safe to retry. Audited.
     """
     Upgrade: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.UpgradeRequest,
@@ -140,7 +150,8 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.admin_pb2.FindRecordsRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.admin_pb2.FindRecordsResponse:
-        """Finds the records, finished or not, that have a key. It tries every known operation of the namespace. An empty
+        """Finds the records, finished or not, and the inbox events that have a key. It tries every known operation of the
+        namespace. If that finds nothing, it searches a limited number of unfinished records and stored events. An empty
         response does not prove that the effect did not run: see what was tried.
         """
     @abc.abstractmethod
@@ -185,6 +196,17 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
         a row for the effect (see docs/guarantees.md), delete that too. Set `fencing_token`, or you may forget an attempt
         that started after you read the record. Audited.
+        """
+    @abc.abstractmethod
+    def Erase(
+        self,
+        request: onceward.v1.admin_pb2.EraseRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.EraseResponse:
+        """Removes the result and errors of a finished record. The record stays, so its effect does not run again, and Begin
+        replays it without its result. If the operation is a webhook path or topic, it also removes the event's body, query
+        and headers, and erases the records of all its deliveries. Repeat it until `next_page_token` is empty. It cannot be
+        undone, and is safe to retry. Audited.
         """
     @abc.abstractmethod
     def Upgrade(

@@ -432,6 +432,9 @@ class GetEventRequest(google.protobuf.message.Message):
     STREAM_FIELD_NUMBER: builtins.int
     CHUNK_FIELD_NUMBER: builtins.int
     PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    WITHOUT_PAYLOAD_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    ACTOR_FIELD_NUMBER: builtins.int
     namespace: builtins.str
     """The namespace. Empty = `default`."""
     source: builtins.str
@@ -446,6 +449,12 @@ class GetEventRequest(google.protobuf.message.Message):
     """Which chunk of the body to return, from 0. Must be below `StoredEvent.body_chunks`."""
     page_token: builtins.str
     """`next_page_token` of the previous response. Empty = start the search."""
+    without_payload: builtins.bool
+    """Leave out the method, headers and body. Such a call is not audited."""
+    reason: builtins.str
+    """The reason, for the audit log. 0..4096 bytes."""
+    actor: builtins.str
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     def __init__(
         self,
         *,
@@ -456,8 +465,11 @@ class GetEventRequest(google.protobuf.message.Message):
         stream: builtins.str = ...,
         chunk: builtins.int = ...,
         page_token: builtins.str = ...,
+        without_payload: builtins.bool = ...,
+        reason: builtins.str = ...,
+        actor: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["chunk", b"chunk", "event_id", b"event_id", "key", b"key", "namespace", b"namespace", "page_token", b"page_token", "source", b"source", "stream", b"stream"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "chunk", b"chunk", "event_id", b"event_id", "key", b"key", "namespace", b"namespace", "page_token", b"page_token", "reason", b"reason", "source", b"source", "stream", b"stream", "without_payload", b"without_payload"]) -> None: ...
 
 global___GetEventRequest = GetEventRequest
 
@@ -513,6 +525,8 @@ class StoredEvent(google.protobuf.message.Message):
     OPEN_DELIVERIES_FIELD_NUMBER: builtins.int
     TRACEPARENT_FIELD_NUMBER: builtins.int
     PAYLOAD_ERROR_FIELD_NUMBER: builtins.int
+    ERASED_FIELD_NUMBER: builtins.int
+    ADDRESS_FIELD_NUMBER: builtins.int
     event_id: builtins.str
     """Identifies the event."""
     key: builtins.str
@@ -541,6 +555,11 @@ class StoredEvent(google.protobuf.message.Message):
     """W3C trace context of the request that brought the event. Empty = none."""
     payload_error: builtins.str
     """Why the stored request cannot be read. The method, headers and body are then empty. Empty = it is intact."""
+    erased: builtins.bool
+    """AdminService.Erase has removed the method, headers and body. The event cannot be replayed."""
+    @property
+    def address(self) -> onceward.v1.types_pb2.RecordAddress:
+        """The address to pass to AdminService.Erase."""
     def __init__(
         self,
         *,
@@ -557,9 +576,11 @@ class StoredEvent(google.protobuf.message.Message):
         open_deliveries: builtins.int = ...,
         traceparent: builtins.str = ...,
         payload_error: builtins.str = ...,
+        erased: builtins.bool = ...,
+        address: onceward.v1.types_pb2.RecordAddress | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "sequence", b"sequence"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "body_chunks", b"body_chunks", "body_size", b"body_size", "event_id", b"event_id", "headers", b"headers", "key", b"key", "method", b"method", "open_deliveries", b"open_deliveries", "payload_error", b"payload_error", "sequence", b"sequence", "stream", b"stream", "subscription", b"subscription", "traceparent", b"traceparent"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "sequence", b"sequence"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "body_chunks", b"body_chunks", "body_size", b"body_size", "erased", b"erased", "event_id", b"event_id", "headers", b"headers", "key", b"key", "method", b"method", "open_deliveries", b"open_deliveries", "payload_error", b"payload_error", "sequence", b"sequence", "stream", b"stream", "subscription", b"subscription", "traceparent", b"traceparent"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_sequence", b"_sequence"]) -> typing_extensions.Literal["sequence"] | None: ...
 
 global___StoredEvent = StoredEvent

@@ -104,7 +104,7 @@ class InboxServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def GetEvent(self, request, context):
-        """Returns a stored event, its record for each target, and one chunk of its body.
+        """Returns a stored event, its record for each target, and one chunk of its body. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

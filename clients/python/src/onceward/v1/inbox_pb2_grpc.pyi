@@ -44,7 +44,7 @@ class InboxServiceStub:
         onceward.v1.inbox_pb2.GetEventRequest,
         onceward.v1.inbox_pb2.GetEventResponse,
     ]
-    """Returns a stored event, its record for each target, and one chunk of its body."""
+    """Returns a stored event, its record for each target, and one chunk of its body. Audited."""
     ListGaps: grpc.UnaryUnaryMultiCallable[
         onceward.v1.inbox_pb2.ListGapsRequest,
         onceward.v1.inbox_pb2.ListGapsResponse,
@@ -113,7 +113,7 @@ class InboxServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.inbox_pb2.GetEventRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.inbox_pb2.GetEventResponse:
-        """Returns a stored event, its record for each target, and one chunk of its body."""
+        """Returns a stored event, its record for each target, and one chunk of its body. Audited."""
     @abc.abstractmethod
     def ListGaps(
         self,

@@ -4,6 +4,8 @@ import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
 import type { AcceptLossRequest as _onceward_v1_AcceptLossRequest, AcceptLossRequest__Output as _onceward_v1_AcceptLossRequest__Output } from '../../onceward/v1/AcceptLossRequest.ts';
 import type { AcceptLossResponse as _onceward_v1_AcceptLossResponse, AcceptLossResponse__Output as _onceward_v1_AcceptLossResponse__Output } from '../../onceward/v1/AcceptLossResponse.ts';
+import type { EraseRequest as _onceward_v1_EraseRequest, EraseRequest__Output as _onceward_v1_EraseRequest__Output } from '../../onceward/v1/EraseRequest.ts';
+import type { EraseResponse as _onceward_v1_EraseResponse, EraseResponse__Output as _onceward_v1_EraseResponse__Output } from '../../onceward/v1/EraseResponse.ts';
 import type { FindRecordsRequest as _onceward_v1_FindRecordsRequest, FindRecordsRequest__Output as _onceward_v1_FindRecordsRequest__Output } from '../../onceward/v1/FindRecordsRequest.ts';
 import type { FindRecordsResponse as _onceward_v1_FindRecordsResponse, FindRecordsResponse__Output as _onceward_v1_FindRecordsResponse__Output } from '../../onceward/v1/FindRecordsResponse.ts';
 import type { ForgetRequest as _onceward_v1_ForgetRequest, ForgetRequest__Output as _onceward_v1_ForgetRequest__Output } from '../../onceward/v1/ForgetRequest.ts';
@@ -40,6 +42,15 @@ export interface AdminServiceClient extends grpc.Client {
   acceptLoss(argument: _onceward_v1_AcceptLossRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
   acceptLoss(argument: _onceward_v1_AcceptLossRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
   acceptLoss(argument: _onceward_v1_AcceptLossRequest, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
+  
+  Erase(argument: _onceward_v1_EraseRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_EraseResponse__Output>): grpc.ClientUnaryCall;
+  Erase(argument: _onceward_v1_EraseRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_EraseResponse__Output>): grpc.ClientUnaryCall;
+  Erase(argument: _onceward_v1_EraseRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_EraseResponse__Output>): grpc.ClientUnaryCall;
+  Erase(argument: _onceward_v1_EraseRequest, callback: grpc.requestCallback<_onceward_v1_EraseResponse__Output>): grpc.ClientUnaryCall;
+  erase(argument: _onceward_v1_EraseRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_EraseResponse__Output>): grpc.ClientUnaryCall;
+  erase(argument: _onceward_v1_EraseRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_EraseResponse__Output>): grpc.ClientUnaryCall;
+  erase(argument: _onceward_v1_EraseRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_EraseResponse__Output>): grpc.ClientUnaryCall;
+  erase(argument: _onceward_v1_EraseRequest, callback: grpc.requestCallback<_onceward_v1_EraseResponse__Output>): grpc.ClientUnaryCall;
   
   FindRecords(argument: _onceward_v1_FindRecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
   FindRecords(argument: _onceward_v1_FindRecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_FindRecordsResponse__Output>): grpc.ClientUnaryCall;
@@ -163,6 +174,8 @@ export interface AdminServiceClient extends grpc.Client {
 export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation {
   AcceptLoss: grpc.handleUnaryCall<_onceward_v1_AcceptLossRequest__Output, _onceward_v1_AcceptLossResponse>;
   
+  Erase: grpc.handleUnaryCall<_onceward_v1_EraseRequest__Output, _onceward_v1_EraseResponse>;
+  
   FindRecords: grpc.handleUnaryCall<_onceward_v1_FindRecordsRequest__Output, _onceward_v1_FindRecordsResponse>;
   
   Forget: grpc.handleUnaryCall<_onceward_v1_ForgetRequest__Output, _onceward_v1_ForgetResponse>;
@@ -193,6 +206,7 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
 
 export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   AcceptLoss: MethodDefinition<_onceward_v1_AcceptLossRequest, _onceward_v1_AcceptLossResponse, _onceward_v1_AcceptLossRequest__Output, _onceward_v1_AcceptLossResponse__Output>
+  Erase: MethodDefinition<_onceward_v1_EraseRequest, _onceward_v1_EraseResponse, _onceward_v1_EraseRequest__Output, _onceward_v1_EraseResponse__Output>
   FindRecords: MethodDefinition<_onceward_v1_FindRecordsRequest, _onceward_v1_FindRecordsResponse, _onceward_v1_FindRecordsRequest__Output, _onceward_v1_FindRecordsResponse__Output>
   Forget: MethodDefinition<_onceward_v1_ForgetRequest, _onceward_v1_ForgetResponse, _onceward_v1_ForgetRequest__Output, _onceward_v1_ForgetResponse__Output>
   GetActivity: MethodDefinition<_onceward_v1_GetActivityRequest, _onceward_v1_GetActivityResponse, _onceward_v1_GetActivityRequest__Output, _onceward_v1_GetActivityResponse__Output>

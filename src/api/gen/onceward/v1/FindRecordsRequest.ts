@@ -9,6 +9,7 @@ export interface FindRecordsRequest {
   'scope'?: (string);
   'scopeParts'?: ({[key: string]: string});
   'path'?: (string);
+  'exact'?: (boolean);
   '_operation'?: "operation";
 }
 
@@ -20,5 +21,6 @@ export interface FindRecordsRequest__Output {
   'scope': (string);
   'scopeParts': ({[key: string]: string});
   'path': (string);
+  'exact': (boolean);
   '_operation'?: "operation";
 }

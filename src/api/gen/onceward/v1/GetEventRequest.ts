@@ -9,6 +9,9 @@ export interface GetEventRequest {
   'stream'?: (string);
   'chunk'?: (number);
   'pageToken'?: (string);
+  'withoutPayload'?: (boolean);
+  'reason'?: (string);
+  'actor'?: (string);
 }
 
 export interface GetEventRequest__Output {
@@ -19,4 +22,7 @@ export interface GetEventRequest__Output {
   'stream': (string);
   'chunk': (number);
   'pageToken': (string);
+  'withoutPayload': (boolean);
+  'reason': (string);
+  'actor': (string);
 }

@@ -2,6 +2,7 @@
 
 import type { Timestamp as _google_protobuf_Timestamp, Timestamp__Output as _google_protobuf_Timestamp__Output } from '../../google/protobuf/Timestamp.ts';
 import type { EventHeader as _onceward_v1_EventHeader, EventHeader__Output as _onceward_v1_EventHeader__Output } from '../../onceward/v1/EventHeader.ts';
+import type { RecordAddress as _onceward_v1_RecordAddress, RecordAddress__Output as _onceward_v1_RecordAddress__Output } from '../../onceward/v1/RecordAddress.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface StoredEvent {
@@ -18,6 +19,8 @@ export interface StoredEvent {
   'openDeliveries'?: (number);
   'traceparent'?: (string);
   'payloadError'?: (string);
+  'erased'?: (boolean);
+  'address'?: (_onceward_v1_RecordAddress | null);
   '_sequence'?: "sequence";
 }
 
@@ -35,5 +38,7 @@ export interface StoredEvent__Output {
   'openDeliveries': (number);
   'traceparent': (string);
   'payloadError': (string);
+  'erased': (boolean);
+  'address': (_onceward_v1_RecordAddress__Output | null);
   '_sequence'?: "sequence";
 }

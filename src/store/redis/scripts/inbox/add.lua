@@ -60,6 +60,7 @@ end
 local function reopen_event(head_key, head, is_short)
   local entry, queues = position_in(head) .. run, {}
   local open, size = head_numbers(head)
+  if size == EVENT_OVERHEAD_BYTES then return 'missing' end -- it was erased
   for _, queue in ipairs(all_queues) do
     local has_entry = call('ZSCORE', KEYS[queue + LINE], entry) or call('ZSCORE', KEYS[queue + DEAD], entry)
     if not has_entry then queues[#queues + 1] = queue end

@@ -1,0 +1,40 @@
+import { decideGet, type GetOutcome } from "./get.ts";
+import {
+  type Decision,
+  type FinishedRecord,
+  isFinished,
+  type RecordAsOf,
+  type StoredRecord,
+  type UnfinishedRecord,
+} from "./record.ts";
+import { withoutContent } from "./tombstone.ts";
+import type { TransitionContext } from "./transition-context.ts";
+
+export type EraseOutcome =
+  | { readonly kind: "erased" | "not_found" }
+  /** Nothing has changed. Without its checkpoint the next attempt would repeat steps that were already executed. */
+  | ({ readonly kind: "unfinished" } & RecordAsOf<UnfinishedRecord>);
+
+/** Decides one Erase. Only a finished record is erased, and it has no checkpoint. */
+export function decideErase(record: StoredRecord | undefined, at: TransitionContext): Decision<EraseOutcome> {
+  return eraseFound(decideGet(record, at));
+}
+
+/** The same decision for a record that was already read. */
+export function eraseFound(found: GetOutcome): Decision<EraseOutcome> {
+  if (found.kind === "not_found") return { outcome: found };
+  const { record, now } = found;
+  if (!isFinished(record)) return { outcome: { kind: "unfinished", record, now } };
+  return { outcome: { kind: "erased" }, write: erased(record) };
+}
+
+/** The result becomes that of a compact tombstone, which every client and released build already handles. */
+function erased(record: FinishedRecord): FinishedRecord {
+  const { result, extensions } = record;
+  return {
+    ...record,
+    result: result && withoutContent(result),
+    lastError: "",
+    extensions: extensions && { ...extensions, history: extensions.history.map((one) => ({ ...one, error: "" })) },
+  };
+}
