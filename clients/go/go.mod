@@ -3,7 +3,7 @@ module github.com/onceward/onceward/clients/go
 go 1.24.0
 
 require (
-	github.com/onceward/onceward/gen/go v0.1.0
+	github.com/onceward/onceward/gen/go v0.2.0
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20251202230838-ff82c1b0f217
 	google.golang.org/grpc v1.79.3
 	google.golang.org/protobuf v1.36.11
@@ -15,5 +15,5 @@ require (
 	golang.org/x/text v0.32.0 // indirect
 )
 
-// In a checkout both modules are of one commit. A release is two tags, gen/go/v0.1.0 before clients/go/v0.1.0.
+// In a checkout both modules are of one commit. A release is two tags, gen/go/vX.Y.Z before clients/go/vX.Y.Z.
 replace github.com/onceward/onceward/gen/go => ../../gen/go

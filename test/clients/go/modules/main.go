@@ -13,7 +13,7 @@ import (
 
 const (
 	path    = "github.com/onceward/onceward/"
-	version = "v0.1.0"
+	version = "v0.2.0"
 )
 
 // The first argument is the project's folder, the second the one to write to, the others are modules.

@@ -1,0 +1,31 @@
+/** Finds the places that state onceward's own version. Versions of dependencies and in prose do not match. */
+import { type SourceFile, sources } from "../../test/support/tree.ts";
+
+export const VERSION = /\d+\.\d+\.\d+/;
+
+/** The text that comes directly before the version, by kind of place. */
+export const VERSION_PREFIXES: Readonly<Record<string, RegExp>> = {
+  "npm manifest": /"name": "(?:onceward|@onceward\/client)",\s+"version": "/,
+  "npm tarball": /\bonceward(?:-client)?-/,
+  "Python project": /^name = "onceward"\nversion = "/,
+  "Go requirement": /github\.com\/onceward\/onceward\/\S+[ @]v/,
+  "Go module packer": /"github\.com\/onceward\/onceward\/"\s+version = "v/,
+  "Maven POM": /<artifactId>onceward[\w-]*<\/artifactId>\s+<version>/,
+  "image tag or Maven coordinates": /[/:]onceward[a-z-]*:/,
+  "image build argument": /--build-arg VERSION=/,
+  "chart or chart dependency": /name: onceward(?:-lib)?\n(?:type: \w+\n)? *version: /,
+  "chart's appVersion": /^appVersion: "/,
+  "chart template": /define "onceward\.v1\.version" -\}\}\n/,
+  "injector template": /^ {2}\},\n {2}"version": "/,
+};
+
+/** Matches the version itself after any of these prefixes. */
+export function versionAfter(...prefixes: readonly RegExp[]): RegExp {
+  return new RegExp(`(?<=${prefixes.map(({ source }) => source).join("|")})${VERSION.source}`, "gm");
+}
+
+/** The upgrade notes and the recorded releases name earlier versions on purpose. */
+export function versionedFiles(): SourceFile[] {
+  const files = sources("**/*.{json,md,mod,go,xml,toml,yaml,tpl}");
+  return files.filter(({ path }) => path !== "docs/upgrading.md" && !path.startsWith("test/contract/stored/"));
+}
