@@ -1,5 +1,15 @@
 /** Resolves or forgets all records that match a filter: preview, confirm, watch, stop. */
-import { actOnAll, listAll, onlyIfUnchanged, previewOf, type Seen, type Tally } from "../../src/reconcile/bulk.ts";
+import {
+  type Change,
+  filterDetails,
+  listAll,
+  onlyIfUnchanged,
+  previewOf,
+  type RunDescription,
+  runChanges,
+  type Seen,
+  type Tally,
+} from "../../src/reconcile/bulk.ts";
 import { call } from "../lib/api.ts";
 import { counted, formatCount, sentence } from "../lib/format.ts";
 import { filterOptions, filterRequest } from "../lib/record-filter.ts";
@@ -10,18 +20,21 @@ import { Text } from "../ui/text.tsx";
 
 const KINDS = {
   RETRY: {
+    name: "retry_all",
     title: "Allow a retry of all matching records",
     effect: "Each effect runs when its caller next retries. onceward does not call it itself.",
     confirm: "Allow retries",
     done: "released for a retry",
   },
   FAILED: {
+    name: "fail_all",
     title: "Resolve all matching records as failed",
     effect: "The effects will not run again, and retries get a permanent failure.",
     confirm: "Resolve as failed",
     done: "resolved as failed",
   },
   FORGET: {
+    name: "forget_all",
     title: "Forget all matching records",
     effect: "The records are deleted, so the next request with one of their keys runs the effect as if it were new.",
     confirm: "Forget",
@@ -30,12 +43,13 @@ const KINDS = {
 } as const;
 
 export function bulkAction(params: Params, kind: keyof typeof KINDS): Action {
-  const { title, effect, confirm, done } = KINDS[kind];
+  const { name, title, effect, confirm, done } = KINDS[kind];
   const options = filterOptions(params);
-  const act = (target: Seen, audit: RunContext["audit"]) =>
+  const changeOf = (target: Seen): Change =>
     kind === "FORGET"
-      ? call("AdminService/Forget", { ...onlyIfUnchanged(target), ...audit, onlyUnfinished: true })
-      : call("AdminService/Resolve", { ...onlyIfUnchanged(target), ...audit, resolution: kind });
+      ? { forget: { ...onlyIfUnchanged(target), onlyUnfinished: true } }
+      : { resolve: { ...onlyIfUnchanged(target), resolution: kind } };
+  const described = { kind: name, namespace: params.ns ?? "", details: filterDetails(filterRequest(params)) };
   const filters = {
     Namespace: params.ns,
     State: params.state,
@@ -73,7 +87,8 @@ export function bulkAction(params: Params, kind: keyof typeof KINDS): Action {
           )}
         </>
       );
-      const run = (context: RunContext) => runOnAll(targets, (target) => act(target, context.audit), context, done);
+      const run = (context: RunContext) =>
+        runOnAll({ ...described, ...context.audit }, targets, changeOf, context, done);
       return { content, run: targets.length > 0 ? run : undefined };
     },
   };
@@ -87,26 +102,34 @@ export function listMatching(
   return listAll((pageToken) => call("AdminService/ListRecords", { ...request, pageToken }, watch), watch);
 }
 
-/** @param done what happened to the records, such as `forgotten` */
+/**
+ * Changes the targets as one audited run.
+ * @param done what happened to the records, such as `forgotten`; or a function that returns the whole sentence
+ */
 export async function runOnAll<Target>(
+  run: RunDescription,
   targets: readonly Target[],
-  act: (target: Target) => Promise<{ readonly outcome: string }>,
+  changeOf: (target: Target) => Change,
   { signal, progress }: RunContext,
-  done: string,
+  done: string | ((tally: Tally<Target>) => string),
 ): Promise<Outcome> {
   progress(0, targets.length);
-  return outcomeOf(
-    await actOnAll(targets, act, { signal, onProgress: (count) => progress(count, targets.length) }),
-    done,
-  );
+  const client = {
+    call,
+    errorOf: ({ message }: { readonly code: number; readonly message: string }) => new Error(message),
+  };
+  const tally = await runChanges(client, run, targets, changeOf, {
+    signal,
+    onProgress: (count) => progress(count, targets.length),
+  });
+  const headline = typeof done === "string" ? `${counted(tally.done.length, "record")} ${done}.` : done(tally);
+  return outcomeOf(tally, headline);
 }
 
-function outcomeOf({ done: count, changed, left, error }: Tally<unknown>, done: string): Outcome {
+function outcomeOf({ changed, left, error }: Tally<unknown>, headline: string): Outcome {
   const text = (
     <>
-      <strong>
-        {counted(count, "record")} {done}.
-      </strong>{" "}
+      <strong>{headline}</strong>{" "}
       {changed.length > 0 && `Skipped ${formatCount(changed.length)} that changed after the preview. `}
       {error instanceof Error && <Text of={`${sentence(error.message)} `} />}
       {left > 0 && `Stopped with ${formatCount(left)} left. Run the action again to continue.`}

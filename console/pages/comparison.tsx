@@ -3,7 +3,6 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Found, Noted, Reconciliation, RepeatedKey } from "../../src/reconcile/reconcile.ts";
 import { listMatching, runOnAll } from "../actions/bulk.tsx";
-import { call } from "../lib/api.ts";
 import { downloadCsv } from "../lib/export.ts";
 import { counted, formatBytes, formatCount, sentence } from "../lib/format.ts";
 import { type LoadContext, useQuery } from "../lib/query.ts";
@@ -73,8 +72,9 @@ async function compare(ns: string, job: Job, { signal, partial }: LoadContext<st
     }),
     run: (context) =>
       runOnAll(
+        { kind: "reconcile", namespace: ns, ...context.audit, details: {} },
         report.found,
-        (found) => call("AdminService/Resolve", { ...library.resolutionOf(found, context.audit), ...tombstone }),
+        (found) => ({ resolve: { ...library.resolutionOf(found, context.audit), ...tombstone } }),
         context,
         "resolved as succeeded",
       ),

@@ -1,7 +1,8 @@
 /**
- * Resolves or forgets many records, for the CLI and the console. There is no job in the store: each record gets its own
- * call, which does nothing if the record has changed since it was listed. So a run can be stopped and repeated.
+ * Resolves or forgets many records, for the CLI and the console. There is no job in the store: each change does nothing
+ * if its record has changed since it was listed. So a run can be stopped and repeated.
  */
+import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 
 export interface Address {
   readonly namespace: string;
@@ -15,7 +16,10 @@ export interface Seen {
   readonly address: Address;
   readonly state: string;
   readonly fencingToken: string;
+  readonly createdAt: string;
   readonly updatedAt: string;
+  /** The latest time at which an attempt may have been running: the last change, or the end of a lease. */
+  readonly activeUntil: string;
 }
 
 interface ListedPage {
@@ -23,7 +27,9 @@ interface ListedPage {
     readonly address?: Partial<Address> | undefined;
     readonly state?: string | undefined;
     readonly fencingToken?: string | undefined;
+    readonly createdAt?: string | undefined;
     readonly updatedAt?: string | undefined;
+    readonly leaseUntil?: string | undefined;
   }[];
   readonly nextPageToken?: string;
   readonly supportsFilters?: boolean;
@@ -56,16 +62,22 @@ export async function listAll(
     const page = await listPage(pageToken);
     // An older sidecar ignores the filters, and would change records that have changed since.
     if (!page.supportsFilters) throw new BulkError("this sidecar is too old for bulk actions: update it first");
-    for (const { address: listed, state = "", fencingToken = "0", updatedAt = "" } of page.records ?? []) {
-      const { namespace = "", operation = "", stream = "", key = "" } = listed ?? {};
-      const address = { namespace, operation, stream, key };
-      byAddress.set(JSON.stringify(address), { address, state, fencingToken, updatedAt });
+    for (const record of page.records ?? []) {
+      const seen = seenOf(record);
+      byAddress.set(JSON.stringify(seen.address), seen);
       if (byAddress.size >= limit) return [...byAddress.values()];
     }
     onProgress?.(byAddress.size);
     pageToken = page.nextPageToken ?? "";
   } while (pageToken !== "");
   return [...byAddress.values()];
+}
+
+function seenOf(record: NonNullable<ListedPage["records"]>[number]): Seen {
+  const { namespace = "", operation = "", stream = "", key = "" } = record.address ?? {};
+  const { state = "", fencingToken = "0", createdAt = "", updatedAt = "", leaseUntil = "" } = record;
+  const activeUntil = Date.parse(leaseUntil) > Date.parse(updatedAt) ? leaseUntil : updatedAt;
+  return { address: { namespace, operation, stream, key }, state, fencingToken, createdAt, updatedAt, activeUntil };
 }
 
 export interface Preview {
@@ -90,38 +102,197 @@ export function onlyIfUnchanged({ address, fencingToken, updatedAt }: Seen) {
   return { address, fencingToken, seenUpdatedAtMs: String(Date.parse(updatedAt)) };
 }
 
+/** What the audit log keeps about a run. */
+export interface RunDescription {
+  /** Such as `reconcile`. */
+  readonly kind: string;
+  readonly namespace: string;
+  readonly reason: string;
+  readonly actor: string;
+  /** StartRun in `admin.proto` gives their size limit and the reserved names. */
+  readonly details: Readonly<Record<string, string>>;
+}
+
+/** The fields of a ListRecords request that are set, as the details of a run. */
+export function filterDetails({ namespace: _, ...filters }: Readonly<Record<string, unknown>>): Record<string, string> {
+  const details = Object.entries(filters).flatMap(([name, value]) => {
+    const text = String(value ?? "");
+    // The empty operation is a filter too.
+    const isSet = name === "operation" ? value !== undefined : text !== "" && value !== 0 && value !== false;
+    return isSet ? [[name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), text]] : [];
+  });
+  return Object.fromEntries(details);
+}
+
+interface ChangeFields extends ReturnType<typeof onlyIfUnchanged> {
+  /** By default the run's. */
+  readonly reason?: string;
+  /** By default the run's. */
+  readonly actor?: string;
+}
+
+interface ResolveFields extends ChangeFields {
+  readonly resolution: "SUCCEEDED" | "FAILED" | "RETRY";
+  readonly result?: object;
+  readonly tombstoneRetentionMs?: number;
+  readonly tombstoneAtLeast?: boolean;
+}
+
+/** A Resolve or Forget request. */
+export type Change =
+  | { readonly resolve: ResolveFields }
+  | { readonly forget: ChangeFields & { readonly onlyUnfinished: true } };
+
+interface Decision {
+  readonly outcome: string;
+}
+
+/** The error of one change in a batch, as a `google.rpc.Status`. */
+interface Status {
+  readonly code: number;
+  readonly message: string;
+}
+
+interface ChangeResult<Failure> {
+  readonly resolve?: Decision | undefined;
+  readonly forget?: Decision | undefined;
+  readonly error?: Failure | undefined;
+}
+
+/** How the CLI or the console reaches the sidecar. An error of `call` has the name of a gRPC status as its `code`. */
+export interface RunClient<Failure extends Status> {
+  readonly call: {
+    (rpc: "AdminService/StartRun", request: object): Promise<{ readonly runId: string }>;
+    (rpc: "AdminService/ApplyRun", request: object): Promise<{ readonly results: readonly ChangeResult<Failure>[] }>;
+    (rpc: "AdminService/EndRun", request: object): Promise<unknown>;
+    (rpc: "AdminService/Resolve" | "AdminService/Forget", request: object): Promise<Decision>;
+  };
+  readonly errorOf: (status: Failure) => Error;
+}
+
 export interface Tally<Target> {
-  readonly done: number;
+  /** Undefined if no run was started: there were no targets, the sidecar rejected it, or it is too old for runs. */
+  readonly runId: string | undefined;
+  /** Targets that were resolved or forgotten, in the given order. */
+  readonly done: readonly Target[];
   /** Targets that changed after they were listed. Nothing was done to them. */
   readonly changed: readonly Target[];
   /** Number of targets without a response, because the run was stopped or a call failed. */
   readonly left: number;
-  /** The error of the first call that failed. No further call was started after it. */
+  /** The first error. No further call was started after it. */
   readonly error?: unknown;
 }
 
-const CALLS_IN_FLIGHT = 16;
+/** Few enough for a busy sidecar to respond within the timeout of one call, and for Stop to take effect soon. */
+const BATCH_CHANGES = 250;
+/** Leaves room for base64 and for UTF-8. */
+const BATCH_LENGTH = MESSAGE_BYTES_MAX / 8;
+/** For a sidecar without runs. */
+const SINGLE_CALLS_IN_FLIGHT = 16;
+const COUNTED_AS = { SUCCEEDED: "succeeded", FAILED: "failed", RETRY: "released" } as const;
 
-/** Makes one Resolve or Forget call for each target. It never rejects: see {@link Tally.error}. */
-export async function actOnAll<Target>(
+/**
+ * Changes the targets in their order, a batch at a time, under one audit entry. It never rejects: see
+ * {@link Tally.error}.
+ */
+export async function runChanges<Target, Failure extends Status>(
+  client: RunClient<Failure>,
+  run: RunDescription,
   targets: readonly Target[],
-  act: (target: Target) => Promise<{ readonly outcome?: string | undefined }>,
+  changeOf: (target: Target) => Change,
   { onProgress, signal }: Watch = {},
 ): Promise<Tally<Target>> {
-  const queue = targets.values();
-  const changed: Target[] = [];
-  const errors: unknown[] = [];
-  let done = 0;
-  const work = async () => {
-    for (const target of queue) {
-      if (signal?.aborted || errors.length > 0) return;
-      const { outcome } = await act(target);
-      if (outcome === "RESOLVED" || outcome === "FORGOTTEN") done++;
-      else changed.push(target);
-      onProgress?.(done + changed.length);
-    }
+  const { namespace, reason, actor } = run;
+  const [done, changed, errors]: [Target[], Target[], unknown[]] = [[], [], []];
+  const counts = { succeeded: 0, failed: 0, released: 0, forgotten: 0 };
+  let runId: string | undefined;
+  const withDefaults = (target: Target): Change => {
+    const change = changeOf(target);
+    return "resolve" in change
+      ? { resolve: { reason, actor, ...change.resolve } }
+      : { forget: { reason, actor, ...change.forget } };
   };
-  await Promise.all(Array.from({ length: CALLS_IN_FLIGHT }, () => work().catch((error) => errors.push(error))));
-  const left = targets.length - done - changed.length;
-  return { done, changed, left, ...(errors.length > 0 && { error: errors[0] }) };
+  try {
+    if (targets.length > 0) {
+      const started = client.call("AdminService/StartRun", { ...run, total: targets.length });
+      runId = (await started.catch(unlessUnimplemented))?.runId;
+    }
+    for (const batch of batchesOf(targets, withDefaults, runId ? BATCH_CHANGES : SINGLE_CALLS_IN_FLIGHT)) {
+      if (signal?.aborted || errors.length > 0) break;
+      const changes = batch.map(({ change }) => change);
+      const results = await (runId ? applyBatch(client, { namespace, runId, changes }) : applySingly(client, changes));
+      for (const [n, { target, change }] of batch.entries()) {
+        const result = results[n];
+        if (result?.status !== "fulfilled") errors.push(result?.reason);
+        else if (!["RESOLVED", "FORGOTTEN"].includes(result.value.outcome)) changed.push(target);
+        else {
+          done.push(target);
+          counts["resolve" in change ? COUNTED_AS[change.resolve.resolution] : "forgotten"]++;
+        }
+      }
+      onProgress?.(done.length + changed.length);
+    }
+  } catch (error) {
+    errors.push(error);
+  }
+  const left = targets.length - done.length - changed.length;
+  if (runId !== undefined) {
+    const end = { namespace, runId, ...counts, skipped: changed.length, left };
+    // The changes stand either way, and the entry then shows a run that did not end.
+    await client.call("AdminService/EndRun", end).catch(() => undefined);
+  }
+  return { runId, done, changed, left, ...(errors.length > 0 && { error: errors[0] }) };
+}
+
+function* batchesOf<Target>(
+  targets: readonly Target[],
+  changeOf: (target: Target) => Change,
+  changesMax: number,
+): Generator<{ readonly target: Target; readonly change: Change }[]> {
+  let batch: { target: Target; change: Change }[] = [];
+  let length = 0;
+  for (const target of targets) {
+    const change = changeOf(target);
+    const own = lengthOf(change);
+    if (batch.length === changesMax || (batch.length > 0 && length + own > BATCH_LENGTH)) {
+      yield batch;
+      [batch, length] = [[], 0];
+    }
+    batch.push({ target, change });
+    length += own;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** The characters and bytes in a request. */
+function lengthOf(value: unknown): number {
+  if (typeof value === "string" || value instanceof Uint8Array) return value.length;
+  return Object.entries(value ?? {}).reduce((sum, [name, field]) => sum + name.length + lengthOf(field), 0);
+}
+
+async function applyBatch<Failure extends Status>(
+  client: RunClient<Failure>,
+  request: { readonly namespace: string; readonly runId: string; readonly changes: readonly Change[] },
+): Promise<PromiseSettledResult<Decision>[]> {
+  const { results } = await client.call("AdminService/ApplyRun", request);
+  return results.map(({ resolve, forget, error }) =>
+    error === undefined
+      ? { status: "fulfilled", value: resolve ?? forget ?? { outcome: "" } }
+      : { status: "rejected", reason: client.errorOf(error) },
+  );
+}
+
+function applySingly<Failure extends Status>(
+  { call }: RunClient<Failure>,
+  changes: readonly Change[],
+): Promise<PromiseSettledResult<Decision>[]> {
+  return Promise.allSettled(
+    changes.map((change) =>
+      "resolve" in change ? call("AdminService/Resolve", change.resolve) : call("AdminService/Forget", change.forget),
+    ),
+  );
+}
+
+function unlessUnimplemented(error: unknown): undefined {
+  if (Object(error).code !== "UNIMPLEMENTED") throw error;
 }

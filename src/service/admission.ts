@@ -34,4 +34,14 @@ export class Admission {
   leave(): void {
     this.#inFlight--;
   }
+
+  /**
+   * Runs up to `wanted` copies of `work`, which must not reject, for a call that has been admitted. Each copy but the
+   * first counts as another call. They start only while the sidecar is under half its limit, so other calls still fit.
+   */
+  async inParallel(wanted: number, work: () => Promise<void>): Promise<void> {
+    const extra = Math.max(0, Math.min(wanted - 1, Math.floor(this.max / 2) - this.#inFlight));
+    this.#inFlight += extra;
+    await Promise.all([work(), ...Array.from({ length: extra }, () => work().finally(() => this.leave()))]);
+  }
 }

@@ -2,6 +2,8 @@
 import type { Role } from "../config/access/grant.ts";
 import { byAddress, byNamespace, inHandler } from "./access/scope.ts";
 import { acceptLoss } from "./admin/accept-loss.ts";
+import { applyRun } from "./admin/apply-run.ts";
+import { endRun } from "./admin/end-run.ts";
 import { erase } from "./admin/erase.ts";
 import { findRecords } from "./admin/find-records.ts";
 import { forget } from "./admin/forget.ts";
@@ -15,6 +17,7 @@ import { listNamespaces } from "./admin/list-namespaces.ts";
 import { listRecords } from "./admin/list-records.ts";
 import { readResult } from "./admin/read-result.ts";
 import { resolve } from "./admin/resolve.ts";
+import { startRun } from "./admin/start-run.ts";
 import { upgrade } from "./admin/upgrade.ts";
 import { begin } from "./idempotency/begin.ts";
 import { beginBatch } from "./idempotency/begin-batch.ts";
@@ -100,6 +103,9 @@ export const RPCS = {
     Resolve: { priority: "normal", role: "operator", scope: byAddress, run: resolve },
     Forget: { priority: "normal", role: "operator", scope: byAddress, run: forget },
     Erase: { priority: "normal", role: "operator", scope: byAddress, run: erase },
+    StartRun: { priority: "normal", role: "operator", scope: byNamespace, run: startRun },
+    ApplyRun: { priority: "normal", role: "operator", scope: byNamespace, run: applyRun },
+    EndRun: { priority: "normal", role: "operator", scope: byNamespace, run: endRun },
     Upgrade: { priority: "normal", role: "operator", scope: inHandler, run: upgrade },
     AcceptLoss: { priority: "normal", role: "operator", scope: inHandler, run: acceptLoss },
     GetServerInfo: { priority: "normal", role: "observer", scope: inHandler, run: getServerInfo },

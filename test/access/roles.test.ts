@@ -46,7 +46,18 @@ const SPECIFIED: Readonly<Record<Role, Readonly<Record<string, readonly string[]
   operator: {
     SequenceService: ["Reset", "Skip"],
     LeaseService: ["ForceRelease"],
-    AdminService: ["Resolve", "Forget", "Erase", "ReadResult", "ListAudit", "Upgrade", "AcceptLoss"],
+    AdminService: [
+      "Resolve",
+      "Forget",
+      "StartRun",
+      "ApplyRun",
+      "EndRun",
+      "Erase",
+      "ReadResult",
+      "ListAudit",
+      "Upgrade",
+      "AcceptLoss",
+    ],
     InboxService: ["GetEvent", "Redrive", "Discard", "Replay"],
   },
 };

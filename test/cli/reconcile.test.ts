@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { type OnceAttempt, type Onceward, openOnceward } from "../../clients/typescript/src/index.ts";
-import { actOnAll, listAll, onlyIfUnchanged, previewOf } from "../../src/reconcile/bulk.ts";
+import { listAll, onlyIfUnchanged, previewOf, runChanges } from "../../src/reconcile/bulk.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { type Beside, onceward, startBeside } from "./process.ts";
@@ -156,13 +156,18 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
     await client.call("IdempotencyService/Renew", { address: revived, fencingToken: tokens[0], leaseMs: 600_000 });
     await client.call("IdempotencyService/Complete", { address: ended, fencingToken: tokens[1], kind: "RETRYABLE" });
     await client.call("IdempotencyService/Complete", { address: finished, fencingToken: tokens[2], kind: "SUCCEEDED" });
-    const tally = await actOnAll(previewOf(listed).targets, (target) =>
-      rpc === "Forget"
-        ? client.call("AdminService/Forget", onlyIfUnchanged(target))
-        : client.call("AdminService/Resolve", { ...onlyIfUnchanged(target), resolution: "FAILED" }),
+    const run = { kind: "test", namespace, reason: "", actor: "", details: {} };
+    const tally = await runChanges(
+      { call: client.call.bind(client), errorOf: () => new Error() },
+      run,
+      previewOf(listed).targets,
+      (target) =>
+        rpc === "Forget"
+          ? { forget: { ...onlyIfUnchanged(target), onlyUnfinished: true } }
+          : { resolve: { ...onlyIfUnchanged(target), resolution: "FAILED" } },
     );
     expect(tally.changed.map(({ address }) => address.key).sort()).toEqual(["ended", "finished", "revived"]);
-    expect(tally).toMatchObject({ done: 1, left: 0 });
+    expect(tally).toMatchObject({ done: [{ address: { key: "same" } }], left: 0 });
   });
 
   it("names the caller that replays one request under new keys, and the one whose payments are declined", async () => {

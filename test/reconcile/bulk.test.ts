@@ -1,14 +1,32 @@
-import { describe, expect, it } from "vitest";
-import { actOnAll, listAll } from "../../src/reconcile/bulk.ts";
+import { describe, expect, it, vi } from "vitest";
+import { OncewardError as ClientError } from "../../clients/typescript/src/index.ts";
+import { OncewardError } from "../../src/base/errors.ts";
+import { errorOf } from "../../src/cli/bulk/steps.ts";
+import { type Change, listAll, onlyIfUnchanged, runChanges, type Seen, type Watch } from "../../src/reconcile/bulk.ts";
+import { operatorOver, WHO } from "../support/operator.ts";
+import { openReference } from "../support/reference-store.ts";
 
-const NUMBERS = Array.from({ length: 100 }, (_, n) => n);
+const retry = (target: Seen): Change => ({ resolve: { ...onlyIfUnchanged(target), resolution: "RETRY" } });
 
-describe("bulk actions", () => {
-  it("reject a sidecar that ignores the filters", async () => {
+/** A sidecar with `count` retryable records. */
+async function withRecords(count: number) {
+  const { store } = await openReference(Date.now() * 1000);
+  const operator = await operatorOver(store);
+  const { namespace, call, fail } = operator;
+  await Promise.all(Array.from({ length: count }, (_, n) => fail({ key: `k${n}` })));
+  const targets = await listAll((pageToken) => call("AdminService/ListRecords", { namespace, pageToken }));
+  const description = { kind: "reconcile", namespace, ...WHO, details: { file: "a.csv" } };
+  const apply = (changeOf: (target: Seen) => Change, watch: Watch = {}, through = call) =>
+    runChanges({ call: through, errorOf }, description, targets, changeOf, watch);
+  return { ...operator, store, targets, apply };
+}
+
+describe("listAll", () => {
+  it("rejects a sidecar that ignores the filters", async () => {
     await expect(listAll(async () => ({ records: [], nextPageToken: "" }))).rejects.toThrow(/too old/);
   });
 
-  it("list a record once that two pages have", async () => {
+  it("lists a record once that two pages have", async () => {
     const page = async (token: string) => ({
       records: [{ address: { key: "a" }, fencingToken: token || "1" }],
       nextPageToken: token === "" ? "2" : "",
@@ -17,25 +35,64 @@ describe("bulk actions", () => {
     expect(await listAll(page)).toMatchObject([{ fencingToken: "2" }]);
   });
 
-  it("start no further call after one has failed, and count what is left", async () => {
-    const called: number[] = [];
-    const tally = await actOnAll(NUMBERS, async (n) => {
-      called.push(n);
-      if (n === 20) throw new Error("unavailable");
-      return { outcome: "RESOLVED" };
-    });
-    expect(called.length).toBeLessThan(60);
-    expect(tally).toMatchObject({
-      done: called.length - 1,
-      left: 101 - called.length,
-      error: new Error("unavailable"),
-    });
+  it("gives the later of the last change and the end of the lease as activeUntil", async () => {
+    const [createdAt, updatedAt, later] = ["2026-01-01T10:00:00Z", "2026-01-01T11:00:00Z", "2026-01-01T11:00:00.500Z"];
+    const records = [later, createdAt, undefined].map((leaseUntil, n) => ({
+      ...{ address: { key: `k${n}` }, createdAt, updatedAt, leaseUntil },
+    }));
+    expect(await listAll(async () => ({ records, supportsFilters: true }))).toMatchObject(
+      [later, updatedAt, updatedAt].map((activeUntil) => ({ createdAt, activeUntil })),
+    );
+  });
+});
+
+describe("a run", () => {
+  it("mixes resolutions in order, and has one audit entry with the counts", async () => {
+    const { targets, apply, audit, call } = await withRecords(4);
+    await call("AdminService/Forget", { address: targets[3]?.address });
+    const tally = await apply((target) =>
+      target === targets[0]
+        ? { resolve: { ...onlyIfUnchanged(target), resolution: "SUCCEEDED", reason: "row 2" } }
+        : retry(target),
+    );
+    const { runId } = tally;
+    expect(tally).toEqual({ runId, done: targets.slice(0, 3), changed: targets.slice(3), left: 0 });
+    const details = { kind: "reconcile", file: "a.csv", total: "4", succeeded: "1", released: "2", skipped: "1" };
+    expect(await audit({ runs: "COLLAPSED", runId })).toMatchObject([
+      { action: "run", outcome: "done", ...WHO, details },
+    ]);
+    expect((await audit({ runId })).map(({ key, reason }) => [key, reason]).reverse()).toEqual(
+      targets.slice(0, 3).map(({ address }, n) => [address.key, n === 0 ? "row 2" : WHO.reason]),
+    );
   });
 
-  it("finish the calls in flight when they are stopped", async () => {
+  it("ends after the batch in flight when it is stopped", async () => {
+    const { apply, audit } = await withRecords(260);
     const stop = new AbortController();
-    const act = async () => ({ outcome: "FORGOTTEN" });
-    const tally = await actOnAll(NUMBERS, act, { signal: stop.signal, onProgress: () => stop.abort() });
-    expect(tally).toEqual({ done: 16, changed: [], left: 84 });
+    const { done, left } = await apply(retry, { signal: stop.signal, onProgress: () => stop.abort() });
+    expect([done.length, left]).toEqual([250, 10]);
+    expect(await audit({ runs: "COLLAPSED" })).toMatchObject([{ outcome: "stopped", details: { left: "10" } }]);
+  });
+
+  it("sends no further batch after a change has failed", async () => {
+    const { apply, store } = await withRecords(260);
+    vi.spyOn(store, "resolve").mockRejectedValueOnce(new OncewardError("STORE_UNAVAILABLE", "the store is down"));
+    const { done, left, error } = await apply(retry);
+    expect([done.length, left, error]).toMatchObject([249, 11, { code: "UNAVAILABLE", reason: "STORE_UNAVAILABLE" }]);
+  });
+
+  it("splits large results over several messages", async () => {
+    const { apply } = await withRecords(24);
+    const result = { body: new Uint8Array(200_000) };
+    const tally = await apply((target) => ({ resolve: { ...onlyIfUnchanged(target), resolution: "FAILED", result } }));
+    expect([tally.done.length, tally.error]).toEqual([24, undefined]);
+  });
+
+  it("makes single calls to a sidecar without runs", async () => {
+    const { apply, audit, call, targets } = await withRecords(20);
+    const old: typeof call = (rpc, request) =>
+      rpc.endsWith("Run") ? Promise.reject(new ClientError("UNIMPLEMENTED", rpc)) : call(rpc, request);
+    expect(await apply(retry, {}, old)).toEqual({ runId: undefined, done: targets, changed: [], left: 0 });
+    expect(await audit({ runs: "COLLAPSED" })).toMatchObject(targets.map(() => ({ action: "resolve", ...WHO })));
   });
 });

@@ -9,6 +9,8 @@ const unknown = (key: string, stream = "", state = "UNKNOWN") => ({
   state,
   fencingToken: "1",
   updatedAt: "2026-01-01T00:00:00Z",
+  createdAt: "2026-01-01T00:00:00Z",
+  activeUntil: "2026-01-01T00:00:00Z",
 });
 
 async function* pieces(bytes: Uint8Array, size: number) {

@@ -26,9 +26,9 @@ export class ReferenceIndexes implements IndexStore {
     return true;
   }
 
-  async audit(_part: number, { namespace, text, rowsMax }: AuditWrite): Promise<void> {
-    const rows = [...(this.#rows.get(`audit:${namespace}`) ?? []), auditTime(this.#nowUs()) + text];
-    this.#rows.set(`audit:${namespace}`, rows.sort(compare).slice(-rowsMax));
+  async audit(_part: number, { log, time, text, rowsMax }: AuditWrite): Promise<void> {
+    const rows = [...(this.#rows.get(`audit:${log}`) ?? []), (time ?? auditTime(this.#nowUs())) + text];
+    this.#rows.set(`audit:${log}`, rows.sort(compare).slice(-rowsMax));
   }
 
   async read(name: IndexName, _part: number, { after, before, reverse, limit }: RowRange) {

@@ -1,16 +1,22 @@
 import type * as grpc from '@grpc/grpc-js';
 import type { MessageTypeDefinition } from '@grpc/proto-loader';
 
+import type { Any as _google_protobuf_Any, Any__Output as _google_protobuf_Any__Output } from './google/protobuf/Any.ts';
 import type { Timestamp as _google_protobuf_Timestamp, Timestamp__Output as _google_protobuf_Timestamp__Output } from './google/protobuf/Timestamp.ts';
+import type { Status as _google_rpc_Status, Status__Output as _google_rpc_Status__Output } from './google/rpc/Status.ts';
 import type { AcceptLossRequest as _onceward_v1_AcceptLossRequest, AcceptLossRequest__Output as _onceward_v1_AcceptLossRequest__Output } from './onceward/v1/AcceptLossRequest.ts';
 import type { AcceptLossResponse as _onceward_v1_AcceptLossResponse, AcceptLossResponse__Output as _onceward_v1_AcceptLossResponse__Output } from './onceward/v1/AcceptLossResponse.ts';
 import type { ActivitySample as _onceward_v1_ActivitySample, ActivitySample__Output as _onceward_v1_ActivitySample__Output } from './onceward/v1/ActivitySample.ts';
 import type { AdminServiceClient as _onceward_v1_AdminServiceClient, AdminServiceDefinition as _onceward_v1_AdminServiceDefinition } from './onceward/v1/AdminService.ts';
+import type { ApplyRunRequest as _onceward_v1_ApplyRunRequest, ApplyRunRequest__Output as _onceward_v1_ApplyRunRequest__Output } from './onceward/v1/ApplyRunRequest.ts';
+import type { ApplyRunResponse as _onceward_v1_ApplyRunResponse, ApplyRunResponse__Output as _onceward_v1_ApplyRunResponse__Output } from './onceward/v1/ApplyRunResponse.ts';
 import type { Attempt as _onceward_v1_Attempt, Attempt__Output as _onceward_v1_Attempt__Output } from './onceward/v1/Attempt.ts';
 import type { AuditEntry as _onceward_v1_AuditEntry, AuditEntry__Output as _onceward_v1_AuditEntry__Output } from './onceward/v1/AuditEntry.ts';
 import type { CallerInfo as _onceward_v1_CallerInfo, CallerInfo__Output as _onceward_v1_CallerInfo__Output } from './onceward/v1/CallerInfo.ts';
 import type { Checkpoint as _onceward_v1_Checkpoint, Checkpoint__Output as _onceward_v1_Checkpoint__Output } from './onceward/v1/Checkpoint.ts';
 import type { Defaults as _onceward_v1_Defaults, Defaults__Output as _onceward_v1_Defaults__Output } from './onceward/v1/Defaults.ts';
+import type { EndRunRequest as _onceward_v1_EndRunRequest, EndRunRequest__Output as _onceward_v1_EndRunRequest__Output } from './onceward/v1/EndRunRequest.ts';
+import type { EndRunResponse as _onceward_v1_EndRunResponse, EndRunResponse__Output as _onceward_v1_EndRunResponse__Output } from './onceward/v1/EndRunResponse.ts';
 import type { EndedAttempt as _onceward_v1_EndedAttempt, EndedAttempt__Output as _onceward_v1_EndedAttempt__Output } from './onceward/v1/EndedAttempt.ts';
 import type { EraseRequest as _onceward_v1_EraseRequest, EraseRequest__Output as _onceward_v1_EraseRequest__Output } from './onceward/v1/EraseRequest.ts';
 import type { EraseResponse as _onceward_v1_EraseResponse, EraseResponse__Output as _onceward_v1_EraseResponse__Output } from './onceward/v1/EraseResponse.ts';
@@ -57,7 +63,11 @@ import type { Result as _onceward_v1_Result, Result__Output as _onceward_v1_Resu
 import type { RetriedOperation as _onceward_v1_RetriedOperation, RetriedOperation__Output as _onceward_v1_RetriedOperation__Output } from './onceward/v1/RetriedOperation.ts';
 import type { RetriedRecord as _onceward_v1_RetriedRecord, RetriedRecord__Output as _onceward_v1_RetriedRecord__Output } from './onceward/v1/RetriedRecord.ts';
 import type { RetryAnomaly as _onceward_v1_RetryAnomaly, RetryAnomaly__Output as _onceward_v1_RetryAnomaly__Output } from './onceward/v1/RetryAnomaly.ts';
+import type { RunChange as _onceward_v1_RunChange, RunChange__Output as _onceward_v1_RunChange__Output } from './onceward/v1/RunChange.ts';
+import type { RunChangeResult as _onceward_v1_RunChangeResult, RunChangeResult__Output as _onceward_v1_RunChangeResult__Output } from './onceward/v1/RunChangeResult.ts';
 import type { Shard as _onceward_v1_Shard, Shard__Output as _onceward_v1_Shard__Output } from './onceward/v1/Shard.ts';
+import type { StartRunRequest as _onceward_v1_StartRunRequest, StartRunRequest__Output as _onceward_v1_StartRunRequest__Output } from './onceward/v1/StartRunRequest.ts';
+import type { StartRunResponse as _onceward_v1_StartRunResponse, StartRunResponse__Output as _onceward_v1_StartRunResponse__Output } from './onceward/v1/StartRunResponse.ts';
 import type { Topology as _onceward_v1_Topology, Topology__Output as _onceward_v1_Topology__Output } from './onceward/v1/Topology.ts';
 import type { UnfinishedCount as _onceward_v1_UnfinishedCount, UnfinishedCount__Output as _onceward_v1_UnfinishedCount__Output } from './onceward/v1/UnfinishedCount.ts';
 import type { UpgradeRequest as _onceward_v1_UpgradeRequest, UpgradeRequest__Output as _onceward_v1_UpgradeRequest__Output } from './onceward/v1/UpgradeRequest.ts';
@@ -72,7 +82,11 @@ type SubtypeConstructor<Constructor extends new (...args: any) => any, Subtype> 
 export interface ProtoGrpcType {
   google: {
     protobuf: {
+      Any: MessageTypeDefinition<_google_protobuf_Any, _google_protobuf_Any__Output>
       Timestamp: MessageTypeDefinition<_google_protobuf_Timestamp, _google_protobuf_Timestamp__Output>
+    }
+    rpc: {
+      Status: MessageTypeDefinition<_google_rpc_Status, _google_rpc_Status__Output>
     }
   }
   onceward: {
@@ -81,11 +95,15 @@ export interface ProtoGrpcType {
       AcceptLossResponse: MessageTypeDefinition<_onceward_v1_AcceptLossResponse, _onceward_v1_AcceptLossResponse__Output>
       ActivitySample: MessageTypeDefinition<_onceward_v1_ActivitySample, _onceward_v1_ActivitySample__Output>
       AdminService: SubtypeConstructor<typeof grpc.Client, _onceward_v1_AdminServiceClient> & { service: _onceward_v1_AdminServiceDefinition }
+      ApplyRunRequest: MessageTypeDefinition<_onceward_v1_ApplyRunRequest, _onceward_v1_ApplyRunRequest__Output>
+      ApplyRunResponse: MessageTypeDefinition<_onceward_v1_ApplyRunResponse, _onceward_v1_ApplyRunResponse__Output>
       Attempt: MessageTypeDefinition<_onceward_v1_Attempt, _onceward_v1_Attempt__Output>
       AuditEntry: MessageTypeDefinition<_onceward_v1_AuditEntry, _onceward_v1_AuditEntry__Output>
       CallerInfo: MessageTypeDefinition<_onceward_v1_CallerInfo, _onceward_v1_CallerInfo__Output>
       Checkpoint: MessageTypeDefinition<_onceward_v1_Checkpoint, _onceward_v1_Checkpoint__Output>
       Defaults: MessageTypeDefinition<_onceward_v1_Defaults, _onceward_v1_Defaults__Output>
+      EndRunRequest: MessageTypeDefinition<_onceward_v1_EndRunRequest, _onceward_v1_EndRunRequest__Output>
+      EndRunResponse: MessageTypeDefinition<_onceward_v1_EndRunResponse, _onceward_v1_EndRunResponse__Output>
       EndedAttempt: MessageTypeDefinition<_onceward_v1_EndedAttempt, _onceward_v1_EndedAttempt__Output>
       EraseRequest: MessageTypeDefinition<_onceward_v1_EraseRequest, _onceward_v1_EraseRequest__Output>
       EraseResponse: MessageTypeDefinition<_onceward_v1_EraseResponse, _onceward_v1_EraseResponse__Output>
@@ -132,7 +150,11 @@ export interface ProtoGrpcType {
       RetriedOperation: MessageTypeDefinition<_onceward_v1_RetriedOperation, _onceward_v1_RetriedOperation__Output>
       RetriedRecord: MessageTypeDefinition<_onceward_v1_RetriedRecord, _onceward_v1_RetriedRecord__Output>
       RetryAnomaly: MessageTypeDefinition<_onceward_v1_RetryAnomaly, _onceward_v1_RetryAnomaly__Output>
+      RunChange: MessageTypeDefinition<_onceward_v1_RunChange, _onceward_v1_RunChange__Output>
+      RunChangeResult: MessageTypeDefinition<_onceward_v1_RunChangeResult, _onceward_v1_RunChangeResult__Output>
       Shard: MessageTypeDefinition<_onceward_v1_Shard, _onceward_v1_Shard__Output>
+      StartRunRequest: MessageTypeDefinition<_onceward_v1_StartRunRequest, _onceward_v1_StartRunRequest__Output>
+      StartRunResponse: MessageTypeDefinition<_onceward_v1_StartRunResponse, _onceward_v1_StartRunResponse__Output>
       Topology: MessageTypeDefinition<_onceward_v1_Topology, _onceward_v1_Topology__Output>
       UnfinishedCount: MessageTypeDefinition<_onceward_v1_UnfinishedCount, _onceward_v1_UnfinishedCount__Output>
       UpgradeRequest: MessageTypeDefinition<_onceward_v1_UpgradeRequest, _onceward_v1_UpgradeRequest__Output>

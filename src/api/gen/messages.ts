@@ -13,6 +13,9 @@ export const METHODS: Readonly<Record<string, Method>> = {
   "onceward.v1.AdminService/Resolve": {"request":"onceward.v1.ResolveRequest","response":"onceward.v1.ResolveResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/Forget": {"request":"onceward.v1.ForgetRequest","response":"onceward.v1.ForgetResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/Erase": {"request":"onceward.v1.EraseRequest","response":"onceward.v1.EraseResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/StartRun": {"request":"onceward.v1.StartRunRequest","response":"onceward.v1.StartRunResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/ApplyRun": {"request":"onceward.v1.ApplyRunRequest","response":"onceward.v1.ApplyRunResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.AdminService/EndRun": {"request":"onceward.v1.EndRunRequest","response":"onceward.v1.EndRunResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/Upgrade": {"request":"onceward.v1.UpgradeRequest","response":"onceward.v1.UpgradeResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/AcceptLoss": {"request":"onceward.v1.AcceptLossRequest","response":"onceward.v1.AcceptLossResponse","requestStream":false,"responseStream":false},
   "onceward.v1.AdminService/GetServerInfo": {"request":"onceward.v1.GetServerInfoRequest","response":"onceward.v1.GetServerInfoResponse","requestStream":false,"responseStream":false},
@@ -155,6 +158,14 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":3,"name":"streamEpoch","type":"uint64"},
     {"number":4,"name":"retryAfterMs","type":"uint64"},
   ],
+  "onceward.v1.ApplyRunRequest": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"runId","type":"string"},
+    {"number":3,"name":"changes","type":"onceward.v1.RunChange","is":"repeated"},
+  ],
+  "onceward.v1.ApplyRunResponse": [
+    {"number":1,"name":"results","type":"onceward.v1.RunChangeResult","is":"repeated"},
+  ],
   "onceward.v1.Attempt": [
     {"number":1,"name":"number","type":"uint32"},
     {"number":2,"name":"attemptId","type":"string"},
@@ -180,6 +191,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":11,"name":"key","type":"string"},
     {"number":12,"name":"resource","type":"string"},
     {"number":13,"name":"details","type":"string","is":"map"},
+    {"number":14,"name":"runId","type":"string"},
   ],
   "onceward.v1.BeginBatchItem": [
     {"number":1,"name":"response","type":"onceward.v1.BeginResponse","oneof":"answer"},
@@ -324,6 +336,18 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":1,"name":"count","type":"uint32"},
     {"number":2,"name":"nextPageToken","type":"string"},
     {"number":3,"name":"skipped","type":"uint32"},
+  ],
+  "onceward.v1.EndRunRequest": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"runId","type":"string"},
+    {"number":3,"name":"succeeded","type":"uint32"},
+    {"number":4,"name":"failed","type":"uint32"},
+    {"number":5,"name":"released","type":"uint32"},
+    {"number":6,"name":"forgotten","type":"uint32"},
+    {"number":7,"name":"skipped","type":"uint32"},
+    {"number":8,"name":"left","type":"uint32"},
+  ],
+  "onceward.v1.EndRunResponse": [
   ],
   "onceward.v1.EndedAttempt": [
     {"number":1,"name":"number","type":"uint32"},
@@ -630,6 +654,8 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":5,"name":"newerThanMs","type":"uint64"},
     {"number":6,"name":"pageSize","type":"uint32"},
     {"number":7,"name":"pageToken","type":"string"},
+    {"number":8,"name":"runs","type":["RUNS_UNSPECIFIED","COLLAPSED","EXPANDED"]},
+    {"number":9,"name":"runId","type":"string"},
   ],
   "onceward.v1.ListAuditResponse": [
     {"number":1,"name":"entries","type":"onceward.v1.AuditEntry","is":"repeated"},
@@ -918,6 +944,15 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":8,"name":"firstSeenAt","type":"google.protobuf.Timestamp"},
     {"number":9,"name":"lastSeenAt","type":"google.protobuf.Timestamp"},
   ],
+  "onceward.v1.RunChange": [
+    {"number":1,"name":"resolve","type":"onceward.v1.ResolveRequest","oneof":"call"},
+    {"number":2,"name":"forget","type":"onceward.v1.ForgetRequest","oneof":"call"},
+  ],
+  "onceward.v1.RunChangeResult": [
+    {"number":1,"name":"resolve","type":"onceward.v1.ResolveResponse","oneof":"result"},
+    {"number":2,"name":"forget","type":"onceward.v1.ForgetResponse","oneof":"result"},
+    {"number":3,"name":"error","type":"google.rpc.Status","oneof":"result"},
+  ],
   "onceward.v1.SequenceRange": [
     {"number":1,"name":"from","type":"uint64"},
     {"number":2,"name":"to","type":"uint64"},
@@ -976,6 +1011,17 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
   "onceward.v1.SkipResponse": [
     {"number":1,"name":"outcome","type":["OUTCOME_UNSPECIFIED","SKIPPED","CONFLICT","NOT_FOUND"]},
     {"number":2,"name":"last","type":"uint64","oneof":"_last"},
+  ],
+  "onceward.v1.StartRunRequest": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"kind","type":"string"},
+    {"number":3,"name":"reason","type":"string"},
+    {"number":4,"name":"actor","type":"string"},
+    {"number":5,"name":"details","type":"string","is":"map"},
+    {"number":6,"name":"total","type":"uint32"},
+  ],
+  "onceward.v1.StartRunResponse": [
+    {"number":1,"name":"runId","type":"string"},
   ],
   "onceward.v1.StoredEvent": [
     {"number":1,"name":"eventId","type":"string"},

@@ -1,13 +1,12 @@
 /** `resolve --all` and `forget --all`: preview, confirm, apply. */
 import { type Command, Option } from "commander";
 import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
-import { type Preview, previewOf, type Seen } from "../../reconcile/bulk.ts";
+import { type Change, filterDetails, type Preview, previewOf, type Seen } from "../../reconcile/bulk.ts";
 import { usageError } from "../exit.ts";
 import type { ConnectionOptions } from "../options.ts";
 import { printAnswer } from "../output.ts";
-import type { CallSidecar } from "../sidecar.ts";
 import { confirm } from "./confirm.ts";
-import { type FilterOptions, filterOptions } from "./filters.ts";
+import { type FilterOptions, filterOptions, filtersOf } from "./filters.ts";
 import { applyToAll, listSeen, records, recordTable } from "./steps.ts";
 
 export interface BulkOptions extends ConnectionOptions, FilterOptions {
@@ -15,16 +14,18 @@ export interface BulkOptions extends ConnectionOptions, FilterOptions {
   readonly dryRun?: true;
   readonly yes?: true;
   readonly reason?: string;
+  readonly actor: string;
 }
 
 interface BulkAction {
+  readonly kind: "retry_all" | "fail_all" | "forget_all";
   /** Such as "forget 3 records". */
   describe(what: string): string;
   /** Such as "Forgot". */
   readonly past: string;
   /** True if the effects can run again afterwards. */
   readonly allowsRerun: boolean;
-  act(call: CallSidecar, target: Seen): Promise<{ readonly outcome: string }>;
+  changeOf(target: Seen): Change;
 }
 
 const GROUP = "Options for many records:";
@@ -71,9 +72,18 @@ export async function actOnMatching(command: Command, action: BulkAction): Promi
     process.stderr.write(`${preview()}\n`);
     if (!(await confirm("Continue?"))) throw usageError("nothing was changed");
   }
-  const { exit, done, changed, left } = await applyToAll(options, targets, action.act);
-  printAnswer({ dryRun: false, done, ...counts, changed: changed.map(({ address }) => address), left }, options, () =>
-    [`${action.past} ${records(done)}.`, ...changedText(changed)].join("\n"),
+  const { namespace, reason = "", actor } = options;
+  const run = {
+    kind: action.kind,
+    namespace,
+    reason,
+    actor,
+    details: filterDetails(filtersOf({ ...options, operation })),
+  };
+  const { exit, runId, done, changed, left } = await applyToAll(options, run, targets, action.changeOf);
+  const tally = { done: done.length, ...counts, changed: changed.map(({ address }) => address), left, runId };
+  printAnswer({ dryRun: false, ...tally }, options, () =>
+    [`${action.past} ${records(done.length)}.`, ...changedText(changed)].join("\n"),
   );
   return exit;
 }

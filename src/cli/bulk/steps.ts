@@ -1,13 +1,23 @@
 /** Lists and changes many records with a progress line, for the bulk actions and `reconcile`. */
+import { errorOfItem } from "../../../clients/typescript/src/details.ts";
+import type { Messages } from "../../../clients/typescript/src/index.ts";
 import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
 import { PAGE_SIZE_MAX } from "../../base/limits.ts";
-import { actOnAll, BulkError, listAll, type Seen, type Tally } from "../../reconcile/bulk.ts";
+import {
+  BulkError,
+  type Change,
+  listAll,
+  type RunDescription,
+  runChanges,
+  type Seen,
+  type Tally,
+} from "../../reconcile/bulk.ts";
 import { CommandFailed, printError } from "../exit.ts";
 import { printable } from "../format.ts";
 import type { ConnectionOptions } from "../options.ts";
 import { table } from "../output.ts";
 import { openProgressLine } from "../progress.ts";
-import { type CallSidecar, withClient } from "../sidecar.ts";
+import { withClient } from "../sidecar.ts";
 import { type FilterOptions, filtersOf } from "./filters.ts";
 
 const BAR_COLUMNS = 20;
@@ -33,22 +43,26 @@ export interface Applied<Target> extends Omit<Tally<Target>, "error"> {
   readonly exit: ExitCode;
 }
 
-/** Makes one call for each target. A signal or a failed call stops it, and is reported on stderr. */
+/** Changes the targets as one audited run. A signal or a failed call stops it, and is reported on stderr. */
 export async function applyToAll<Target>(
   options: ConnectionOptions,
+  run: RunDescription,
   targets: readonly Target[],
-  act: (call: CallSidecar, target: Target) => Promise<{ readonly outcome: string }>,
+  changeOf: (target: Target) => Change,
 ): Promise<Applied<Target>> {
   const progress = openProgressLine();
   const onProgress = (count: number) => progress.show(() => bar(count, targets.length));
   const stop = new AbortController();
   const onSignal = () => stop.abort();
   for (const signal of STOP_SIGNALS) process.once(signal, onSignal);
-  let tally: Tally<Target> = { done: 0, changed: [], left: targets.length };
+  let tally: Tally<Target> = { runId: undefined, done: [], changed: [], left: targets.length };
   let exit: ExitCode = EXIT_CODE.done;
   try {
     await withClient(options, async (call) => {
-      tally = await actOnAll(targets, (target) => act(call, target), { onProgress, signal: stop.signal });
+      tally = await runChanges({ call, errorOf }, run, targets, changeOf, {
+        onProgress,
+        signal: stop.signal,
+      });
       progress.clear();
       if (tally.error !== undefined) throw tally.error;
     });
@@ -59,11 +73,23 @@ export async function applyToAll<Target>(
   } finally {
     for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
   }
-  const { done, changed, left } = tally;
+  const { runId, done, changed, left } = tally;
+  if (runId === undefined && done.length > 0) {
+    printError("warning: this sidecar is too old to audit a run, so the audit log has only an entry for each record");
+  }
   // A rejected request, such as one without the role, would be rejected again.
   const next = exit === EXIT_CODE.usage ? "Fix the error above, and run the command again" : "Run the command again";
   if (left > 0) printError(`stopped with ${records(left)} left. ${next} to continue`);
-  return { done, changed, left, exit: exit || (left + changed.length > 0 ? EXIT_CODE.no : EXIT_CODE.done) };
+  return { runId, done, changed, left, exit: exit || (left + changed.length > 0 ? EXIT_CODE.no : EXIT_CODE.done) };
+}
+
+/** The error of one change, as the single call would have thrown it. */
+export function errorOf({ code, message, details }: Messages["Status"]): Error {
+  const packed = details.map(({ type_url, value, valueBase64 = "" }) => ({
+    type_url,
+    value: value === undefined ? Buffer.from(valueBase64, "base64") : Buffer.from(value),
+  }));
+  return errorOfItem({ code, message, details: packed });
 }
 
 export function records(count: number, kind = ""): string {

@@ -48,11 +48,11 @@ async function forget(key: string, options: ForgetOptions, command: Command) {
   const { reason, actor, token } = options;
   if (options.all) {
     return actOnMatching(command, {
+      kind: "forget_all",
       describe: (what) => `forget ${what}`,
       past: "Forgot",
       allowsRerun: true,
-      act: (call, target) =>
-        call("AdminService/Forget", { ...onlyIfUnchanged(target), onlyUnfinished: true, reason, actor }),
+      changeOf: (target) => ({ forget: { ...onlyIfUnchanged(target), onlyUnfinished: true } }),
     });
   }
   const address = addressOf(key, options);

@@ -1,5 +1,5 @@
 import { Command, Option } from "commander";
-import type { Messages, RpcRequest } from "../../../clients/typescript/src/index.ts";
+import type { Messages } from "../../../clients/typescript/src/index.ts";
 import type { DurationMs } from "../../base/units.ts";
 import { onlyIfUnchanged } from "../../reconcile/bulk.ts";
 import { actOnMatching, type BulkOptions, withAll } from "../bulk/action.ts";
@@ -69,7 +69,7 @@ async function resolve(key: string, options: ResolveOptions, command: Command) {
   if (options.all && options.succeeded) {
     throw usageError("--all cannot resolve as succeeded, which needs evidence for each record: use onceward reconcile");
   }
-  const decision: RpcRequest<"AdminService/Resolve"> = {
+  const decision = {
     resolution: resolutionOf(options),
     ...(!options.retry && { result: { ...(await resultOf(options)), ...(options.resultNotKept && { bodySize: 1 }) } }),
     reason: options.reason,
@@ -78,10 +78,11 @@ async function resolve(key: string, options: ResolveOptions, command: Command) {
   };
   if (options.all) {
     return actOnMatching(command, {
+      kind: options.retry ? "retry_all" : "fail_all",
       describe: (what) => (options.retry ? `let ${what} run again` : `resolve ${what} as failed`),
       past: "Resolved",
       allowsRerun: options.retry === true,
-      act: (call, target) => call("AdminService/Resolve", { ...decision, ...onlyIfUnchanged(target) }),
+      changeOf: (target) => ({ resolve: { ...decision, ...onlyIfUnchanged(target) } }),
     });
   }
   const address = addressOf(key, options);
@@ -92,11 +93,7 @@ async function resolve(key: string, options: ResolveOptions, command: Command) {
   return text.exit;
 }
 
-function resolutionOf({
-  succeeded,
-  failed,
-  retry,
-}: ResolveOptions): NonNullable<RpcRequest<"AdminService/Resolve">["resolution"]> {
+function resolutionOf({ succeeded, failed, retry }: ResolveOptions): "SUCCEEDED" | "FAILED" | "RETRY" {
   if (succeeded) return "SUCCEEDED";
   if (failed) return "FAILED";
   if (retry) return "RETRY";

@@ -1,19 +1,24 @@
 /**
  * The rows of the audit log. A row is the store's time in µs (16 digits), an id (16 hex digits) and the action in JSON,
  * so rows sort by time.
+ *
+ * A run has a row for its start and one for its end, which sort next to each other. The rows of its records are in a
+ * second log with its own limit, so that they never evict other rows.
  */
 import { type EpochMs, epochMs } from "../../base/units.ts";
 
-/** Most rows of one namespace. Each shard keeps an equal share and drops its oldest. */
+/** Most rows of one log. Each shard keeps an equal share and drops its oldest. */
 const AUDIT_ROWS_MAX = 100_000;
 /** Stands for the namespace of actions that affect the whole store. */
 export const WHOLE_STORE = "*";
 export const AUDIT_ACTIONS = [
-  ...["resolve", "forget", "erase", "read_result", "read_event", "skip", "reset", "force_release"],
+  ...["resolve", "forget", "run", "erase", "read_result", "read_event", "skip", "reset", "force_release"],
   ...["redrive", "discard", "replay", "upgrade", "accept_loss"],
 ] as const;
 
 const TIME_LENGTH = 16;
+/** A run's id is the id of its first row, including the time. */
+export const RUN_ID = /^\d{16}[\da-f]{15}0$/;
 
 /** What an operator did. Parts of the subject that do not apply are absent. */
 export interface AuditedAction {
@@ -28,11 +33,15 @@ export interface AuditedAction {
   readonly key?: string;
   readonly resource?: string;
   readonly details?: Readonly<Record<string, string>>;
+  readonly runId?: string;
 }
 
 /** A row that still lacks the time, which the store adds. */
 export interface AuditWrite {
-  readonly namespace: string;
+  /** A namespace, or {@link runRowsOf} one. */
+  readonly log: string;
+  /** Replaces the store's time. Only `IndexStore.audit` supports it. */
+  readonly time?: string;
   readonly text: string;
   /** The limit for all shards together. */
   readonly rowsMax: number;
@@ -45,12 +54,32 @@ export interface AuditEntry extends AuditedAction {
 
 /** @param id 16 hex digits, which order the rows of one instant */
 export function auditWrite(id: string, action: AuditedAction): AuditWrite {
-  return { namespace: action.namespace, text: id + JSON.stringify(action), rowsMax: AUDIT_ROWS_MAX };
+  const log = action.runId !== undefined && action.action !== "run" ? runRowsOf(action.namespace) : action.namespace;
+  return { log, text: id + JSON.stringify(action), rowsMax: AUDIT_ROWS_MAX };
+}
+
+/** The row for the start or the end of a run. */
+export function runWrite(rowId: string, action: AuditedAction): AuditWrite {
+  return { ...auditWrite(rowId.slice(TIME_LENGTH), action), time: rowId.slice(0, TIME_LENGTH) };
+}
+
+/** The id of a run's second row. No row sorts between the two. */
+export function runEndId(runId: string): string {
+  return `${runId.slice(0, -1)}1`;
+}
+
+/** The log with the rows of the records that runs have changed. No namespace contains a slash. */
+export function runRowsOf(namespace: string): string {
+  return `${namespace}/runs`;
 }
 
 /** The start of the rows of one instant. `scripts/indexes/audit.lua` formats it too. */
 export function auditTime(us: number): string {
   return String(Math.max(0, us)).padStart(TIME_LENGTH, "0");
+}
+
+export function timeOfRow(id: string): EpochMs {
+  return epochMs(Number(id.slice(0, TIME_LENGTH - 3)));
 }
 
 /** Undefined for a damaged row, which must not hide the others. */
@@ -59,7 +88,7 @@ export function parseAuditRow(row: string): AuditEntry | undefined {
   if (id === undefined) return undefined;
   try {
     const action: AuditedAction = JSON.parse(row.slice(id.length));
-    return { ...action, id, at: epochMs(Number(id.slice(0, TIME_LENGTH - 3))) };
+    return { ...action, id, at: timeOfRow(id) };
   } catch {
     return undefined;
   }

@@ -22,6 +22,7 @@ export async function forget(
   deps: ServiceDeps,
   request: ForgetRequest__Output,
   caller: Caller,
+  runId?: string,
 ): Promise<ForgetResponse> {
   const fields = new FieldChecks();
   const address = fields.address(request.address);
@@ -34,7 +35,8 @@ export async function forget(
   const fenceMs = longestOf(policy.lease_total, policy.retention);
   const { onlyUnfinished } = request;
   const unlessLive = request.unlessInProgress || seenUpdatedAt !== undefined;
-  const audit = auditRow(deps, { ...address, action: "forget", actor, credential: caller.identity.name, reason });
+  const who = { actor, credential: caller.identity.name, reason };
+  const audit = auditRow(deps, { ...address, action: "forget", ...who, ...(runId && { runId }) });
   const outcome = await deps.store.forget(address, {
     fenceMs,
     token,
@@ -54,6 +56,7 @@ export async function forget(
       actor,
       credential: auditedCredential(caller.identity),
       reason,
+      run: runId,
     },
     "an operator forgot a record",
   );

@@ -27,6 +27,7 @@ export async function resolve(
   deps: ServiceDeps,
   request: ResolveRequest__Output,
   caller: Caller,
+  runId?: string,
 ): Promise<ResolveResponse> {
   const fields = new FieldChecks();
   const resolution = fields.choice("resolution", request.resolution, RESOLUTION);
@@ -50,7 +51,7 @@ export async function resolve(
     result: result && toStoredResult(result, deps.settings.result_inline),
     token,
     seenUpdatedAt,
-    audit: auditRow(deps, { ...address, action: "resolve", ...who, details: { resolution } }),
+    audit: auditRow(deps, { ...address, action: "resolve", ...who, ...(runId && { runId }), details: { resolution } }),
     retention: retentionOf(policy, isTooShort ? undefined : tombstoneMs),
   });
   noteFailure?.(outcome);
@@ -66,6 +67,7 @@ export async function resolve(
       actor,
       credential: auditedCredential(caller.identity),
       reason,
+      run: runId,
     },
     "an operator resolved a record",
   );

@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { DurationMs } from "../../base/units.ts";
 import { runAfter, runEvery, within } from "../../base/wait.ts";
 import { type RecordAddress, streamLocationOf } from "../../domain/address.ts";
-import { auditTime, WHOLE_STORE } from "../../domain/operator/audit.ts";
+import { auditTime, runRowsOf, WHOLE_STORE } from "../../domain/operator/audit.ts";
 import { type Blockage, blockedRow, hasMoved } from "../../domain/operator/blocked.ts";
 import { FIRST_SLOT, type IndexName, NAMESPACE_INDEX, shareOf } from "../../store/indexes/port.ts";
 import type { IdempotencyStore } from "../../store/port.ts";
@@ -123,14 +123,10 @@ export class Indexer {
     const { store, clock, auditRetention } = this.#deps;
     const before = auditTime((clock.now() - auditRetention) * 1000);
     for (const namespace of [WHOLE_STORE, ...(await this.storedNamespaces())]) {
-      for (let part = 0; part < store.indexes.parts; part++) {
-        let rows: readonly string[];
-        do {
-          rows = await store.indexes.read(`audit:${namespace}`, part, { before, limit: STEP });
-          if (rows.length > 0) await store.indexes.remove(`audit:${namespace}`, part, rows);
-        } while (rows.length === STEP);
-      }
-      if (namespace !== WHOLE_STORE) await pruneBlocked(store, namespace);
+      await this.#removeRows(`audit:${namespace}`, before);
+      if (namespace === WHOLE_STORE) continue;
+      await this.#removeRows(`audit:${runRowsOf(namespace)}`, before);
+      await pruneBlocked(store, namespace);
     }
   }
 
@@ -138,6 +134,17 @@ export class Indexer {
     this.#isClosed = true;
     this.#stopRefresh?.();
     await within(this.flush(), CLOSE_MS);
+  }
+
+  async #removeRows(name: IndexName, before: string): Promise<void> {
+    const { indexes } = this.#deps.store;
+    for (let part = 0; part < indexes.parts; part++) {
+      let rows: readonly string[];
+      do {
+        rows = await indexes.read(name, part, { before, limit: STEP });
+        if (rows.length > 0) await indexes.remove(name, part, rows);
+      } while (rows.length === STEP);
+    }
   }
 
   /** A name is stored in JSON, so that no row is a prefix of another. */

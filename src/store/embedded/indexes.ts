@@ -59,13 +59,13 @@ export class EmbeddedIndexes implements IndexStore {
   }
 
   /** Returns the write of an audit row, which the caller must commit in this turn of the event loop. */
-  auditWrite({ namespace, text, rowsMax }: AuditWrite): Write {
-    const name: IndexName = `audit:${namespace}`;
+  auditWrite({ log, time, text, rowsMax }: AuditWrite): Write {
+    const name: IndexName = `audit:${log}`;
     const room = this.#room.get(name) ?? 0;
     const margin = Math.floor(rowsMax * TRIM_SHARE);
     this.#room.set(name, room > 0 ? room - 1 : margin);
     if (room === 0) this.#inTurn(() => this.#trim(name, rowsMax - margin)).catch(() => this.#room.delete(name));
-    return { key: indexKey(name, auditTime(this.#deps.clock.nowUs()) + text), value: EMPTY };
+    return { key: indexKey(name, (time ?? auditTime(this.#deps.clock.nowUs())) + text), value: EMPTY };
   }
 
   read(name: IndexName, _part: number, { after, before = AFTER_ALL, reverse = false, limit }: RowRange) {

@@ -16,7 +16,7 @@ const NO_AUDIT: AuditCall = { args: ["", "", 0], keys: () => [] };
 
 export function auditCall(write: AuditWrite | undefined, shards: ShardSet): AuditCall {
   if (write === undefined) return NO_AUDIT;
-  const name: IndexName = `audit:${write.namespace}`;
+  const name: IndexName = `audit:${write.log}`;
   return { args: [name, write.text, shareOf(write.rowsMax, shards.all.length)], keys: (keys) => [keys.index(name)] };
 }
 
@@ -41,7 +41,8 @@ export class RedisIndexes implements IndexStore {
   }
 
   async audit(part: number, write: AuditWrite): Promise<void> {
-    await this.#write(`audit:${write.namespace}`, part, ["audit", ...auditCall(write, this.#shards).args]);
+    const { args } = auditCall(write, this.#shards);
+    await this.#write(`audit:${write.log}`, part, ["audit", ...args, write.time ?? ""]);
   }
 
   async read(name: IndexName, part: number, { after, before, reverse, limit }: RowRange): Promise<readonly string[]> {

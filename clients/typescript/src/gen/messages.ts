@@ -29,6 +29,9 @@ export const RPCS = {
   "AdminService/Resolve": ["/onceward.v1.AdminService/Resolve", "ResolveRequest", "ResolveResponse"],
   "AdminService/Forget": ["/onceward.v1.AdminService/Forget", "ForgetRequest", "ForgetResponse"],
   "AdminService/Erase": ["/onceward.v1.AdminService/Erase", "EraseRequest", "EraseResponse"],
+  "AdminService/StartRun": ["/onceward.v1.AdminService/StartRun", "StartRunRequest", "StartRunResponse"],
+  "AdminService/ApplyRun": ["/onceward.v1.AdminService/ApplyRun", "ApplyRunRequest", "ApplyRunResponse"],
+  "AdminService/EndRun": ["/onceward.v1.AdminService/EndRun", "EndRunRequest", "EndRunResponse"],
   "AdminService/Upgrade": ["/onceward.v1.AdminService/Upgrade", "UpgradeRequest", "UpgradeResponse"],
   "AdminService/AcceptLoss": ["/onceward.v1.AdminService/AcceptLoss", "AcceptLossRequest", "AcceptLossResponse"],
   "AdminService/GetServerInfo": ["/onceward.v1.AdminService/GetServerInfo", "GetServerInfoRequest", "GetServerInfoResponse"],
@@ -135,6 +138,14 @@ export interface Messages {
     readonly last?: Uint64;
     readonly _last?: "last";
   };
+  ApplyRunRequest: {
+    readonly changes: readonly Messages["RunChange"][];
+    readonly namespace: string;
+    readonly runId: string;
+  };
+  ApplyRunResponse: {
+    readonly results: readonly Messages["RunChangeResult"][];
+  };
   Attempt: {
     readonly number: number;
     readonly attemptId: string;
@@ -160,6 +171,7 @@ export interface Messages {
     readonly stream: string;
     readonly key: string;
     readonly resource: string;
+    readonly runId: string;
   };
   BeginBatchItem: {
     readonly response?: Messages["BeginResponse"];
@@ -309,6 +321,18 @@ export interface Messages {
     readonly count: number;
     readonly nextPageToken: string;
     readonly skipped: number;
+  };
+  EndRunRequest: {
+    readonly namespace: string;
+    readonly runId: string;
+    readonly succeeded: number;
+    readonly failed: number;
+    readonly released: number;
+    readonly forgotten: number;
+    readonly skipped: number;
+    readonly left: number;
+  };
+  EndRunResponse: {
   };
   EndedAttempt: {
     readonly number: number;
@@ -610,6 +634,8 @@ export interface Messages {
     readonly newerThanMs: Uint64;
     readonly pageSize: number;
     readonly pageToken: string;
+    readonly runs: "RUNS_UNSPECIFIED" | "COLLAPSED" | "EXPANDED";
+    readonly runId: string;
   };
   ListAuditResponse: {
     readonly entries: readonly Messages["AuditEntry"][];
@@ -904,6 +930,17 @@ export interface Messages {
     readonly firstSeenAt: Instant | undefined;
     readonly lastSeenAt: Instant | undefined;
   };
+  RunChange: {
+    readonly resolve?: Messages["ResolveRequest"];
+    readonly forget?: Messages["ForgetRequest"];
+    readonly call?: "resolve" | "forget";
+  };
+  RunChangeResult: {
+    readonly resolve?: Messages["ResolveResponse"];
+    readonly forget?: Messages["ForgetResponse"];
+    readonly error?: Messages["Status"];
+    readonly result?: "resolve" | "forget" | "error";
+  };
   SequenceRange: {
     readonly from: Uint64;
     readonly to: Uint64;
@@ -942,6 +979,17 @@ export interface Messages {
     readonly outcome: "OUTCOME_UNSPECIFIED" | "SKIPPED" | "CONFLICT" | "NOT_FOUND";
     readonly last?: Uint64;
     readonly _last?: "last";
+  };
+  StartRunRequest: {
+    readonly details: Record<string, string>;
+    readonly namespace: string;
+    readonly kind: string;
+    readonly reason: string;
+    readonly actor: string;
+    readonly total: number;
+  };
+  StartRunResponse: {
+    readonly runId: string;
   };
   StoredEvent: {
     readonly headers: readonly Messages["EventHeader"][];
@@ -1017,8 +1065,10 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   ActivitySample: [[1,"at","instant"], [2,"intervalMs","uint32"], [3,"calls","uint32"], [4,"started","uint32"], [5,"replayed","uint32"], [7,"latencyP50Us","uint32"], [8,"latencyP99Us","uint32"], [6,"unknown","uint32","optional","_unknown"]],
   AdvanceRequest: [[1,"namespace","string"], [2,"stream","string"], [3,"mode",["MODE_UNSPECIFIED","STRICT_NEXT","MONOTONIC","LAST_WRITE_WINS","EXACT"]], [4,"sequence","uint64"], [5,"expected","uint64"], [6,"epoch","uint64"], [7,"tiebreak","uint64"], [8,"attemptId","string"]],
   AdvanceResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","ADVANCED","DUPLICATE","STALE","GAP","CONFLICT","FENCED"]], [3,"streamEpoch","uint64"], [4,"retryAfterMs","uint64"], [2,"last","uint64","optional","_last"]],
+  ApplyRunRequest: [[3,"changes","RunChange","repeated"], [1,"namespace","string"], [2,"runId","string"]],
+  ApplyRunResponse: [[1,"results","RunChangeResult","repeated"]],
   Attempt: [[1,"number","uint32"], [2,"attemptId","string"], [3,"fencingToken","uint64"], [4,"leaseMs","uint64"], [5,"takeover","bool"], [6,"resumed","bool"], [7,"maybeExecuted","bool"], [8,"unguarded","bool"], [9,"checkpoint","Checkpoint"]],
-  AuditEntry: [[13,"details","string","map"], [1,"id","string"], [2,"at","instant"], [3,"namespace","string"], [4,"action","string"], [5,"outcome","string"], [6,"actor","string"], [7,"credential","string"], [8,"reason","string"], [9,"operation","string"], [10,"stream","string"], [11,"key","string"], [12,"resource","string"]],
+  AuditEntry: [[13,"details","string","map"], [1,"id","string"], [2,"at","instant"], [3,"namespace","string"], [4,"action","string"], [5,"outcome","string"], [6,"actor","string"], [7,"credential","string"], [8,"reason","string"], [9,"operation","string"], [10,"stream","string"], [11,"key","string"], [12,"resource","string"], [14,"runId","string"]],
   BeginBatchItem: [[1,"response","BeginResponse","optional","answer"], [2,"error","Status","optional","answer"]],
   BeginBatchRequest: [[1,"items","BeginRequest","repeated"]],
   BeginBatchResponse: [[1,"items","BeginBatchItem","repeated"]],
@@ -1040,6 +1090,8 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   Delivery: [[1,"key","string"], [2,"stream","string"], [4,"address","RecordAddress"], [5,"attempts","uint32"], [6,"lastError","string"], [7,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]], [8,"eventId","string"], [9,"acceptedAt","instant"], [10,"run","string"], [11,"subscription","string"], [3,"sequence","uint64","optional","_sequence"]],
   DiscardRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"], [13,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]]],
   DiscardResponse: [[1,"count","uint32"], [2,"nextPageToken","string"], [3,"skipped","uint32"]],
+  EndRunRequest: [[1,"namespace","string"], [2,"runId","string"], [3,"succeeded","uint32"], [4,"failed","uint32"], [5,"released","uint32"], [6,"forgotten","uint32"], [7,"skipped","uint32"], [8,"left","uint32"]],
+  EndRunResponse: [],
   EndedAttempt: [[1,"number","uint32"], [2,"fencingToken","uint64"], [3,"startedAt","instant"], [4,"endedAt","instant"], [5,"ending",["ENDING_UNSPECIFIED","RETRYABLE","LAPSED"]], [6,"traceparent","string"], [7,"owner","string"], [8,"error","string"]],
   EnqueueRequest: [[1,"namespace","string"], [2,"topic","string"], [3,"key","string"], [4,"body","bytes"], [5,"contentType","string"], [6,"stream","string"], [7,"sequence","uint64","optional","_sequence"]],
   EnqueueResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","ACCEPTED","DUPLICATE","MISMATCH"]], [2,"eventId","string"]],
@@ -1081,7 +1133,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   LeaseServiceRenewRequest: [[1,"namespace","string"], [2,"resource","string"], [3,"leaseId","string"], [4,"fencingToken","uint64"], [5,"ttlMs","uint64"]],
   LeaseServiceRenewResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RENEWED","LOST"]], [2,"validityMs","uint64"]],
   Limits: [[1,"leaseMinMs","uint64"], [2,"leaseMaxMs","uint64"], [3,"leaseTotalMaxMs","uint64"], [4,"waitMaxMs","uint64"], [5,"retentionMinMs","uint64"], [6,"retentionMaxMs","uint64"], [7,"tombstoneRetentionMaxMs","uint64"], [8,"namespaceMaxBytes","uint32"], [9,"operationMaxBytes","uint32"], [10,"streamMaxBytes","uint32"], [11,"keyMaxBytes","uint32"], [12,"attemptIdMaxBytes","uint32"], [13,"fingerprintMaxBytes","uint32"], [14,"ownerMaxBytes","uint32"], [15,"resultInlineMaxBytes","uint32"], [16,"contentTypeMaxBytes","uint32"], [17,"referenceMaxBytes","uint32"], [18,"metadataMaxBytes","uint32"], [19,"errorMaxBytes","uint32"], [20,"reasonMaxBytes","uint32"], [21,"checkpointNameMaxBytes","uint32"], [22,"checkpointMaxBytes","uint32"], [23,"batchItemsMax","uint32"], [24,"pageRecordsMax","uint32"], [25,"messageMaxBytes","uint32"], [26,"inFlightMax","uint32"], [27,"inFlightReserved","uint32"], [28,"waitersMax","uint32"], [29,"waitersPerRecordMax","uint32"], [30,"fingerprintJsonMaxBytes","uint32"], [31,"leaseTtlMinMs","uint64"], [32,"leaseTtlMaxMs","uint64"], [33,"resourceMaxBytes","uint32"]],
-  ListAuditRequest: [[1,"namespace","string"], [2,"action","string"], [3,"actor","string"], [4,"subject","string"], [5,"newerThanMs","uint64"], [6,"pageSize","uint32"], [7,"pageToken","string"]],
+  ListAuditRequest: [[1,"namespace","string"], [2,"action","string"], [3,"actor","string"], [4,"subject","string"], [5,"newerThanMs","uint64"], [6,"pageSize","uint32"], [7,"pageToken","string"], [8,"runs",["RUNS_UNSPECIFIED","COLLAPSED","EXPANDED"]], [9,"runId","string"]],
   ListAuditResponse: [[1,"entries","AuditEntry","repeated"], [2,"nextPageToken","string"]],
   ListDeliveriesRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]]],
   ListDeliveriesResponse: [[1,"deliveries","Delivery","repeated"], [2,"nextPageToken","string"]],
@@ -1125,12 +1177,16 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   RetriedOperation: [[1,"namespace","string"], [2,"operation","string"], [3,"duplicates","uint64"], [4,"duplicatesAtLeast","uint64"]],
   RetriedRecord: [[1,"address","RecordAddress"], [2,"duplicates","uint64"], [3,"duplicatesAtLeast","uint64"]],
   RetryAnomaly: [[1,"namespace","string"], [2,"operation","string"], [3,"caller","string"], [4,"callers","uint32"], [5,"feature","string"], [6,"explanation","string"], [7,"active","bool"], [8,"firstSeenAt","instant"], [9,"lastSeenAt","instant"]],
+  RunChange: [[1,"resolve","ResolveRequest","optional","call"], [2,"forget","ForgetRequest","optional","call"]],
+  RunChangeResult: [[1,"resolve","ResolveResponse","optional","result"], [2,"forget","ForgetResponse","optional","result"], [3,"error","Status","optional","result"]],
   SequenceRange: [[1,"from","uint64"], [2,"to","uint64"]],
   SequenceServiceGetRequest: [[1,"namespace","string"], [2,"stream","string"]],
   SequenceServiceGetResponse: [[1,"found","bool"], [3,"epoch","uint64"], [4,"tiebreak","uint64"], [5,"reservation","Reservation"], [6,"updatedAt","instant"], [2,"last","uint64","optional","_last"]],
   Shard: [[1,"name","string"], [2,"state",["STATE_UNSPECIFIED","SERVING","UNAVAILABLE","REFUSED"]], [3,"address","string"], [4,"reason","string"], [5,"lanes","string"], [6,"masterName","string"]],
   SkipRequest: [[1,"namespace","string"], [2,"stream","string"], [4,"to","uint64"], [5,"reason","string"], [6,"actor","string"], [3,"expectedLast","uint64","optional","_expectedLast"]],
   SkipResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","SKIPPED","CONFLICT","NOT_FOUND"]], [2,"last","uint64","optional","_last"]],
+  StartRunRequest: [[5,"details","string","map"], [1,"namespace","string"], [2,"kind","string"], [3,"reason","string"], [4,"actor","string"], [6,"total","uint32"]],
+  StartRunResponse: [[1,"runId","string"]],
   StoredEvent: [[8,"headers","EventHeader","repeated"], [1,"eventId","string"], [2,"key","string"], [3,"stream","string"], [5,"subscription","string"], [6,"acceptedAt","instant"], [7,"method","string"], [9,"bodySize","uint64"], [10,"bodyChunks","uint32"], [11,"openDeliveries","uint32"], [12,"traceparent","string"], [13,"payloadError","string"], [14,"erased","bool"], [15,"address","RecordAddress"], [4,"sequence","uint64","optional","_sequence"]],
   StreamGap: [[2,"missing","SequenceRange","repeated"], [3,"dead","uint64","repeated"], [1,"stream","string"], [4,"recordStream","string"], [5,"last","uint64","optional","_last"]],
   TargetRecord: [[1,"target","string"], [2,"record","Record"]],

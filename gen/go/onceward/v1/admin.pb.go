@@ -7,6 +7,7 @@
 package oncewardv1
 
 import (
+	status "google.golang.org/genproto/googleapis/rpc/status"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -85,6 +86,59 @@ func (EraseResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{9, 0}
 }
 
+// How runs are listed: see StartRun.
+type ListAuditRequest_Runs int32
+
+const (
+	// The entry of each changed record, and none for the run.
+	ListAuditRequest_RUNS_UNSPECIFIED ListAuditRequest_Runs = 0
+	// One entry for each run, and none for its records.
+	ListAuditRequest_COLLAPSED ListAuditRequest_Runs = 1
+	// Both.
+	ListAuditRequest_EXPANDED ListAuditRequest_Runs = 2
+)
+
+// Enum value maps for ListAuditRequest_Runs.
+var (
+	ListAuditRequest_Runs_name = map[int32]string{
+		0: "RUNS_UNSPECIFIED",
+		1: "COLLAPSED",
+		2: "EXPANDED",
+	}
+	ListAuditRequest_Runs_value = map[string]int32{
+		"RUNS_UNSPECIFIED": 0,
+		"COLLAPSED":        1,
+		"EXPANDED":         2,
+	}
+)
+
+func (x ListAuditRequest_Runs) Enum() *ListAuditRequest_Runs {
+	p := new(ListAuditRequest_Runs)
+	*p = x
+	return p
+}
+
+func (x ListAuditRequest_Runs) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ListAuditRequest_Runs) Descriptor() protoreflect.EnumDescriptor {
+	return file_onceward_v1_admin_proto_enumTypes[1].Descriptor()
+}
+
+func (ListAuditRequest_Runs) Type() protoreflect.EnumType {
+	return &file_onceward_v1_admin_proto_enumTypes[1]
+}
+
+func (x ListAuditRequest_Runs) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ListAuditRequest_Runs.Descriptor instead.
+func (ListAuditRequest_Runs) EnumDescriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{15, 0}
+}
+
 // What the operator found.
 type ResolveRequest_Resolution int32
 
@@ -127,11 +181,11 @@ func (x ResolveRequest_Resolution) String() string {
 }
 
 func (ResolveRequest_Resolution) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[1].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[2].Descriptor()
 }
 
 func (ResolveRequest_Resolution) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[1]
+	return &file_onceward_v1_admin_proto_enumTypes[2]
 }
 
 func (x ResolveRequest_Resolution) Number() protoreflect.EnumNumber {
@@ -192,11 +246,11 @@ func (x ResolveResponse_Outcome) String() string {
 }
 
 func (ResolveResponse_Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[2].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[3].Descriptor()
 }
 
 func (ResolveResponse_Outcome) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[2]
+	return &file_onceward_v1_admin_proto_enumTypes[3]
 }
 
 func (x ResolveResponse_Outcome) Number() protoreflect.EnumNumber {
@@ -250,11 +304,11 @@ func (x ForgetResponse_Outcome) String() string {
 }
 
 func (ForgetResponse_Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[3].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[4].Descriptor()
 }
 
 func (ForgetResponse_Outcome) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[3]
+	return &file_onceward_v1_admin_proto_enumTypes[4]
 }
 
 func (x ForgetResponse_Outcome) Number() protoreflect.EnumNumber {
@@ -307,11 +361,11 @@ func (x LeaseNode_State) String() string {
 }
 
 func (LeaseNode_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[4].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[5].Descriptor()
 }
 
 func (LeaseNode_State) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[4]
+	return &file_onceward_v1_admin_proto_enumTypes[5]
 }
 
 func (x LeaseNode_State) Number() protoreflect.EnumNumber {
@@ -320,7 +374,7 @@ func (x LeaseNode_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LeaseNode_State.Descriptor instead.
 func (LeaseNode_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{26, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34, 0}
 }
 
 // Whether the shard is used.
@@ -368,11 +422,11 @@ func (x Shard_State) String() string {
 }
 
 func (Shard_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[5].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[6].Descriptor()
 }
 
 func (Shard_State) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[5]
+	return &file_onceward_v1_admin_proto_enumTypes[6]
 }
 
 func (x Shard_State) Number() protoreflect.EnumNumber {
@@ -381,7 +435,7 @@ func (x Shard_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Shard_State.Descriptor instead.
 func (Shard_State) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{28, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36, 0}
 }
 
 // Whether the store was upgraded.
@@ -429,11 +483,11 @@ func (x UpgradeResponse_Outcome) String() string {
 }
 
 func (UpgradeResponse_Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_onceward_v1_admin_proto_enumTypes[6].Descriptor()
+	return file_onceward_v1_admin_proto_enumTypes[7].Descriptor()
 }
 
 func (UpgradeResponse_Outcome) Type() protoreflect.EnumType {
-	return &file_onceward_v1_admin_proto_enumTypes[6]
+	return &file_onceward_v1_admin_proto_enumTypes[7]
 }
 
 func (x UpgradeResponse_Outcome) Number() protoreflect.EnumNumber {
@@ -442,7 +496,7 @@ func (x UpgradeResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use UpgradeResponse_Outcome.Descriptor instead.
 func (UpgradeResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{48, 0}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{56, 0}
 }
 
 // Which unfinished records to list.
@@ -1660,7 +1714,11 @@ type ListAuditRequest struct {
 	// The maximum number of entries in a page. 0..1000; 0 = 100. A short or empty page may still be followed by others.
 	PageSize uint32 `protobuf:"varint,6,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// `next_page_token` of the previous page. Empty = the first page.
-	PageToken     string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// How runs are listed.
+	Runs ListAuditRequest_Runs `protobuf:"varint,8,opt,name=runs,proto3,enum=onceward.v1.ListAuditRequest_Runs" json:"runs,omitempty"`
+	// Only entries with this `AuditEntry.run_id`. Empty = all. Older sidecars ignore it, and set no `run_id`.
+	RunId         string `protobuf:"bytes,9,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1740,6 +1798,20 @@ func (x *ListAuditRequest) GetPageSize() uint32 {
 func (x *ListAuditRequest) GetPageToken() string {
 	if x != nil {
 		return x.PageToken
+	}
+	return ""
+}
+
+func (x *ListAuditRequest) GetRuns() ListAuditRequest_Runs {
+	if x != nil {
+		return x.Runs
+	}
+	return ListAuditRequest_RUNS_UNSPECIFIED
+}
+
+func (x *ListAuditRequest) GetRunId() string {
+	if x != nil {
+		return x.RunId
 	}
 	return ""
 }
@@ -1830,7 +1902,11 @@ type AuditEntry struct {
 	// The resource of the lease.
 	Resource string `protobuf:"bytes,12,opt,name=resource,proto3" json:"resource,omitempty"`
 	// Parameters and results that depend on the action, such as `resolution`, `from` and `to`, `target` and `count`.
-	Details       map[string]string `protobuf:"bytes,13,rep,name=details,proto3" json:"details,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Details map[string]string `protobuf:"bytes,13,rep,name=details,proto3" json:"details,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The run that this entry describes or is part of. Empty = none. The run's own entry has the action `run`, and the
+	// outcome `requested` until it ends. Its details are those of StartRun, `kind`, `total`, and after EndRun `ended_at`
+	// and the counts that are not 0.
+	RunId         string `protobuf:"bytes,14,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1954,6 +2030,13 @@ func (x *AuditEntry) GetDetails() map[string]string {
 		return x.Details
 	}
 	return nil
+}
+
+func (x *AuditEntry) GetRunId() string {
+	if x != nil {
+		return x.RunId
+	}
+	return ""
 }
 
 // A request to set a record's outcome.
@@ -2282,6 +2365,592 @@ func (x *ForgetResponse) GetRecord() *Record {
 	return nil
 }
 
+// Describes a run for the audit log.
+type StartRunRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespace of all its records, as in `RecordAddress.namespace`. Empty = `default`.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// What the run does, such as `reconcile`, `retry_all`, `fail_all` or `forget_all`. 1..64 bytes. Required.
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The reason, for the audit log. 0..4096 bytes.
+	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
+	Actor string `protobuf:"bytes,4,opt,name=actor,proto3" json:"actor,omitempty"`
+	// What else the entry should keep, such as filters, file names and hashes. At most 32768 bytes in all. The names
+	// `kind`, `total`, `ended_at` and those of EndRun's counts are reserved.
+	Details map[string]string `protobuf:"bytes,5,rep,name=details,proto3" json:"details,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The number of records that the run is going to change.
+	Total         uint32 `protobuf:"varint,6,opt,name=total,proto3" json:"total,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StartRunRequest) Reset() {
+	*x = StartRunRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StartRunRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StartRunRequest) ProtoMessage() {}
+
+func (x *StartRunRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StartRunRequest.ProtoReflect.Descriptor instead.
+func (*StartRunRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *StartRunRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *StartRunRequest) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *StartRunRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *StartRunRequest) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+func (x *StartRunRequest) GetDetails() map[string]string {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
+func (x *StartRunRequest) GetTotal() uint32 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+// The run that was started.
+type StartRunResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Identifies the run on every sidecar of the store.
+	RunId         string `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StartRunResponse) Reset() {
+	*x = StartRunResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StartRunResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StartRunResponse) ProtoMessage() {}
+
+func (x *StartRunResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StartRunResponse.ProtoReflect.Descriptor instead.
+func (*StartRunResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *StartRunResponse) GetRunId() string {
+	if x != nil {
+		return x.RunId
+	}
+	return ""
+}
+
+// The next changes of a run.
+type ApplyRunRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The run's namespace.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// A run that the same credential has started and not ended. Any other is INVALID_ARGUMENT.
+	RunId string `protobuf:"bytes,2,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
+	// 1..500 changes, which are started in order. The whole message is limited to 4 MiB.
+	Changes       []*RunChange `protobuf:"bytes,3,rep,name=changes,proto3" json:"changes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ApplyRunRequest) Reset() {
+	*x = ApplyRunRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApplyRunRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApplyRunRequest) ProtoMessage() {}
+
+func (x *ApplyRunRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApplyRunRequest.ProtoReflect.Descriptor instead.
+func (*ApplyRunRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *ApplyRunRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *ApplyRunRequest) GetRunId() string {
+	if x != nil {
+		return x.RunId
+	}
+	return ""
+}
+
+func (x *ApplyRunRequest) GetChanges() []*RunChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+// A change to one record, which must be in the run's namespace.
+type RunChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Exactly one must be set.
+	//
+	// Types that are valid to be assigned to Call:
+	//
+	//	*RunChange_Resolve
+	//	*RunChange_Forget
+	Call          isRunChange_Call `protobuf_oneof:"call"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunChange) Reset() {
+	*x = RunChange{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunChange) ProtoMessage() {}
+
+func (x *RunChange) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunChange.ProtoReflect.Descriptor instead.
+func (*RunChange) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *RunChange) GetCall() isRunChange_Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *RunChange) GetResolve() *ResolveRequest {
+	if x != nil {
+		if x, ok := x.Call.(*RunChange_Resolve); ok {
+			return x.Resolve
+		}
+	}
+	return nil
+}
+
+func (x *RunChange) GetForget() *ForgetRequest {
+	if x != nil {
+		if x, ok := x.Call.(*RunChange_Forget); ok {
+			return x.Forget
+		}
+	}
+	return nil
+}
+
+type isRunChange_Call interface {
+	isRunChange_Call()
+}
+
+type RunChange_Resolve struct {
+	// Resolves the record.
+	Resolve *ResolveRequest `protobuf:"bytes,1,opt,name=resolve,proto3,oneof"`
+}
+
+type RunChange_Forget struct {
+	// Forgets the record.
+	Forget *ForgetRequest `protobuf:"bytes,2,opt,name=forget,proto3,oneof"`
+}
+
+func (*RunChange_Resolve) isRunChange_Call() {}
+
+func (*RunChange_Forget) isRunChange_Call() {}
+
+// The results of ApplyRun.
+type ApplyRunResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One result for each change, in the same order.
+	Results       []*RunChangeResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ApplyRunResponse) Reset() {
+	*x = ApplyRunResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApplyRunResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApplyRunResponse) ProtoMessage() {}
+
+func (x *ApplyRunResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApplyRunResponse.ProtoReflect.Descriptor instead.
+func (*ApplyRunResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *ApplyRunResponse) GetResults() []*RunChangeResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+// The result of one change.
+type RunChangeResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Exactly one is set.
+	//
+	// Types that are valid to be assigned to Result:
+	//
+	//	*RunChangeResult_Resolve
+	//	*RunChangeResult_Forget
+	//	*RunChangeResult_Error
+	Result        isRunChangeResult_Result `protobuf_oneof:"result"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunChangeResult) Reset() {
+	*x = RunChangeResult{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunChangeResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunChangeResult) ProtoMessage() {}
+
+func (x *RunChangeResult) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunChangeResult.ProtoReflect.Descriptor instead.
+func (*RunChangeResult) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *RunChangeResult) GetResult() isRunChangeResult_Result {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *RunChangeResult) GetResolve() *ResolveResponse {
+	if x != nil {
+		if x, ok := x.Result.(*RunChangeResult_Resolve); ok {
+			return x.Resolve
+		}
+	}
+	return nil
+}
+
+func (x *RunChangeResult) GetForget() *ForgetResponse {
+	if x != nil {
+		if x, ok := x.Result.(*RunChangeResult_Forget); ok {
+			return x.Forget
+		}
+	}
+	return nil
+}
+
+func (x *RunChangeResult) GetError() *status.Status {
+	if x != nil {
+		if x, ok := x.Result.(*RunChangeResult_Error); ok {
+			return x.Error
+		}
+	}
+	return nil
+}
+
+type isRunChangeResult_Result interface {
+	isRunChangeResult_Result()
+}
+
+type RunChangeResult_Resolve struct {
+	// The response that Resolve would return.
+	Resolve *ResolveResponse `protobuf:"bytes,1,opt,name=resolve,proto3,oneof"`
+}
+
+type RunChangeResult_Forget struct {
+	// The response that Forget would return, without its `record`.
+	Forget *ForgetResponse `protobuf:"bytes,2,opt,name=forget,proto3,oneof"`
+}
+
+type RunChangeResult_Error struct {
+	// The error that the single call would return. It does not affect the other changes.
+	Error *status.Status `protobuf:"bytes,3,opt,name=error,proto3,oneof"`
+}
+
+func (*RunChangeResult_Resolve) isRunChangeResult_Result() {}
+
+func (*RunChangeResult_Forget) isRunChangeResult_Result() {}
+
+func (*RunChangeResult_Error) isRunChangeResult_Result() {}
+
+// How a run ended, as its client reports it. The counts are not verified: the entries of the records are the proof.
+type EndRunRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The run's namespace.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// A run that the same credential has started. Any other is INVALID_ARGUMENT.
+	RunId string `protobuf:"bytes,2,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
+	// Records resolved as `SUCCEEDED`.
+	Succeeded uint32 `protobuf:"varint,3,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
+	// Records resolved as `FAILED`.
+	Failed uint32 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
+	// Records resolved with `RETRY`.
+	Released uint32 `protobuf:"varint,5,opt,name=released,proto3" json:"released,omitempty"`
+	// Records that were forgotten.
+	Forgotten uint32 `protobuf:"varint,6,opt,name=forgotten,proto3" json:"forgotten,omitempty"`
+	// Records that were skipped because they had changed.
+	Skipped uint32 `protobuf:"varint,7,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	// Records without a result, because the run was stopped or a call failed. The entry's outcome is `done` if this is 0,
+	// and otherwise `stopped`.
+	Left          uint32 `protobuf:"varint,8,opt,name=left,proto3" json:"left,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndRunRequest) Reset() {
+	*x = EndRunRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndRunRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndRunRequest) ProtoMessage() {}
+
+func (x *EndRunRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndRunRequest.ProtoReflect.Descriptor instead.
+func (*EndRunRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *EndRunRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *EndRunRequest) GetRunId() string {
+	if x != nil {
+		return x.RunId
+	}
+	return ""
+}
+
+func (x *EndRunRequest) GetSucceeded() uint32 {
+	if x != nil {
+		return x.Succeeded
+	}
+	return 0
+}
+
+func (x *EndRunRequest) GetFailed() uint32 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *EndRunRequest) GetReleased() uint32 {
+	if x != nil {
+		return x.Released
+	}
+	return 0
+}
+
+func (x *EndRunRequest) GetForgotten() uint32 {
+	if x != nil {
+		return x.Forgotten
+	}
+	return 0
+}
+
+func (x *EndRunRequest) GetSkipped() uint32 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
+func (x *EndRunRequest) GetLeft() uint32 {
+	if x != nil {
+		return x.Left
+	}
+	return 0
+}
+
+// The run's audit entry is complete.
+type EndRunResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndRunResponse) Reset() {
+	*x = EndRunResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndRunResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndRunResponse) ProtoMessage() {}
+
+func (x *EndRunResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndRunResponse.ProtoReflect.Descriptor instead.
+func (*EndRunResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{29}
+}
+
 // A request for the sidecar's configuration and health.
 type GetServerInfoRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2291,7 +2960,7 @@ type GetServerInfoRequest struct {
 
 func (x *GetServerInfoRequest) Reset() {
 	*x = GetServerInfoRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[22]
+	mi := &file_onceward_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2303,7 +2972,7 @@ func (x *GetServerInfoRequest) String() string {
 func (*GetServerInfoRequest) ProtoMessage() {}
 
 func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[22]
+	mi := &file_onceward_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2316,7 +2985,7 @@ func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{30}
 }
 
 // The configuration and health of the sidecar that responds.
@@ -2354,7 +3023,7 @@ type GetServerInfoResponse struct {
 
 func (x *GetServerInfoResponse) Reset() {
 	*x = GetServerInfoResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[23]
+	mi := &file_onceward_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +3035,7 @@ func (x *GetServerInfoResponse) String() string {
 func (*GetServerInfoResponse) ProtoMessage() {}
 
 func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[23]
+	mi := &file_onceward_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +3048,7 @@ func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoResponse.ProtoReflect.Descriptor instead.
 func (*GetServerInfoResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{23}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GetServerInfoResponse) GetVersion() string {
@@ -2481,7 +3150,7 @@ type CallerInfo struct {
 
 func (x *CallerInfo) Reset() {
 	*x = CallerInfo{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[24]
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2493,7 +3162,7 @@ func (x *CallerInfo) String() string {
 func (*CallerInfo) ProtoMessage() {}
 
 func (x *CallerInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[24]
+	mi := &file_onceward_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2506,7 +3175,7 @@ func (x *CallerInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerInfo.ProtoReflect.Descriptor instead.
 func (*CallerInfo) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{24}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CallerInfo) GetName() string {
@@ -2549,7 +3218,7 @@ type LeaseInfo struct {
 
 func (x *LeaseInfo) Reset() {
 	*x = LeaseInfo{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[25]
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +3230,7 @@ func (x *LeaseInfo) String() string {
 func (*LeaseInfo) ProtoMessage() {}
 
 func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[25]
+	mi := &file_onceward_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +3243,7 @@ func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseInfo.ProtoReflect.Descriptor instead.
 func (*LeaseInfo) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{25}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *LeaseInfo) GetKind() string {
@@ -2627,7 +3296,7 @@ type LeaseNode struct {
 
 func (x *LeaseNode) Reset() {
 	*x = LeaseNode{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[26]
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2639,7 +3308,7 @@ func (x *LeaseNode) String() string {
 func (*LeaseNode) ProtoMessage() {}
 
 func (x *LeaseNode) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[26]
+	mi := &file_onceward_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2652,7 +3321,7 @@ func (x *LeaseNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseNode.ProtoReflect.Descriptor instead.
 func (*LeaseNode) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{26}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *LeaseNode) GetAddress() string {
@@ -2689,7 +3358,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[27]
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2701,7 +3370,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[27]
+	mi := &file_onceward_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2714,7 +3383,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{27}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Topology) GetShards() []*Shard {
@@ -2755,7 +3424,7 @@ type Shard struct {
 
 func (x *Shard) Reset() {
 	*x = Shard{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[28]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2767,7 +3436,7 @@ func (x *Shard) String() string {
 func (*Shard) ProtoMessage() {}
 
 func (x *Shard) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[28]
+	mi := &file_onceward_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2780,7 +3449,7 @@ func (x *Shard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shard.ProtoReflect.Descriptor instead.
 func (*Shard) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{28}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Shard) GetName() string {
@@ -2907,7 +3576,7 @@ type Limits struct {
 
 func (x *Limits) Reset() {
 	*x = Limits{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[29]
+	mi := &file_onceward_v1_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2919,7 +3588,7 @@ func (x *Limits) String() string {
 func (*Limits) ProtoMessage() {}
 
 func (x *Limits) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[29]
+	mi := &file_onceward_v1_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2932,7 +3601,7 @@ func (x *Limits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limits.ProtoReflect.Descriptor instead.
 func (*Limits) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{29}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Limits) GetLeaseMinMs() uint64 {
@@ -3195,7 +3864,7 @@ type Defaults struct {
 
 func (x *Defaults) Reset() {
 	*x = Defaults{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[30]
+	mi := &file_onceward_v1_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3207,7 +3876,7 @@ func (x *Defaults) String() string {
 func (*Defaults) ProtoMessage() {}
 
 func (x *Defaults) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[30]
+	mi := &file_onceward_v1_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3220,7 +3889,7 @@ func (x *Defaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Defaults.ProtoReflect.Descriptor instead.
 func (*Defaults) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{30}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Defaults) GetLeaseMs() uint64 {
@@ -3301,7 +3970,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[31]
+	mi := &file_onceward_v1_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3313,7 +3982,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[31]
+	mi := &file_onceward_v1_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3326,7 +3995,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{31}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Warning) GetCode() string {
@@ -3366,7 +4035,7 @@ type GapWindow struct {
 
 func (x *GapWindow) Reset() {
 	*x = GapWindow{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	mi := &file_onceward_v1_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3378,7 +4047,7 @@ func (x *GapWindow) String() string {
 func (*GapWindow) ProtoMessage() {}
 
 func (x *GapWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[32]
+	mi := &file_onceward_v1_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3391,7 +4060,7 @@ func (x *GapWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GapWindow.ProtoReflect.Descriptor instead.
 func (*GapWindow) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *GapWindow) GetShard() string {
@@ -3426,7 +4095,7 @@ type GetActivityRequest struct {
 
 func (x *GetActivityRequest) Reset() {
 	*x = GetActivityRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	mi := &file_onceward_v1_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3438,7 +4107,7 @@ func (x *GetActivityRequest) String() string {
 func (*GetActivityRequest) ProtoMessage() {}
 
 func (x *GetActivityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[33]
+	mi := &file_onceward_v1_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3451,7 +4120,7 @@ func (x *GetActivityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetActivityRequest.ProtoReflect.Descriptor instead.
 func (*GetActivityRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GetActivityRequest) GetNamespace() string {
@@ -3472,7 +4141,7 @@ type GetActivityResponse struct {
 
 func (x *GetActivityResponse) Reset() {
 	*x = GetActivityResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	mi := &file_onceward_v1_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3484,7 +4153,7 @@ func (x *GetActivityResponse) String() string {
 func (*GetActivityResponse) ProtoMessage() {}
 
 func (x *GetActivityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[34]
+	mi := &file_onceward_v1_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3497,7 +4166,7 @@ func (x *GetActivityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetActivityResponse.ProtoReflect.Descriptor instead.
 func (*GetActivityResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *GetActivityResponse) GetSamples() []*ActivitySample {
@@ -3533,7 +4202,7 @@ type ActivitySample struct {
 
 func (x *ActivitySample) Reset() {
 	*x = ActivitySample{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3545,7 +4214,7 @@ func (x *ActivitySample) String() string {
 func (*ActivitySample) ProtoMessage() {}
 
 func (x *ActivitySample) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[35]
+	mi := &file_onceward_v1_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3558,7 +4227,7 @@ func (x *ActivitySample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivitySample.ProtoReflect.Descriptor instead.
 func (*ActivitySample) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ActivitySample) GetAt() *timestamppb.Timestamp {
@@ -3626,7 +4295,7 @@ type GetStatsRequest struct {
 
 func (x *GetStatsRequest) Reset() {
 	*x = GetStatsRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[36]
+	mi := &file_onceward_v1_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3638,7 +4307,7 @@ func (x *GetStatsRequest) String() string {
 func (*GetStatsRequest) ProtoMessage() {}
 
 func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[36]
+	mi := &file_onceward_v1_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3651,7 +4320,7 @@ func (x *GetStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsRequest.ProtoReflect.Descriptor instead.
 func (*GetStatsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{44}
 }
 
 // Statistics of the sidecar that responds, and of the store.
@@ -3677,7 +4346,7 @@ type GetStatsResponse struct {
 
 func (x *GetStatsResponse) Reset() {
 	*x = GetStatsResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[37]
+	mi := &file_onceward_v1_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3689,7 +4358,7 @@ func (x *GetStatsResponse) String() string {
 func (*GetStatsResponse) ProtoMessage() {}
 
 func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[37]
+	mi := &file_onceward_v1_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3702,7 +4371,7 @@ func (x *GetStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatsResponse.ProtoReflect.Descriptor instead.
 func (*GetStatsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{37}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *GetStatsResponse) GetNamespaces() []*NamespaceStats {
@@ -3756,7 +4425,7 @@ type GetRetryStatsRequest struct {
 
 func (x *GetRetryStatsRequest) Reset() {
 	*x = GetRetryStatsRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[38]
+	mi := &file_onceward_v1_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3768,7 +4437,7 @@ func (x *GetRetryStatsRequest) String() string {
 func (*GetRetryStatsRequest) ProtoMessage() {}
 
 func (x *GetRetryStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[38]
+	mi := &file_onceward_v1_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3781,7 +4450,7 @@ func (x *GetRetryStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRetryStatsRequest.ProtoReflect.Descriptor instead.
 func (*GetRetryStatsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{38}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{46}
 }
 
 // The retry analytics of one sidecar.
@@ -3802,7 +4471,7 @@ type GetRetryStatsResponse struct {
 
 func (x *GetRetryStatsResponse) Reset() {
 	*x = GetRetryStatsResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[39]
+	mi := &file_onceward_v1_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3814,7 +4483,7 @@ func (x *GetRetryStatsResponse) String() string {
 func (*GetRetryStatsResponse) ProtoMessage() {}
 
 func (x *GetRetryStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[39]
+	mi := &file_onceward_v1_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3827,7 +4496,7 @@ func (x *GetRetryStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRetryStatsResponse.ProtoReflect.Descriptor instead.
 func (*GetRetryStatsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{39}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *GetRetryStatsResponse) GetSince() *timestamppb.Timestamp {
@@ -3890,7 +4559,7 @@ type OperationRetries struct {
 
 func (x *OperationRetries) Reset() {
 	*x = OperationRetries{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[40]
+	mi := &file_onceward_v1_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3902,7 +4571,7 @@ func (x *OperationRetries) String() string {
 func (*OperationRetries) ProtoMessage() {}
 
 func (x *OperationRetries) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[40]
+	mi := &file_onceward_v1_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3915,7 +4584,7 @@ func (x *OperationRetries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationRetries.ProtoReflect.Descriptor instead.
 func (*OperationRetries) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{40}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *OperationRetries) GetNamespace() string {
@@ -4023,7 +4692,7 @@ type RetryAnomaly struct {
 
 func (x *RetryAnomaly) Reset() {
 	*x = RetryAnomaly{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[41]
+	mi := &file_onceward_v1_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4035,7 +4704,7 @@ func (x *RetryAnomaly) String() string {
 func (*RetryAnomaly) ProtoMessage() {}
 
 func (x *RetryAnomaly) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[41]
+	mi := &file_onceward_v1_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4048,7 +4717,7 @@ func (x *RetryAnomaly) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAnomaly.ProtoReflect.Descriptor instead.
 func (*RetryAnomaly) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{41}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RetryAnomaly) GetNamespace() string {
@@ -4131,7 +4800,7 @@ type RetriedOperation struct {
 
 func (x *RetriedOperation) Reset() {
 	*x = RetriedOperation{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[42]
+	mi := &file_onceward_v1_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4143,7 +4812,7 @@ func (x *RetriedOperation) String() string {
 func (*RetriedOperation) ProtoMessage() {}
 
 func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[42]
+	mi := &file_onceward_v1_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4156,7 +4825,7 @@ func (x *RetriedOperation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedOperation.ProtoReflect.Descriptor instead.
 func (*RetriedOperation) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{42}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RetriedOperation) GetNamespace() string {
@@ -4202,7 +4871,7 @@ type RetriedRecord struct {
 
 func (x *RetriedRecord) Reset() {
 	*x = RetriedRecord{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	mi := &file_onceward_v1_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4214,7 +4883,7 @@ func (x *RetriedRecord) String() string {
 func (*RetriedRecord) ProtoMessage() {}
 
 func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[43]
+	mi := &file_onceward_v1_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4227,7 +4896,7 @@ func (x *RetriedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetriedRecord.ProtoReflect.Descriptor instead.
 func (*RetriedRecord) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{43}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RetriedRecord) GetAddress() *RecordAddress {
@@ -4269,7 +4938,7 @@ type NamespaceStats struct {
 
 func (x *NamespaceStats) Reset() {
 	*x = NamespaceStats{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[44]
+	mi := &file_onceward_v1_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4281,7 +4950,7 @@ func (x *NamespaceStats) String() string {
 func (*NamespaceStats) ProtoMessage() {}
 
 func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[44]
+	mi := &file_onceward_v1_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4294,7 +4963,7 @@ func (x *NamespaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceStats.ProtoReflect.Descriptor instead.
 func (*NamespaceStats) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{44}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *NamespaceStats) GetNamespace() string {
@@ -4340,7 +5009,7 @@ type OutcomeCount struct {
 
 func (x *OutcomeCount) Reset() {
 	*x = OutcomeCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[45]
+	mi := &file_onceward_v1_admin_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4352,7 +5021,7 @@ func (x *OutcomeCount) String() string {
 func (*OutcomeCount) ProtoMessage() {}
 
 func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[45]
+	mi := &file_onceward_v1_admin_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4365,7 +5034,7 @@ func (x *OutcomeCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutcomeCount.ProtoReflect.Descriptor instead.
 func (*OutcomeCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{45}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *OutcomeCount) GetRpc() string {
@@ -4404,7 +5073,7 @@ type UnfinishedCount struct {
 
 func (x *UnfinishedCount) Reset() {
 	*x = UnfinishedCount{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[46]
+	mi := &file_onceward_v1_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4416,7 +5085,7 @@ func (x *UnfinishedCount) String() string {
 func (*UnfinishedCount) ProtoMessage() {}
 
 func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[46]
+	mi := &file_onceward_v1_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4429,7 +5098,7 @@ func (x *UnfinishedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfinishedCount.ProtoReflect.Descriptor instead.
 func (*UnfinishedCount) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{46}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *UnfinishedCount) GetState() Record_State {
@@ -4468,7 +5137,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[47]
+	mi := &file_onceward_v1_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4480,7 +5149,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[47]
+	mi := &file_onceward_v1_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4493,7 +5162,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{47}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *UpgradeRequest) GetCheck() bool {
@@ -4535,7 +5204,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[48]
+	mi := &file_onceward_v1_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4547,7 +5216,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[48]
+	mi := &file_onceward_v1_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4560,7 +5229,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{48}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *UpgradeResponse) GetOutcome() UpgradeResponse_Outcome {
@@ -4606,7 +5275,7 @@ type AcceptLossRequest struct {
 
 func (x *AcceptLossRequest) Reset() {
 	*x = AcceptLossRequest{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[49]
+	mi := &file_onceward_v1_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4618,7 +5287,7 @@ func (x *AcceptLossRequest) String() string {
 func (*AcceptLossRequest) ProtoMessage() {}
 
 func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[49]
+	mi := &file_onceward_v1_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4631,7 +5300,7 @@ func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossRequest.ProtoReflect.Descriptor instead.
 func (*AcceptLossRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{49}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AcceptLossRequest) GetCheck() bool {
@@ -4666,7 +5335,7 @@ type AcceptLossResponse struct {
 
 func (x *AcceptLossResponse) Reset() {
 	*x = AcceptLossResponse{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[50]
+	mi := &file_onceward_v1_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4678,7 +5347,7 @@ func (x *AcceptLossResponse) String() string {
 func (*AcceptLossResponse) ProtoMessage() {}
 
 func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[50]
+	mi := &file_onceward_v1_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4691,7 +5360,7 @@ func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossResponse.ProtoReflect.Descriptor instead.
 func (*AcceptLossResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{50}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AcceptLossResponse) GetShards() []*WaitingShard {
@@ -4714,7 +5383,7 @@ type WaitingShard struct {
 
 func (x *WaitingShard) Reset() {
 	*x = WaitingShard{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[51]
+	mi := &file_onceward_v1_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4726,7 +5395,7 @@ func (x *WaitingShard) String() string {
 func (*WaitingShard) ProtoMessage() {}
 
 func (x *WaitingShard) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[51]
+	mi := &file_onceward_v1_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4739,7 +5408,7 @@ func (x *WaitingShard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingShard.ProtoReflect.Descriptor instead.
 func (*WaitingShard) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{51}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WaitingShard) GetName() string {
@@ -4769,7 +5438,7 @@ type OldSidecar struct {
 
 func (x *OldSidecar) Reset() {
 	*x = OldSidecar{}
-	mi := &file_onceward_v1_admin_proto_msgTypes[52]
+	mi := &file_onceward_v1_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4781,7 +5450,7 @@ func (x *OldSidecar) String() string {
 func (*OldSidecar) ProtoMessage() {}
 
 func (x *OldSidecar) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_admin_proto_msgTypes[52]
+	mi := &file_onceward_v1_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4794,7 +5463,7 @@ func (x *OldSidecar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldSidecar.ProtoReflect.Descriptor instead.
 func (*OldSidecar) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{52}
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *OldSidecar) GetShard() string {
@@ -4815,7 +5484,7 @@ var File_onceward_v1_admin_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17onceward/v1/types.proto\"\xb3\x02\n" +
+	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xb3\x02\n" +
 	"\x12ListRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +
@@ -4933,7 +5602,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"operations\x18\x04 \x03(\tR\n" +
 	"operations\x12'\n" +
-	"\x0fblocked_streams\x18\x05 \x01(\rR\x0eblockedStreams\"\xd8\x01\n" +
+	"\x0fblocked_streams\x18\x05 \x01(\rR\x0eblockedStreams\"\xe2\x02\n" +
 	"\x10ListAuditRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
 	"\x06action\x18\x02 \x01(\tR\x06action\x12\x14\n" +
@@ -4942,10 +5611,16 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\rnewer_than_ms\x18\x05 \x01(\x04R\vnewerThanMs\x12\x1b\n" +
 	"\tpage_size\x18\x06 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\a \x01(\tR\tpageToken\"n\n" +
+	"page_token\x18\a \x01(\tR\tpageToken\x126\n" +
+	"\x04runs\x18\b \x01(\x0e2\".onceward.v1.ListAuditRequest.RunsR\x04runs\x12\x15\n" +
+	"\x06run_id\x18\t \x01(\tR\x05runId\"9\n" +
+	"\x04Runs\x12\x14\n" +
+	"\x10RUNS_UNSPECIFIED\x10\x00\x12\r\n" +
+	"\tCOLLAPSED\x10\x01\x12\f\n" +
+	"\bEXPANDED\x10\x02\"n\n" +
 	"\x11ListAuditResponse\x121\n" +
 	"\aentries\x18\x01 \x03(\v2\x17.onceward.v1.AuditEntryR\aentries\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xc6\x03\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xdd\x03\n" +
 	"\n" +
 	"AuditEntry\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12*\n" +
@@ -4963,7 +5638,8 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	" \x01(\tR\x06stream\x12\x10\n" +
 	"\x03key\x18\v \x01(\tR\x03key\x12\x1a\n" +
 	"\bresource\x18\f \x01(\tR\bresource\x12>\n" +
-	"\adetails\x18\r \x03(\v2$.onceward.v1.AuditEntry.DetailsEntryR\adetails\x1a:\n" +
+	"\adetails\x18\r \x03(\v2$.onceward.v1.AuditEntry.DetailsEntryR\adetails\x12\x15\n" +
+	"\x06run_id\x18\x0e \x01(\tR\x05runId\x1a:\n" +
 	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xef\x03\n" +
@@ -5012,7 +5688,44 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\tFORGOTTEN\x10\x01\x12\r\n" +
 	"\tNOT_FOUND\x10\x02\x12\n" +
 	"\n" +
-	"\x06FENCED\x10\x03\"\x16\n" +
+	"\x06FENCED\x10\x03\"\x88\x02\n" +
+	"\x0fStartRunRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05actor\x18\x04 \x01(\tR\x05actor\x12C\n" +
+	"\adetails\x18\x05 \x03(\v2).onceward.v1.StartRunRequest.DetailsEntryR\adetails\x12\x14\n" +
+	"\x05total\x18\x06 \x01(\rR\x05total\x1a:\n" +
+	"\fDetailsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\")\n" +
+	"\x10StartRunResponse\x12\x15\n" +
+	"\x06run_id\x18\x01 \x01(\tR\x05runId\"x\n" +
+	"\x0fApplyRunRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x15\n" +
+	"\x06run_id\x18\x02 \x01(\tR\x05runId\x120\n" +
+	"\achanges\x18\x03 \x03(\v2\x16.onceward.v1.RunChangeR\achanges\"\x82\x01\n" +
+	"\tRunChange\x127\n" +
+	"\aresolve\x18\x01 \x01(\v2\x1b.onceward.v1.ResolveRequestH\x00R\aresolve\x124\n" +
+	"\x06forget\x18\x02 \x01(\v2\x1a.onceward.v1.ForgetRequestH\x00R\x06forgetB\x06\n" +
+	"\x04call\"J\n" +
+	"\x10ApplyRunResponse\x126\n" +
+	"\aresults\x18\x01 \x03(\v2\x1c.onceward.v1.RunChangeResultR\aresults\"\xb8\x01\n" +
+	"\x0fRunChangeResult\x128\n" +
+	"\aresolve\x18\x01 \x01(\v2\x1c.onceward.v1.ResolveResponseH\x00R\aresolve\x125\n" +
+	"\x06forget\x18\x02 \x01(\v2\x1b.onceward.v1.ForgetResponseH\x00R\x06forget\x12*\n" +
+	"\x05error\x18\x03 \x01(\v2\x12.google.rpc.StatusH\x00R\x05errorB\b\n" +
+	"\x06result\"\xe2\x01\n" +
+	"\rEndRunRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x15\n" +
+	"\x06run_id\x18\x02 \x01(\tR\x05runId\x12\x1c\n" +
+	"\tsucceeded\x18\x03 \x01(\rR\tsucceeded\x12\x16\n" +
+	"\x06failed\x18\x04 \x01(\rR\x06failed\x12\x1a\n" +
+	"\breleased\x18\x05 \x01(\rR\breleased\x12\x1c\n" +
+	"\tforgotten\x18\x06 \x01(\rR\tforgotten\x12\x18\n" +
+	"\askipped\x18\a \x01(\rR\askipped\x12\x12\n" +
+	"\x04left\x18\b \x01(\rR\x04left\"\x10\n" +
+	"\x0eEndRunResponse\"\x16\n" +
 	"\x14GetServerInfoRequest\"\x9c\x04\n" +
 	"\x15GetServerInfoResponse\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1d\n" +
@@ -5244,7 +5957,8 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"OldSidecar\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12>\n" +
-	"\rlast_write_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vlastWriteAt2\xa6\t\n" +
+	"\rlast_write_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vlastWriteAt2\xfb\n" +
+	"\n" +
 	"\fAdminService\x12P\n" +
 	"\vListRecords\x12\x1f.onceward.v1.ListRecordsRequest\x1a .onceward.v1.ListRecordsResponse\x12S\n" +
 	"\fGroupRecords\x12 .onceward.v1.GroupRecordsRequest\x1a!.onceward.v1.GroupRecordsResponse\x12P\n" +
@@ -5255,7 +5969,10 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\tListAudit\x12\x1d.onceward.v1.ListAuditRequest\x1a\x1e.onceward.v1.ListAuditResponse\x12D\n" +
 	"\aResolve\x12\x1b.onceward.v1.ResolveRequest\x1a\x1c.onceward.v1.ResolveResponse\x12A\n" +
 	"\x06Forget\x12\x1a.onceward.v1.ForgetRequest\x1a\x1b.onceward.v1.ForgetResponse\x12>\n" +
-	"\x05Erase\x12\x19.onceward.v1.EraseRequest\x1a\x1a.onceward.v1.EraseResponse\x12D\n" +
+	"\x05Erase\x12\x19.onceward.v1.EraseRequest\x1a\x1a.onceward.v1.EraseResponse\x12G\n" +
+	"\bStartRun\x12\x1c.onceward.v1.StartRunRequest\x1a\x1d.onceward.v1.StartRunResponse\x12G\n" +
+	"\bApplyRun\x12\x1c.onceward.v1.ApplyRunRequest\x1a\x1d.onceward.v1.ApplyRunResponse\x12A\n" +
+	"\x06EndRun\x12\x1a.onceward.v1.EndRunRequest\x1a\x1b.onceward.v1.EndRunResponse\x12D\n" +
 	"\aUpgrade\x12\x1b.onceward.v1.UpgradeRequest\x1a\x1c.onceward.v1.UpgradeResponse\x12M\n" +
 	"\n" +
 	"AcceptLoss\x12\x1e.onceward.v1.AcceptLossRequest\x1a\x1f.onceward.v1.AcceptLossResponse\x12V\n" +
@@ -5277,177 +5994,203 @@ func file_onceward_v1_admin_proto_rawDescGZIP() []byte {
 	return file_onceward_v1_admin_proto_rawDescData
 }
 
-var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
+var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
+var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
 var file_onceward_v1_admin_proto_goTypes = []any{
 	(EraseResponse_Outcome)(0),     // 0: onceward.v1.EraseResponse.Outcome
-	(ResolveRequest_Resolution)(0), // 1: onceward.v1.ResolveRequest.Resolution
-	(ResolveResponse_Outcome)(0),   // 2: onceward.v1.ResolveResponse.Outcome
-	(ForgetResponse_Outcome)(0),    // 3: onceward.v1.ForgetResponse.Outcome
-	(LeaseNode_State)(0),           // 4: onceward.v1.LeaseNode.State
-	(Shard_State)(0),               // 5: onceward.v1.Shard.State
-	(UpgradeResponse_Outcome)(0),   // 6: onceward.v1.UpgradeResponse.Outcome
-	(*ListRecordsRequest)(nil),     // 7: onceward.v1.ListRecordsRequest
-	(*ListRecordsResponse)(nil),    // 8: onceward.v1.ListRecordsResponse
-	(*GroupRecordsRequest)(nil),    // 9: onceward.v1.GroupRecordsRequest
-	(*GroupRecordsResponse)(nil),   // 10: onceward.v1.GroupRecordsResponse
-	(*RecordGroup)(nil),            // 11: onceward.v1.RecordGroup
-	(*FindRecordsRequest)(nil),     // 12: onceward.v1.FindRecordsRequest
-	(*FindRecordsResponse)(nil),    // 13: onceward.v1.FindRecordsResponse
-	(*FoundEvent)(nil),             // 14: onceward.v1.FoundEvent
-	(*EraseRequest)(nil),           // 15: onceward.v1.EraseRequest
-	(*EraseResponse)(nil),          // 16: onceward.v1.EraseResponse
-	(*ReadResultRequest)(nil),      // 17: onceward.v1.ReadResultRequest
-	(*ReadResultResponse)(nil),     // 18: onceward.v1.ReadResultResponse
-	(*ListNamespacesRequest)(nil),  // 19: onceward.v1.ListNamespacesRequest
-	(*ListNamespacesResponse)(nil), // 20: onceward.v1.ListNamespacesResponse
-	(*NamespaceSummary)(nil),       // 21: onceward.v1.NamespaceSummary
-	(*ListAuditRequest)(nil),       // 22: onceward.v1.ListAuditRequest
-	(*ListAuditResponse)(nil),      // 23: onceward.v1.ListAuditResponse
-	(*AuditEntry)(nil),             // 24: onceward.v1.AuditEntry
-	(*ResolveRequest)(nil),         // 25: onceward.v1.ResolveRequest
-	(*ResolveResponse)(nil),        // 26: onceward.v1.ResolveResponse
-	(*ForgetRequest)(nil),          // 27: onceward.v1.ForgetRequest
-	(*ForgetResponse)(nil),         // 28: onceward.v1.ForgetResponse
-	(*GetServerInfoRequest)(nil),   // 29: onceward.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),  // 30: onceward.v1.GetServerInfoResponse
-	(*CallerInfo)(nil),             // 31: onceward.v1.CallerInfo
-	(*LeaseInfo)(nil),              // 32: onceward.v1.LeaseInfo
-	(*LeaseNode)(nil),              // 33: onceward.v1.LeaseNode
-	(*Topology)(nil),               // 34: onceward.v1.Topology
-	(*Shard)(nil),                  // 35: onceward.v1.Shard
-	(*Limits)(nil),                 // 36: onceward.v1.Limits
-	(*Defaults)(nil),               // 37: onceward.v1.Defaults
-	(*Warning)(nil),                // 38: onceward.v1.Warning
-	(*GapWindow)(nil),              // 39: onceward.v1.GapWindow
-	(*GetActivityRequest)(nil),     // 40: onceward.v1.GetActivityRequest
-	(*GetActivityResponse)(nil),    // 41: onceward.v1.GetActivityResponse
-	(*ActivitySample)(nil),         // 42: onceward.v1.ActivitySample
-	(*GetStatsRequest)(nil),        // 43: onceward.v1.GetStatsRequest
-	(*GetStatsResponse)(nil),       // 44: onceward.v1.GetStatsResponse
-	(*GetRetryStatsRequest)(nil),   // 45: onceward.v1.GetRetryStatsRequest
-	(*GetRetryStatsResponse)(nil),  // 46: onceward.v1.GetRetryStatsResponse
-	(*OperationRetries)(nil),       // 47: onceward.v1.OperationRetries
-	(*RetryAnomaly)(nil),           // 48: onceward.v1.RetryAnomaly
-	(*RetriedOperation)(nil),       // 49: onceward.v1.RetriedOperation
-	(*RetriedRecord)(nil),          // 50: onceward.v1.RetriedRecord
-	(*NamespaceStats)(nil),         // 51: onceward.v1.NamespaceStats
-	(*OutcomeCount)(nil),           // 52: onceward.v1.OutcomeCount
-	(*UnfinishedCount)(nil),        // 53: onceward.v1.UnfinishedCount
-	(*UpgradeRequest)(nil),         // 54: onceward.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),        // 55: onceward.v1.UpgradeResponse
-	(*AcceptLossRequest)(nil),      // 56: onceward.v1.AcceptLossRequest
-	(*AcceptLossResponse)(nil),     // 57: onceward.v1.AcceptLossResponse
-	(*WaitingShard)(nil),           // 58: onceward.v1.WaitingShard
-	(*OldSidecar)(nil),             // 59: onceward.v1.OldSidecar
-	nil,                            // 60: onceward.v1.FindRecordsRequest.ScopePartsEntry
-	nil,                            // 61: onceward.v1.AuditEntry.DetailsEntry
-	(Record_State)(0),              // 62: onceward.v1.Record.State
-	(*Record)(nil),                 // 63: onceward.v1.Record
-	(*timestamppb.Timestamp)(nil),  // 64: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 65: onceward.v1.RecordAddress
-	(*Result)(nil),                 // 66: onceward.v1.Result
+	(ListAuditRequest_Runs)(0),     // 1: onceward.v1.ListAuditRequest.Runs
+	(ResolveRequest_Resolution)(0), // 2: onceward.v1.ResolveRequest.Resolution
+	(ResolveResponse_Outcome)(0),   // 3: onceward.v1.ResolveResponse.Outcome
+	(ForgetResponse_Outcome)(0),    // 4: onceward.v1.ForgetResponse.Outcome
+	(LeaseNode_State)(0),           // 5: onceward.v1.LeaseNode.State
+	(Shard_State)(0),               // 6: onceward.v1.Shard.State
+	(UpgradeResponse_Outcome)(0),   // 7: onceward.v1.UpgradeResponse.Outcome
+	(*ListRecordsRequest)(nil),     // 8: onceward.v1.ListRecordsRequest
+	(*ListRecordsResponse)(nil),    // 9: onceward.v1.ListRecordsResponse
+	(*GroupRecordsRequest)(nil),    // 10: onceward.v1.GroupRecordsRequest
+	(*GroupRecordsResponse)(nil),   // 11: onceward.v1.GroupRecordsResponse
+	(*RecordGroup)(nil),            // 12: onceward.v1.RecordGroup
+	(*FindRecordsRequest)(nil),     // 13: onceward.v1.FindRecordsRequest
+	(*FindRecordsResponse)(nil),    // 14: onceward.v1.FindRecordsResponse
+	(*FoundEvent)(nil),             // 15: onceward.v1.FoundEvent
+	(*EraseRequest)(nil),           // 16: onceward.v1.EraseRequest
+	(*EraseResponse)(nil),          // 17: onceward.v1.EraseResponse
+	(*ReadResultRequest)(nil),      // 18: onceward.v1.ReadResultRequest
+	(*ReadResultResponse)(nil),     // 19: onceward.v1.ReadResultResponse
+	(*ListNamespacesRequest)(nil),  // 20: onceward.v1.ListNamespacesRequest
+	(*ListNamespacesResponse)(nil), // 21: onceward.v1.ListNamespacesResponse
+	(*NamespaceSummary)(nil),       // 22: onceward.v1.NamespaceSummary
+	(*ListAuditRequest)(nil),       // 23: onceward.v1.ListAuditRequest
+	(*ListAuditResponse)(nil),      // 24: onceward.v1.ListAuditResponse
+	(*AuditEntry)(nil),             // 25: onceward.v1.AuditEntry
+	(*ResolveRequest)(nil),         // 26: onceward.v1.ResolveRequest
+	(*ResolveResponse)(nil),        // 27: onceward.v1.ResolveResponse
+	(*ForgetRequest)(nil),          // 28: onceward.v1.ForgetRequest
+	(*ForgetResponse)(nil),         // 29: onceward.v1.ForgetResponse
+	(*StartRunRequest)(nil),        // 30: onceward.v1.StartRunRequest
+	(*StartRunResponse)(nil),       // 31: onceward.v1.StartRunResponse
+	(*ApplyRunRequest)(nil),        // 32: onceward.v1.ApplyRunRequest
+	(*RunChange)(nil),              // 33: onceward.v1.RunChange
+	(*ApplyRunResponse)(nil),       // 34: onceward.v1.ApplyRunResponse
+	(*RunChangeResult)(nil),        // 35: onceward.v1.RunChangeResult
+	(*EndRunRequest)(nil),          // 36: onceward.v1.EndRunRequest
+	(*EndRunResponse)(nil),         // 37: onceward.v1.EndRunResponse
+	(*GetServerInfoRequest)(nil),   // 38: onceward.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),  // 39: onceward.v1.GetServerInfoResponse
+	(*CallerInfo)(nil),             // 40: onceward.v1.CallerInfo
+	(*LeaseInfo)(nil),              // 41: onceward.v1.LeaseInfo
+	(*LeaseNode)(nil),              // 42: onceward.v1.LeaseNode
+	(*Topology)(nil),               // 43: onceward.v1.Topology
+	(*Shard)(nil),                  // 44: onceward.v1.Shard
+	(*Limits)(nil),                 // 45: onceward.v1.Limits
+	(*Defaults)(nil),               // 46: onceward.v1.Defaults
+	(*Warning)(nil),                // 47: onceward.v1.Warning
+	(*GapWindow)(nil),              // 48: onceward.v1.GapWindow
+	(*GetActivityRequest)(nil),     // 49: onceward.v1.GetActivityRequest
+	(*GetActivityResponse)(nil),    // 50: onceward.v1.GetActivityResponse
+	(*ActivitySample)(nil),         // 51: onceward.v1.ActivitySample
+	(*GetStatsRequest)(nil),        // 52: onceward.v1.GetStatsRequest
+	(*GetStatsResponse)(nil),       // 53: onceward.v1.GetStatsResponse
+	(*GetRetryStatsRequest)(nil),   // 54: onceward.v1.GetRetryStatsRequest
+	(*GetRetryStatsResponse)(nil),  // 55: onceward.v1.GetRetryStatsResponse
+	(*OperationRetries)(nil),       // 56: onceward.v1.OperationRetries
+	(*RetryAnomaly)(nil),           // 57: onceward.v1.RetryAnomaly
+	(*RetriedOperation)(nil),       // 58: onceward.v1.RetriedOperation
+	(*RetriedRecord)(nil),          // 59: onceward.v1.RetriedRecord
+	(*NamespaceStats)(nil),         // 60: onceward.v1.NamespaceStats
+	(*OutcomeCount)(nil),           // 61: onceward.v1.OutcomeCount
+	(*UnfinishedCount)(nil),        // 62: onceward.v1.UnfinishedCount
+	(*UpgradeRequest)(nil),         // 63: onceward.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),        // 64: onceward.v1.UpgradeResponse
+	(*AcceptLossRequest)(nil),      // 65: onceward.v1.AcceptLossRequest
+	(*AcceptLossResponse)(nil),     // 66: onceward.v1.AcceptLossResponse
+	(*WaitingShard)(nil),           // 67: onceward.v1.WaitingShard
+	(*OldSidecar)(nil),             // 68: onceward.v1.OldSidecar
+	nil,                            // 69: onceward.v1.FindRecordsRequest.ScopePartsEntry
+	nil,                            // 70: onceward.v1.AuditEntry.DetailsEntry
+	nil,                            // 71: onceward.v1.StartRunRequest.DetailsEntry
+	(Record_State)(0),              // 72: onceward.v1.Record.State
+	(*Record)(nil),                 // 73: onceward.v1.Record
+	(*timestamppb.Timestamp)(nil),  // 74: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 75: onceward.v1.RecordAddress
+	(*Result)(nil),                 // 76: onceward.v1.Result
+	(*status.Status)(nil),          // 77: google.rpc.Status
 }
 var file_onceward_v1_admin_proto_depIdxs = []int32{
-	62, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
-	63, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
-	62, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
-	11, // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
-	53, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
-	64, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
-	64, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
-	65, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
-	60, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
-	63, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
-	14, // 10: onceward.v1.FindRecordsResponse.events:type_name -> onceward.v1.FoundEvent
-	64, // 11: onceward.v1.FoundEvent.accepted_at:type_name -> google.protobuf.Timestamp
-	65, // 12: onceward.v1.EraseRequest.address:type_name -> onceward.v1.RecordAddress
+	72, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
+	73, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
+	72, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
+	12, // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
+	62, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
+	74, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
+	74, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
+	75, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
+	69, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
+	73, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
+	15, // 10: onceward.v1.FindRecordsResponse.events:type_name -> onceward.v1.FoundEvent
+	74, // 11: onceward.v1.FoundEvent.accepted_at:type_name -> google.protobuf.Timestamp
+	75, // 12: onceward.v1.EraseRequest.address:type_name -> onceward.v1.RecordAddress
 	0,  // 13: onceward.v1.EraseResponse.outcome:type_name -> onceward.v1.EraseResponse.Outcome
-	65, // 14: onceward.v1.EraseResponse.records:type_name -> onceward.v1.RecordAddress
-	63, // 15: onceward.v1.EraseResponse.unfinished:type_name -> onceward.v1.Record
-	65, // 16: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
-	63, // 17: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
-	21, // 18: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
-	53, // 19: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
-	64, // 20: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
-	24, // 21: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
-	64, // 22: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	61, // 23: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
-	65, // 24: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
-	1,  // 25: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
-	66, // 26: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
-	2,  // 27: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
-	65, // 28: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
-	3,  // 29: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
-	63, // 30: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
-	34, // 31: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
-	36, // 32: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
-	37, // 33: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
-	38, // 34: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
-	39, // 35: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
-	32, // 36: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
-	31, // 37: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
-	33, // 38: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
-	4,  // 39: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
-	35, // 40: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
-	5,  // 41: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
-	64, // 42: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
-	64, // 43: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
-	64, // 44: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
-	42, // 45: onceward.v1.GetActivityResponse.samples:type_name -> onceward.v1.ActivitySample
-	64, // 46: onceward.v1.ActivitySample.at:type_name -> google.protobuf.Timestamp
-	51, // 47: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
-	49, // 48: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
-	50, // 49: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
-	64, // 50: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
-	47, // 51: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
-	48, // 52: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
-	64, // 53: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
-	64, // 54: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
-	65, // 55: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
-	52, // 56: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
-	53, // 57: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
-	64, // 58: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
-	62, // 59: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
-	6,  // 60: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
-	59, // 61: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
-	58, // 62: onceward.v1.AcceptLossResponse.shards:type_name -> onceward.v1.WaitingShard
-	64, // 63: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
-	7,  // 64: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
-	9,  // 65: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
-	12, // 66: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
-	17, // 67: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
-	19, // 68: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
-	22, // 69: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
-	25, // 70: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
-	27, // 71: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
-	15, // 72: onceward.v1.AdminService.Erase:input_type -> onceward.v1.EraseRequest
-	54, // 73: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
-	56, // 74: onceward.v1.AdminService.AcceptLoss:input_type -> onceward.v1.AcceptLossRequest
-	29, // 75: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
-	43, // 76: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
-	40, // 77: onceward.v1.AdminService.GetActivity:input_type -> onceward.v1.GetActivityRequest
-	45, // 78: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
-	8,  // 79: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
-	10, // 80: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
-	13, // 81: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
-	18, // 82: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
-	20, // 83: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
-	23, // 84: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
-	26, // 85: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
-	28, // 86: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
-	16, // 87: onceward.v1.AdminService.Erase:output_type -> onceward.v1.EraseResponse
-	55, // 88: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
-	57, // 89: onceward.v1.AdminService.AcceptLoss:output_type -> onceward.v1.AcceptLossResponse
-	30, // 90: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
-	44, // 91: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
-	41, // 92: onceward.v1.AdminService.GetActivity:output_type -> onceward.v1.GetActivityResponse
-	46, // 93: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
-	79, // [79:94] is the sub-list for method output_type
-	64, // [64:79] is the sub-list for method input_type
-	64, // [64:64] is the sub-list for extension type_name
-	64, // [64:64] is the sub-list for extension extendee
-	0,  // [0:64] is the sub-list for field type_name
+	75, // 14: onceward.v1.EraseResponse.records:type_name -> onceward.v1.RecordAddress
+	73, // 15: onceward.v1.EraseResponse.unfinished:type_name -> onceward.v1.Record
+	75, // 16: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
+	73, // 17: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
+	22, // 18: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
+	62, // 19: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
+	74, // 20: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
+	1,  // 21: onceward.v1.ListAuditRequest.runs:type_name -> onceward.v1.ListAuditRequest.Runs
+	25, // 22: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
+	74, // 23: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	70, // 24: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
+	75, // 25: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
+	2,  // 26: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
+	76, // 27: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
+	3,  // 28: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
+	75, // 29: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
+	4,  // 30: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
+	73, // 31: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
+	71, // 32: onceward.v1.StartRunRequest.details:type_name -> onceward.v1.StartRunRequest.DetailsEntry
+	33, // 33: onceward.v1.ApplyRunRequest.changes:type_name -> onceward.v1.RunChange
+	26, // 34: onceward.v1.RunChange.resolve:type_name -> onceward.v1.ResolveRequest
+	28, // 35: onceward.v1.RunChange.forget:type_name -> onceward.v1.ForgetRequest
+	35, // 36: onceward.v1.ApplyRunResponse.results:type_name -> onceward.v1.RunChangeResult
+	27, // 37: onceward.v1.RunChangeResult.resolve:type_name -> onceward.v1.ResolveResponse
+	29, // 38: onceward.v1.RunChangeResult.forget:type_name -> onceward.v1.ForgetResponse
+	77, // 39: onceward.v1.RunChangeResult.error:type_name -> google.rpc.Status
+	43, // 40: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
+	45, // 41: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
+	46, // 42: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
+	47, // 43: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
+	48, // 44: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
+	41, // 45: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
+	40, // 46: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
+	42, // 47: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
+	5,  // 48: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
+	44, // 49: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
+	6,  // 50: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
+	74, // 51: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
+	74, // 52: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
+	74, // 53: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
+	51, // 54: onceward.v1.GetActivityResponse.samples:type_name -> onceward.v1.ActivitySample
+	74, // 55: onceward.v1.ActivitySample.at:type_name -> google.protobuf.Timestamp
+	60, // 56: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
+	58, // 57: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
+	59, // 58: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
+	74, // 59: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
+	56, // 60: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
+	57, // 61: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
+	74, // 62: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
+	74, // 63: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
+	75, // 64: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
+	61, // 65: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
+	62, // 66: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
+	74, // 67: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
+	72, // 68: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
+	7,  // 69: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
+	68, // 70: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
+	67, // 71: onceward.v1.AcceptLossResponse.shards:type_name -> onceward.v1.WaitingShard
+	74, // 72: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
+	8,  // 73: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
+	10, // 74: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
+	13, // 75: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
+	18, // 76: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
+	20, // 77: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
+	23, // 78: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
+	26, // 79: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
+	28, // 80: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
+	16, // 81: onceward.v1.AdminService.Erase:input_type -> onceward.v1.EraseRequest
+	30, // 82: onceward.v1.AdminService.StartRun:input_type -> onceward.v1.StartRunRequest
+	32, // 83: onceward.v1.AdminService.ApplyRun:input_type -> onceward.v1.ApplyRunRequest
+	36, // 84: onceward.v1.AdminService.EndRun:input_type -> onceward.v1.EndRunRequest
+	63, // 85: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
+	65, // 86: onceward.v1.AdminService.AcceptLoss:input_type -> onceward.v1.AcceptLossRequest
+	38, // 87: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
+	52, // 88: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
+	49, // 89: onceward.v1.AdminService.GetActivity:input_type -> onceward.v1.GetActivityRequest
+	54, // 90: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
+	9,  // 91: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
+	11, // 92: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
+	14, // 93: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
+	19, // 94: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
+	21, // 95: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
+	24, // 96: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
+	27, // 97: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
+	29, // 98: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
+	17, // 99: onceward.v1.AdminService.Erase:output_type -> onceward.v1.EraseResponse
+	31, // 100: onceward.v1.AdminService.StartRun:output_type -> onceward.v1.StartRunResponse
+	34, // 101: onceward.v1.AdminService.ApplyRun:output_type -> onceward.v1.ApplyRunResponse
+	37, // 102: onceward.v1.AdminService.EndRun:output_type -> onceward.v1.EndRunResponse
+	64, // 103: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
+	66, // 104: onceward.v1.AdminService.AcceptLoss:output_type -> onceward.v1.AcceptLossResponse
+	39, // 105: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
+	53, // 106: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
+	50, // 107: onceward.v1.AdminService.GetActivity:output_type -> onceward.v1.GetActivityResponse
+	55, // 108: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
+	91, // [91:109] is the sub-list for method output_type
+	73, // [73:91] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_admin_proto_init() }
@@ -5460,14 +6203,23 @@ func file_onceward_v1_admin_proto_init() {
 	file_onceward_v1_admin_proto_msgTypes[2].OneofWrappers = []any{}
 	file_onceward_v1_admin_proto_msgTypes[5].OneofWrappers = []any{}
 	file_onceward_v1_admin_proto_msgTypes[7].OneofWrappers = []any{}
-	file_onceward_v1_admin_proto_msgTypes[35].OneofWrappers = []any{}
+	file_onceward_v1_admin_proto_msgTypes[25].OneofWrappers = []any{
+		(*RunChange_Resolve)(nil),
+		(*RunChange_Forget)(nil),
+	}
+	file_onceward_v1_admin_proto_msgTypes[27].OneofWrappers = []any{
+		(*RunChangeResult_Resolve)(nil),
+		(*RunChangeResult_Forget)(nil),
+		(*RunChangeResult_Error)(nil),
+	}
+	file_onceward_v1_admin_proto_msgTypes[43].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_admin_proto_rawDesc), len(file_onceward_v1_admin_proto_rawDesc)),
-			NumEnums:      7,
-			NumMessages:   55,
+			NumEnums:      8,
+			NumMessages:   64,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

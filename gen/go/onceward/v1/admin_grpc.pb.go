@@ -28,6 +28,9 @@ const (
 	AdminService_Resolve_FullMethodName        = "/onceward.v1.AdminService/Resolve"
 	AdminService_Forget_FullMethodName         = "/onceward.v1.AdminService/Forget"
 	AdminService_Erase_FullMethodName          = "/onceward.v1.AdminService/Erase"
+	AdminService_StartRun_FullMethodName       = "/onceward.v1.AdminService/StartRun"
+	AdminService_ApplyRun_FullMethodName       = "/onceward.v1.AdminService/ApplyRun"
+	AdminService_EndRun_FullMethodName         = "/onceward.v1.AdminService/EndRun"
 	AdminService_Upgrade_FullMethodName        = "/onceward.v1.AdminService/Upgrade"
 	AdminService_AcceptLoss_FullMethodName     = "/onceward.v1.AdminService/AcceptLoss"
 	AdminService_GetServerInfo_FullMethodName  = "/onceward.v1.AdminService/GetServerInfo"
@@ -76,6 +79,15 @@ type AdminServiceClient interface {
 	// and headers, and erases the records of all its deliveries. Repeat it until `next_page_token` is empty. It cannot be
 	// undone, and is safe to retry. Audited.
 	Erase(ctx context.Context, in *EraseRequest, opts ...grpc.CallOption) (*EraseResponse, error)
+	// Starts a run: many Resolves or Forgets that the audit log shows as one entry. It only writes that entry. Send the
+	// changes with ApplyRun, then call EndRun.
+	StartRun(ctx context.Context, in *StartRunRequest, opts ...grpc.CallOption) (*StartRunResponse, error)
+	// Resolves or forgets up to 500 records as part of a run. It is not atomic: each change is checked, applied and
+	// audited like the single call.
+	ApplyRun(ctx context.Context, in *ApplyRunRequest, opts ...grpc.CallOption) (*ApplyRunResponse, error)
+	// Adds the outcome and the counts to a run's audit entry. A run that is never ended keeps the outcome `requested`.
+	// Safe to retry: only the first call has an effect.
+	EndRun(ctx context.Context, in *EndRunRequest, opts ...grpc.CallOption) (*EndRunResponse, error)
 	// Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
 	// It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
 	// after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
@@ -193,6 +205,36 @@ func (c *adminServiceClient) Erase(ctx context.Context, in *EraseRequest, opts .
 	return out, nil
 }
 
+func (c *adminServiceClient) StartRun(ctx context.Context, in *StartRunRequest, opts ...grpc.CallOption) (*StartRunResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(StartRunResponse)
+	err := c.cc.Invoke(ctx, AdminService_StartRun_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) ApplyRun(ctx context.Context, in *ApplyRunRequest, opts ...grpc.CallOption) (*ApplyRunResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ApplyRunResponse)
+	err := c.cc.Invoke(ctx, AdminService_ApplyRun_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) EndRun(ctx context.Context, in *EndRunRequest, opts ...grpc.CallOption) (*EndRunResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(EndRunResponse)
+	err := c.cc.Invoke(ctx, AdminService_EndRun_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminServiceClient) Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpgradeResponse)
@@ -293,6 +335,15 @@ type AdminServiceServer interface {
 	// and headers, and erases the records of all its deliveries. Repeat it until `next_page_token` is empty. It cannot be
 	// undone, and is safe to retry. Audited.
 	Erase(context.Context, *EraseRequest) (*EraseResponse, error)
+	// Starts a run: many Resolves or Forgets that the audit log shows as one entry. It only writes that entry. Send the
+	// changes with ApplyRun, then call EndRun.
+	StartRun(context.Context, *StartRunRequest) (*StartRunResponse, error)
+	// Resolves or forgets up to 500 records as part of a run. It is not atomic: each change is checked, applied and
+	// audited like the single call.
+	ApplyRun(context.Context, *ApplyRunRequest) (*ApplyRunResponse, error)
+	// Adds the outcome and the counts to a run's audit entry. A run that is never ended keeps the outcome `requested`.
+	// Safe to retry: only the first call has an effect.
+	EndRun(context.Context, *EndRunRequest) (*EndRunResponse, error)
 	// Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
 	// It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
 	// after a shard was unavailable. Needs the role `operator` for all namespaces. Audited.
@@ -346,6 +397,15 @@ func (UnimplementedAdminServiceServer) Forget(context.Context, *ForgetRequest) (
 }
 func (UnimplementedAdminServiceServer) Erase(context.Context, *EraseRequest) (*EraseResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Erase not implemented")
+}
+func (UnimplementedAdminServiceServer) StartRun(context.Context, *StartRunRequest) (*StartRunResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method StartRun not implemented")
+}
+func (UnimplementedAdminServiceServer) ApplyRun(context.Context, *ApplyRunRequest) (*ApplyRunResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ApplyRun not implemented")
+}
+func (UnimplementedAdminServiceServer) EndRun(context.Context, *EndRunRequest) (*EndRunResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method EndRun not implemented")
 }
 func (UnimplementedAdminServiceServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
@@ -548,6 +608,60 @@ func _AdminService_Erase_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_StartRun_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(StartRunRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).StartRun(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_StartRun_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).StartRun(ctx, req.(*StartRunRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_ApplyRun_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ApplyRunRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ApplyRun(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ApplyRun_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ApplyRun(ctx, req.(*ApplyRunRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_EndRun_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EndRunRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).EndRun(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_EndRun_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).EndRun(ctx, req.(*EndRunRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_Upgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UpgradeRequest)
 	if err := dec(in); err != nil {
@@ -698,6 +812,18 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Erase",
 			Handler:    _AdminService_Erase_Handler,
+		},
+		{
+			MethodName: "StartRun",
+			Handler:    _AdminService_StartRun_Handler,
+		},
+		{
+			MethodName: "ApplyRun",
+			Handler:    _AdminService_ApplyRun_Handler,
+		},
+		{
+			MethodName: "EndRun",
+			Handler:    _AdminService_EndRun_Handler,
 		},
 		{
 			MethodName: "Upgrade",

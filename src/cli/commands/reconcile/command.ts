@@ -74,8 +74,11 @@ async function run(path: string, options: Options): Promise<ExitCode> {
   };
   const applied =
     apply &&
-    (await applyToAll(options, result.found, (call, found) =>
-      call("AdminService/Resolve", { ...resolutionOf(found, { reason, actor }), ...tombstone }),
+    (await applyToAll(
+      options,
+      { kind: "reconcile", namespace: options.namespace, reason, actor, details: {} },
+      result.found,
+      (found) => ({ resolve: { ...resolutionOf(found, { reason, actor }), ...tombstone } }),
     ));
   printAnswer(reportJson(result, applied), options, () => reportText(result, applied));
   for (const warning of result.warnings) printError(`warning: ${printable(warning)}`);

@@ -15,7 +15,7 @@ export function reportJson(result: Reconciliation, applied: Applied<Found> | und
     missing: result.missing.map(noted),
     undecided: result.undecided.map(noted),
     applied: applied !== undefined,
-    resolved: applied?.done ?? 0,
+    resolved: applied?.done.length ?? 0,
     changed: applied?.changed.map(({ record }) => record.address) ?? [],
   };
 }
@@ -51,10 +51,10 @@ function repeatedText({ repeated, repeatedRows }: Reconciliation): string {
 function outcomeText({ found, missing }: Reconciliation, applied: Applied<Found> | undefined): string {
   const period =
     missing.length === 0 ? [] : ["Before you retry a missing record, check that the file covers its time."];
-  const skippedWork = (applied?.done ?? found.length) === 0 ? [] : [SKIPPED_WORK_WARNING];
+  const skippedWork = (applied?.done.length ?? found.length) === 0 ? [] : [SKIPPED_WORK_WARNING];
   if (applied !== undefined) {
     const changed = changedText(applied.changed.map(({ record }) => record));
-    return [`Resolved ${records(applied.done)} as succeeded.`, ...skippedWork, ...changed, ...period].join("\n");
+    return [`Resolved ${records(applied.done.length)} as succeeded.`, ...skippedWork, ...changed, ...period].join("\n");
   }
   const next = found.length === 0 ? "" : ` Add --apply and --reason to resolve ${records(found.length)} as succeeded.`;
   return [`Nothing was changed.${next}`, ...skippedWork, ...period].join("\n");

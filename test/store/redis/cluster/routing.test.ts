@@ -212,7 +212,7 @@ describe("scripts", () => {
     await subjectOf(live(store)).complete(BigInt(Date.now() - 1000) * 1000n); // reads the losses
     await subject.finish((await subject.start()).record.token, { result: resultOf(2000) });
     await Promise.all([subject.begin(), subject.get()]);
-    const audit = (namespace: string) => ({ namespace, text: "row", rowsMax: 64 });
+    const audit = (namespace: string) => ({ log: namespace, text: "row", rowsMax: 64 });
     await subject.forget({ audit: audit("forget") });
     await subject.fail((await subject.start()).record.token);
     await subject.resolve({ result: resultOf(2000), audit: audit("resolve") });

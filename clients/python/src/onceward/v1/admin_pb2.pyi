@@ -9,6 +9,7 @@ import google.protobuf.internal.containers
 import google.protobuf.internal.enum_type_wrapper
 import google.protobuf.message
 import google.protobuf.timestamp_pb2
+import google.rpc.status_pb2
 import onceward.v1.types_pb2
 import sys
 import typing
@@ -636,6 +637,29 @@ class ListAuditRequest(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
+    class _Runs:
+        ValueType = typing.NewType("ValueType", builtins.int)
+        V: typing_extensions.TypeAlias = ValueType
+
+    class _RunsEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[ListAuditRequest._Runs.ValueType], builtins.type):  # noqa: F821
+        DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+        RUNS_UNSPECIFIED: ListAuditRequest._Runs.ValueType  # 0
+        """The entry of each changed record, and none for the run."""
+        COLLAPSED: ListAuditRequest._Runs.ValueType  # 1
+        """One entry for each run, and none for its records."""
+        EXPANDED: ListAuditRequest._Runs.ValueType  # 2
+        """Both."""
+
+    class Runs(_Runs, metaclass=_RunsEnumTypeWrapper):
+        """How runs are listed: see StartRun."""
+
+    RUNS_UNSPECIFIED: ListAuditRequest.Runs.ValueType  # 0
+    """The entry of each changed record, and none for the run."""
+    COLLAPSED: ListAuditRequest.Runs.ValueType  # 1
+    """One entry for each run, and none for its records."""
+    EXPANDED: ListAuditRequest.Runs.ValueType  # 2
+    """Both."""
+
     NAMESPACE_FIELD_NUMBER: builtins.int
     ACTION_FIELD_NUMBER: builtins.int
     ACTOR_FIELD_NUMBER: builtins.int
@@ -643,6 +667,8 @@ class ListAuditRequest(google.protobuf.message.Message):
     NEWER_THAN_MS_FIELD_NUMBER: builtins.int
     PAGE_SIZE_FIELD_NUMBER: builtins.int
     PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    RUNS_FIELD_NUMBER: builtins.int
+    RUN_ID_FIELD_NUMBER: builtins.int
     namespace: builtins.str
     """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
     action: builtins.str
@@ -657,6 +683,10 @@ class ListAuditRequest(google.protobuf.message.Message):
     """The maximum number of entries in a page. 0..1000; 0 = 100. A short or empty page may still be followed by others."""
     page_token: builtins.str
     """`next_page_token` of the previous page. Empty = the first page."""
+    runs: global___ListAuditRequest.Runs.ValueType
+    """How runs are listed."""
+    run_id: builtins.str
+    """Only entries with this `AuditEntry.run_id`. Empty = all. Older sidecars ignore it, and set no `run_id`."""
     def __init__(
         self,
         *,
@@ -667,8 +697,10 @@ class ListAuditRequest(google.protobuf.message.Message):
         newer_than_ms: builtins.int = ...,
         page_size: builtins.int = ...,
         page_token: builtins.str = ...,
+        runs: global___ListAuditRequest.Runs.ValueType = ...,
+        run_id: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["action", b"action", "actor", b"actor", "namespace", b"namespace", "newer_than_ms", b"newer_than_ms", "page_size", b"page_size", "page_token", b"page_token", "subject", b"subject"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["action", b"action", "actor", b"actor", "namespace", b"namespace", "newer_than_ms", b"newer_than_ms", "page_size", b"page_size", "page_token", b"page_token", "run_id", b"run_id", "runs", b"runs", "subject", b"subject"]) -> None: ...
 
 global___ListAuditRequest = ListAuditRequest
 
@@ -730,6 +762,7 @@ class AuditEntry(google.protobuf.message.Message):
     KEY_FIELD_NUMBER: builtins.int
     RESOURCE_FIELD_NUMBER: builtins.int
     DETAILS_FIELD_NUMBER: builtins.int
+    RUN_ID_FIELD_NUMBER: builtins.int
     id: builtins.str
     """Identifies the entry."""
     @property
@@ -763,6 +796,11 @@ class AuditEntry(google.protobuf.message.Message):
     @property
     def details(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
         """Parameters and results that depend on the action, such as `resolution`, `from` and `to`, `target` and `count`."""
+    run_id: builtins.str
+    """The run that this entry describes or is part of. Empty = none. The run's own entry has the action `run`, and the
+    outcome `requested` until it ends. Its details are those of StartRun, `kind`, `total`, and after EndRun `ended_at`
+    and the counts that are not 0.
+    """
     def __init__(
         self,
         *,
@@ -779,9 +817,10 @@ class AuditEntry(google.protobuf.message.Message):
         key: builtins.str = ...,
         resource: builtins.str = ...,
         details: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+        run_id: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["at", b"at"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["action", b"action", "actor", b"actor", "at", b"at", "credential", b"credential", "details", b"details", "id", b"id", "key", b"key", "namespace", b"namespace", "operation", b"operation", "outcome", b"outcome", "reason", b"reason", "resource", b"resource", "stream", b"stream"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["action", b"action", "actor", b"actor", "at", b"at", "credential", b"credential", "details", b"details", "id", b"id", "key", b"key", "namespace", b"namespace", "operation", b"operation", "outcome", b"outcome", "reason", b"reason", "resource", b"resource", "run_id", b"run_id", "stream", b"stream"]) -> None: ...
 
 global___AuditEntry = AuditEntry
 
@@ -1034,6 +1073,244 @@ class ForgetResponse(google.protobuf.message.Message):
     def ClearField(self, field_name: typing_extensions.Literal["outcome", b"outcome", "record", b"record"]) -> None: ...
 
 global___ForgetResponse = ForgetResponse
+
+@typing_extensions.final
+class StartRunRequest(google.protobuf.message.Message):
+    """Describes a run for the audit log."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    @typing_extensions.final
+    class DetailsEntry(google.protobuf.message.Message):
+        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: builtins.int
+        VALUE_FIELD_NUMBER: builtins.int
+        key: builtins.str
+        value: builtins.str
+        def __init__(
+            self,
+            *,
+            key: builtins.str = ...,
+            value: builtins.str = ...,
+        ) -> None: ...
+        def ClearField(self, field_name: typing_extensions.Literal["key", b"key", "value", b"value"]) -> None: ...
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    KIND_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    ACTOR_FIELD_NUMBER: builtins.int
+    DETAILS_FIELD_NUMBER: builtins.int
+    TOTAL_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """The namespace of all its records, as in `RecordAddress.namespace`. Empty = `default`."""
+    kind: builtins.str
+    """What the run does, such as `reconcile`, `retry_all`, `fail_all` or `forget_all`. 1..64 bytes. Required."""
+    reason: builtins.str
+    """The reason, for the audit log. 0..4096 bytes."""
+    actor: builtins.str
+    """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
+    @property
+    def details(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+        """What else the entry should keep, such as filters, file names and hashes. At most 32768 bytes in all. The names
+        `kind`, `total`, `ended_at` and those of EndRun's counts are reserved.
+        """
+    total: builtins.int
+    """The number of records that the run is going to change."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        kind: builtins.str = ...,
+        reason: builtins.str = ...,
+        actor: builtins.str = ...,
+        details: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+        total: builtins.int = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "details", b"details", "kind", b"kind", "namespace", b"namespace", "reason", b"reason", "total", b"total"]) -> None: ...
+
+global___StartRunRequest = StartRunRequest
+
+@typing_extensions.final
+class StartRunResponse(google.protobuf.message.Message):
+    """The run that was started."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    RUN_ID_FIELD_NUMBER: builtins.int
+    run_id: builtins.str
+    """Identifies the run on every sidecar of the store."""
+    def __init__(
+        self,
+        *,
+        run_id: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["run_id", b"run_id"]) -> None: ...
+
+global___StartRunResponse = StartRunResponse
+
+@typing_extensions.final
+class ApplyRunRequest(google.protobuf.message.Message):
+    """The next changes of a run."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    RUN_ID_FIELD_NUMBER: builtins.int
+    CHANGES_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """The run's namespace."""
+    run_id: builtins.str
+    """A run that the same credential has started and not ended. Any other is INVALID_ARGUMENT."""
+    @property
+    def changes(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___RunChange]:
+        """1..500 changes, which are started in order. The whole message is limited to 4 MiB."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        run_id: builtins.str = ...,
+        changes: collections.abc.Iterable[global___RunChange] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["changes", b"changes", "namespace", b"namespace", "run_id", b"run_id"]) -> None: ...
+
+global___ApplyRunRequest = ApplyRunRequest
+
+@typing_extensions.final
+class RunChange(google.protobuf.message.Message):
+    """A change to one record, which must be in the run's namespace."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    RESOLVE_FIELD_NUMBER: builtins.int
+    FORGET_FIELD_NUMBER: builtins.int
+    @property
+    def resolve(self) -> global___ResolveRequest:
+        """Resolves the record."""
+    @property
+    def forget(self) -> global___ForgetRequest:
+        """Forgets the record."""
+    def __init__(
+        self,
+        *,
+        resolve: global___ResolveRequest | None = ...,
+        forget: global___ForgetRequest | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["call", b"call", "forget", b"forget", "resolve", b"resolve"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["call", b"call", "forget", b"forget", "resolve", b"resolve"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing_extensions.Literal["call", b"call"]) -> typing_extensions.Literal["resolve", "forget"] | None: ...
+
+global___RunChange = RunChange
+
+@typing_extensions.final
+class ApplyRunResponse(google.protobuf.message.Message):
+    """The results of ApplyRun."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    RESULTS_FIELD_NUMBER: builtins.int
+    @property
+    def results(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___RunChangeResult]:
+        """One result for each change, in the same order."""
+    def __init__(
+        self,
+        *,
+        results: collections.abc.Iterable[global___RunChangeResult] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["results", b"results"]) -> None: ...
+
+global___ApplyRunResponse = ApplyRunResponse
+
+@typing_extensions.final
+class RunChangeResult(google.protobuf.message.Message):
+    """The result of one change."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    RESOLVE_FIELD_NUMBER: builtins.int
+    FORGET_FIELD_NUMBER: builtins.int
+    ERROR_FIELD_NUMBER: builtins.int
+    @property
+    def resolve(self) -> global___ResolveResponse:
+        """The response that Resolve would return."""
+    @property
+    def forget(self) -> global___ForgetResponse:
+        """The response that Forget would return, without its `record`."""
+    @property
+    def error(self) -> google.rpc.status_pb2.Status:
+        """The error that the single call would return. It does not affect the other changes."""
+    def __init__(
+        self,
+        *,
+        resolve: global___ResolveResponse | None = ...,
+        forget: global___ForgetResponse | None = ...,
+        error: google.rpc.status_pb2.Status | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["error", b"error", "forget", b"forget", "resolve", b"resolve", "result", b"result"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["error", b"error", "forget", b"forget", "resolve", b"resolve", "result", b"result"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing_extensions.Literal["result", b"result"]) -> typing_extensions.Literal["resolve", "forget", "error"] | None: ...
+
+global___RunChangeResult = RunChangeResult
+
+@typing_extensions.final
+class EndRunRequest(google.protobuf.message.Message):
+    """How a run ended, as its client reports it. The counts are not verified: the entries of the records are the proof."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    RUN_ID_FIELD_NUMBER: builtins.int
+    SUCCEEDED_FIELD_NUMBER: builtins.int
+    FAILED_FIELD_NUMBER: builtins.int
+    RELEASED_FIELD_NUMBER: builtins.int
+    FORGOTTEN_FIELD_NUMBER: builtins.int
+    SKIPPED_FIELD_NUMBER: builtins.int
+    LEFT_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """The run's namespace."""
+    run_id: builtins.str
+    """A run that the same credential has started. Any other is INVALID_ARGUMENT."""
+    succeeded: builtins.int
+    """Records resolved as `SUCCEEDED`."""
+    failed: builtins.int
+    """Records resolved as `FAILED`."""
+    released: builtins.int
+    """Records resolved with `RETRY`."""
+    forgotten: builtins.int
+    """Records that were forgotten."""
+    skipped: builtins.int
+    """Records that were skipped because they had changed."""
+    left: builtins.int
+    """Records without a result, because the run was stopped or a call failed. The entry's outcome is `done` if this is 0,
+    and otherwise `stopped`.
+    """
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        run_id: builtins.str = ...,
+        succeeded: builtins.int = ...,
+        failed: builtins.int = ...,
+        released: builtins.int = ...,
+        forgotten: builtins.int = ...,
+        skipped: builtins.int = ...,
+        left: builtins.int = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["failed", b"failed", "forgotten", b"forgotten", "left", b"left", "namespace", b"namespace", "released", b"released", "run_id", b"run_id", "skipped", b"skipped", "succeeded", b"succeeded"]) -> None: ...
+
+global___EndRunRequest = EndRunRequest
+
+@typing_extensions.final
+class EndRunResponse(google.protobuf.message.Message):
+    """The run's audit entry is complete."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+
+global___EndRunResponse = EndRunResponse
 
 @typing_extensions.final
 class GetServerInfoRequest(google.protobuf.message.Message):

@@ -61,6 +61,21 @@ class AdminServiceStub(object):
                 request_serializer=onceward_dot_v1_dot_admin__pb2.EraseRequest.SerializeToString,
                 response_deserializer=onceward_dot_v1_dot_admin__pb2.EraseResponse.FromString,
                 )
+        self.StartRun = channel.unary_unary(
+                '/onceward.v1.AdminService/StartRun',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.StartRunRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.StartRunResponse.FromString,
+                )
+        self.ApplyRun = channel.unary_unary(
+                '/onceward.v1.AdminService/ApplyRun',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.ApplyRunRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.ApplyRunResponse.FromString,
+                )
+        self.EndRun = channel.unary_unary(
+                '/onceward.v1.AdminService/EndRun',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.EndRunRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.EndRunResponse.FromString,
+                )
         self.Upgrade = channel.unary_unary(
                 '/onceward.v1.AdminService/Upgrade',
                 request_serializer=onceward_dot_v1_dot_admin__pb2.UpgradeRequest.SerializeToString,
@@ -176,6 +191,30 @@ class AdminServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def StartRun(self, request, context):
+        """Starts a run: many Resolves or Forgets that the audit log shows as one entry. It only writes that entry. Send the
+        changes with ApplyRun, then call EndRun.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ApplyRun(self, request, context):
+        """Resolves or forgets up to 500 records as part of a run. It is not atomic: each change is checked, applied and
+        audited like the single call.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def EndRun(self, request, context):
+        """Adds the outcome and the counts to a run's audit entry. A run that is never ended keeps the outcome `requested`.
+        Safe to retry: only the first call has an effect.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def Upgrade(self, request, context):
         """Raises the store's format to the highest one that this sidecar supports. No record is rewritten and no call fails.
         It cannot be undone: versions that do not know the format can no longer use the store. Safe to retry, for example
@@ -270,6 +309,21 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.Erase,
                     request_deserializer=onceward_dot_v1_dot_admin__pb2.EraseRequest.FromString,
                     response_serializer=onceward_dot_v1_dot_admin__pb2.EraseResponse.SerializeToString,
+            ),
+            'StartRun': grpc.unary_unary_rpc_method_handler(
+                    servicer.StartRun,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.StartRunRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.StartRunResponse.SerializeToString,
+            ),
+            'ApplyRun': grpc.unary_unary_rpc_method_handler(
+                    servicer.ApplyRun,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.ApplyRunRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.ApplyRunResponse.SerializeToString,
+            ),
+            'EndRun': grpc.unary_unary_rpc_method_handler(
+                    servicer.EndRun,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.EndRunRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.EndRunResponse.SerializeToString,
             ),
             'Upgrade': grpc.unary_unary_rpc_method_handler(
                     servicer.Upgrade,
@@ -463,6 +517,57 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/Erase',
             onceward_dot_v1_dot_admin__pb2.EraseRequest.SerializeToString,
             onceward_dot_v1_dot_admin__pb2.EraseResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def StartRun(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/StartRun',
+            onceward_dot_v1_dot_admin__pb2.StartRunRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.StartRunResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def ApplyRun(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/ApplyRun',
+            onceward_dot_v1_dot_admin__pb2.ApplyRunRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.ApplyRunResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def EndRun(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.AdminService/EndRun',
+            onceward_dot_v1_dot_admin__pb2.EndRunRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.EndRunResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 

@@ -79,6 +79,27 @@ class AdminServiceStub:
     and headers, and erases the records of all its deliveries. Repeat it until `next_page_token` is empty. It cannot be
     undone, and is safe to retry. Audited.
     """
+    StartRun: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.StartRunRequest,
+        onceward.v1.admin_pb2.StartRunResponse,
+    ]
+    """Starts a run: many Resolves or Forgets that the audit log shows as one entry. It only writes that entry. Send the
+    changes with ApplyRun, then call EndRun.
+    """
+    ApplyRun: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.ApplyRunRequest,
+        onceward.v1.admin_pb2.ApplyRunResponse,
+    ]
+    """Resolves or forgets up to 500 records as part of a run. It is not atomic: each change is checked, applied and
+    audited like the single call.
+    """
+    EndRun: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.admin_pb2.EndRunRequest,
+        onceward.v1.admin_pb2.EndRunResponse,
+    ]
+    """Adds the outcome and the counts to a run's audit entry. A run that is never ended keeps the outcome `requested`.
+    Safe to retry: only the first call has an effect.
+    """
     Upgrade: grpc.UnaryUnaryMultiCallable[
         onceward.v1.admin_pb2.UpgradeRequest,
         onceward.v1.admin_pb2.UpgradeResponse,
@@ -207,6 +228,33 @@ class AdminServiceServicer(metaclass=abc.ABCMeta):
         replays it without its result. If the operation is a webhook path or topic, it also removes the event's body, query
         and headers, and erases the records of all its deliveries. Repeat it until `next_page_token` is empty. It cannot be
         undone, and is safe to retry. Audited.
+        """
+    @abc.abstractmethod
+    def StartRun(
+        self,
+        request: onceward.v1.admin_pb2.StartRunRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.StartRunResponse:
+        """Starts a run: many Resolves or Forgets that the audit log shows as one entry. It only writes that entry. Send the
+        changes with ApplyRun, then call EndRun.
+        """
+    @abc.abstractmethod
+    def ApplyRun(
+        self,
+        request: onceward.v1.admin_pb2.ApplyRunRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.ApplyRunResponse:
+        """Resolves or forgets up to 500 records as part of a run. It is not atomic: each change is checked, applied and
+        audited like the single call.
+        """
+    @abc.abstractmethod
+    def EndRun(
+        self,
+        request: onceward.v1.admin_pb2.EndRunRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.admin_pb2.EndRunResponse:
+        """Adds the outcome and the counts to a run's audit entry. A run that is never ended keeps the outcome `requested`.
+        Safe to retry: only the first call has an effect.
         """
     @abc.abstractmethod
     def Upgrade(

@@ -4,6 +4,10 @@ import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
 import type { AcceptLossRequest as _onceward_v1_AcceptLossRequest, AcceptLossRequest__Output as _onceward_v1_AcceptLossRequest__Output } from '../../onceward/v1/AcceptLossRequest.ts';
 import type { AcceptLossResponse as _onceward_v1_AcceptLossResponse, AcceptLossResponse__Output as _onceward_v1_AcceptLossResponse__Output } from '../../onceward/v1/AcceptLossResponse.ts';
+import type { ApplyRunRequest as _onceward_v1_ApplyRunRequest, ApplyRunRequest__Output as _onceward_v1_ApplyRunRequest__Output } from '../../onceward/v1/ApplyRunRequest.ts';
+import type { ApplyRunResponse as _onceward_v1_ApplyRunResponse, ApplyRunResponse__Output as _onceward_v1_ApplyRunResponse__Output } from '../../onceward/v1/ApplyRunResponse.ts';
+import type { EndRunRequest as _onceward_v1_EndRunRequest, EndRunRequest__Output as _onceward_v1_EndRunRequest__Output } from '../../onceward/v1/EndRunRequest.ts';
+import type { EndRunResponse as _onceward_v1_EndRunResponse, EndRunResponse__Output as _onceward_v1_EndRunResponse__Output } from '../../onceward/v1/EndRunResponse.ts';
 import type { EraseRequest as _onceward_v1_EraseRequest, EraseRequest__Output as _onceward_v1_EraseRequest__Output } from '../../onceward/v1/EraseRequest.ts';
 import type { EraseResponse as _onceward_v1_EraseResponse, EraseResponse__Output as _onceward_v1_EraseResponse__Output } from '../../onceward/v1/EraseResponse.ts';
 import type { FindRecordsRequest as _onceward_v1_FindRecordsRequest, FindRecordsRequest__Output as _onceward_v1_FindRecordsRequest__Output } from '../../onceward/v1/FindRecordsRequest.ts';
@@ -30,6 +34,8 @@ import type { ReadResultRequest as _onceward_v1_ReadResultRequest, ReadResultReq
 import type { ReadResultResponse as _onceward_v1_ReadResultResponse, ReadResultResponse__Output as _onceward_v1_ReadResultResponse__Output } from '../../onceward/v1/ReadResultResponse.ts';
 import type { ResolveRequest as _onceward_v1_ResolveRequest, ResolveRequest__Output as _onceward_v1_ResolveRequest__Output } from '../../onceward/v1/ResolveRequest.ts';
 import type { ResolveResponse as _onceward_v1_ResolveResponse, ResolveResponse__Output as _onceward_v1_ResolveResponse__Output } from '../../onceward/v1/ResolveResponse.ts';
+import type { StartRunRequest as _onceward_v1_StartRunRequest, StartRunRequest__Output as _onceward_v1_StartRunRequest__Output } from '../../onceward/v1/StartRunRequest.ts';
+import type { StartRunResponse as _onceward_v1_StartRunResponse, StartRunResponse__Output as _onceward_v1_StartRunResponse__Output } from '../../onceward/v1/StartRunResponse.ts';
 import type { UpgradeRequest as _onceward_v1_UpgradeRequest, UpgradeRequest__Output as _onceward_v1_UpgradeRequest__Output } from '../../onceward/v1/UpgradeRequest.ts';
 import type { UpgradeResponse as _onceward_v1_UpgradeResponse, UpgradeResponse__Output as _onceward_v1_UpgradeResponse__Output } from '../../onceward/v1/UpgradeResponse.ts';
 
@@ -42,6 +48,24 @@ export interface AdminServiceClient extends grpc.Client {
   acceptLoss(argument: _onceward_v1_AcceptLossRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
   acceptLoss(argument: _onceward_v1_AcceptLossRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
   acceptLoss(argument: _onceward_v1_AcceptLossRequest, callback: grpc.requestCallback<_onceward_v1_AcceptLossResponse__Output>): grpc.ClientUnaryCall;
+  
+  ApplyRun(argument: _onceward_v1_ApplyRunRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ApplyRunResponse__Output>): grpc.ClientUnaryCall;
+  ApplyRun(argument: _onceward_v1_ApplyRunRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ApplyRunResponse__Output>): grpc.ClientUnaryCall;
+  ApplyRun(argument: _onceward_v1_ApplyRunRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ApplyRunResponse__Output>): grpc.ClientUnaryCall;
+  ApplyRun(argument: _onceward_v1_ApplyRunRequest, callback: grpc.requestCallback<_onceward_v1_ApplyRunResponse__Output>): grpc.ClientUnaryCall;
+  applyRun(argument: _onceward_v1_ApplyRunRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ApplyRunResponse__Output>): grpc.ClientUnaryCall;
+  applyRun(argument: _onceward_v1_ApplyRunRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ApplyRunResponse__Output>): grpc.ClientUnaryCall;
+  applyRun(argument: _onceward_v1_ApplyRunRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ApplyRunResponse__Output>): grpc.ClientUnaryCall;
+  applyRun(argument: _onceward_v1_ApplyRunRequest, callback: grpc.requestCallback<_onceward_v1_ApplyRunResponse__Output>): grpc.ClientUnaryCall;
+  
+  EndRun(argument: _onceward_v1_EndRunRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_EndRunResponse__Output>): grpc.ClientUnaryCall;
+  EndRun(argument: _onceward_v1_EndRunRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_EndRunResponse__Output>): grpc.ClientUnaryCall;
+  EndRun(argument: _onceward_v1_EndRunRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_EndRunResponse__Output>): grpc.ClientUnaryCall;
+  EndRun(argument: _onceward_v1_EndRunRequest, callback: grpc.requestCallback<_onceward_v1_EndRunResponse__Output>): grpc.ClientUnaryCall;
+  endRun(argument: _onceward_v1_EndRunRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_EndRunResponse__Output>): grpc.ClientUnaryCall;
+  endRun(argument: _onceward_v1_EndRunRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_EndRunResponse__Output>): grpc.ClientUnaryCall;
+  endRun(argument: _onceward_v1_EndRunRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_EndRunResponse__Output>): grpc.ClientUnaryCall;
+  endRun(argument: _onceward_v1_EndRunRequest, callback: grpc.requestCallback<_onceward_v1_EndRunResponse__Output>): grpc.ClientUnaryCall;
   
   Erase(argument: _onceward_v1_EraseRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_EraseResponse__Output>): grpc.ClientUnaryCall;
   Erase(argument: _onceward_v1_EraseRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_EraseResponse__Output>): grpc.ClientUnaryCall;
@@ -160,6 +184,15 @@ export interface AdminServiceClient extends grpc.Client {
   resolve(argument: _onceward_v1_ResolveRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ResolveResponse__Output>): grpc.ClientUnaryCall;
   resolve(argument: _onceward_v1_ResolveRequest, callback: grpc.requestCallback<_onceward_v1_ResolveResponse__Output>): grpc.ClientUnaryCall;
   
+  StartRun(argument: _onceward_v1_StartRunRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_StartRunResponse__Output>): grpc.ClientUnaryCall;
+  StartRun(argument: _onceward_v1_StartRunRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_StartRunResponse__Output>): grpc.ClientUnaryCall;
+  StartRun(argument: _onceward_v1_StartRunRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_StartRunResponse__Output>): grpc.ClientUnaryCall;
+  StartRun(argument: _onceward_v1_StartRunRequest, callback: grpc.requestCallback<_onceward_v1_StartRunResponse__Output>): grpc.ClientUnaryCall;
+  startRun(argument: _onceward_v1_StartRunRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_StartRunResponse__Output>): grpc.ClientUnaryCall;
+  startRun(argument: _onceward_v1_StartRunRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_StartRunResponse__Output>): grpc.ClientUnaryCall;
+  startRun(argument: _onceward_v1_StartRunRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_StartRunResponse__Output>): grpc.ClientUnaryCall;
+  startRun(argument: _onceward_v1_StartRunRequest, callback: grpc.requestCallback<_onceward_v1_StartRunResponse__Output>): grpc.ClientUnaryCall;
+  
   Upgrade(argument: _onceward_v1_UpgradeRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_UpgradeResponse__Output>): grpc.ClientUnaryCall;
   Upgrade(argument: _onceward_v1_UpgradeRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_UpgradeResponse__Output>): grpc.ClientUnaryCall;
   Upgrade(argument: _onceward_v1_UpgradeRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_UpgradeResponse__Output>): grpc.ClientUnaryCall;
@@ -173,6 +206,10 @@ export interface AdminServiceClient extends grpc.Client {
 
 export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation {
   AcceptLoss: grpc.handleUnaryCall<_onceward_v1_AcceptLossRequest__Output, _onceward_v1_AcceptLossResponse>;
+  
+  ApplyRun: grpc.handleUnaryCall<_onceward_v1_ApplyRunRequest__Output, _onceward_v1_ApplyRunResponse>;
+  
+  EndRun: grpc.handleUnaryCall<_onceward_v1_EndRunRequest__Output, _onceward_v1_EndRunResponse>;
   
   Erase: grpc.handleUnaryCall<_onceward_v1_EraseRequest__Output, _onceward_v1_EraseResponse>;
   
@@ -200,12 +237,16 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
   
   Resolve: grpc.handleUnaryCall<_onceward_v1_ResolveRequest__Output, _onceward_v1_ResolveResponse>;
   
+  StartRun: grpc.handleUnaryCall<_onceward_v1_StartRunRequest__Output, _onceward_v1_StartRunResponse>;
+  
   Upgrade: grpc.handleUnaryCall<_onceward_v1_UpgradeRequest__Output, _onceward_v1_UpgradeResponse>;
   
 }
 
 export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   AcceptLoss: MethodDefinition<_onceward_v1_AcceptLossRequest, _onceward_v1_AcceptLossResponse, _onceward_v1_AcceptLossRequest__Output, _onceward_v1_AcceptLossResponse__Output>
+  ApplyRun: MethodDefinition<_onceward_v1_ApplyRunRequest, _onceward_v1_ApplyRunResponse, _onceward_v1_ApplyRunRequest__Output, _onceward_v1_ApplyRunResponse__Output>
+  EndRun: MethodDefinition<_onceward_v1_EndRunRequest, _onceward_v1_EndRunResponse, _onceward_v1_EndRunRequest__Output, _onceward_v1_EndRunResponse__Output>
   Erase: MethodDefinition<_onceward_v1_EraseRequest, _onceward_v1_EraseResponse, _onceward_v1_EraseRequest__Output, _onceward_v1_EraseResponse__Output>
   FindRecords: MethodDefinition<_onceward_v1_FindRecordsRequest, _onceward_v1_FindRecordsResponse, _onceward_v1_FindRecordsRequest__Output, _onceward_v1_FindRecordsResponse__Output>
   Forget: MethodDefinition<_onceward_v1_ForgetRequest, _onceward_v1_ForgetResponse, _onceward_v1_ForgetRequest__Output, _onceward_v1_ForgetResponse__Output>
@@ -219,5 +260,6 @@ export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   ListRecords: MethodDefinition<_onceward_v1_ListRecordsRequest, _onceward_v1_ListRecordsResponse, _onceward_v1_ListRecordsRequest__Output, _onceward_v1_ListRecordsResponse__Output>
   ReadResult: MethodDefinition<_onceward_v1_ReadResultRequest, _onceward_v1_ReadResultResponse, _onceward_v1_ReadResultRequest__Output, _onceward_v1_ReadResultResponse__Output>
   Resolve: MethodDefinition<_onceward_v1_ResolveRequest, _onceward_v1_ResolveResponse, _onceward_v1_ResolveRequest__Output, _onceward_v1_ResolveResponse__Output>
+  StartRun: MethodDefinition<_onceward_v1_StartRunRequest, _onceward_v1_StartRunResponse, _onceward_v1_StartRunRequest__Output, _onceward_v1_StartRunResponse__Output>
   Upgrade: MethodDefinition<_onceward_v1_UpgradeRequest, _onceward_v1_UpgradeResponse, _onceward_v1_UpgradeRequest__Output, _onceward_v1_UpgradeResponse__Output>
 }

@@ -16,6 +16,7 @@ export interface AuditEntry {
   'key'?: (string);
   'resource'?: (string);
   'details'?: ({[key: string]: string});
+  'runId'?: (string);
 }
 
 export interface AuditEntry__Output {
@@ -32,4 +33,5 @@ export interface AuditEntry__Output {
   'key': (string);
   'resource': (string);
   'details': ({[key: string]: string});
+  'runId': (string);
 }

@@ -5,12 +5,13 @@ ARGV[1]  "audit", "add" or "remove"
 ARGV[2]  audit: the name of the index. add: the prefix of the rows to replace. remove: a row, as are all further ones
 ARGV[3]  the row; for audit without its time
 ARGV[4]  most rows of the index
-ARGV[5]  add: changes nothing if a row to replace has this prefix
+ARGV[5]  add: changes nothing if a row to replace has this prefix. audit: the row's time, us; empty = now
 Returns  {"done"} | {"full"}
 Writes   the index
 ]]
 if ARGV[1] == 'audit' then
   local audit_name, audit_text, audit_max = ARGV[2], ARGV[3], ARGV[4]
+  local now_us = tonumber(ARGV[5]) or now_us
   -- @include indexes/audit.lua
   if audit_fault then error(audit_fault) end
 elseif ARGV[1] == 'remove' then

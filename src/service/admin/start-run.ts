@@ -1,0 +1,39 @@
+import { randomBytes } from "node:crypto";
+import type { StartRunRequest__Output } from "../../api/gen/onceward/v1/StartRunRequest.ts";
+import type { StartRunResponse } from "../../api/gen/onceward/v1/StartRunResponse.ts";
+import { ERROR_BYTES_MAX, OWNER_BYTES_MAX, RUN_DETAILS_BYTES_MAX } from "../../base/limits.ts";
+import { auditTime } from "../../domain/operator/audit.ts";
+import { metadataBytes } from "../../domain/result.ts";
+import type { Caller } from "../caller.ts";
+import type { ServiceDeps } from "../context.ts";
+import { FieldChecks } from "../field-checks.ts";
+import { RUN_COUNTS, writeEntry } from "./run-entry.ts";
+
+const KIND = { min: 1, max: 64 };
+const RESERVED_DETAILS = ["kind", "total", "ended_at", ...RUN_COUNTS];
+
+/** Writes the first row of a run's audit entry. */
+export async function startRun(
+  deps: ServiceDeps,
+  request: StartRunRequest__Output,
+  caller: Caller,
+): Promise<StartRunResponse> {
+  const fields = new FieldChecks();
+  const namespace = fields.namespace("namespace", request.namespace);
+  const kind = fields.text("kind", request.kind, KIND);
+  const reason = fields.text("reason", request.reason, { min: 0, max: ERROR_BYTES_MAX });
+  const actor = fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX });
+  const bytes = metadataBytes(Object.entries(request.details));
+  if (bytes > RUN_DETAILS_BYTES_MAX) {
+    fields.reject("details", `are ${bytes} bytes long, at most ${RUN_DETAILS_BYTES_MAX} are allowed`);
+  }
+  const reserved = RESERVED_DETAILS.find((name) => Object.hasOwn(request.details, name));
+  if (reserved !== undefined) fields.reject("details", `must not use the reserved name ${reserved}`);
+  fields.check();
+  const runId = `${auditTime(deps.clock.nowUs())}${randomBytes(8).toString("hex").slice(1)}0`;
+  const details = { kind, total: String(request.total), ...request.details };
+  const who = { actor, credential: caller.identity.name, reason };
+  deps.indexer.noteNamespace(namespace);
+  await writeEntry(deps, runId, { namespace, action: "run", outcome: "requested", ...who, details, runId }, caller);
+  return { runId };
+}
