@@ -20,6 +20,38 @@ describe("the pattern of an error", () => {
     expect(errorPattern(error)).toBe(pattern);
   });
 
+  it.each([
+    "provider returned N",
+    "Request failed with status code N",
+    "N Server Error: for url",
+    "HTTP Error N: no reason",
+    "HTTPN",
+    "upstream_http_N",
+    '{"statusCode":N}',
+    "The remote server returned an error: (N) no reason.",
+    "[N] during [POST]",
+    "Anbieter antwortete mit N",
+    "ステータスNで失敗",
+    "gateway error 500: provider returned N.",
+  ])("keeps the HTTP status in %j", (template) => {
+    const errors = ["402", "429", "503", "522"].map((status) => template.replace("N", status));
+    expect(errors.map(errorPattern)).toEqual(errors);
+  });
+
+  it.each([
+    ["order N: provider returned 503 after N ms", 1],
+    ["cart N failed: HTTP/1.1 402 Payment Required", 1],
+    ["charge of N failed", 1],
+    ["declined: N EUR, USD N, $N, N €, N.00, 1,N", 1],
+    ["waited N seconds, Nms, N ms", 1],
+    ["query returned N rows", 1],
+    ["ch_N, inv-N, #N, /orders/N, user_id=N, 10.0.0.N:N, A.java:N", 1],
+    ["Kunde N, Rechnung N", 70],
+  ])("does not split %j by its ids, amounts or durations", (template, groupsMax) => {
+    const errors = Array.from({ length: 1000 }, (_, n) => template.replaceAll("N", String(n)));
+    expect(new Set(errors.map(errorPattern)).size).toBeLessThanOrEqual(groupsMax);
+  });
+
   it("is short and valid Unicode for any error", () => {
     const pattern = errorPattern(`x${"😀".repeat(2000)}`);
     expect([pattern.length, pattern.isWellFormed()]).toEqual([200, true]);

@@ -5,6 +5,8 @@ import { hash } from "node:crypto";
 const READ_MAX = 1000;
 const PATTERN_LENGTH_MAX = 200;
 const GROUP_ID_LENGTH = 12;
+/** Characters before a number that are searched for its label. */
+const CONTEXT_LENGTH = 24;
 
 const UUID = /\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/gi;
 const EMAIL = /(?<![\w.+-])[\w.+-]+@[\w-]+(?:\.[\w-]+)+/g;
@@ -12,20 +14,55 @@ const WORD = /[A-Za-z\d]+/g;
 /** Dates, addresses and decimals are several numbers in a row. */
 const RUN = /\*(?:[-.,:/_]\*)+/g;
 
+/** The HTTP statuses in use, with those of nginx and Cloudflare, unless the digits are part of a longer number. */
+const STATUS =
+  /(?<!\d[-.,:/_]?)(?:20[0-8]|30[0-8]|4(?:0\d|1[0-8]|2[1-9]|31|44|51|9[4-9])|5(?:[02]\d|1[01]|30|9[89]))(?![A-Za-z\d]|[-.,:/_]\d)/g;
+/** Text that marks the number after it as a status, and a reason phrase such as `Bad Gateway` that follows one. */
+const STATUS_LABEL = /(?:^|status|code|error|http(?:\/[\d.]+)?|returned|answered|respon(?:se|ded))[\s"':=_([-]*$/i;
+const REASON_PHRASE = /^ (?:OK\b|[A-Z][a-z])/;
+/** Text that marks a number as an id, an amount or a duration. */
+const OTHER_LABEL =
+  /(?:[\w#/.:=-]|(?:\b(?:after|of|for|in|line|order|amount|attempt|timeout)|(?:\b|_)id|\p{Sc})[\s"':=]*)$/iu;
+const UNIT = /^\s?(?:[%\p{Sc}]|(?:[mµn]?s|(?:milli)?sec(?:ond)?s?|min(?:ute)?s?|[kmg]i?b|bytes|cents|rows|items)\b)/iu;
+const CURRENCIES = new Set(Intl.supportedValuesOf("currency"));
+
 export const GROUP_ID = /^[\da-f]{12}$/;
 
-/** The first line of an error, with `*` in place of each number and id. */
+/** The first line of an error, with `*` in place of each id and each number that is not an HTTP status. */
 export function errorPattern(error: string): string {
   const [line = ""] = error
     .trimStart()
     .slice(0, READ_MAX)
     .split(/[\r\n]/, 1);
-  const folded = line
-    .replace(UUID, "*")
-    .replace(EMAIL, "*")
-    .replace(WORD, (word, at: number, text: string) => (isId(word, text[at - 1]) ? "*" : word))
+  const text = line.replace(UUID, "*").replace(EMAIL, "*");
+  const statusEnds = findStatusEnds(text);
+  const folded = text
+    .replace(WORD, (word, at: number) => {
+      const isStatus = statusEnds.includes(at + word.length) && /^(?:http|status)?\d+$/i.test(word);
+      return !isStatus && isId(word, text[at - 1]) ? "*" : word;
+    })
     .replace(RUN, "*");
   return folded.slice(0, PATTERN_LENGTH_MAX).trimEnd().toWellFormed();
+}
+
+/**
+ * Where the HTTP statuses in a text end. If none is marked as one, the last number that could be an error status counts,
+ * in any language: a cause that is split into a few groups does less harm than two causes under one bulk retry.
+ */
+function findStatusEnds(text: string): number[] {
+  const marked: number[] = [];
+  let unmarked: number[] = [];
+  for (const { 0: status, index } of text.matchAll(STATUS)) {
+    const end = index + status.length;
+    const [before, after] = [text.slice(Math.max(0, index - CONTEXT_LENGTH), index), text.slice(end)];
+    const neighbors = [/\b([A-Z]{3}) $/.exec(before), /^ ([A-Z]{3})\b/.exec(after)];
+    if (UNIT.test(after) || neighbors.some((word) => CURRENCIES.has(word?.[1] ?? ""))) continue;
+    if (STATUS_LABEL.test(before)) marked.push(end);
+    else if (OTHER_LABEL.test(before)) continue;
+    else if (REASON_PHRASE.test(after)) marked.push(end);
+    else if (Number(status) >= 400) unmarked = [end];
+  }
+  return marked.length > 0 ? marked : unmarked;
 }
 
 /** Random ids do not always contain a digit: `deadbeef`, or `cus_NffrFeUfNVxHib`. */
