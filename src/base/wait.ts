@@ -1,7 +1,9 @@
-import { monotonicMs } from "./clock.ts";
+import { monotonicMs, systemClock } from "./clock.ts";
 
 /** How often {@link afterRunning} checks the time before it is over. */
 const CHECKS = 8;
+/** How often {@link runAt} reads the wall clock, ms. */
+const WALL_CLOCK_CHECK_MS = 60_000;
 
 /** Why a {@link sleep} ended. */
 export type SleepEnd = "elapsed" | "aborted";
@@ -32,6 +34,20 @@ export function runAfter(ms: number, act: () => void): () => void {
   const timer = setTimeout(act, Math.min(ms, TIMER_MS_MAX));
   timer.unref();
   return () => clearTimeout(timer);
+}
+
+/**
+ * Runs `act` like {@link runAfter}, when the wall clock reaches `epochMs`, however far ahead that is. It notices within
+ * a minute if the clock is set forward.
+ */
+export function runAt(epochMs: number, act: () => void): () => void {
+  const wait = (): (() => void) =>
+    runAfter(Math.max(0, Math.min(epochMs - systemClock.now(), WALL_CLOCK_CHECK_MS)), () => {
+      if (systemClock.now() >= epochMs) act();
+      else cancel = wait();
+    });
+  let cancel = wait();
+  return () => cancel();
 }
 
 /** Resolves as `work` does, or with undefined when that takes longer than `ms`. Then nobody waits for it any more. */

@@ -19,7 +19,7 @@ interface Issued {
 export interface Authority extends Identity {
   issue(subject: string, options?: Issued): Identity;
   /** A CA signed by this one. */
-  intermediate(name: string): Authority;
+  intermediate(name: string, options?: Pick<Issued, "notAfter">): Authority;
 }
 
 interface Signer extends Identity {
@@ -104,6 +104,6 @@ function authorityOf(own: Signer): Authority {
     certificate: own.certificate,
     privateKey: own.privateKey,
     issue: (subject, options) => sign(subject, own, { names: [subject], ...options }),
-    intermediate: (name) => authorityOf(sign(name, own, {})),
+    intermediate: (name, options) => authorityOf(sign(name, own, { ...options })),
   };
 }

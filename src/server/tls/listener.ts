@@ -1,13 +1,14 @@
 import { constants } from "node:crypto";
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type SecureContextOptions, type TLSSocket } from "node:tls";
-import { runAfter } from "../../base/wait.ts";
+import { systemClock } from "../../base/clock.ts";
+import { runAfter, runAt } from "../../base/wait.ts";
 import type { Access } from "../../service/access/access.ts";
 import type { PeerCertificate } from "../../service/access/authenticate.ts";
 import type { AccessFiles } from "../../service/access/files.ts";
 import { listenWith } from "../listen.ts";
 import { socketPath } from "../listen-address.ts";
-import { isSignedBy, type Peer, readPeer } from "./peer-certificate.ts";
+import { expiryOf, isSignedBy, type Peer, readPeer } from "./peer-certificate.ts";
 
 /** How long a connection may stay open without a finished handshake, ms. Node's own timeout restarts at every byte. */
 const HANDSHAKE_MS_MAX = 10_000;
@@ -26,7 +27,9 @@ interface Protocol {
 
 interface Connection {
   readonly socket: Socket;
-  readonly cancelTimeout: () => void;
+  readonly acceptedAt: number;
+  /** Cancels the timer that closes it: first the handshake timeout, then the expiry of the client certificate. */
+  cancelTimeout: () => void;
   /** Undefined until the handshake has finished. */
   peer: Peer | undefined;
 }
@@ -97,10 +100,11 @@ export class TlsListener {
       if (!isPlaintext) this.#access.noteRejection("handshake", message);
       socket.destroy();
     });
-    this.#connections.set(name, { socket, cancelTimeout, peer: undefined });
+    const connection: Connection = { socket, acceptedAt: systemClock.now(), cancelTimeout, peer: undefined };
+    this.#connections.set(name, connection);
     socket.on("error", () => socket.destroy());
     socket.once("close", () => {
-      cancelTimeout();
+      connection.cancelTimeout();
       this.#connections.delete(name);
     });
     socket.once("readable", () => {
@@ -120,6 +124,8 @@ export class TlsListener {
     if (connection === undefined) return void socket.destroy();
     connection.cancelTimeout();
     connection.peer = readPeer(socket);
+    const expiry = expiryOf(connection.peer.chain, connection.acceptedAt);
+    if (expiry !== undefined) connection.cancelTimeout = runAt(expiry, () => connection.socket.destroy());
     // The CAs may have changed during the handshake.
     if (this.#isRevoked(connection)) socket.destroy();
     else this.#protocol.serve(socket);

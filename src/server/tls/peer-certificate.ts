@@ -65,3 +65,12 @@ export function isSignedBy([certificate, ...issuers]: Peer["chain"], cas: readon
   if (cas.some(({ publicKey }) => certificate.verify(publicKey))) return true;
   return issuers[0] !== undefined && certificate.verify(issuers[0].publicKey) && isSignedBy(issuers, cas);
 }
+
+/**
+ * When the first certificate of a verified chain expires, in ms since 1970; undefined for an empty chain. An issuer that
+ * had expired before `connectedAt` is ignored: the client sent an outdated copy, and the handshake used a valid one.
+ */
+export function expiryOf(chain: Peer["chain"], connectedAt: number): number | undefined {
+  const [leaf, ...issuers] = chain.map(({ validToDate }) => validToDate.getTime());
+  return leaf === undefined ? undefined : Math.min(leaf, ...issuers.filter((expiry) => expiry > connectedAt));
+}
