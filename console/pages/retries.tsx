@@ -14,7 +14,7 @@ import { RecordLink } from "./records.tsx";
 type Operation = Messages["OperationRetries"];
 
 const FEATURES: Readonly<Record<string, string>> = {
-  keys_per_request: "One request under new keys",
+  keys_per_request: "Same request under new keys",
   mismatches: "Changed payloads",
   failures: "Many failures",
   early_retries: "Retries too early",
@@ -257,7 +257,7 @@ function Anomalies({
 }): VNode {
   const noAnomaly = isLearning ? (
     <Empty icon="clock" title="No anomalies so far">
-      The sidecar is still learning what is normal for these operations.
+      The sidecar is still learning what is normal for these operations. The fixed limits already apply.
     </Empty>
   ) : (
     <Empty title="No anomalies in the last 24 hours">Every caller is within the normal range of its operation.</Empty>
@@ -265,7 +265,7 @@ function Anomalies({
   return (
     <Card
       title="Anomalies"
-      about="Callers outside the learned range of an operation. They are reported, never blocked."
+      about="Callers outside an operation's learned range, or over a fixed limit. They are reported, never blocked."
     >
       <Table
         label="Anomalies"

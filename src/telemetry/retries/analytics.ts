@@ -6,7 +6,7 @@ import type { CompleteCommand, CompleteOutcome } from "../../domain/complete.ts"
 import type { FinishedRecord, RunningRecord } from "../../domain/record.ts";
 import { Histogram } from "../histogram.ts";
 import { AnomalyDetector } from "./anomalies.ts";
-import type { CallerCounts } from "./callers.ts";
+import { type CallerCounts, hashText } from "./callers.ts";
 import { RETRY_METRICS } from "./metrics.ts";
 import type { RetriedOperation } from "./retry-tracker.ts";
 
@@ -65,16 +65,23 @@ export class RetryAnalytics {
     if (outcome.kind === "started") {
       if (outcome.resumed) return;
       operation.starts++;
-      if (outcome.record.attempts === 1) countKey(caller, outcome.record);
+      if (outcome.record.attempts === 1) this.#countKey(caller, outcome.record);
       return;
     }
     const { record, now } = outcome;
     operation.duplicates++;
     operation.delays.observe(now - record.createdAt);
+    if (outcome.kind === "replay") countReplay(operation, outcome.record, now);
+    else if (retryAfterMs > 0) {
+      // A caller that polls no sooner than it was told to follows the protocol, however long the attempt takes.
+      if (!this.#isEarly(record.token, now, retryAfterMs)) return;
+      caller.early++;
+    }
     if (outcome.kind === "mismatch") caller.mismatches++;
     else caller.duplicates++;
-    if (outcome.kind === "replay") countReplay(operation, outcome.record, now);
-    else if (retryAfterMs > 0 && this.#isEarly(record.token, now, retryAfterMs)) caller.early++;
+    const nth = this.detector.repeats.add(hashText(hashText(caller.salt, address.stream) ^ -1, address.key));
+    // Access to a finding is checked by its namespace, so one that covers several namespaces names no key.
+    caller.addRepeat(nth, operation.namespace === OTHER ? undefined : address);
   }
 
   complete(address: RecordAddress, outcome: CompleteOutcome, command: CompleteCommand, credential: string): void {
@@ -87,6 +94,19 @@ export class RetryAnalytics {
     if (outcome.record.attempts <= 1) return;
     if (hasFailed) operation.retriesFailed++;
     else operation.retriesSucceeded++;
+  }
+
+  #countKey(caller: CallerCounts, { fingerprint }: RunningRecord): void {
+    caller.keys++;
+    // All events of a webhook's subscription share that fingerprint.
+    if (fingerprint === undefined || fingerprint.algorithm === "subscription") return;
+    let hash = caller.salt;
+    // A caller's own digests may share a prefix.
+    for (let index = 0; index < fingerprint.digest.length; index++) {
+      hash = Math.imul(hash ^ (fingerprint.digest[index] ?? 0), 0x01000193);
+    }
+    caller.addFingerprint(hash >> 1);
+    caller.addRequestKey(this.detector.requests.add(hash));
   }
 
   #callerOf(operation: OperationCounts, key: string, name: string): CallerCounts {
@@ -116,18 +136,6 @@ export class RetryAnalytics {
     this.#waits[at + 1] = now + retryAfterMs;
     return isEarly;
   }
-}
-
-function countKey(caller: CallerCounts, { fingerprint }: RunningRecord): void {
-  caller.keys++;
-  // All events of a webhook's subscription share that fingerprint.
-  if (fingerprint === undefined || fingerprint.algorithm === "subscription") return;
-  let hash = 1;
-  // A caller's own digests may share a prefix.
-  for (let index = 0; index < fingerprint.digest.length; index++) {
-    hash = Math.imul(hash ^ (fingerprint.digest[index] ?? 0), 0x01000193);
-  }
-  caller.addFingerprint(hash >> 1);
 }
 
 function countReplay(operation: OperationCounts, { finishedAt, resultUntil, expiresAt }: FinishedRecord, now: number) {

@@ -1,10 +1,14 @@
 /** Finds callers that retry abnormally, window by window. It only reports. */
 import { type CallerCounts, CallerTable } from "./callers.ts";
+import { isOutageSymptom } from "./features.ts";
 import { OperationModel, type Outlier } from "./model.ts";
+import { RecentCounts } from "./recent-counts.ts";
 import { RETRY_WINDOW_MS, type RetriedOperation } from "./retry-tracker.ts";
 
-/** Most callers in one window, over all operations. Each takes up to 350 bytes. */
+/** Most callers in one window, over all operations. Each takes up to 550 bytes, and may hold one address. */
 export const CALLERS_MAX = 6000;
+/** Slots for the repeated keys of one window, and for its fingerprints: 256 KiB each. */
+const RECENT_SLOTS = 2 ** 15;
 const FINDINGS_MAX = 200;
 const FINDING_KEPT_MS = 24 * 3_600_000;
 /** Reads within this time share one evaluation of the open window. */
@@ -23,6 +27,9 @@ type Finding = Omit<Anomaly, "isActive">;
 
 /** Operations are told apart by identity, and the caller of this class bounds their number. */
 export class AnomalyDetector {
+  /** Duplicates by caller and key, and new keys by caller and fingerprint, in the open window. */
+  readonly repeats = new RecentCounts(RECENT_SLOTS);
+  readonly requests = new RecentCounts(RECENT_SLOTS);
   readonly #now: () => number;
   readonly #models = new Map<RetriedOperation, OperationModel>();
   /** The one that was seen last comes last. */
@@ -63,6 +70,8 @@ export class AnomalyDetector {
     this.#evaluate(end);
     for (const [target, callers] of this.#callers.entries()) this.#modelOf(target).learn(callers);
     this.#callers = new CallerTable(CALLERS_MAX);
+    this.repeats.clear();
+    this.requests.clear();
     this.#windowEnd = end + RETRY_WINDOW_MS * (1 + Math.floor((now - end) / RETRY_WINDOW_MS));
     return this.#windowEnd;
   }
@@ -79,7 +88,7 @@ export class AnomalyDetector {
 
   #dropNewFindings(target: RetriedOperation, at: number): void {
     for (const [id, { caller, feature, firstSeenMs, ...finding }] of this.#findings) {
-      const isSymptom = caller !== undefined && feature !== "keys_per_request" && feature !== "mismatches";
+      const isSymptom = caller !== undefined && isOutageSymptom(feature);
       if (finding.target === target && isSymptom && at - firstSeenMs <= RETRY_WINDOW_MS) this.#findings.delete(id);
     }
   }

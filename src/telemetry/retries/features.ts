@@ -17,7 +17,7 @@ export interface Feature {
 
 function perKey(unit: string, spreadMin: number, eventsOf: (counts: CallerCounts) => number): Feature {
   return {
-    measure: (counts) => ({ events: eventsOf(counts), base: Math.max(1, counts.keys) }),
+    measure: (counts) => ({ events: eventsOf(counts), base: counts.keysUsed }),
     toScale: Math.log1p,
     fromScale: Math.expm1,
     spreadMin,
@@ -52,3 +52,15 @@ export const FEATURES = {
 
 export type FeatureName = keyof typeof FEATURES;
 export const FEATURE_NAMES = Object.keys(FEATURES) as FeatureName[]; // the keys of a literal
+
+/** The feature's value less two standard deviations of the count, so that bad luck in a few calls is not abnormal. */
+export function lowerBound(feature: Feature, counts: CallerCounts): number {
+  const { events, base } = feature.measure(counts);
+  const variance = feature.isShare ? events * (1 - events / (base + 2)) : events;
+  return (events - 2 * Math.sqrt(variance)) / base;
+}
+
+/** During an outage, only a changed or replayed payload still says something about the caller. */
+export function isOutageSymptom(name: FeatureName): boolean {
+  return name !== "keys_per_request" && name !== "mismatches";
+}

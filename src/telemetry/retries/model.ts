@@ -1,9 +1,12 @@
 /** Learns the normal range of each feature for one operation, without labels, and finds the callers outside it. */
-import type { CallerCounts } from "./callers.ts";
-import { FEATURE_NAMES, FEATURES, type Feature, type FeatureName } from "./features.ts";
+import { CallerCounts } from "./callers.ts";
+import { FEATURE_NAMES, FEATURES, type Feature, type FeatureName, isOutageSymptom, lowerBound } from "./features.ts";
+import { RULES, stuckKey } from "./rules.ts";
 
-/** A caller with fewer Begins in a window is neither judged nor learned from. */
+/** A caller with fewer Begins in a window says little alone, so it is pooled with others. */
 const BEGINS_MIN = 5;
+/** Begins of one pool: enough to measure a share. */
+const POOL_BEGINS = 40;
 /** Fewer events than this are never abnormal. */
 const EVENTS_MIN = 10;
 const SHARE_BASE_MIN = 30;
@@ -32,7 +35,9 @@ export interface Outlier {
   readonly explanation: string;
 }
 
-type Active = readonly (readonly [name: string, counts: CallerCounts])[];
+/** A caller, or a pool of small callers, which has no name. */
+type Member = readonly [name: string | undefined, counts: CallerCounts];
+type Active = readonly Member[];
 
 export class OperationModel {
   /** For each feature, the median and the spread of the last windows, the oldest first. */
@@ -47,7 +52,7 @@ export class OperationModel {
   learn(callers: ReadonlyMap<string, CallerCounts>): void {
     const active = activeOf(callers);
     if (active.length === 0) return;
-    this.#hasPeers ||= active.length >= PEERS_MIN;
+    this.#hasPeers ||= callersIn(active) >= PEERS_MIN;
     for (const [index, name] of FEATURE_NAMES.entries()) {
       const { median, spread } = rangeOf(FEATURES[name], active);
       const history = this.#history[index];
@@ -60,25 +65,26 @@ export class OperationModel {
   /** Judges a window, which need not have ended. Each caller is in at most one outlier. */
   outliers(callers: ReadonlyMap<string, CallerCounts>): Outlier[] {
     const active = activeOf(callers);
-    if (!this.isLearned && active.length < PEERS_MIN) return [];
+    const total = callersIn(active);
     const measured = FEATURE_NAMES.map((name, index) => {
-      const normal = this.isLearned ? this.#learned(index) : rangeOf(FEATURES[name], active);
-      const abnormal = active.filter(([, counts]) => isAbnormal(FEATURES[name], counts, normal));
+      const amongPeers = () => (total >= PEERS_MIN ? rangeOf(FEATURES[name], active) : undefined);
+      const normal = this.isLearned ? this.#learned(index) : amongPeers();
+      const abnormal = active.filter(
+        ([, counts]) => isOutside(FEATURES[name], counts, normal) || RULES[name]?.(counts) !== undefined,
+      );
       return { name, normal, abnormal };
     });
     const common = measured.filter(
-      ({ abnormal }) => abnormal.length >= Math.max(COMMON_CALLERS_MIN, COMMON_SHARE * active.length),
+      ({ abnormal }) => callersIn(abnormal) >= Math.max(COMMON_CALLERS_MIN, COMMON_SHARE * total),
     );
     // An outage raises several features. The one that affects most callers stands for all of them.
-    const [widest] = common.toSorted((a, b) => b.abnormal.length - a.abnormal.length);
+    const [widest] = common.toSorted((a, b) => callersIn(b.abnormal) - callersIn(a.abnormal));
     const outliers = widest === undefined ? [] : [outlierOf(widest.name, widest.normal, widest.abnormal)];
-    const reported = new Set(common.flatMap(({ abnormal }) => abnormal.map(([caller]) => caller)));
+    const reported = new Set<string>();
     for (const { name, normal, abnormal } of measured) {
-      // During an outage only a changed or replayed payload still says something about the caller.
-      const isOwn = name === "keys_per_request" || name === "mismatches";
-      if (widest !== undefined && (!isOwn || common.some((one) => one.name === name))) continue;
+      if (widest !== undefined && (isOutageSymptom(name) || common.some((one) => one.name === name))) continue;
       for (const one of abnormal) {
-        if (widest === undefined && reported.has(one[0])) continue;
+        if (one[0] === undefined || (widest === undefined && reported.has(one[0]))) continue;
         reported.add(one[0]);
         outliers.push(outlierOf(name, normal, [one]));
       }
@@ -94,8 +100,29 @@ export class OperationModel {
   }
 }
 
+/** The busy callers, and the small ones in pools. The last pool also takes the remainder. */
 function activeOf(callers: ReadonlyMap<string, CallerCounts>): Active {
-  return [...callers].filter(([, { begins }]) => begins >= BEGINS_MIN);
+  const active: Member[] = [];
+  const pools: CallerCounts[] = [];
+  let pool = emptyPool();
+  for (const [name, counts] of callers) {
+    if (counts.begins >= BEGINS_MIN) active.push([name, counts]);
+    else pool.absorb(counts);
+    if (pool.begins < POOL_BEGINS) continue;
+    pools.push(pool);
+    pool = emptyPool();
+  }
+  if (pools.length > 0) pools.at(-1)?.absorb(pool);
+  else if (pool.begins >= BEGINS_MIN) pools.push(pool);
+  return [...active, ...pools.map((counts): Member => [undefined, counts])];
+}
+
+function emptyPool(): CallerCounts {
+  return Object.assign(new CallerCounts(), { callers: 0 });
+}
+
+function callersIn(members: Active): number {
+  return members.reduce((sum, [, { callers }]) => sum + callers, 0);
 }
 
 function measuredValue(feature: Feature, counts: CallerCounts): number {
@@ -103,20 +130,21 @@ function measuredValue(feature: Feature, counts: CallerCounts): number {
   return events / base;
 }
 
-/** Two standard deviations of the count are taken off, so that bad luck in a few calls is not abnormal. */
-function isAbnormal(feature: Feature, counts: CallerCounts, { median, spread }: Range): boolean {
-  const { events, base } = feature.measure(counts);
-  if (events < EVENTS_MIN) return false;
-  const variance = feature.isShare ? events * (1 - events / (base + 2)) : events;
-  const atLeast = (events - 2 * Math.sqrt(variance)) / base;
-  return feature.toScale(atLeast) > median + SPREADS * Math.max(spread, feature.spreadMin);
+function isOutside(feature: Feature, counts: CallerCounts, normal: Range | undefined): boolean {
+  if (normal === undefined || feature.measure(counts).events < EVENTS_MIN) return false;
+  const limit = normal.median + SPREADS * Math.max(normal.spread, feature.spreadMin);
+  return feature.toScale(lowerBound(feature, counts)) > limit;
 }
 
 /** A share of a few calls is mostly chance, so shares are learned from the busier callers if there are enough. */
 function rangeOf(feature: Feature, active: Active): Range {
   const busy = feature.isShare ? active.filter(([, counts]) => feature.measure(counts).base >= SHARE_BASE_MIN) : [];
   const sample = busy.length >= PEERS_MIN ? busy : active;
-  return robustRange(sample.map(([, counts]) => feature.toScale(measuredValue(feature, counts))));
+  // A few busy callers must not set the range for many small ones, so a pool then counts once for each of its callers.
+  const isWeighted = active.filter(([name]) => name !== undefined).length < PEERS_MIN;
+  const valuesOf = ([, counts]: Member): number[] =>
+    new Array(isWeighted ? counts.callers : 1).fill(feature.toScale(measuredValue(feature, counts)));
+  return robustRange(sample.flatMap(valuesOf));
 }
 
 /**
@@ -134,18 +162,26 @@ function quantile(values: readonly number[], share: number): number {
   return Float64Array.from(values).sort()[Math.floor(share * (values.length - 1))] ?? 0;
 }
 
-function outlierOf(name: FeatureName, { median, spread }: Range, abnormal: Active): Outlier {
+/** Many callers are explained by the one with the median value. */
+function outlierOf(name: FeatureName, normal: Range | undefined, abnormal: Active): Outlier {
   const feature: Feature = FEATURES[name];
-  const values = abnormal.map(([, counts]) => measuredValue(feature, counts));
-  const value = quantile(values, 0.5);
+  const sorted = abnormal.toSorted(([, a], [, b]) => measuredValue(feature, a) - measuredValue(feature, b));
+  const [caller, counts] = sorted[(sorted.length - 1) >> 1] ?? [undefined, emptyPool()];
+  const isLearned = normal !== undefined && isOutside(feature, counts, normal);
+  const reasons = new Set([isLearned ? comparison(feature, counts, normal) : RULES[name]?.(counts), stuckKey(counts)]);
+  const text = [...reasons].filter((reason) => reason !== undefined).join("; ");
+  const callers = callersIn(abnormal);
+  const cause = isOutageSymptom(name) ? "an outage" : "a bug in a shared client";
+  return {
+    caller: callers > 1 ? undefined : caller,
+    callers,
+    feature: name,
+    explanation: callers > 1 ? `${callers} callers together, which suggests ${cause}: ${text}` : text,
+  };
+}
+
+function comparison(feature: Feature, counts: CallerCounts, { median, spread }: Range): string {
   const reach = 2 * Math.max(spread, feature.spreadMin);
   const normal = [Math.max(0, median - reach), median + reach].map((end) => feature.format(feature.fromScale(end)));
-  const text = `${feature.format(value)}${feature.unit}; normal is ${normal.join(" to ")}`;
-  const isCommon = abnormal.length > 1;
-  return {
-    caller: isCommon ? undefined : abnormal[0]?.[0],
-    callers: abnormal.length,
-    feature: name,
-    explanation: isCommon ? `${abnormal.length} callers together, which suggests an outage: ${text}` : text,
-  };
+  return `${feature.format(measuredValue(feature, counts))}${feature.unit}; normal is ${normal.join(" to ")}`;
 }

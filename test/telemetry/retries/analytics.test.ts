@@ -47,5 +47,6 @@ describe("retry analytics", () => {
     for (let n = 0; n < 1000; n++) analytics.begin({ ...ADDRESS, operation: `op-${n}` }, outcome("replay", 1), "", 0);
     expect(analytics.operations()).toHaveLength(201);
     expect(analytics.operations().at(-1)).toMatchObject({ operation: "(other)", begins: 800 });
+    expect(analytics.detector.anomalies()).toMatchObject([{ explanation: "800 duplicates of one key" }]);
   });
 });

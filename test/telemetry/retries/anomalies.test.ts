@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { CALLERS_MAX } from "../../../src/telemetry/retries/anomalies.ts";
 import { CallerCounts, CallerTable } from "../../../src/telemetry/retries/callers.ts";
+import { findingsOf, POPULATIONS } from "./populations.ts";
 import { type Habit, plantedAbusers, Traffic } from "./traffic.ts";
 
 /** The detector was tuned on seeds 1 to 20. */
@@ -12,10 +13,10 @@ const inOutage = (habit: Habit) => ({ ...habit, replays: habit.replays + 25, fai
 const anomaliesOf = (traffic: Traffic) => traffic.analytics.detector.anomalies();
 
 describe("the anomaly detector on synthetic traffic", () => {
-  it.each(HELD_OUT_SEEDS)("flags at least 18 of 20 abusers and at most 5 of 1,000 others, seed %i", (seed) => {
+  it.each(HELD_OUT_SEEDS)("flags at least 18 of 20 abusers and at most 2 of 1,000 others, seed %i", (seed) => {
     const { abusers, others } = plantedAbusers(seed);
     expect(abusers.length).toBeGreaterThanOrEqual(18);
-    expect(others.length).toBeLessThanOrEqual(5);
+    expect(others.length).toBeLessThanOrEqual(2);
     for (const { caller, feature } of abusers) expect(caller).toContain(feature);
   });
 
@@ -59,6 +60,20 @@ describe("the anomaly detector on synthetic traffic", () => {
     expect(anomaliesOf(traffic)).toMatchObject([{ caller: "worker", isActive: false }]);
     traffic.now += 24 * 3_600_000;
     expect(anomaliesOf(traffic)).toEqual([]);
+  });
+});
+
+describe("the findings in other populations", () => {
+  it.each(Object.entries(POPULATIONS))("are right for %s", (_, population) => {
+    for (const seed of HELD_OUT_SEEDS.slice(0, 2)) {
+      expect(findingsOf(population, seed), `seed ${seed}`).toMatch(population.finds ?? /^$/);
+    }
+  });
+
+  it("name a stuck key among more repeated keys than the sidecar can remember", () => {
+    const traffic = new Traffic(1);
+    for (let n = 0; n < 300_000; n++) traffic.repeat("pod", n % 1000 === 0 ? "stuck" : `old-${n >> 1}`);
+    expect(anomaliesOf(traffic)).toMatchObject([{ explanation: expect.stringContaining('the key "stuck"') }]);
   });
 });
 

@@ -21,6 +21,7 @@ export interface Habit {
 }
 
 const RETRY_AFTER_MS = 1000;
+const CHARGE = { namespace: "pay", operation: "charge", stream: "" };
 
 export class Traffic {
   readonly analytics = new RetryAnalytics(() => this.now);
@@ -69,12 +70,46 @@ export class Traffic {
     this.now += RETRY_WINDOW_MS;
   }
 
+  /** A whole number from 0 to `count - 1`. */
+  pick(count: number): number {
+    return Math.floor(this.#random() * count);
+  }
+
+  /** Runs a new key to its end, and returns it. */
+  charge(name: string, { payload = "", fails = false } = {}): string {
+    const key = `order-${++this.#token}`;
+    const record = this.#recordOf(name, payload || key);
+    this.analytics.begin({ ...CHARGE, key }, { kind: "started", record } as unknown as BeginOutcome, name, 0);
+    const command = { kind: fails ? "failed" : "succeeded" } as CompleteCommand;
+    this.analytics.complete({ ...CHARGE, key }, { kind: "stored", record } as unknown as CompleteOutcome, command, "");
+    return key;
+  }
+
+  /** Sends a Begin that finds a record, `afterMs` after the start of the window. */
+  repeat(name: string, key: string, kind = "replay", afterMs = 0): void {
+    const record = { ...this.#recordOf(name, key), token: 1n };
+    const outcome = { kind, record, now: this.now + afterMs } as unknown as BeginOutcome;
+    this.analytics.begin({ ...CHARGE, key }, outcome, name, kind === "in_progress" ? RETRY_AFTER_MS : 0);
+  }
+
+  #recordOf(owner: string, payload: string) {
+    const fingerprint = { algorithm: "sha256", digest: Buffer.from(payload) };
+    const { now } = this;
+    return {
+      createdAt: now,
+      finishedAt: now,
+      resultUntil: Infinity,
+      expiresAt: Infinity,
+      token: this.#token,
+      attempts: 1,
+      owner,
+      fingerprint,
+    };
+  }
+
   #effect({ name, ...habit }: Habit): void {
-    const token = ++this.#token;
-    const address = { namespace: "pay", operation: "charge", stream: "", key: `order-${token}` };
-    const digest = Buffer.from(this.#random() < habit.samePayload ? name : address.key);
-    const times = { createdAt: this.now, finishedAt: this.now, resultUntil: Infinity, expiresAt: Infinity };
-    const record = { ...times, token, attempts: 1, owner: name, fingerprint: { algorithm: "sha256", digest } };
+    const address = { ...CHARGE, key: `order-${++this.#token}` };
+    const record = this.#recordOf(name, this.#random() < habit.samePayload ? name : address.key);
     const begin = (kind: string, now: number, retryAfterMs = 0) =>
       this.analytics.begin(address, { kind, record, now } as unknown as BeginOutcome, name, retryAfterMs);
     begin("started", this.now);

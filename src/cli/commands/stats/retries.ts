@@ -51,7 +51,7 @@ function anomaliesTable({ anomalies, operations }: Stats, now: number): string {
     printable(one.operation),
     one.callers > 1 ? "(many)" : printable(one.caller) || "(unnamed)",
     relative(timestampToMs(one.lastSeenAt ?? ""), now),
-    one.explanation,
+    printable(one.explanation),
   ]);
   return table(["NAMESPACE", "OPERATION", "ABNORMAL CALLER", "LAST SEEN", "WHY"], rows);
 }
