@@ -1,4 +1,5 @@
 import { EXIT_CODE, type ExitCode } from "../base/exit-code.ts";
+import { textFor } from "./terminal.ts";
 
 /** Ends a command early, with messages for people and an exit code. */
 export class CommandFailed extends Error {
@@ -30,5 +31,5 @@ export function withExitCode<Arguments extends unknown[]>(
 
 /** Prints a message for people on stderr, because stdout holds only the answer. */
 export function printError(line: string): void {
-  process.stderr.write(`onceward: ${line}\n`);
+  process.stderr.write(`onceward: ${textFor(process.stderr, line)}\n`);
 }

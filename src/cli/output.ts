@@ -1,6 +1,7 @@
 import pc from "picocolors";
 import { widthOf } from "./columns.ts";
 import { type Json, jsonLine } from "./json.ts";
+import { textFor } from "./terminal.ts";
 
 export type Tone = "good" | "waiting" | "doubtful" | "bad" | "quiet";
 
@@ -37,7 +38,7 @@ export function printAnswer(message: object, options: { readonly json?: true }, 
 }
 
 export function print(text: string): void {
-  process.stdout.write(`${text}\n`);
+  process.stdout.write(`${textFor(process.stdout, text)}\n`);
 }
 
 export function printJson(value: Json | object): void {

@@ -5,6 +5,7 @@ import { COMMANDS } from "./commands.ts";
 import { CommandFailed, printError } from "./exit.ts";
 import { printable } from "./format.ts";
 import { endWhenNobodyReads } from "./process/stdout.ts";
+import { textFor } from "./terminal.ts";
 
 const ABOUT = `
 Exit status:
@@ -51,7 +52,10 @@ export async function program(given: readonly string[]): Promise<Command> {
     // What stands behind a command is its own: a payload may read `-V`.
     .enablePositionalOptions()
     .exitOverride()
-    .configureOutput({ outputError: (text, write) => write(withoutLogins(text).replace(/^error: /, "onceward: ")) })
+    .configureOutput({
+      outputError: (text, write) =>
+        write(textFor(process.stderr, withoutLogins(text).replace(/^error: /, "onceward: "))),
+    })
     .showHelpAfterError("Add --help for usage.")
     .commandsGroup("Help:")
     .helpCommand(true)

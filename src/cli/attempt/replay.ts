@@ -4,6 +4,7 @@ import { printError } from "../exit.ts";
 import { printable } from "../format.ts";
 import { OutputRelay } from "../process/output.ts";
 import { openStdout } from "../process/stdout.ts";
+import { commandOutputFor } from "../terminal.ts";
 import { fromRecord } from "./result.ts";
 
 /** Prints what the command printed when it ran; the status that it ended with. */
@@ -12,7 +13,7 @@ export async function replay(record: Messages["Record"]): Promise<number> {
   if (output === undefined)
     printError("the command has run before; its output is not stored: it was too large or has expired");
   const relay = new OutputRelay(openStdout());
-  if (output !== undefined) relay.write(output);
+  if (output !== undefined) relay.write(commandOutputFor(process.stdout, output));
   return statusAfter(relay, status);
 }
 

@@ -16,6 +16,7 @@ import {
 import { formatFields, printAnswer } from "../output.ts";
 import { recordFields } from "../record.ts";
 import { withClient } from "../sidecar.ts";
+import { bodyFor } from "../terminal.ts";
 
 interface ResultOptions extends ConnectionOptions, AddressOptions {
   readonly reason: string;
@@ -26,7 +27,7 @@ interface ResultOptions extends ConnectionOptions, AddressOptions {
 export function resultCommand(): Command {
   const command = withAudit(withAddress(new Command("result")))
     .description("Reads a record with its result, and notes that in the audit log.")
-    .addOption(new Option("--raw", "print only the body, byte for byte").conflicts("json"));
+    .addOption(new Option("--raw", "print only the body: byte for byte in a file or pipe").conflicts("json"));
   withConnection(command).addHelpText("after", "\nExit status: 0 if the result is stored, 1 otherwise.");
   return withExample(command, 'onceward result order-17 --operation charge --reason "ticket 4711" --raw').action(
     withExitCode(readResult),
@@ -37,7 +38,7 @@ async function readResult(key: string, options: ResultOptions) {
   const request = { address: addressOf(key, options), reason: options.reason, actor: options.actor };
   const response = await withClient(options, (call) => call("AdminService/ReadResult", request));
   const { record } = response;
-  if (options.raw) process.stdout.write(bytesOf(record?.result));
+  if (options.raw) process.stdout.write(bodyFor(process.stdout, bytesOf(record?.result)));
   else if (record !== undefined || options.json) {
     printAnswer(response, options, () => formatFields(record ? recordFields(record, systemClock.now()) : []));
   }

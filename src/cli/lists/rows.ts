@@ -3,6 +3,7 @@ import { type Command, Option } from "commander";
 import { PAGE_SIZE_MAX } from "../../base/limits.ts";
 import { integer } from "../../config/values.ts";
 import { CSV_START, csvRow } from "../../csv/write.ts";
+import { printable } from "../format.ts";
 import { parseWith } from "../options.ts";
 import { print, printJsonLines, table } from "../output.ts";
 import { openProgressLine } from "../progress.ts";
@@ -76,6 +77,8 @@ function printRows<Item extends object>(options: RowOptions, layout: Layout<Item
   if (options.json) printJsonLines(items);
   else if (options.csv) {
     const head = isFirst ? CSV_START + csvRow(Object.keys(columns)) : "";
-    process.stdout.write(head + rows().map(csvRow).join(""));
+    // On a terminal, a line break in a cell would look like a further row.
+    const cells = process.stdout.isTTY ? rows().map((row) => row.map(printable)) : rows();
+    process.stdout.write(head + cells.map(csvRow).join(""));
   } else if (items.length > 0) print(table(Object.keys(columns), rows()));
 }
