@@ -830,8 +830,8 @@ type RecordGroup struct {
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The operation.
 	Operation string `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
-	// The first line of the last error, with `*` in place of each number and id. Empty = no error was reported, as
-	// after a crash.
+	// The first line of the last error, with `*` in place of each id and each number except an HTTP status. Empty = no
+	// error was reported, as after a crash.
 	ErrorPattern string `protobuf:"bytes,3,opt,name=error_pattern,json=errorPattern,proto3" json:"error_pattern,omitempty"`
 	// Number of records.
 	Count uint64 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`

@@ -189,8 +189,8 @@ class RecordGroup(google.protobuf.message.Message):
     operation: builtins.str
     """The operation."""
     error_pattern: builtins.str
-    """The first line of the last error, with `*` in place of each number and id. Empty = no error was reported, as
-    after a crash.
+    """The first line of the last error, with `*` in place of each id and each number except an HTTP status. Empty = no
+    error was reported, as after a crash.
     """
     count: builtins.int
     """Number of records."""
