@@ -125,8 +125,8 @@ describe.each([
 
   it("sees causes, and resolves all records of one", async () => {
     await user.follow(/dead-lettered/);
-    await user.sees("6 dead-lettered", user.row("provider returned * for request *"));
-    await user.follow("provider returned * for request *");
+    await user.sees("6 dead-lettered", user.row("provider returned 503 for request *"));
+    await user.follow("provider returned 503 for request *");
     await user.press("Retry all…");
     await user.sees("6 records will be released for a retry");
     await lab.call("AdminService/Resolve", {

@@ -14,9 +14,10 @@ const WORD = /[A-Za-z\d]+/g;
 /** Dates, addresses and decimals are several numbers in a row. */
 const RUN = /\*(?:[-.,:/_]\*)+/g;
 
-/** The HTTP statuses in use, with those of nginx and Cloudflare, unless the digits are part of a longer number. */
-const STATUS =
-  /(?<!\d[-.,:/_]?)(?:20[0-8]|30[0-8]|4(?:0\d|1[0-8]|2[1-9]|31|44|51|9[4-9])|5(?:[02]\d|1[01]|30|9[89]))(?![A-Za-z\d]|[-.,:/_]\d)/g;
+/** The HTTP statuses in use, with those of nginx and Cloudflare. */
+const STATUSES = "[23]0[0-8]|4(?:0[0-9]|1[0-8]|2[1-9]|31|44|51|9[4-9])|5(?:[02][0-9]|1[01]|30|9[89])";
+/** Such a number, unless it is part of a longer number or word. */
+const STATUS = new RegExp(String.raw`(?<!\d[-.,:/_]?)(?:${STATUSES})(?![A-Za-z\d]|[-.,:/_]\d)`, "g");
 /** Text that marks the number after it as a status, and a reason phrase such as `Bad Gateway` that follows one. */
 const STATUS_LABEL = /(?:^|status|code|error|http(?:\/[\d.]+)?|returned|answered|respon(?:se|ded))[\s"':=_([-]*$/i;
 const REASON_PHRASE = /^ (?:OK\b|[A-Z][a-z])/;
@@ -46,8 +47,8 @@ export function errorPattern(error: string): string {
 }
 
 /**
- * Where the HTTP statuses in a text end. If none is marked as one, the last number that could be an error status counts,
- * in any language: a cause that is split into a few groups does less harm than two causes under one bulk retry.
+ * Where the HTTP statuses in a text end. If none is marked as one, the last number that could be an error status
+ * counts, in any language: splitting a cause into a few groups does less harm than one bulk retry for two causes.
  */
 function findStatusEnds(text: string): number[] {
   const marked: number[] = [];

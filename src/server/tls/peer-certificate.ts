@@ -67,8 +67,8 @@ export function isSignedBy([certificate, ...issuers]: Peer["chain"], cas: readon
 }
 
 /**
- * When the first certificate of a verified chain expires, in ms since 1970; undefined for an empty chain. An issuer that
- * had expired before `connectedAt` is ignored: the client sent an outdated copy, and the handshake used a valid one.
+ * When the first certificate of a verified chain expires, in ms since 1970; undefined for an empty chain. An issuer
+ * that expired before `connectedAt` is ignored: the client sent an outdated copy, and the handshake used a valid one.
  */
 export function expiryOf(chain: Peer["chain"], connectedAt: number): number | undefined {
   const [leaf, ...issuers] = chain.map(({ validToDate }) => validToDate.getTime());

@@ -32,7 +32,7 @@ export const FEATURES = {
     measure: ({ topKeys }) => ({ events: topKeys, base: 1 }),
     toScale: (keys) => Math.log(Math.max(1, keys)),
     fromScale: Math.exp,
-    spreadMin: 0.9,
+    spreadMin: 0.92,
     format: (keys) => keys.toFixed(0),
     unit: " keys for one request",
   },

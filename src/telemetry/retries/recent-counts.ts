@@ -1,6 +1,6 @@
 /**
- * Counts how often each 32-bit hash is seen, in fixed memory and constant time. A hash has two possible slots, and a new
- * one replaces the one with the lower count. So frequent and recent hashes stay, and a count can be too low.
+ * Counts how often each 32-bit hash is seen, in fixed memory and constant time. A hash has two possible slots, and a
+ * new hash replaces the one with the lower count. So frequent and recent hashes stay, and a count can be too low.
  */
 export class RecentCounts {
   /** For each slot, a hash and its count. */

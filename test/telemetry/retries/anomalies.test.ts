@@ -4,7 +4,7 @@ import { CallerCounts, CallerTable } from "../../../src/telemetry/retries/caller
 import { findingsOf, POPULATIONS } from "./populations.ts";
 import { type Habit, plantedAbusers, Traffic } from "./traffic.ts";
 
-/** The detector was tuned on seeds 1 to 20. */
+/** The detector was tuned on seeds 1 to 30. */
 const HELD_OUT_SEEDS = Array.from({ length: 10 }, (_, n) => 1001 + n);
 
 const shops = (traffic: Traffic, count: number) =>
