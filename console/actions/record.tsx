@@ -1,4 +1,5 @@
 /** What an operator can do with one record. */
+import { eraseAllPages } from "../../src/reconcile/erase.ts";
 import { call, type Messages } from "../lib/api.ts";
 import type { Action, Outcome } from "../ui/action.tsx";
 import { State } from "../ui/badge.tsx";
@@ -51,7 +52,7 @@ function asSeen({ address, fencingToken, updatedAt }: Stored) {
   return { address, fencingToken, seenUpdatedAtMs: Date.parse(updatedAt ?? "") };
 }
 
-function addressOptions({ address }: Stored) {
+function addressOptions({ address }: Pick<Stored, "address">) {
   return { namespace: address?.namespace, operation: address?.operation, stream: address?.stream };
 }
 
@@ -118,6 +119,37 @@ export function forgetAction(record: Stored): Action {
         onlyUnfinished: isUnfinished,
       });
       return outcomeOf(outcome, "The record is forgotten.");
+    },
+  };
+}
+
+const NOT_ERASED: Readonly<Record<string, string>> = {
+  NOT_FOUND: "It is no longer stored.",
+  UNFINISHED: "A record of this key is unfinished. Wait for it or resolve it, then erase again.",
+  UNDELIVERED: "A target has not received the event. Wait for the delivery or discard it, then erase again.",
+};
+
+/** @param subject a record or an inbox event */
+export function eraseAction(subject: Pick<Stored, "address">): Action {
+  const { address } = subject;
+  return {
+    title: "Erase the stored data",
+    subject: [
+      ["Key", <Text of={address?.key} code short />],
+      ["Operation", <Text of={address?.operation} short />],
+    ],
+    effect:
+      "The result and errors are removed. For an inbox event, so are its body and headers, and the errors of all its " +
+      "targets. The key is remembered, so the effect does not run again.",
+    warning: "This cannot be undone. Retries no longer get the result, and an event can no longer be replayed.",
+    confirm: "Erase",
+    danger: true,
+    command: () => ({ name: "erase", argument: address?.key ?? "", options: addressOptions(subject) }),
+    async run({ audit }) {
+      const erase = (pageToken: string) => call("AdminService/Erase", { address, ...audit, pageToken });
+      const { outcome } = await eraseAllPages(erase);
+      if (outcome === "ERASED") return { tone: "good", text: "The data is erased." };
+      return { tone: "warn", text: `The data was not erased. ${NOT_ERASED[outcome] ?? outcome}` };
     },
   };
 }

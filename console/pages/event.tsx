@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { fromBase64 } from "../../src/cli/console/proto-json.ts";
 import { inboxAction } from "../actions/inbox.tsx";
+import { eraseAction } from "../actions/record.tsx";
 import { allPages, call, type Messages } from "../lib/api.ts";
 import { formatBytes } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
@@ -17,22 +18,24 @@ import { LongText, Text, Time, Trace } from "../ui/text.tsx";
 
 type StoredEvent = Messages["StoredEvent"];
 
+/** The page polls this, so it leaves out the payload, whose reads are audited. */
 async function findEvent({ ns, source, id, key, stream }: Params, signal: AbortSignal) {
-  const read = (pageToken: string) =>
-    call("InboxService/GetEvent", { namespace: ns, source, eventId: id, key, stream, pageToken }, { signal });
-  for await (const { event, targets, ...chunk } of allPages(read)) if (event) return { event, targets, chunk };
+  const request = { namespace: ns, source, eventId: id, key, stream, withoutPayload: true };
+  const read = (pageToken: string) => call("InboxService/GetEvent", { ...request, pageToken }, { signal });
+  for await (const { event, targets } of allPages(read)) if (event) return { event, targets };
   return null;
 }
 
 export function EventPage({ params }: { readonly params: Params }): VNode {
   const { source = "" } = params;
   const query = useQuery(params, ({ signal }) => findEvent(params, signal), "scan");
-  const key = query.data?.event.key;
+  const event = query.data?.event;
   return (
     <Page
       title="Event"
-      heading={key === undefined ? "Event" : <Text of={key} code short />}
+      heading={event === undefined ? "Event" : <Text of={event.key} code short />}
       parent={["Inbox", href("inbox")]}
+      actions={event && <ActionButton action={() => eraseAction(event)}>Erase…</ActionButton>}
     >
       <Loaded query={query}>
         {(found) =>
@@ -41,7 +44,7 @@ export function EventPage({ params }: { readonly params: Params }): VNode {
               <Targets source={source} event={found.event} targets={found.targets} />
               <div class="columns">
                 <Details source={source} event={found.event} />
-                <Request key={found.event.eventId} event={found.event} chunk={found.chunk} />
+                <Request key={`${found.event.eventId} ${found.event.erased}`} source={source} event={found.event} />
               </div>
             </>
           ) : (
@@ -104,7 +107,7 @@ function Targets({
       "fit",
       ({ record }) => (record ? <a href={recordHref(record.address)}>{record.attempts} (timeline)</a> : 0),
     ],
-    canAct && ["Actions", "actions", actions],
+    canAct && !event.erased && ["Actions", "actions", actions],
   ];
   return (
     <Card title="Deliveries">
@@ -132,45 +135,61 @@ function Details({ source, event }: EventProps): VNode {
   );
 }
 
-function Request({
-  event,
-  chunk,
-}: {
-  readonly event: StoredEvent;
-  readonly chunk: Pick<Messages["GetEventResponse"], "body" | "bodyBase64">;
-}): VNode {
+function Request({ source, event }: EventProps): VNode {
   const [isShown, setShown] = useState(false);
-  const isCut = event.bodyChunks > 1;
   const toggle = (
     <button type="button" class="button" onClick={() => setShown(!isShown)}>
       {isShown ? "Hide" : "Show request"}
     </button>
   );
+  const summary = event.erased
+    ? "The body and headers were erased. The event cannot be replayed."
+    : `The body has ${formatBytes(event.bodySize)}. Each read is audited.`;
   return (
-    <Card title="Request" actions={toggle}>
+    <Card title="Request" actions={!event.erased && toggle}>
       <div class="stack padded">
-        {event.payloadError !== "" && (
-          <Notice tone="bad">
-            <Text of={event.payloadError} />
-          </Notice>
-        )}
-        <p class="muted">
-          <Text of={event.method} /> with a body of {formatBytes(event.bodySize)}.
-          {isShown && isCut && (
-            <>
-              {" "}
-              Only its start is shown; <code>onceward inbox show</code> prints all of it.
-            </>
-          )}
-        </p>
-        {isShown && (
-          <Body of={{ body: event.headers.map(({ name, value }) => `${name}: ${value}`).join("\n") }} label="Headers" />
-        )}
-        {isShown && (
-          <Body of={isCut && chunk.bodyBase64 ? textIfOnlyCut(chunk.bodyBase64) : chunk} label="Body of the event" />
-        )}
+        <p class="muted">{summary}</p>
+        {isShown && <Payload source={source} event={event} />}
       </div>
     </Card>
+  );
+}
+
+function Payload({ source, event: { eventId } }: EventProps): VNode {
+  const { namespace, settings } = useSession();
+  const request = { namespace, source, eventId, actor: settings.actor };
+  const query = useQuery(request, ({ signal }) => call("InboxService/GetEvent", request, { signal }), "once");
+  return (
+    <Loaded query={query}>
+      {({ event, ...chunk }) => {
+        if (event === undefined || event.payloadError !== "") {
+          return (
+            <Notice tone="bad">
+              <Text of={event?.payloadError ?? "The event is no longer stored."} />
+            </Notice>
+          );
+        }
+        const isCut = event.bodyChunks > 1;
+        return (
+          <>
+            <p class="muted">
+              Sent with <Text of={event.method} />.
+              {isCut && (
+                <>
+                  {" "}
+                  Only the start of the body is shown; <code>onceward inbox show</code> prints all of it.
+                </>
+              )}
+            </p>
+            <Body
+              of={{ body: event.headers.map(({ name, value }) => `${name}: ${value}`).join("\n") }}
+              label="Headers"
+            />
+            <Body of={isCut && chunk.bodyBase64 ? textIfOnlyCut(chunk.bodyBase64) : chunk} label="Body of the event" />
+          </>
+        );
+      }}
+    </Loaded>
   );
 }
 

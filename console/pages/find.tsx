@@ -6,15 +6,15 @@ import { counted } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
 import { href, navigate, type Params } from "../lib/route.ts";
 import { Fields, Form, type Input, type Values } from "../ui/form.tsx";
-import { Card, Empty, Facts, Loaded } from "../ui/layout.tsx";
-import { Table } from "../ui/table.tsx";
-import { Text } from "../ui/text.tsx";
+import { Card, Empty, Facts, Loaded, Notice } from "../ui/layout.tsx";
+import { type Column, Table } from "../ui/table.tsx";
+import { Text, Time } from "../ui/text.tsx";
 import { RECORD_COLUMNS, RecordsFrame } from "./records.tsx";
 
 const INPUTS: readonly Input[] = [
   { name: "key", label: "Key or event id", required: true },
   { name: "operation", label: "Operation (optional)", placeholder: "All known operations" },
-  { name: "stream", label: "Stream (optional)", placeholder: "Needed for an ordered record" },
+  { name: "stream", label: "Stream (optional)", placeholder: "Needed for a finished, ordered record" },
 ];
 
 /** A scope can be a credential, so these never go into the URL. */
@@ -57,7 +57,7 @@ async function find(
   const exact = await call("AdminService/FindRecords", { ...request, key }, { signal });
   // A key that was copied from an email often has spaces around it.
   const trimmed = key.replace(/^[\s\p{DI}]+|[\s\p{DI}]+$/gu, "");
-  if (exact.records.length > 0 || trimmed === key || trimmed === "") return exact;
+  if (exact.records.length + exact.events.length > 0 || trimmed === key || trimmed === "") return exact;
   return call("AdminService/FindRecords", { ...request, key: trimmed }, { signal });
 }
 
@@ -101,15 +101,48 @@ export function FindPage({ params }: { readonly params: Params }): VNode {
   );
 }
 
+const EVENT_COLUMNS: readonly Column<Messages["FoundEvent"]>[] = [
+  [
+    "Key",
+    "main",
+    ({ source, eventId, key }) => (
+      <a href={href("event", { source, id: eventId })}>
+        <Text of={key} code short />
+      </a>
+    ),
+  ],
+  ["Source", "wide", ({ source }) => <Text of={source} code short />],
+  ["Stream", "wide", ({ stream }) => <Text of={stream} code short />],
+  ["Deliveries", "fit", ({ openDeliveries: open }) => (open > 0 ? `${open} unfinished` : "All finished")],
+  ["Accepted", "fit", ({ acceptedAt }) => <Time at={acceptedAt} ago />],
+];
+
 function Found({ response }: { readonly response: Messages["FindRecordsResponse"] }): VNode {
-  const { records, operationsTried, streamsTried, operationsIncomplete } = response;
-  if (records.length > 0) {
-    return (
-      <Card title={`Found ${counted(records.length, "record")}`}>
-        <Table label="Found records" rows={records} columns={RECORD_COLUMNS} id={({ address }) => address} />
-      </Card>
-    );
-  }
+  const { records, events, searchIncomplete } = response;
+  return (
+    <>
+      {searchIncomplete && (
+        <Notice tone="warn">
+          Not all records and events were searched, so there may be more. Enter the scope or stream.
+        </Notice>
+      )}
+      {records.length > 0 && (
+        <Card title={`Found ${counted(records.length, "record")}`}>
+          <Table label="Found records" rows={records} columns={RECORD_COLUMNS} id={({ address }) => address} />
+        </Card>
+      )}
+      {events.length > 0 && (
+        <Card title={`Found ${counted(events.length, "event")} in the inbox`}>
+          <Table label="Found events" rows={events} columns={EVENT_COLUMNS} id={({ eventId }) => eventId} />
+        </Card>
+      )}
+      {records.length + events.length === 0 && <NothingFound response={response} />}
+    </>
+  );
+}
+
+function NothingFound({ response }: { readonly response: Messages["FindRecordsResponse"] }): VNode {
+  const { operationsTried, streamsTried, operationsIncomplete } = response;
   const list = (names: readonly string[]) => (
     <div class="buttons">
       {names.map((name) => (
@@ -122,8 +155,8 @@ function Found({ response }: { readonly response: Messages["FindRecordsResponse"
   return (
     <Card>
       <Empty icon="search" title="No record found">
-        This does not prove that the effect did not run. Its record may have expired, or be in another namespace. A
-        record in a stream is found only with the stream, and an HTTP request only with its scope.
+        This does not prove that the effect did not run. Its record may have expired, or be in another namespace. Once
+        finished, a record in a stream is found only with the stream, and an HTTP request only with its scope.
         {operationsIncomplete && " This namespace has more operations than are remembered, so enter the operation."}
       </Empty>
       <Facts

@@ -1,7 +1,8 @@
 /** One record: what is known about its effect, and what an operator can do. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { forgetAction, readResultAction, resolveAction } from "../actions/record.tsx";
+import { downstreamKeyOf } from "../../src/reconcile/downstream-key.ts";
+import { eraseAction, forgetAction, readResultAction, resolveAction } from "../actions/record.tsx";
 import { call, type Messages, readPage } from "../lib/api.ts";
 import { formatBytes, formatCount } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
@@ -10,6 +11,7 @@ import { useSession } from "../lib/session.ts";
 import { ActionButton } from "../ui/action.tsx";
 import { lookOf, State } from "../ui/badge.tsx";
 import { Body } from "../ui/body.tsx";
+import { Fields, type Input, type Values } from "../ui/form.tsx";
 import { Card, Empty, type Fact, Facts, Loaded, Notice, Page } from "../ui/layout.tsx";
 import { CopyButton, LongText, Text, Time, Trace } from "../ui/text.tsx";
 import { Timeline } from "./timeline.tsx";
@@ -34,7 +36,8 @@ export function RecordPage({ params }: { readonly params: Params }): VNode {
   const isThis = (other?: Omit<Messages["RecordAddress"], "namespace">) =>
     other?.key === key && other.stream === stream && other.operation === operation;
   const query = useQuery(params, async ({ signal }) => {
-    const { records } = await call("AdminService/FindRecords", { namespace, operation, stream, key }, { signal });
+    const request = { namespace, operation, stream, key, exact: true };
+    const { records } = await call("AdminService/FindRecords", request, { signal });
     return records.find(({ address }) => isThis(address)) ?? null;
   });
   const record = query.data;
@@ -72,7 +75,12 @@ export function RecordPage({ params }: { readonly params: Params }): VNode {
               <div class="columns">
                 <Timeline record={found} audit={audit.data ?? []} />
                 <div class="stack">
-                  {found.finishedAt && <Result key={JSON.stringify([params, found.finishedAt])} record={found} />}
+                  {found.finishedAt && (
+                    <Result key={JSON.stringify([params, found.finishedAt, found.result])} record={found} />
+                  )}
+                  {found.address && (found.state === "UNKNOWN" || found.state === "DEAD_LETTERED") && (
+                    <DownstreamKey address={found.address} />
+                  )}
                   <Details record={found} />
                 </div>
               </div>
@@ -105,8 +113,27 @@ function Actions({ record }: { readonly record: Stored }): VNode | null {
           <ActionButton action={() => resolveAction(record, "RETRY")}>Allow retry…</ActionButton>
         </>
       )}
+      {record.finishedAt !== undefined && <ActionButton action={() => eraseAction(record)}>Erase…</ActionButton>}
       <ActionButton action={() => forgetAction(record)}>Forget…</ActionButton>
     </>
+  );
+}
+
+const PART: readonly Input[] = [
+  { name: "part", label: "Part (optional)", hint: "If the effect passed a part to derive its downstream key." },
+];
+
+function DownstreamKey({ address }: { readonly address: Messages["RecordAddress"] }): VNode {
+  const [values, setValues] = useState<Values>({});
+  const key = downstreamKeyOf(address, values.part || undefined);
+  return (
+    <Card title="Downstream key" actions={<CopyButton text={key} label="Copy the downstream key" />}>
+      <div class="stack padded">
+        <Text of={key} code />
+        <p class="muted">If the effect sent this key to its provider, search for it there.</p>
+        <Fields inputs={PART} values={values} onChange={setValues} />
+      </div>
+    </Card>
   );
 }
 
@@ -188,7 +215,7 @@ function Result({ record }: { readonly record: Stored }): VNode {
         {isKept ? (
           <Body of={shown} label="Body of the result" />
         ) : (
-          <p class="muted">The body is not stored: it has expired, was too large, or was never provided.</p>
+          <p class="muted">The body is not stored: it has expired, was erased, was too large, or was never provided.</p>
         )}
       </div>
     </Card>

@@ -5,6 +5,7 @@ import { readVersion } from "../base/version.ts";
 import { hasCompactTombstones, type Settings } from "../config/settings.ts";
 import { Access } from "../service/access/access.ts";
 import type { AccessFiles } from "../service/access/files.ts";
+import { ReadAudit } from "../service/access/read-audit.ts";
 import { Activity } from "../service/admin/activity.ts";
 import { CensusJob } from "../service/admin/census.ts";
 import { Admission } from "../service/admission.ts";
@@ -123,6 +124,7 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
     waiting,
     leaseQueue: new LeaseQueue({ leases, places: waiting, waits, random: systemRandom }),
     access: new Access({ settings, files, logger, clock: systemClock }),
+    readAudit: new ReadAudit(),
     admission: new Admission(settings.in_flight),
     answers: new AnswerMemory(Math.max(settings.result_inline, settings.checkpoint_inline)),
     census,

@@ -165,6 +165,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./commands/forget.ts")).forgetCommand,
   },
   {
+    name: "erase",
+    group: OPERATORS,
+    summary: "remove a key's stored data; its effect still does not run again",
+    load: async () => (await import("./commands/erase.ts")).eraseCommand,
+  },
+  {
     name: "audit",
     group: OPERATORS,
     summary: "list who resolved, forgot or skipped what, and why",

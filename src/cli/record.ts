@@ -108,8 +108,8 @@ function resultFields(result: Messages["Result"], omitted: boolean, isRedacted: 
     missing.length > 0 && bodySize === "0" ? undefined : summary,
     textField("kept at", reference),
     pairs.length === 0 ? undefined : ["metadata", pairs.join("\n")],
-    missing.length === 0 ? undefined : ["left out", `${missing.join(", ")}: too large or expired`],
-    omitted ? ["body", "omitted: too large or expired"] : bodyField("body", body),
+    missing.length === 0 ? undefined : ["left out", `${missing.join(", ")}: too large, expired or erased`],
+    omitted ? ["body", "omitted: too large, expired or erased"] : bodyField("body", body),
   ];
 }
 

@@ -2,6 +2,7 @@
 import { invalidUtf8Fields } from "../api/invalid-utf8.ts";
 import { invalidArgument, OncewardError } from "../base/errors.ts";
 import type { Role } from "../config/access/grant.ts";
+import { isReadAudited } from "./access/read-audit.ts";
 import type { Scope } from "./access/scope.ts";
 import type { CallPriority } from "./admission.ts";
 import { learnFrom, resultsFor } from "./answer-bytes.ts";
@@ -20,6 +21,8 @@ export interface Rpc<Request, Response> {
   readonly role: Role;
   readonly scope: Scope<Request>;
   readonly run: RpcHandler<Request, Response>;
+  /** The handler writes the audit entry for the content that it returns. */
+  readonly auditsItsRead?: boolean;
 }
 
 /** A call as a protocol hands it in. */
@@ -67,29 +70,40 @@ export async function runCall<Request extends object, Response>(
 
 async function admitted<Request extends object, Response>(
   deps: ServiceDeps,
-  { rpc, message, request, room }: IncomingCall<Request, Response>,
+  { path, part, rpc, message, request, room }: IncomingCall<Request, Response>,
   caller: Caller,
 ): Promise<Response> {
   if (rpc === undefined) throw invalidArgument([{ field: "call", problem: "is required" }]);
   deps.access.authorize(caller.identity, rpc.role, rpc.scope(request));
   checkUtf8(message);
+  const run = isReadAudited(caller.identity, rpc.role) && !rpc.auditsItsRead ? audited(rpc.run, path, part) : rpc.run;
   deps.admission.enter(rpc.priority);
   try {
     if (rpc.priority === "high") {
       learnFrom(request, room);
-      return await rpc.run(deps, request, caller);
+      return await run(deps, request, caller);
     }
     const expected = room.expect(resultsFor(request));
     const turn = room.enter(expected);
     try {
       if (turn !== undefined) await inTime(turn, caller);
-      return await rpc.run(deps, request, caller);
+      return await run(deps, request, caller);
     } finally {
       room.leave(expected);
     }
   } finally {
     deps.admission.leave();
   }
+}
+
+function audited<Request extends object, Response>(
+  run: RpcHandler<Request, Response>,
+  path: string,
+  part: string | undefined,
+): RpcHandler<Request, Response> {
+  const rpc = path.slice(path.lastIndexOf("/") + 1) + (part === undefined ? "" : `.${part}`);
+  return (deps, request, caller) =>
+    deps.readAudit.around(deps, { rpc, identity: caller.identity, request }, () => run(deps, request, caller));
 }
 
 /** Rejects when the caller has gone before its turn came: an attempt that began then would be nobody's. */

@@ -8,6 +8,7 @@ import type { IdempotencyStore, LeaseStore } from "../store/port.ts";
 import type { Logger } from "../telemetry/logger.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import type { Access } from "./access/access.ts";
+import type { ReadAudit } from "./access/read-audit.ts";
 import type { Activity } from "./admin/activity.ts";
 import type { CensusJob } from "./admin/census.ts";
 import type { Admission } from "./admission.ts";
@@ -28,6 +29,7 @@ export interface ServiceDeps extends Telemetry {
   readonly waiting: Waiters;
   readonly logger: Logger;
   readonly access: Access;
+  readonly readAudit: ReadAudit;
   readonly admission: Admission;
   readonly answers: AnswerMemory;
   readonly census: CensusJob;

@@ -97,7 +97,7 @@ export const RPCS = {
     ListRecords: { priority: "normal", role: "observer", scope: byNamespace, run: listRecords },
     GroupRecords: { priority: "normal", role: "observer", scope: byNamespace, run: groupRecords },
     FindRecords: { priority: "normal", role: "observer", scope: byNamespace, run: findRecords },
-    ReadResult: { priority: "normal", role: "operator", scope: byAddress, run: readResult },
+    ReadResult: { priority: "normal", role: "operator", scope: byAddress, run: readResult, auditsItsRead: true },
     ListNamespaces: { priority: "normal", role: "observer", scope: inHandler, run: listNamespaces },
     ListAudit: { priority: "normal", role: "operator", scope: byNamespace, run: listAudit },
     Resolve: { priority: "normal", role: "operator", scope: byAddress, run: resolve },

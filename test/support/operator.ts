@@ -32,7 +32,7 @@ export async function operatorOver(store: IdempotencyStore, given: Parameters<ty
     return call("IdempotencyService/Complete", { address: at(place), fencingToken, kind: "SUCCEEDED", ...end });
   };
   return {
-    ...{ namespace, call, at, begin, run, client, deps: served.deps },
+    ...{ namespace, call, at, begin, run, client, deps: served.deps, address: served.address },
     /** Leaves a retryable record. */
     fail: (place: Place, error = "timeout") => run(place, { kind: "RETRYABLE", error, retryAfterMs: 1 }),
     audit: async (filter: RpcRequest<"AdminService/ListAudit"> = {}) =>

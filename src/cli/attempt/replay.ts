@@ -11,7 +11,7 @@ import { fromRecord } from "./result.ts";
 export async function replay(record: Messages["Record"]): Promise<number> {
   const { status, output } = fromRecord(record);
   if (output === undefined)
-    printError("the command has run before; its output is not stored: it was too large or has expired");
+    printError("the command has run before; its output is not stored: it was too large, has expired or was erased");
   const relay = new OutputRelay(openStdout());
   if (output !== undefined) relay.write(commandOutputFor(process.stdout, output));
   return statusAfter(relay, status);

@@ -4,12 +4,12 @@ import { systemClock } from "../../base/clock.ts";
 import { EXIT_CODE } from "../../base/exit-code.ts";
 import { decodeText } from "../../base/file-text.ts";
 import { printError, usageError, withExitCode } from "../exit.ts";
-import { printable } from "../format.ts";
+import { localTime, printable, relative, timestampToMs } from "../format.ts";
 import { parsePair, readInput } from "../input.ts";
 import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../options.ts";
 import { failure, headline } from "../outcome-text.ts";
 import { formatFields, printAnswer } from "../output.ts";
-import { recordFields } from "../record.ts";
+import { recordFields, textField } from "../record.ts";
 import { withClient } from "../sidecar.ts";
 
 interface FindOptions extends ConnectionOptions {
@@ -28,11 +28,14 @@ const TYPED = { stream: "--stream", scope: "--scope", scope_parts: "--scope-part
 
 export function findCommand(): Command {
   const command = withNamespace(new Command("find"))
-    .description("Finds the records that have a key, under every known operation. Never changes anything.")
-    .argument("<key>", "a record's key, a webhook's event id, or with --scope an Idempotency-Key")
+    .description("Finds the records and inbox events that have a key. Never changes anything.")
+    .argument("<key>", "a record's key, an event's key or id, or an Idempotency-Key")
     .option("-o, --operation <name>", "try only this operation")
-    .option("-s, --stream <name>", "the stream; a record in a stream is found only with it")
-    .option("--scope <value>", "the value that identifies the HTTP client, such as its user id")
+    .option("-s, --stream <name>", "the stream; a finished record in a stream is found only with it")
+    .option(
+      "--scope <value>",
+      "the value that identifies the HTTP client, such as its user id; needed for a finished request",
+    )
     .addOption(new Option("--scope-file <path>", "read a secret scope from a file, - for stdin").conflicts("scope"))
     .option(
       "--scope-part <name=value>",
@@ -40,7 +43,7 @@ export function findCommand(): Command {
       parsePair,
     )
     .option("--path <path>", "the request's path, for a route with the preset acp");
-  withConnection(command).addHelpText("after", "\nExit status: 0 if a record was found, 1 otherwise.");
+  withConnection(command).addHelpText("after", "\nExit status: 0 if a record or event was found, 1 otherwise.");
   return withExample(
     command,
     "onceward find order-17 --namespace payments",
@@ -52,11 +55,30 @@ async function find(key: string, options: FindOptions) {
   const { namespace, operation, stream, scopePart: scopeParts, path } = options;
   const request = { namespace, key, operation, stream, scope: await scopeOf(options), scopeParts, path };
   const response = await withClient(options, (call) => call("AdminService/FindRecords", request), { typed: TYPED });
-  const { records } = response;
+  const { records, events } = response;
   const describe = (record: Messages["Record"]) => formatFields(recordFields(record, systemClock.now(), HIDDEN));
-  printAnswer(response, options, () => records.map(describe).join("\n\n") || notFound(response, request));
+  const text = () => [...records.map(describe), ...events.map(describeEvent)].join("\n\n");
+  printAnswer(response, options, () => text() || notFound(response, request));
+  if (response.searchIncomplete) printError("not all records and events were searched: pass --scope or --stream");
   if (response.operationsIncomplete) printError("the namespace has too many operations to try all: pass --operation");
-  return records.length > 0 ? EXIT_CODE.done : EXIT_CODE.no;
+  return records.length + events.length > 0 ? EXIT_CODE.done : EXIT_CODE.no;
+}
+
+function describeEvent(event: Messages["FoundEvent"]): string {
+  const { openDeliveries: open, erased } = event;
+  const accepted = timestampToMs(event.acceptedAt ?? "");
+  const pending = `${open} waiting, parked or dead: see onceward inbox list`;
+  return formatFields([
+    textField("inbox event", event.key),
+    textField("source", event.source),
+    textField("event id", event.eventId),
+    textField("subscription", event.subscription),
+    textField("stream", event.stream),
+    textField("sequence", event.sequence),
+    ["accepted", `${localTime(accepted)} (${relative(accepted, systemClock.now())})`],
+    ["deliveries", open > 0 ? pending : "all finished"],
+    ["body", erased ? "erased" : "stored: read it with onceward inbox show"],
+  ]);
 }
 
 async function scopeOf({ scope, scopeFile }: FindOptions): Promise<string | undefined> {
@@ -72,8 +94,8 @@ function notFound(
 ): string {
   const names = (all: readonly string[]) => all.map((name) => printable(name) || "(none)").join(", ");
   const hints = [
-    ...(stream ? [] : ["a record in a stream needs --stream"]),
-    ...(scope ? [] : ["an HTTP request's Idempotency-Key needs --scope"]),
+    ...(stream ? [] : ["a finished record in a stream needs --stream"]),
+    ...(scope ? [] : ["a finished HTTP request's Idempotency-Key needs --scope"]),
     "a record may have expired or been forgotten: see onceward audit --subject",
   ];
   const fields = formatFields([

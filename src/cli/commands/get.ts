@@ -5,6 +5,7 @@ import { EXIT_CODE } from "../../base/exit-code.ts";
 import { WAIT_MS_MAX } from "../../base/limits.ts";
 import type { DurationMs } from "../../base/units.ts";
 import { duration } from "../../config/values.ts";
+import { downstreamKeyOf } from "../../reconcile/downstream-key.ts";
 import { withExitCode } from "../exit.ts";
 import {
   type AddressOptions,
@@ -22,6 +23,7 @@ import { type CallSidecar, withClient } from "../sidecar.ts";
 
 interface GetOptions extends ConnectionOptions, AddressOptions {
   readonly wait?: DurationMs;
+  readonly part?: string;
 }
 
 const ABSENT = failure("no record at this address: it was never created, or was deleted, expired or lost");
@@ -31,7 +33,8 @@ const EXIT_HELP = "\nExit status: 0 if the record exists (with --wait, if it is 
 export function getCommand(): Command {
   const command = withAddress(new Command("get"))
     .description("Reads a record. Never changes anything.")
-    .option("--wait <duration>", "wait until it is finished", parseWith(duration({ min: 0, max: WAIT_MS_MAX })));
+    .option("--wait <duration>", "wait until it is finished", parseWith(duration({ min: 0, max: WAIT_MS_MAX })))
+    .option("--part <name>", "show the downstream key of this part of the effect");
   withConnection(command).addHelpText("after", EXIT_HELP);
   return withExample(command, "onceward get order-17 --operation charge --wait 10s").action(withExitCode(get));
 }
@@ -45,11 +48,25 @@ async function get(key: string, options: GetOptions) {
   const { response, isRedacted } = await withClient(options, read, { waitMs: options.wait });
   const { record } = response;
   const hidden = isRedacted ? "results and checkpoint data need the role caller" : undefined;
-  printAnswer(response, options, () => {
-    if (record !== undefined) return formatFields(recordFields(record, systemClock.now(), hidden));
+  const downstreamKey = record && downstreamKeyToShow(record, options.part);
+  printAnswer({ ...response, downstreamKey }, options, () => {
+    if (record !== undefined) {
+      const hint = options.part === undefined ? "\nif the effect used a part, pass --part" : "";
+      const fields = recordFields(record, systemClock.now(), hidden);
+      return formatFields([
+        ...fields,
+        downstreamKey === undefined ? undefined : ["downstream key", downstreamKey + hint],
+      ]);
+    }
     return `${headline("NOT_FOUND", ABSENT)}\n${formatFields(addressFields(request.address))}`;
   });
   return isWanted(response, options) ? EXIT_CODE.done : EXIT_CODE.no;
+}
+
+/** The key to look for at the provider, if the effect may or may not have happened or a part was named. */
+function downstreamKeyToShow({ address, state }: Messages["Record"], part: string | undefined): string | undefined {
+  const isShown = part !== undefined || state === "UNKNOWN" || state === "DEAD_LETTERED";
+  return address && isShown ? downstreamKeyOf(address, part) : undefined;
 }
 
 function lacksContent({ record }: Messages["GetResponse"]): boolean {

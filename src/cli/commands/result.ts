@@ -50,5 +50,7 @@ async function readResult(key: string, options: ResultOptions) {
 function whyMissing(record: Messages["Record"] | undefined): string | undefined {
   if (record === undefined) return "there is no record at this address: look for it with onceward find";
   if (record.result === undefined) return "the record is unfinished, so it has no result";
-  return record.resultOmitted ? "the result's body is not stored: it was too large or has expired" : undefined;
+  return record.resultOmitted
+    ? "the result's body is not stored: it was too large, has expired or was erased"
+    : undefined;
 }

@@ -1,14 +1,19 @@
 import type { FindRecordsRequest__Output } from "../../api/gen/onceward/v1/FindRecordsRequest.ts";
 import type { FindRecordsResponse } from "../../api/gen/onceward/v1/FindRecordsResponse.ts";
 import type { Record as RecordMessage } from "../../api/gen/onceward/v1/Record.ts";
+import { OncewardError } from "../../base/errors.ts";
 import { KEY_BYTES_MAX, OPERATION_BYTES_MAX, STREAM_BYTES_MAX } from "../../base/limits.ts";
+import { durationMs } from "../../base/units.ts";
 import { type RecordAddress, shortened } from "../../domain/address.ts";
 import { streamName } from "../../domain/inbox/records.ts";
 import { HOPS_MAX, hashScope, joinScopeParts } from "../../domain/operator/scope-hash.ts";
+import type { RecordState, UnfinishedRecord } from "../../domain/record.ts";
+import type { ListQuery } from "../../store/port.ts";
 import { hasRole } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
+import { findEvents } from "../inbox/find-events.ts";
 import { OPERATIONS_MAX } from "../indexes/indexer.ts";
 import { type RecordView, recordMessage } from "../record-message.ts";
 
@@ -16,31 +21,95 @@ const TEXT = { min: 0, max: 4096 };
 const SCOPE = { min: 0, max: 16_384 };
 /** Operations tried at once. Each record that is found is read with its result. */
 const STEP_OPERATIONS = 32;
+/** Most pages of unfinished records that one search reads. The store examines about 1000 records for each. */
+const SEARCH_PAGES_MAX = 20;
+const SEARCH_FOUND_MAX = 100;
+const UUID = /^[\da-f]{8}(-?)[\da-f]{4}(\1[\da-f]{4}){2}\1[\da-f]{12}$/i;
+/** What the guard and the middlewares put before an `Idempotency-Key`: the scope's hash, and a redirect's number. */
+const SCOPE_PREFIX = /^[\da-f]{32}(\.\d)?:/;
 
-/** Looks for a key under every known operation. Each try is a lookup by address; nothing is scanned. */
+/** Looks a key up under every known operation and inbox source. Only if that finds nothing does it search. */
 export async function findRecords(
   deps: ServiceDeps,
   request: FindRecordsRequest__Output,
   { identity }: Caller,
 ): Promise<FindRecordsResponse> {
   const namespace = checkFields(request);
-  const known = request.operation === undefined ? await deps.indexer.operations(namespace) : [];
-  const operations = request.operation === undefined ? withConfigured(deps, namespace, known) : [request.operation];
+  const { key, operation, stream, exact } = request;
+  const known = operation === undefined ? await deps.indexer.operations(namespace) : [];
+  const operations = operation === undefined ? withConfigured(deps, namespace, known) : [operation];
   const view = { result: true, checkpoint: true, history: true, redacted: true, token: hasRole(identity, "operator") };
-  const keys = keysOf(request);
+  const isUuid = UUID.test(key);
+  const spellings = isUuid && !exact ? [...new Set([key, key.toLowerCase(), key.toUpperCase()])] : [key];
+  const keys = spellings.flatMap((one) => keysOf({ ...request, key: one }));
+  const { records, streamsTried } = await lookUp(deps, { namespace, operations, stream, keys }, view);
+  const tried = { operationsTried: operations, streamsTried, operationsIncomplete: known.length >= OPERATIONS_MAX };
+  if (exact) return { records, ...tried };
+
+  const fold = (text: string) => (isUuid ? text.toLowerCase() : text);
+  const isKey = (other: string) => fold(other) === fold(key);
+  const mustSearch = records.length === 0;
+  const source = operation?.split("#")[0];
+  const eventQuery = { namespace, source, keys: spellings, stream, matches: mustSearch ? isKey : undefined };
+  // With a scope, the same key of another client is no match.
+  const scoped = new Set(keys.flat().map(fold));
+  const accepts = ({ address }: UnfinishedRecord) =>
+    (operation ?? address.operation) === address.operation &&
+    (stream === "" || streamsTried.includes(address.stream)) &&
+    (scoped.has(fold(address.key)) || (request.scope === "" && isKey(address.key.replace(SCOPE_PREFIX, ""))));
+  const [{ events, isIncomplete }, searched] = await Promise.all([
+    findEvents(deps, eventQuery).catch(incompleteIfUnavailable),
+    mustSearch
+      ? searchUnfinished(deps, { namespace, accepts }, view).catch(incompleteIfUnavailable)
+      : { records, isIncomplete: false },
+  ]);
+  return { records: searched.records, events, ...tried, searchIncomplete: isIncomplete || searched.isIncomplete };
+}
+
+/** A search needs shards that the lookups did not, and must not fail a call that they have answered. */
+function incompleteIfUnavailable(error: unknown) {
+  if (!(error instanceof OncewardError) || error.code !== "STORE_UNAVAILABLE") throw error;
+  return { records: [], events: [], isIncomplete: true };
+}
+
+interface Lookup {
+  readonly namespace: string;
+  readonly operations: readonly string[];
+  readonly stream: string;
+  readonly keys: readonly (readonly string[])[];
+}
+
+async function lookUp(deps: ServiceDeps, { namespace, operations, stream: given, keys }: Lookup, view: RecordView) {
   const records: RecordMessage[] = [];
   const streams = new Set<string>();
   for (let start = 0; start < operations.length; start += STEP_OPERATIONS) {
     const tries = operations.slice(start, start + STEP_OPERATIONS).flatMap((operation) =>
-      streamsOf(deps, operation, request.stream).flatMap((stream) => {
+      streamsOf(deps, operation, given).flatMap((stream) => {
         streams.add(stream);
         return keys.map((hops) => readHops(deps, { namespace, operation, stream }, hops, view));
       }),
     );
     records.push(...(await Promise.all(tries)).flat());
   }
-  const operationsIncomplete = known.length >= OPERATIONS_MAX;
-  return { records, operationsTried: operations, streamsTried: [...streams], operationsIncomplete };
+  return { records, streamsTried: [...streams] };
+}
+
+/** Only unfinished records store their key and are listed in an index, so finished ones cannot be searched. */
+async function searchUnfinished(
+  { store }: ServiceDeps,
+  filter: Required<Pick<ListQuery, "namespace" | "accepts">>,
+  view: RecordView,
+) {
+  const records: RecordMessage[] = [];
+  const query = { ...filter, states: new Set<RecordState>(), olderThan: durationMs(0), limit: SEARCH_FOUND_MAX };
+  let cursor = "";
+  for (let pages = 0; pages < SEARCH_PAGES_MAX && records.length < SEARCH_FOUND_MAX; pages++) {
+    const page = await store.list({ ...query, cursor });
+    records.push(...page.records.flatMap(({ record, now }) => recordMessage(record, now, view) ?? []));
+    cursor = page.next;
+    if (cursor === "") break;
+  }
+  return { records, isIncomplete: cursor !== "" };
 }
 
 /** Returns the namespace. */

@@ -48,7 +48,7 @@ describe("FindRecords", () => {
     const { namespace, client, run } = await open();
     await run({ key: "k", stream: "s" });
     const tried = { operationsTried: ["", "charge"], streamsTried: [""], operationsIncomplete: false };
-    expect(await client.admin.find("k", { namespace })).toEqual({ records: [], ...tried });
+    expect(await client.admin.find("k", { namespace })).toMatchObject({ records: [], ...tried });
     const found = await client.admin.find("k", { namespace, stream: "s" });
     expect(found).toMatchObject({ records: [{ state: "succeeded" }], streamsTried: ["", "s"] });
   });
@@ -56,7 +56,8 @@ describe("FindRecords", () => {
   it("says when there are too many operations, and then tries the one it is given", async () => {
     const { namespace, client, begin } = await open();
     for (let n = 0; n <= 256; n++) await begin({ operation: `op-${n}`, key: `k${n}` });
-    expect(await client.admin.find("k256", { namespace })).toMatchObject({ records: [], operationsIncomplete: true });
+    const exact = await client.admin.find("k256", { namespace, exact: true });
+    expect(exact).toMatchObject({ records: [], operationsIncomplete: true });
     expect((await client.admin.find("k256", { namespace, operation: "op-256" })).records).toHaveLength(1);
   });
 });

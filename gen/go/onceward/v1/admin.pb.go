@@ -1059,8 +1059,8 @@ type FindRecordsResponse struct {
 	OperationsIncomplete bool `protobuf:"varint,4,opt,name=operations_incomplete,json=operationsIncomplete,proto3" json:"operations_incomplete,omitempty"`
 	// The inbox events that have the key. An event has no record until its delivery is attempted.
 	Events []*FoundEvent `protobuf:"bytes,5,rep,name=events,proto3" json:"events,omitempty"`
-	// The search stopped at its limit before it had read every unfinished record and stored event. Set `scope`, `stream`
-	// or `operation` to look the key up directly.
+	// The search did not read every unfinished record and stored event, because there are too many or a shard is
+	// unavailable. Set `scope` or `stream` to look the key up directly.
 	SearchIncomplete bool `protobuf:"varint,6,opt,name=search_incomplete,json=searchIncomplete,proto3" json:"search_incomplete,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache

@@ -10,6 +10,7 @@ import { formatFields, type OutputField, print, printJson, table } from "../../o
 import { openProgressLine } from "../../progress.ts";
 import { bodyField, stateOf, textField } from "../../record.ts";
 import { type CallSidecar, withClient } from "../../sidecar.ts";
+import { whoAmI } from "../../whoami.ts";
 import { nonEmpty, pagesOf, SOURCE_HELP, TYPED } from "./selection.ts";
 
 interface ShowOptions extends ConnectionOptions {
@@ -17,11 +18,15 @@ interface ShowOptions extends ConnectionOptions {
   readonly stream?: string;
   readonly id?: string;
   readonly body?: true;
+  readonly reason?: string;
+  readonly actor: string;
 }
 
 interface Wanted {
   readonly namespace: string;
   readonly source: string;
+  readonly reason: string | undefined;
+  readonly actor: string;
 }
 
 type Response = Messages["GetEventResponse"];
@@ -31,12 +36,14 @@ const HEAD = ["TARGET", "STATE", "ATTEMPTS", "UPDATED", "LAST ERROR"];
 
 export function showCommand(): Command {
   const command = new Command("show")
-    .description("Shows a stored event, without its credential headers, and its delivery to each target.")
+    .description("Shows a stored event, without its credential headers, and its delivery to each target. Audited.")
     .argument("<source>", SOURCE_HELP)
     .argument("[key]", "the event's key (the sender's event id)", nonEmpty)
     .option("-s, --stream <value>", "the event's stream; without it, all streams are searched", nonEmpty)
     .addOption(new Option("--id <event-id>", "find the event by its id instead of its key").conflicts("stream"))
-    .addOption(new Option("--body", "write only the body, unchanged, to a file or pipe").conflicts("json"));
+    .addOption(new Option("--body", "write only the body, unchanged, to a file or pipe").conflicts("json"))
+    .option("--reason <text>", "reason for the audit log")
+    .option("--actor <name>", "operator name for the audit log", whoAmI());
   withConnection(withNamespace(command)).addHelpText("after", "\nExit status: 0 if the event is stored, 1 otherwise.");
   const examples = ["onceward inbox show orders order-17", "onceward inbox show orders order-17 --body > event.json"];
   return withExample(command, ...examples).action(withExitCode(show));
@@ -47,7 +54,7 @@ async function show(source: string, key: string | undefined, options: ShowOption
   if (options.body && process.stdout.isTTY) {
     throw usageError("--body writes raw bytes, which can control a terminal: redirect it to a file or pipe");
   }
-  const wanted = { namespace: options.namespace, source };
+  const wanted = { namespace: options.namespace, source, reason: options.reason, actor: options.actor };
   const run = async (call: CallSidecar) => {
     const found = await find(call, { ...wanted, key, stream: options.stream, eventId: options.id });
     if (found === undefined) {
@@ -56,6 +63,7 @@ async function show(source: string, key: string | undefined, options: ShowOption
       throw new CommandFailed(EXIT_CODE.no, [`${printable(source)} has no such event. ${why}`]);
     }
     if (options.body && found.event.payloadError !== "") throw corrupt(found);
+    if (options.body && found.event.erased) throw new CommandFailed(EXIT_CODE.no, ["the event's body was erased"]);
     const chunks = chunksOf(call, wanted, found);
     if (options.body) for await (const chunk of chunks) process.stdout.write(chunk);
     else if (options.json) printWhole(found, Buffer.concat(await Array.fromAsync(chunks)));
@@ -85,7 +93,8 @@ async function* chunksOf(call: CallSidecar, wanted: Wanted, found: Found): Async
   yield bytesOf(found);
   for (let chunk = 1; chunk < bodyChunks && payloadError === ""; chunk++) {
     const next = await call("InboxService/GetEvent", { ...wanted, eventId, chunk });
-    if (next.event === undefined) throw new CommandFailed(EXIT_CODE.no, ["the event was deleted while it was read"]);
+    if (next.event === undefined || next.event.erased)
+      throw new CommandFailed(EXIT_CODE.no, ["the event was deleted while it was read"]);
     if (next.event.payloadError !== "") throw corrupt(next);
     yield bytesOf(next);
   }
@@ -123,7 +132,7 @@ function fieldsOf(found: Found): OutputField[] {
     textField("trace", event.traceparent),
     textField("method", event.method),
     headers.length === 0 ? undefined : ["headers", headers.join("\n")],
-    ["size", `${event.bodySize} bytes`],
+    event.erased ? ["body", "erased, with the headers"] : ["size", `${event.bodySize} bytes`],
     textField("error", event.payloadError),
     bodyField("body", text),
   ];

@@ -323,8 +323,8 @@ class FindRecordsResponse(google.protobuf.message.Message):
     def events(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___FoundEvent]:
         """The inbox events that have the key. An event has no record until its delivery is attempted."""
     search_incomplete: builtins.bool
-    """The search stopped at its limit before it had read every unfinished record and stored event. Set `scope`, `stream`
-    or `operation` to look the key up directly.
+    """The search did not read every unfinished record and stored event, because there are too many or a shard is
+    unavailable. Set `scope` or `stream` to look the key up directly.
     """
     def __init__(
         self,

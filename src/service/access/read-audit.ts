@@ -1,0 +1,131 @@
+/**
+ * Audits every response that gives an operator a result, checkpoint data or an event's payload. It inspects the
+ * response, so an RPC needs no code of its own to be covered.
+ */
+import type { RecordAddress as AddressMessage } from "../../api/gen/onceward/v1/RecordAddress.ts";
+import type { Role } from "../../config/access/grant.ts";
+import { locationOf, type RecordAddress } from "../../domain/address.ts";
+import type { ServiceDeps } from "../context.ts";
+import { writeAudit } from "../indexes/audit.ts";
+import { auditedCredential, type Identity, INTERNAL } from "./identity.ts";
+
+/** How long one entry covers further pages of a list, or further chunks of an event, ms. */
+const COVERS_MS = 10 * 60_000;
+const COVERED_MAX = 10_000;
+
+/** The fields of any request that matter here. */
+interface AnyRequest {
+  readonly address?: AddressMessage | null;
+  readonly items?: readonly AnyRequest[];
+  readonly pageSize?: number;
+  readonly chunk?: number;
+  readonly reason?: string;
+  readonly actor?: string;
+}
+
+/** The fields of any message in a response that matter here. */
+interface AnyMessage {
+  readonly address?: AddressMessage | null;
+  readonly record?: AnyMessage | null;
+  readonly event?: AnyMessage | null;
+  readonly items?: readonly AnyMessage[];
+  readonly body?: Uint8Array;
+  readonly data?: Uint8Array;
+  readonly reference?: string;
+  readonly metadata?: object;
+  readonly headers?: readonly object[];
+}
+
+interface Read {
+  readonly action: "read_result" | "read_event";
+  readonly address: RecordAddress;
+}
+
+interface AuditedCall {
+  /** The RPC's name. */
+  readonly rpc: string;
+  readonly identity: Identity;
+  readonly request: AnyRequest;
+}
+
+/**
+ * Without access control, services and operators cannot be told apart, so only the operator's own RPCs are audited.
+ * @param needed the RPC's role
+ */
+export function isReadAudited(identity: Identity, needed: Role): boolean {
+  return identity.name === "" ? needed === "operator" : identity.role === "operator" && identity !== INTERNAL;
+}
+
+export class ReadAudit {
+  /** Until when an entry covers a read, the earliest first. */
+  readonly #covered = new Map<string, number>();
+
+  /** Runs the call, and returns its response once the reads in it are audited. */
+  async around<Response>(deps: ServiceDeps, call: AuditedCall, run: () => Promise<Response>): Promise<Response> {
+    // A batch empties its items while it runs.
+    const addresses = call.request.items?.map(({ address }) => address);
+    const response = await run();
+    const { items }: AnyMessage = Object(response);
+    const reads = addresses
+      ? (items ?? []).flatMap((item, n) => [...readsIn(item, addresses[n])])
+      : [...readsIn(response, call.request.address)];
+    // The console polls lists, so a list gets one entry for its whole namespace.
+    const isList = call.request.pageSize !== undefined;
+    const subjects = isList ? reads.map((read) => ({ ...read, address: namespaceOf(read.address) })) : reads;
+    const unique = new Map(subjects.map((read) => [locationOf(read.address).id, read]));
+    await Promise.all([...unique].map(([id, read]) => this.#audit(deps, call, { ...read, id, isList })));
+    return response;
+  }
+
+  /** Never rejects: an operator needs these calls most while the store is in trouble, and the log has the read. */
+  async #audit(deps: ServiceDeps, call: AuditedCall, read: Read & { readonly id: string; readonly isList: boolean }) {
+    const { rpc, identity, request } = call;
+    const { action, address, id, isList } = read;
+    const { actor = "", reason = "", chunk = 0 } = request;
+    const [key, now] = [`${rpc} ${id} ${identity.name}`, deps.clock.now()];
+    if ((isList || chunk > 0) && now < (this.#covered.get(key) ?? 0)) return;
+    const about = { audit: action, rpc, namespace: address.namespace, record: isList ? undefined : id };
+    const who = { actor, credential: auditedCredential(identity), reason };
+    deps.logger.info({ ...about, ...who }, "an operator read stored data");
+    try {
+      await writeAudit(deps, { ...address, action, actor, credential: identity.name, reason, details: { rpc } });
+      if (isList || action === "read_event") this.#cover(key, now + COVERS_MS);
+    } catch (error) {
+      const fields = { err: error, namespace: address.namespace, action };
+      deps.logger.warn(fields, "an audit entry could not be stored; only the log line records this read");
+    }
+  }
+
+  #cover(key: string, until: number): void {
+    this.#covered.delete(key);
+    this.#covered.set(key, until);
+    const [oldest = ""] = this.#covered.keys();
+    if (this.#covered.size > COVERED_MAX) this.#covered.delete(oldest);
+  }
+}
+
+/** Content belongs to the nearest address around it. */
+function* readsIn(value: unknown, around: AddressMessage | null | undefined, inEvent = false): Generator<Read> {
+  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return;
+  const message: AnyMessage = value;
+  const given = message.address ?? message.record?.address ?? message.event?.address ?? around;
+  const isEvent = inEvent || Boolean(message.event);
+  if (hasContent(message)) {
+    const { namespace, operation = "", stream = "", key = "" } = given ?? {};
+    const address = { namespace: namespace || "default", operation, stream, key };
+    yield { action: isEvent ? "read_event" : "read_result", address };
+    return;
+  }
+  for (const [name, inner] of Object.entries(value)) {
+    // The keys of an audit entry's details could be mistaken for fields.
+    if (name !== "details") yield* readsIn(inner, given, isEvent);
+  }
+}
+
+function hasContent({ body, data, reference, metadata, headers }: AnyMessage): boolean {
+  return Boolean(body?.length || data?.length || reference || headers?.length || Object.keys(metadata ?? {}).length);
+}
+
+function namespaceOf({ namespace }: RecordAddress): RecordAddress {
+  return { namespace, operation: "", stream: "", key: "" };
+}

@@ -1,0 +1,157 @@
+/** Erases through the API, then reads everything that the store holds. */
+import { randomBytes } from "node:crypto";
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Redis } from "ioredis";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { EVERY_KEY } from "../../src/store/embedded/keys.ts";
+import { openDatabase } from "../../src/store/embedded/leveldb/database.ts";
+import { copy, embedded, POLL, readySidecar, redis, type Sidecar } from "../copy/lab.ts";
+import { openReceiver } from "../proxy/inbox/lab.ts";
+import { WHO } from "../support/operator.ts";
+import { RedisCluster } from "../support/redis-cluster.ts";
+
+const PLACES = ["body", "large", "metadata", "reference", "error", "failure", "checkpoint", "event", "tail", "header"];
+const RECORDS = [{ key: "small" }, { key: "large", stream: "s" }, { key: "failed" }, { key: "unknown" }];
+const EVENT = { operation: "orders", key: "e1" };
+
+interface Store {
+  readonly url: string;
+  /** Every key and value. No sidecar may be running. */
+  dump(): Promise<Buffer[]>;
+}
+
+function embeddedStore(): Store {
+  const url = embedded();
+  const directory = url.slice("embedded:".length);
+  const dump = async () => {
+    const values: Buffer[] = globSync("inbox/payloads/*", { cwd: directory }).map((file) =>
+      readFileSync(join(directory, file)),
+    );
+    for (const current of globSync("**/CURRENT", { cwd: directory })) {
+      const database = await openDatabase(join(directory, current, ".."), { create: false });
+      const keys = (await Array.fromAsync(database.keyPages(EVERY_KEY))).flat();
+      values.push(...keys, ...keys.flatMap((key) => database.read(key) ?? []));
+      await database.close();
+    }
+    return values;
+  };
+  return { url, dump };
+}
+
+function redisStore(url: string, clients: readonly Redis[]): Store {
+  const read = async (client: Redis, key: Buffer): Promise<Buffer[]> => {
+    const type = await client.type(key);
+    if (type === "zset") return client.zrangeBuffer(key, "0", "-1");
+    if (type === "hash") return client.hvalsBuffer(key);
+    expect(["string", "none"]).toContain(type);
+    return [(await client.getBuffer(key)) ?? key];
+  };
+  const dumpOne = async (client: Redis) => {
+    const keys = await client.keysBuffer("*");
+    return [...keys, ...(await Promise.all(keys.map((key) => read(client, key)))).flat()];
+  };
+  return { url, dump: async () => (await Promise.all(clients.map(dumpOne))).flat() };
+}
+
+async function shardedStore(...dbs: number[]): Promise<Store> {
+  const server = await redis();
+  return redisStore(dbs.map((db) => `s${db}=${server.url(db)}`).join(), dbs.map(server.client));
+}
+
+async function clusterStore(): Promise<Store> {
+  const cluster = await RedisCluster.start({ replicas: 0 });
+  onTestFinished(() => cluster.remove());
+  const clients = (await cluster.masters()).map((master) => cluster.client(master));
+  return redisStore(cluster.url(), clients);
+}
+
+async function secretsIn({ dump }: Store): Promise<string[]> {
+  const values = await dump();
+  return PLACES.filter((place) => values.some((value) => value.includes(`secret-${place}`)));
+}
+
+/** Random bytes are never compressed, which would hide the text. */
+function withNoise(bytes: number, start: string, end = ""): Buffer {
+  return Buffer.concat([Buffer.from(start), randomBytes(bytes), Buffer.from(end)]);
+}
+
+async function fill({ call, client }: Sidecar): Promise<void> {
+  const [small, large, failed, unknown] = RECORDS;
+  const start = async (address: object | undefined, leaseMs = 0) => {
+    const begin = async () => (await call("IdempotencyService/Begin", { address, leaseMs })).attempt?.fencingToken;
+    let fencingToken = await begin();
+    while (fencingToken === undefined) fencingToken = await begin(); // during the backoff
+    return { address, fencingToken };
+  };
+  const complete = async (address: object | undefined, end: object) =>
+    call("IdempotencyService/Complete", { ...(await start(address)), kind: "SUCCEEDED", ...end });
+  await complete(small, { kind: "RETRYABLE", error: "secret-error", retryAfterMs: 1 });
+  const fields = { metadata: { email: "secret-metadata" }, reference: "secret-reference" };
+  await complete(small, { result: { body: "secret-body", ...fields } });
+  await complete(large, { result: { bodyBase64: withNoise(5000, "secret-large").toString("base64") } });
+  await complete(failed, { kind: "FAILED", error: "secret-failure" });
+  const attempt = await start(unknown);
+  await call("IdempotencyService/Checkpoint", { ...attempt, name: "half", data: "secret-checkpoint" });
+  await call("IdempotencyService/Renew", { ...attempt, endLease: true });
+  const body = withNoise(600_000, "secret-event", "secret-tail");
+  await client.enqueue("orders", EVENT.key, body, { contentType: "text/secret-header" });
+  const open = async () => (await call("InboxService/GetEvent", { source: "orders", key: "e1" })).event?.openDeliveries;
+  await expect.poll(open, POLL).toBe(0);
+}
+
+async function eraseAll({ call }: Sidecar): Promise<void> {
+  const erase = async (address: object | undefined) => (await call("AdminService/Erase", { address, ...WHO })).outcome;
+  const unknown = RECORDS.at(-1);
+  expect(await erase(unknown)).toBe("UNFINISHED");
+  await call("AdminService/Resolve", { address: unknown, resolution: "SUCCEEDED", ...WHO });
+  for (const address of [...RECORDS, EVENT]) expect(await erase(address)).toBe("ERASED");
+}
+
+async function expectDuplicates({ call }: Sidecar, again: () => Promise<unknown>): Promise<void> {
+  for (const address of RECORDS) expect((await call("IdempotencyService/Begin", { address })).outcome).toBe("REPLAY");
+  await again();
+  const { event } = await call("InboxService/GetEvent", { source: "orders", key: "e1" });
+  expect(event).toMatchObject({ erased: true, openDeliveries: 0 });
+}
+
+describe("after Erase", { timeout: 180_000 }, () => {
+  it.each([
+    { name: "the embedded store in format 1", open: embeddedStore, format: "1" },
+    { name: "the embedded store with compact tombstones", open: embeddedStore, format: "2", copies: true },
+    { name: "Redis in format 1", open: () => shardedStore(0), format: "1" },
+    { name: "sharded Redis with compact tombstones", open: () => shardedStore(1, 2), format: "2", copies: true },
+    { name: "Redis Cluster", open: clusterStore, format: "2", tombstones: "full" },
+  ])("$name holds none of the data, and nothing runs again", async ({ open, format, copies, tombstones }) => {
+    const [store, receiver] = [await open(), await openReceiver({ onTestFinished })];
+    const bodies: Buffer[] = [];
+    receiver.respond = async ({ body }) => bodies.push(body) && 200;
+    const config = {
+      topics: [{ name: "orders", targets: ["a"] }],
+      targets: { a: { url: `http://${receiver.address}/a`, sign: "none" } },
+    };
+    const env = {
+      ONCEWARD_STORE_FORMAT: format,
+      ONCEWARD_TOMBSTONES: tombstones ?? (format === "2" ? "compact" : "full"),
+    };
+    const using = async (url: string, work: (sidecar: Sidecar) => Promise<void>) => {
+      const sidecar = await readySidecar(url, env, config);
+      await work(sidecar);
+      await sidecar.stop();
+    };
+    const retry = (sidecar: Sidecar) =>
+      expectDuplicates(sidecar, async () => {
+        expect(await sidecar.client.enqueue("orders", "e1", bodies[0] ?? "")).toMatchObject({ kind: "duplicate" });
+      });
+    await using(store.url, fill);
+    expect(await secretsIn(store)).toEqual(PLACES);
+    await using(store.url, (sidecar) => eraseAll(sidecar).then(() => retry(sidecar)));
+    expect(await secretsIn(store)).toEqual([]);
+    if (copies) {
+      const other = store.url.startsWith("embedded:") ? (await redis()).url() : embedded();
+      expect(await copy(store.url, other, "--finish")).toMatchObject({ outcome: "FINISHED", events: 1 });
+      await using(other, retry);
+    }
+    expect(bodies).toHaveLength(1);
+  });
+});
