@@ -1,7 +1,8 @@
 /** Makes sure that tests can start `chromium` by name. */
-import { canInstall, install, onPath } from "./support/apt.ts";
+import { hasTool } from "../test/support/tools.ts";
+import { canInstall, install } from "./support/apt.ts";
 
-if (onPath("chromium") === undefined && !(canInstall() && install("chromium") && onPath("chromium") !== undefined)) {
+if (!hasTool("chromium") && !(canInstall() && install("chromium") && hasTool("chromium"))) {
   process.stderr.write("Tests need Chromium: install Debian's package chromium.\n");
   process.exitCode = 1;
 }

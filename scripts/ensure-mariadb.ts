@@ -2,17 +2,17 @@
  * Makes sure that tests can start `mariadbd` and `mariadb` by name. Debian's package `mariadb-server` would also start
  * a service on port 3306; the two packages below hold these programs, and start nothing.
  */
-import { existsSync } from "node:fs";
-import { canInstall, install, linkTool, onPath } from "./support/apt.ts";
+import { findTool } from "../test/support/tools.ts";
+import { BIN, canInstall, install, linkTool, pathFolders } from "./support/apt.ts";
 
 const PACKAGES = ["mariadb-server-core", "mariadb-client-core"] as const;
-/** Where servers lie that are on root's PATH only. */
-const SERVER = "/usr/sbin/mariadbd";
+/** Debian's folder for servers, which is only on root's PATH. */
+const SERVERS = "/usr/sbin";
 
 /** True when both can now be started by name from any npm script. */
 function areThere(): boolean {
-  const server = onPath("mariadbd") ?? (existsSync(SERVER) ? SERVER : undefined);
-  const client = onPath("mariadb");
+  const folders = [...pathFolders().filter((folder) => folder !== BIN), SERVERS];
+  const [server, client] = [findTool("mariadbd", folders), findTool("mariadb", folders)];
   if (server === undefined || client === undefined) return false;
   linkTool("mariadbd", server);
   linkTool("mariadb", client);

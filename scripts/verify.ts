@@ -162,7 +162,8 @@ function verifyUsual(): boolean {
   const ok = allHold(STATIC) && testsPass(parts);
   const skipped = ALL.filter((name) => !parts.includes(name)).map((name) => `${name}: ${PARTS[name].covers}`);
   const missing = OPTIONAL_TOOLS.filter((name) => !hasTool(name));
-  if (missing.length > 0) skipped.push(`tests that need a program that is not on the PATH: ${missing.join(", ")}`);
+  if (missing.length > 0)
+    skipped.push(`tests that need a program that is missing, incomplete or too old: ${missing.join(", ")}`);
   process.stdout.write(`\nSkipped (npm run test:all runs everything):\n  ${skipped.join("\n  ")}\n`);
   return ok;
 }

@@ -1,6 +1,6 @@
 /** Programs of the system: whether they are there, and how they are got from Debian where they are missing. */
-import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { accessSync, constants, mkdirSync, rmSync, statSync, symlinkSync } from "node:fs";
+import { delimiter, join, resolve } from "node:path";
 import { CACHE } from "./cache.ts";
 import { ROOT, run } from "./run.ts";
 
@@ -9,10 +9,24 @@ export const BIN = join(ROOT, "node_modules", ".bin");
 const APT_MINUTES_MAX = 5;
 const OWN_STATE = join(CACHE, "apt");
 
+export function pathFolders(): string[] {
+  return (process.env.PATH ?? "").split(delimiter).map((folder) => resolve(folder));
+}
+
+/** Whether the path leads to an executable file. */
+export function isProgram(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
 /** Undefined where there is none; what an earlier run linked into {@link BIN} does not count. */
 export function onPath(name: string): string | undefined {
-  const folders = (process.env.PATH ?? "").split(delimiter).filter((folder) => folder !== BIN);
-  return folders.map((folder) => join(folder, name)).find((file) => existsSync(file));
+  const folders = pathFolders().filter((folder) => folder !== BIN);
+  return folders.map((folder) => join(folder, name)).find(isProgram);
 }
 
 /** Makes a program one that npm scripts, and tests, find by this name. */

@@ -1,14 +1,12 @@
 /** Databases for effects to happen in: private servers on a Unix socket each, stopped by their pid. */
 import { type ChildProcessByStdio, spawn, spawnSync } from "node:child_process";
-import { chownSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
-import { findTool } from "./tools.ts";
+import { findTool, SERVER_USER, toolEnvironment } from "./tools.ts";
 
-/** No database server runs as root; this user has no rights on any system. */
-const NOBODY = 65_534;
 const START_MS_MAX = 30_000;
 /** What the database is called in a server that has to have a name for it. */
 export const DATABASE = "postgres";
@@ -27,11 +25,10 @@ export interface RunningDatabase {
   stop(): Promise<void>;
 }
 
-/** A program's real path: the user it runs as may not be able to read this checkout. */
 export function toolPath(name: string): string {
   const file = findTool(name);
-  if (file === undefined) throw new Error(`${name} is missing: npm run test:all installs it, or says what to install`);
-  return realpathSync(file);
+  if (file !== undefined) return file;
+  throw new Error(`${name} is missing or does not run: npm run test:all installs it, or says what to install`);
 }
 
 /** With a port, PostgreSQL also listens on the loopback interface. */
@@ -39,17 +36,17 @@ export async function startDatabase(kind: DatabaseKind, port?: number): Promise<
   const path = mkdtempSync(join(tmpdir(), `onceward-${kind}-`));
   const remove = () => rmSync(path, { recursive: true, force: true });
   if (kind === "sqlite") return { place: { kind, path: join(path, "accounts.db") }, stop: async () => remove() };
-  const user = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : undefined;
-  if (user !== undefined) chownSync(path, user.uid, user.gid);
-  const child = kind === "postgres" ? startPostgres(path, user, port) : startMariadb(path, user);
+  giveToServer(path);
+  const child = kind === "postgres" ? startPostgres(path, port) : startMariadb(path);
+  const end = () => quit(child, join(path, PID_FILE));
   const ended = new Promise((resolve) => child.once("error", resolve).once("close", resolve));
   const stop = async () => {
-    end(child);
+    end();
     await ended;
     remove();
   };
   try {
-    await ready(child);
+    await ready(child, end);
   } catch (error) {
     await stop();
     throw error;
@@ -61,43 +58,51 @@ type ServerProcess = ChildProcessByStdio<null, null, Readable>;
 /** What both servers say on stderr once they serve. */
 const READY = /ready (to accept|for) connections/;
 
-/** Whom a server runs as; undefined = whoever runs the tests. */
-type User = { readonly uid: number; readonly gid: number } | undefined;
+const PID_FILE = "server.pid";
 
-function startPostgres(folder: string, user: User, port: number | undefined): ServerProcess {
+function giveToServer(folder: string): void {
+  if (SERVER_USER !== undefined) chownSync(folder, SERVER_USER.uid, SERVER_USER.gid);
+}
+
+function startPostgres(folder: string, port: number | undefined): ServerProcess {
   const data = join(folder, "data");
-  const options = { ...user, cwd: folder, env: { LC_ALL: "C" } };
+  const options = { ...SERVER_USER, cwd: folder, env: toolEnvironment() };
   const args = ["-D", data, "-U", "test", "--auth", "trust", "--no-sync"];
   const made = spawnSync(toolPath("initdb"), args, { ...options, encoding: "utf8", timeout: START_MS_MAX });
   if (made.status !== 0) throw new Error(`initdb failed: ${made.stdout}${made.stderr}`);
   const tcp = port === undefined ? ["-c", "listen_addresses="] : ["-h", "127.0.0.1", "-p", String(port)];
-  const where = ["-D", data, "-k", folder, ...tcp];
+  const where = ["-D", data, "-k", folder, "-c", `external_pid_file=${join(folder, PID_FILE)}`, ...tcp];
   return spawn(toolPath("postgres"), where, { ...options, stdio: ["ignore", "ignore", "pipe"] });
 }
 
 /** Without any table of rights, which would take a script of its own to make. */
-function startMariadb(folder: string, user: User): ServerProcess {
+function startMariadb(folder: string): ServerProcess {
   // A folder in the server's own is a database.
   const database = join(folder, DATABASE);
   mkdirSync(database);
-  if (user !== undefined) chownSync(database, user.uid, user.gid);
+  giveToServer(database);
   const where = [`--datadir=${folder}`, `--socket=${join(folder, "socket")}`, "--skip-networking"];
-  const args = ["--no-defaults", ...where, "--skip-grant-tables", "--innodb-log-file-size=8M"];
-  const options = { ...user, cwd: folder, env: { LC_ALL: "C" } };
+  const pidFile = `--pid-file=${join(folder, PID_FILE)}`;
+  const args = ["--no-defaults", ...where, pidFile, "--skip-grant-tables", "--innodb-log-file-size=8M"];
+  const options = { ...SERVER_USER, cwd: folder, env: toolEnvironment() };
   return spawn(toolPath("mariadbd"), args, { ...options, stdio: ["ignore", "ignore", "pipe"] });
 }
 
-/** The one signal at which both servers end at once and leave nothing behind. */
-function end(child: ServerProcess): boolean {
-  return child.kill("SIGQUIT");
+/** Both servers exit immediately on SIGQUIT. The child may be a wrapper that does not forward signals. */
+function quit(child: ServerProcess, pidFile: string): void {
+  if (child.exitCode !== null || child.signalCode !== null) return;
+  try {
+    process.kill(Number.parseInt(readFileSync(pidFile, "utf8"), 10), "SIGQUIT");
+  } catch {
+    child.kill("SIGQUIT"); // The server has not written the file yet, or is exiting.
+  }
 }
 
 /** Resolves once the server says so; from then on its words are let go. */
-async function ready(child: ServerProcess): Promise<void> {
-  const stray = () => end(child);
-  process.once("exit", stray);
-  child.once("exit", () => process.off("exit", stray));
-  const late = setTimeout(stray, START_MS_MAX);
+async function ready(child: ServerProcess, end: () => void): Promise<void> {
+  process.once("exit", end);
+  child.once("exit", () => process.off("exit", end));
+  const late = setTimeout(end, START_MS_MAX);
   const said: string[] = [];
   for await (const line of createInterface(child.stderr)) {
     said.push(line);

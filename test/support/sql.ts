@@ -1,10 +1,11 @@
 /** One connection to a database, whatever that is: a statement at a time, as a service would. */
-import { type ChildProcessByStdio, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { DatabaseSync } from "node:sqlite";
-import type { Readable, Writable } from "node:stream";
 import { DATABASE, type DatabasePlace, toolPath } from "./database.ts";
+import { toolEnvironment } from "./tools.ts";
 
 /** Longest wait for another transaction, ms. */
 const BUSY_MS_MAX = 20_000;
@@ -56,7 +57,7 @@ function openSqlite(path: string): Sql {
 
 /** The server's own client, which is as good a caller as any driver. */
 function openShell(program: string, args: readonly string[], end: string): Sql {
-  const child: ChildProcessByStdio<Writable, Readable, Readable> = spawn(toolPath(program), args, { stdio: "pipe" });
+  const child = spawn(toolPath(program), args, { cwd: tmpdir(), env: toolEnvironment() });
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   let complaint = "";
   child.stderr.on("data", (chunk) => {

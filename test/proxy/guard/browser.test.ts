@@ -1,8 +1,7 @@
-import { execFileSync } from "node:child_process";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { guardedService, openService, type Service } from "../../support/guarded.ts";
-import { hasTool } from "../../support/tools.ts";
+import { findTool, hasTool } from "../../support/tools.ts";
 
 describe.skipIf(!hasTool("chromium"))("a page of another origin in Chromium", () => {
   let browser: Browser;
@@ -10,7 +9,7 @@ describe.skipIf(!hasTool("chromium"))("a page of another origin in Chromium", ()
   let site: Service;
   beforeAll(async () => {
     site = await openService((_, response) => response.setHeader("content-type", "text/html").end("<p>shop"));
-    const executablePath = execFileSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).trim();
+    const executablePath = findTool("chromium") ?? "chromium";
     const args = ["--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--no-proxy-server"];
     browser = await chromium.launch({ executablePath, args });
     page = await browser.newPage();
