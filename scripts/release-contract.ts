@@ -1,25 +1,24 @@
 /**
- * Writes down in test/contract/ what callers and users rely on from a release on. Run on the commit that is released,
- * and committed with it: `npx node scripts/release-contract.ts`. What was promised before stays promised.
+ * Records a release in test/contract/: its API, its names and the data that it stores. Run it on the released commit,
+ * and commit the result: `npx node scripts/release-contract.ts`. Everything recorded earlier must still hold.
  *
- * Given the folder of another build, its tests included, it writes only what that one stores.
+ * Given the folder of another checkout, it records only the data that the code there stores.
  */
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { type Build, buildIn, type Serving } from "../test/contract/builds.ts";
+import { saveBackup } from "../test/contract/backup.ts";
+import { type Build, buildIn } from "../test/contract/builds.ts";
+import { PLACES, type PlaceName } from "../test/contract/places.ts";
 import { promises } from "../test/contract/promises.ts";
-import { dumpOf } from "../test/contract/redis-dump.ts";
-import { FROM_US, type Stored, storeAll } from "../test/contract/stored.ts";
-import { RedisServer } from "../test/support/redis-server.ts";
+import { addressOf, describeShop, storeShop } from "../test/contract/shop.ts";
+import { FROM_US, storeAll } from "../test/contract/stored.ts";
+import { freshFolder } from "../test/support/sidecar.ts";
 import { ROOT, run } from "./support/run.ts";
 
 const CONTRACT = join(ROOT, "test", "contract");
 const DESCRIPTORS = join(CONTRACT, "released.binpb");
 const PROMISES = join(CONTRACT, "released.json");
-/** Files of LevelDB that hold no data: its diary, and what keeps others out. */
-const NO_DATA = /^(LOG|LOG\.old|LOCK)$/;
 
 function tool(command: string, args: readonly string[], cwd = ROOT): string {
   const { ok, output } = run(command, args, { output: "pipe", minutesMax: 1, cwd });
@@ -37,28 +36,42 @@ async function writePromises(): Promise<void> {
   writeFileSync(PROMISES, `${JSON.stringify(await promises(), null, 2)}\n`);
 }
 
-async function storedBy(serving: Serving): Promise<Stored> {
-  const stored = await storeAll(serving);
-  await serving.stop();
-  return stored;
+/** Has a build fill one kind of store, and saves the store. Returns what the build reads from it. */
+async function writeStore(build: Build, name: PlaceName, folder: string) {
+  const place = await PLACES[name]();
+  try {
+    const writing = await place.serve(build, FROM_US);
+    await storeShop(writing);
+    const stored = await storeAll(writing);
+    await writing.stop();
+    await place.compact?.(build, stored.nowUs, addressOf("compact"));
+    // Opening the store again also makes LevelDB compress its log.
+    const reading = await place.serve(build, stored.nowUs);
+    const shop = await describeShop(reading);
+    await reading.stop();
+    await place.save(folder, stored.nowUs);
+    if (name === "redis") await saveBackup(build, { folder, url: place.url, nowUs: stored.nowUs });
+    return { stored, shop };
+  } finally {
+    await place.remove();
+  }
 }
 
-/** Has a build store everything, in both stores, and keeps what lies there then. */
-async function writeStored(build: Build, folder: string): Promise<Stored> {
-  const directory = mkdtempSync(join(tmpdir(), "onceward-stored-"));
-  const server = await RedisServer.start();
-  try {
-    const embedded = await storedBy(await build.embedded(directory, FROM_US));
-    const filter = (file: string) => !NO_DATA.test(basename(file));
-    cpSync(directory, join(folder, "embedded"), { recursive: true, filter });
-    const redis = await storedBy(await build.redis(server, FROM_US));
-    writeFileSync(join(folder, "redis.json"), JSON.stringify(await dumpOf(server)));
-    if (!isDeepStrictEqual(embedded, redis)) throw new Error("the two stores do not tell the same");
-    return embedded;
-  } finally {
-    await server.remove();
-    rmSync(directory, { recursive: true });
-  }
+async function writeStores(build: Build, commit: string, folder: string): Promise<void> {
+  const { LATEST_FORMAT: format } =
+    await build.from<typeof import("../src/domain/store-format.ts")>("src/domain/store-format.ts");
+  const embedded = await writeStore(build, "embedded", folder);
+  const redis = await writeStore(build, "redis", folder);
+  const cluster = await writeStore(build, "cluster", folder);
+  if (!isDeepStrictEqual(embedded.stored, redis.stored)) throw new Error("the two stores return different records");
+  writeFileSync(join(folder, "stored.json"), JSON.stringify({ commit, format, ...embedded.stored }));
+  // Event ids are random, and each lane of a cluster counts its own tokens.
+  const byStore = {
+    embedded: { shop: embedded.shop },
+    redis: { shop: redis.shop },
+    cluster: { shop: cluster.shop, ...cluster.stored },
+  } satisfies Record<PlaceName, object>;
+  writeFileSync(join(folder, "by-store.json"), JSON.stringify(byStore));
 }
 
 const [source = ROOT] = process.argv.slice(2);
@@ -67,9 +80,14 @@ const commit = tool("git", ["rev-parse", "HEAD"], source);
 // Several releases can have one version number.
 const folder = join(CONTRACT, "stored", `${version}-${commit.slice(0, 7)}`);
 if (existsSync(folder)) throw new Error(`This release is already recorded. Remove ${folder} to record it again.`);
-if (source === ROOT) await writePromises();
-mkdirSync(folder, { recursive: true });
-const stored = await writeStored(await buildIn(source), folder);
-writeFileSync(join(folder, "stored.json"), JSON.stringify({ commit, ...stored }));
+// A failed run must leave no partial release behind.
+const temporary = freshFolder();
+try {
+  await writeStores(await buildIn(source), commit, temporary.path);
+  if (source === ROOT) await writePromises();
+  cpSync(temporary.path, folder, { recursive: true });
+} finally {
+  temporary.remove();
+}
 tool("biome", ["format", "--write", folder]);
 process.stdout.write(`wrote ${folder}\n`);

@@ -2,16 +2,23 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { Redis } from "ioredis";
+import type { RecordAddress } from "../../src/domain/address.ts";
 import { LATEST_FORMAT, type StoreFormat } from "../../src/domain/store-format.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { SIDECAR_INDEX_COUNT } from "../../src/store/redis/scripts/keys.ts";
+import { LANE_CLOCK_SNIPPET } from "../support/cluster-harness.ts";
 import type { Client } from "../support/grpc.ts";
+import type { RedisCluster } from "../support/redis-cluster.ts";
+import { waitFor } from "../support/redis-group.ts";
 import { CLOCK_KEY, CLOCK_SNIPPET } from "../support/redis-harness.ts";
 import type { RedisServer } from "../support/redis-server.ts";
 
 /** A sidecar of a build. */
 export interface Serving {
   readonly client: Client;
+  readonly store: IdempotencyStore;
+  /** Imports a module of the build, by its path in the repository. */
+  from<Module>(path: string): Promise<Module>;
   /** Moves the store's clock forward by so many ms. */
   pass(ms: number): Promise<void>;
   nowUs(): number;
@@ -42,15 +49,22 @@ export async function buildIn(folder: string) {
       await served.stop();
       await close();
     };
-    return { ...clock, client: served.client, stop };
+    return { ...clock, client: served.client, store, from, stop };
   }
 
   // `format` is that of a new store. The first releases ignore it and write format 1.
   return {
+    from,
     /** Serves the embedded store of a directory, its clock first at `fromUs`. */
     async embedded(directory: string, fromUs: number, format: StoreFormat = LATEST_FORMAT): Promise<Serving> {
       const { store, advance: pass, nowUs, close } = await openEmbedded({ directory, fromUs, format });
       return serve(store, { pass, nowUs }, close);
+    },
+    /** Runs an embedded store's sweep until it has rewritten this record as a compact tombstone. */
+    async compact(directory: string, fromUs: number, address: RecordAddress): Promise<void> {
+      const { keyOf, close } = await openEmbedded({ directory, fromUs, sweepEveryMs: 100 });
+      const before = keyOf(address);
+      await waitFor("the compact tombstone", async () => !keyOf(address).equals(before)).finally(close);
     },
     /** Serves the store of one Redis, whose clock is set to `fromUs`. */
     async redis(server: RedisServer, fromUs: number, format: StoreFormat = LATEST_FORMAT): Promise<Serving> {
@@ -63,6 +77,22 @@ export async function buildIn(folder: string) {
       const seat = seats++;
       const options = { format, clockSnippet: CLOCK_SNIPPET, random: () => seat / SIDECAR_INDEX_COUNT };
       const store = await openRedisStore(storeOptions([{ name: "main", url: server.url() }], options));
+      return serve(store, { pass, nowUs: () => nowUs }, () => store.close());
+    },
+    /** Serves the store of a Redis Cluster, whose clock is set to `fromUs`. The first releases have no such store. */
+    async cluster(cluster: RedisCluster, fromUs: number): Promise<Serving> {
+      const { clusterShards, lanePlaces } = await from<typeof import("../support/cluster-harness.ts")>(
+        "test/support/cluster-harness.ts",
+      );
+      const places = await lanePlaces(cluster);
+      let nowUs = fromUs;
+      const pass = async (ms: number) => {
+        nowUs += ms * 1000;
+        await Promise.all(places.map(({ client, keys }) => client.set(keys.fixed(CLOCK_KEY), String(nowUs))));
+      };
+      await pass(0);
+      const options = { clockSnippet: LANE_CLOCK_SNIPPET, random: () => 0 };
+      const store = await openRedisStore(storeOptions(clusterShards(cluster.url()), options));
       return serve(store, { pass, nowUs: () => nowUs }, () => store.close());
     },
   };

@@ -1,9 +1,9 @@
-import { copyFileSync, existsSync } from "node:fs";
+import { copyFileSync, existsSync, globSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { execute, GO_MS_MAX, HAS_GO } from "../clients/go/go.ts";
+import { execute, GO_MS_MAX, HAS_GO, INTEGRATIONS } from "../clients/go/go.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
-import { RELEASES } from "./releases.ts";
+import { LATEST_RELEASE, RELEASES } from "./releases.ts";
 import { ROOT, treeOf } from "./tree.ts";
 
 const APIDIFF = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f";
@@ -30,23 +30,30 @@ for (const release of HAS_GO ? RELEASES : []) {
   describe.skipIf(tree === undefined)(`the Go client since ${release.version}`, { timeout: GO_MS_MAX }, () => {
     const today = { folder: MODULE };
     const released = { folder: folder.path };
+    const inRelease = (name: string) => existsSync(join(client, name));
+    const packages = globSync("onceward*/", { cwd: client }).map((name) => `/${name}`);
     beforeAll(async () => {
-      await execute({ ...today, env: { GOBIN: folder.path } }, "go", "install", APIDIFF);
       for (const name of ["go.mod", "go.sum"]) copyFileSync(join(MODULE, name), file(name));
       const { Replace } = JSON.parse(await execute(today, "go", "mod", "edit", "-json")) as {
         Replace: Record<"Old" | "New", { Path: string }>[];
       };
       const moved = Replace.map(({ Old, New }) => `-replace=${Old.Path}=${join(MODULE, New.Path)}`);
-      await execute(released, "go", "mod", "edit", ...moved, `-replace=${CLIENT}=${client}`);
+      const modules = ["", ...INTEGRATIONS.filter(inRelease).map((name) => `/${name}`)];
+      const replaced = modules.map((name) => `-replace=${CLIENT}${name}=${client}${name}`);
+      await execute(released, "go", "mod", "edit", ...moved, ...replaced);
     }, GO_MS_MAX);
 
-    it.each(["", "/oncewardhttp", "/oncewardgrpc", "/oncewardnats", "/oncewardtest"])(
-      "has only added to the API of clients/go%s",
-      async (name) => {
+    if (release === LATEST_RELEASE) {
+      beforeAll(
+        () => execute({ ...today, env: { GOBIN: folder.path } }, "go", "install", APIDIFF).then(() => {}),
+        GO_MS_MAX,
+      );
+
+      it.each(["", ...packages])("has only added to the API of clients/go%s", async (name) => {
         await execute(released, file("apidiff"), "-w", file("api"), CLIENT + name);
         expect(await execute(today, file("apidiff"), "-incompatible", file("api"), CLIENT + name)).toBe("");
-      },
-    );
+      });
+    }
 
     it("replays the release's rows, results, fingerprints and HTTP responses", async () => {
       const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${file("store")}` });

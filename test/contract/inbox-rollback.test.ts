@@ -27,7 +27,8 @@ async function expectIntact(queue: TestQueue): Promise<void> {
   expect(await queue.drain()).toEqual(KEYS);
 }
 
-for (const release of RELEASES) {
+// Later releases deliver those events: see shop.cases.ts.
+for (const release of RELEASES.filter(({ format }) => format === 1)) {
   const tree = treeOf(release);
   afterAll(() => tree?.remove());
 

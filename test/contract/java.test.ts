@@ -5,11 +5,11 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { build, execute, HAS_JAVA, JAVA_MS_MAX, maven, QUICK_JVM, TARGET } from "../clients/java/java.ts";
 import { startServers } from "../clients/java/servers.ts";
 import { freshFolder } from "../support/sidecar.ts";
-import { RELEASES } from "./releases.ts";
+import { LATEST_RELEASE, RELEASES } from "./releases.ts";
 import { ROOT, treeOf } from "./tree.ts";
 
 const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies";
-const MODULES = "clients/java/onceward-{client,servlet,testing}";
+const MODULES = "clients/java/onceward-{client,servlet,spring-boot-starter,testing}";
 const STORED = `result released 2026-01-01T00:00:00Z
 Declined[by=released, reason=expired]
 row released 2026-01-01T00:00:00Z
@@ -19,6 +19,8 @@ text/plain released [*]
 
 const libraries = () => globSync(join(TARGET, "lib/*.jar")).filter((jar) => !/onceward-(client|servlet)-/.test(jar));
 const currentJars = () => globSync(join(ROOT, MODULES, "target/*.jar"));
+
+let built: Promise<void> | undefined;
 
 for (const release of RELEASES) {
   const tree = treeOf(release);
@@ -32,38 +34,30 @@ for (const release of RELEASES) {
   const skip = !HAS_JAVA || tree === undefined;
   const java = (env: Record<string, string>, ...args: string[]) =>
     execute(folder.path, env, "java", ...QUICK_JVM, ...args);
+  const optionalJars = join(folder.path, "japicmp/{spring,opentelemetry,kafka,micrometer,jsr305}-*.jar");
+  const classPath = () => [...libraries(), ...globSync(optionalJars)].join(":");
 
   describe(`the Java client of ${release.version}`, { skip, timeout: JAVA_MS_MAX }, () => {
     beforeAll(async () => {
-      await build();
+      built ??= build();
+      await built;
+      const pom = join(import.meta.dirname, "java/pom.xml");
+      await maven({}, "--file", pom, COPY_DEPENDENCIES, `-DoutputDirectory=${folder.path}/japicmp`);
       const files = globSync(join(sources, MODULES, "src/**/*.java"));
-      await java(
-        {},
-        "com.sun.tools.javac.Main",
-        "--release",
-        "17",
-        "-cp",
-        libraries().join(":"),
-        "-d",
-        "classes",
-        ...files,
-      );
+      await java({}, "com.sun.tools.javac.Main", "--release", "17", "-cp", classPath(), "-d", "classes", ...files);
       await execute(folder.path, {}, "jar", "cf", "released.jar", "-C", "classes", ".");
     }, JAVA_MS_MAX);
 
-    it("has no source or binary incompatibility with the current one", async () => {
-      const pom = join(import.meta.dirname, "java/pom.xml");
-      await maven({}, "--file", pom, COPY_DEPENDENCIES, `-DoutputDirectory=${folder.path}/japicmp`);
-      const jars = ["--old", "released.jar", "--new", currentJars().join(";")];
-      const checks = ["--error-on-binary-incompatibility", "--error-on-source-incompatibility"];
-      const path = [...libraries(), ...globSync(join(folder.path, "japicmp/{spring,opentelemetry,kafka}-*.jar"))].join(
-        ":",
-      );
-      const paths = ["--old-classpath", path, "--new-classpath", path];
-      const report = await java({}, "-cp", "japicmp/*", "japicmp.JApiCmp", ...jars, ...checks, ...paths);
-      expect(report).toContain("io.github.onceward.servlet.IdempotencyKeyFilter");
-      expect(report).not.toContain("REMOVED");
-    });
+    if (release === LATEST_RELEASE) {
+      it("has no source or binary incompatibility with the current one", async () => {
+        const jars = ["--old", "released.jar", "--new", currentJars().join(";")];
+        const checks = ["--error-on-binary-incompatibility", "--error-on-source-incompatibility"];
+        const paths = ["--old-classpath", classPath(), "--new-classpath", classPath()];
+        const report = await java({}, "-cp", "japicmp/*", "japicmp.JApiCmp", ...jars, ...checks, ...paths);
+        expect(report).toContain("io.github.onceward.servlet.IdempotencyKeyFilter");
+        expect(report).not.toContain("REMOVED");
+      });
+    }
 
     it("writes results, fingerprints, rows and responses that the current one replays", async () => {
       const { env, stop } = await startServers();

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonWithTools } from "../clients/python/python.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
-import { RELEASES } from "./releases.ts";
+import { LATEST_RELEASE, RELEASES } from "./releases.ts";
 import { treeOf } from "./tree.ts";
 
 const folder = freshFolder();
@@ -20,10 +20,12 @@ for (const release of RELEASES) {
   if (tree !== undefined && !existsSync(released)) continue;
 
   describe.skipIf(tree === undefined)(`the Python client of ${release.version}`, { timeout: PYTHON_MS_MAX }, () => {
-    it("has no API that the current client breaks", async () => {
-      const python = await pythonWithTools();
-      expect(await execute({}, python, "test/contract/python_api.py", released, CLIENT.PYTHONPATH)).toBe("");
-    });
+    if (release === LATEST_RELEASE) {
+      it("has no API that the current client breaks", async () => {
+        const python = await pythonWithTools();
+        expect(await execute({}, python, "test/contract/python_api.py", released, CLIENT.PYTHONPATH)).toBe("");
+      });
+    }
 
     it("writes results, fingerprints, rows and responses that the current client replays", async () => {
       const python = await pythonWithTools();

@@ -1,19 +1,27 @@
 import { globSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import type { StoreFormat } from "../../src/domain/store-format.ts";
 import type { Stored } from "./stored.ts";
 
 /** A release, by what it was made to store. */
 export interface Release {
   readonly version: string;
   readonly commit: string;
-  /** What was stored lies there, `embedded/` and `redis.json`. */
+  /** Has the recorded stores: see README.md. */
   readonly folder: string;
+  /** The highest format that it reads, and the format of its recorded stores. */
+  readonly format: StoreFormat;
   readonly stored: Stored;
 }
 
-/** All of them: what users have stored is opened by every later version. */
-export const RELEASES: readonly Release[] = globSync("stored/*", { cwd: import.meta.dirname }).map((path) => {
-  const folder = join(import.meta.dirname, path);
-  const { commit, ...stored } = JSON.parse(readFileSync(join(folder, "stored.json"), "utf8"));
-  return { version: basename(folder), commit, folder, stored };
-});
+/** All of them, oldest first: what users have stored is opened by every later version. */
+export const RELEASES: readonly Release[] = globSync("stored/*", { cwd: import.meta.dirname })
+  .map((path) => {
+    const folder = join(import.meta.dirname, path);
+    const { commit, format = 1, ...stored } = JSON.parse(readFileSync(join(folder, "stored.json"), "utf8"));
+    return { version: basename(folder), commit, folder, format, stored };
+  })
+  .sort((a, b) => a.format - b.format || a.version.localeCompare(b.version, "en", { numeric: true }));
+
+/** It has the API of all earlier releases, so the slow API comparisons need only this one. */
+export const LATEST_RELEASE = RELEASES.at(-1);

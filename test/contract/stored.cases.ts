@@ -7,13 +7,22 @@ import type { Serving } from "./builds.ts";
 import { addressOf, FINGERPRINT, FIRST, LONG_RESULT, RESULT } from "./lives.ts";
 import { type Stored, tell } from "./stored.ts";
 
+export type Writer = "the older build" | "the newer";
+
 /** What a store holds, and a sidecar on it of another build than the one that wrote it. */
-interface Opened extends Stored {
+export interface Opened extends Stored {
   readonly serving: Serving;
+  /** The result of `describeShop` in the build that wrote the store. */
+  readonly shop?: object;
 }
 
 /** Whoever opens a store reads all of it as it was written, and goes on from there. */
-export function storedCases(title: string, writtenBy: "the older build" | "the newer", open: () => Promise<Opened>) {
+export function storedCases(
+  title: string,
+  writtenBy: Writer,
+  open: () => Promise<Opened>,
+  moreCases: (on: () => Opened, writtenBy: Writer) => void = () => {},
+) {
   describe(title, () => {
     let opened: Opened | undefined;
     const on = () => {
@@ -36,6 +45,7 @@ export function storedCases(title: string, writtenBy: "the older build" | "the n
     finished(() => callsOn(on()));
     inStreams(() => callsOn(on()));
     alone(on);
+    moreCases(on, writtenBy);
   });
 }
 

@@ -1,8 +1,8 @@
-/** The TypeScript client of b3cb2b8 against the current one: its API, and the data that it stored. */
+/** The TypeScript client of each release against the current one: its API, and the data that it stored. */
 
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, globSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
@@ -14,18 +14,28 @@ import { type OnceAttempt, type Onceward, SCHEMA } from "../../clients/typescrip
 import { openLab } from "../clients/typescript/lab.ts";
 import { SECOND } from "../support/commands.ts";
 import { freshFolder } from "../support/sidecar.ts";
-import { RELEASES } from "./releases.ts";
+import { LATEST_RELEASE, RELEASES } from "./releases.ts";
 import { ROOT, treeOf } from "./tree.ts";
 
-const tree = treeOf(RELEASES.find(({ commit }) => commit.startsWith("b3cb2b8"))!);
-const lab = await openLab();
-afterAll(async () => {
-  await lab.stop();
-  tree?.remove();
+// The client of the first release had no `once`: client-program.ts covers it.
+const TREES = RELEASES.filter(({ commit }) => !commit.startsWith("76dcc1c")).map((one) => ({
+  ...one,
+  tree: treeOf(one),
+}));
+afterAll(() => {
+  for (const { tree } of TREES) tree?.remove();
 });
 
 const SOURCE = "clients/typescript/src";
 const never = () => expect.unreachable();
+
+/** The client's tests in a tree that import none of its internal modules. */
+function publicTests(tree: string, entries: readonly string[]): string[] {
+  return globSync("test/clients/typescript/*.test.ts", { cwd: tree }).filter((file) => {
+    const imported = readFileSync(join(tree, file), "utf8").match(/(?<=clients\/typescript\/src\/)[\w/.-]+/g) ?? [];
+    return imported.every((module) => entries.includes(module));
+  });
+}
 
 class Money {
   readonly #cents = 5;
@@ -34,18 +44,27 @@ class Money {
   }
 }
 
-describe.skipIf(tree === undefined)("after an upgrade from the released TypeScript client", () => {
+const AVAILABLE = TREES.filter(({ tree }) => tree !== undefined);
+if (AVAILABLE.length === 0) it.skip("the released clients need git's history", () => {});
+
+describe.each(AVAILABLE)("after an upgrade from the TypeScript client of $version", ({ tree, commit }) => {
   const load = (file: string) => createRequire(import.meta.url)(join(tree!.path, SOURCE, file));
   let released: Onceward;
-  beforeAll(() => {
+  let lab: Awaited<ReturnType<typeof openLab>>;
+  beforeAll(async () => {
+    lab = await openLab();
     released = load("index.ts").openOnceward({ address: lab.sidecar });
-    return released.close;
+    return () => {
+      released.close();
+      return lab.stop();
+    };
   });
 
-  it.each([
+  it.each<[string, object]>([
     ["plain", { b: [1n, "é"], a: new Date(0), c: {} }],
     ["with getters", { amount: new Money() }],
-    ["without readable fields", new (class {})()],
+    // Later clients mark such a result as not replayable.
+    ...(commit.startsWith("b3cb2b8") ? [["without readable fields", new (class {})()] as [string, object]] : []),
   ])("a result is replayed for the same fingerprint: %s", async (key, fingerprint) => {
     const first = await released.once("charge", key, () => ({ at: new Date(0) }), { fingerprint });
     expect(await lab.client.once("charge", key, never, { fingerprint })).toEqual(first);
@@ -79,6 +98,8 @@ describe.skipIf(tree === undefined)("after an upgrade from the released TypeScri
     expect(Object.fromEntries(replay.headers)).toMatchObject({ location: "/1", "idempotent-replayed": "true" });
   });
 
+  if (commit !== LATEST_RELEASE?.commit) return;
+
   it("its exports remain, and its own tests, examples and CLI still compile", () => {
     const { path, remove } = freshFolder();
     onTestFinished(remove);
@@ -87,19 +108,24 @@ describe.skipIf(tree === undefined)("after an upgrade from the released TypeScri
     }
     cpSync(join(ROOT, SOURCE), join(path, SOURCE), { recursive: true });
     symlinkSync(join(ROOT, "node_modules"), join(path, "node_modules"));
-    const index = readFileSync(join(tree!.path, SOURCE, "index.ts"), "utf8");
-    writeFileSync(join(path, "exports.ts"), index.replace(/from ".*"/g, `from "./${SOURCE}/index.ts"`));
-    const tests = ["ask", "effect-row", "express", "fastify", "grpc", "http", "once", "queue", "run", "services"];
-    const include = [
-      "exports.ts",
-      "examples",
-      "src/cli",
-      ...tests.map((name) => `test/clients/typescript/${name}.test.ts`),
-    ];
-    // The released sidecar, which these files import, was written for the types of a later Node.
-    for (const file of ["src/base/sha256.ts", ...globSync("src/server/guard/*.ts", { cwd: path })]) {
-      writeFileSync(join(path, file), `// @ts-nocheck\n${readFileSync(join(path, file), "utf8")}`);
-    }
+    const { exports } = JSON.parse(readFileSync(join(tree!.path, SOURCE, "../package.json"), "utf8"));
+    const entries = Object.keys(exports).map((name) => (name === "." ? "index.ts" : `${name.slice(2)}.ts`));
+    // Each entry point must still export every name, types included.
+    const reexports = entries
+      .filter((file) => existsSync(join(tree!.path, SOURCE, file)))
+      .map((file) => {
+        const text = readFileSync(join(tree!.path, SOURCE, file), "utf8");
+        const lists = [...text.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(
+          ([, list = ""]) => list.match(/\w+(?=\s*(?:,|$))/g) ?? [],
+        );
+        const declared =
+          text.match(/(?<=^export (?:async |abstract )?(?:function|class|const|interface|type) )\w+/gm) ?? [];
+        const names = [...new Set([...lists, ...declared])];
+        expect(names, file).not.toEqual([]);
+        writeFileSync(join(path, `exports-${file}`), `export type { ${names} } from "./${SOURCE}/${file}";`);
+        return `exports-${file}`;
+      });
+    const include = [...reexports, "examples", "src/cli", ...publicTests(path, entries)];
     writeFileSync(join(path, "tsconfig.json"), JSON.stringify({ extends: join(ROOT, "tsconfig.json"), include }));
     const { status, stdout } = spawnSync(join(ROOT, "node_modules/.bin/tsc"), { cwd: path, encoding: "utf8" });
     expect({ status, stdout }).toEqual({ status: 0, stdout: "" });

@@ -1,6 +1,7 @@
 /** The whole life of an upgrade, with sidecar processes of each release and of the current code. */
 import { join } from "node:path";
 import { afterAll, afterEach, describe, expect, it, onTestFinished } from "vitest";
+import { LATEST_FORMAT } from "../../src/domain/store-format.ts";
 import { onceward } from "../cli/process.ts";
 import { openClient } from "../support/grpc.ts";
 import { redisLab, SOON } from "../support/redis-lab.ts";
@@ -59,6 +60,20 @@ for (const release of RELEASES) {
   const released = tree?.path ?? ROOT;
 
   describe.skipIf(tree === undefined)(`${release.version} from git's history`, () => {
+    if (release.format === LATEST_FORMAT) {
+      it("shares a Redis with the current code before and after the upgrade", async () => {
+        const store = { ONCEWARD_STORE: (await lab.server()).url(), ONCEWARD_STORE_FORMAT: "1" };
+        const settings = { ...store, ONCEWARD_TOMBSTONES: "compact" };
+        const [newer, older] = [await start(ROOT, settings), await start(released, settings)];
+        await Promise.all([newer.run("new"), older.run("old")]);
+        expect(await newer.command("upgrade", "--yes")).toMatchObject({ code: 0 });
+        await Promise.all([newer.run("new, upgraded"), older.run("old, upgraded")]);
+        for (const sidecar of [older, newer])
+          await sidecar.expectReplays("new", "old", "new, upgraded", "old, upgraded");
+      });
+      return;
+    }
+
     it("shares a Redis with the current code until the upgrade, which waits for it and then stops it", async () => {
       const store = { ONCEWARD_STORE: (await lab.server()).url() };
       const newer = await start(ROOT, { ...store, ONCEWARD_STORE_FORMAT: "1", ONCEWARD_TOMBSTONES: "compact" });

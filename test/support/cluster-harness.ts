@@ -12,7 +12,10 @@ import {
 } from "./redis-harness.ts";
 
 /** A script can only read keys of its own lane, so each lane has a clock. */
-const LANE_CLOCK_SNIPPET = CLOCK_SNIPPET.replace(`'${CLOCK_KEY}'`, `string.sub(KEYS[1], 1, 8) .. '${CLOCK_KEY}'`);
+export const LANE_CLOCK_SNIPPET = CLOCK_SNIPPET.replace(
+  `'${CLOCK_KEY}'`,
+  `string.sub(KEYS[1], 1, 8) .. '${CLOCK_KEY}'`,
+);
 
 /** The `shards` option for a cluster URL. */
 export function clusterShards(url: string): RedisStoreOptions["shards"] {

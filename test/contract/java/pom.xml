@@ -12,15 +12,30 @@
       <artifactId>japicmp</artifactId>
       <version>0.27.0</version>
     </dependency>
-    <!-- Internal classes of the client implement interfaces of these libraries. -->
+    <!-- The optional dependencies of the client and the Spring Boot starter. -->
     <dependency>
       <groupId>org.springframework</groupId>
-      <artifactId>spring-tx</artifactId>
+      <artifactId>spring-jdbc</artifactId>
       <version>6.2.19</version>
     </dependency>
     <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-webmvc</artifactId>
+      <version>6.2.19</version>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-autoconfigure</artifactId>
+      <version>3.5.16</version>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.kafka</groupId>
+      <artifactId>spring-kafka</artifactId>
+      <version>3.3.16</version>
+    </dependency>
+    <dependency>
       <groupId>io.opentelemetry</groupId>
-      <artifactId>opentelemetry-context</artifactId>
+      <artifactId>opentelemetry-api</artifactId>
       <version>1.68.0</version>
     </dependency>
     <dependency>

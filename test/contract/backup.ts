@@ -1,0 +1,75 @@
+/** The backup file of a release. It is kept compressed. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { gunzipSync, gzipSync } from "node:zlib";
+import { durationMs, epochMs, epochUs } from "../../src/base/units.ts";
+import { parseStore } from "../../src/config/store-setting.ts";
+import { copyStore } from "../../src/store/copy/copy.ts";
+import { openSource, openTarget, type SideDeps } from "../../src/store/copy/sides.ts";
+import { freshFolder } from "../support/sidecar.ts";
+import type { Build } from "./builds.ts";
+
+const FILE = "onceward.backup.gz";
+
+interface Backup {
+  /** The release's folder. */
+  readonly folder: string;
+  /** The store to back up or restore to, as in `ONCEWARD_STORE`. */
+  readonly url: string;
+  readonly nowUs: number;
+}
+
+function depsAt(nowUs: number): SideDeps {
+  const timeout = durationMs(30_000);
+  return {
+    commandTimeout: timeout,
+    connectTimeout: timeout,
+    random: Math.random,
+    addressMap: [],
+    sentinelUsername: "",
+    strict: false,
+    clock: { now: () => epochMs(Math.floor(nowUs / 1000)), nowUs: () => epochUs(nowUs) },
+  };
+}
+
+/** Backs up a store with the code of a build. */
+export async function saveBackup({ from }: Build, { folder, url, nowUs }: Backup): Promise<void> {
+  const sides = await from<typeof import("../../src/store/copy/sides.ts")>("src/store/copy/sides.ts");
+  const { writeBackup } = await from<typeof import("../../src/store/copy/backup/write.ts")>(
+    "src/store/copy/backup/write.ts",
+  );
+  const [deps, temporary] = [depsAt(nowUs), freshFolder()];
+  const path = join(temporary.path, "backup");
+  const source = await sides.openSource(parseStore(url), deps, true);
+  try {
+    await source.survey(() => {});
+    await writeBackup(source, { path, startedAt: deps.clock.now(), onProgress() {} });
+    writeFileSync(join(folder, FILE), gzipSync(readFileSync(path)));
+  } finally {
+    await source.close();
+    temporary.remove();
+  }
+}
+
+/** Restores a release's backup with the current code. */
+export async function restoreBackup({ folder, url, nowUs }: Backup): Promise<void> {
+  const [deps, temporary] = [depsAt(nowUs), freshFolder()];
+  const path = join(temporary.path, "backup");
+  writeFileSync(path, gunzipSync(readFileSync(join(folder, FILE))));
+  const [source, target] = [
+    await openSource({ kind: "file", path }, deps, false),
+    await openTarget(parseStore(url), deps),
+  ];
+  try {
+    await copyStore(source, target, {
+      finish: true,
+      acceptLostStreams: false,
+      format: 2,
+      onProgress() {},
+      onNotice() {},
+    });
+  } finally {
+    await Promise.all([source.close(), target.close()]);
+    temporary.remove();
+  }
+}
