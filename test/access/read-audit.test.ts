@@ -19,6 +19,8 @@ const SECRET = "secret";
 const [done, half] = [{ key: "done" }, { key: "half" }];
 const RESUME = { address: half, attemptId: "the-same-attempt-id" };
 const STALE = { address: done, fencingToken: "1", kind: "SUCCEEDED" };
+/** Its id is set once the run has started. */
+const FORGET_IN_RUN = { runId: "", changes: [{ forget: { address: done, fencingToken: "1" } }] };
 const EVENT = { source: "orders", key: "event", stream: "s" };
 
 /** For each RPC whose response has room for stored content: requests that try to get some, and the audited key. */
@@ -44,6 +46,7 @@ const READS: Readonly<Record<string, readonly (readonly [request: object, key: s
   "AdminService/FindRecords": [[done, undefined]],
   "AdminService/ReadResult": [[{ address: done, reason: "ticket" }, "done"]],
   "AdminService/Forget": [[{ address: done, fencingToken: "1" }, "done"]],
+  "AdminService/ApplyRun": [[FORGET_IN_RUN, undefined]],
   "AdminService/Erase": [[{ address: half, reason: "ticket" }, undefined]],
   "InboxService/GetEvent": [
     [EVENT, "event"],
@@ -92,6 +95,7 @@ describe("with access control", () => {
     }
     const fencingToken = await begin(RESUME);
     await service.call("IdempotencyService/Checkpoint", { address: half, fencingToken, name: "half", data: SECRET });
+    FORGET_IN_RUN.runId = (await operator.call("AdminService/StartRun", { kind: "forget_all" })).runId;
     await service.enqueue("orders", "event", SECRET.repeat(60_000), { stream: "s", sequence: 2 });
   }, 120_000);
   afterAll(async () => {
