@@ -5,6 +5,7 @@ import "./styles/controls.css";
 import "./styles/content.css";
 import "./styles/figures.css";
 import "./styles/tables.css";
+import "./styles/reconcile.css";
 import { render } from "preact";
 import { App } from "./app.tsx";
 

@@ -17,7 +17,7 @@ import { InboxPage } from "./pages/inbox.tsx";
 import { LeasesPage } from "./pages/leases.tsx";
 import { OverviewPage } from "./pages/overview.tsx";
 import { QueuePage } from "./pages/queue.tsx";
-import { ReconcilePage } from "./pages/reconcile.tsx";
+import { ReconcilePage } from "./pages/reconcile/page.tsx";
 import { RecordPage } from "./pages/record.tsx";
 import { RecordsPage } from "./pages/records.tsx";
 import { RetriesPage } from "./pages/retries.tsx";

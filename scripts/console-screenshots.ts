@@ -82,8 +82,7 @@ async function takeComparison(
   await page
     .getByLabel("CSV file")
     .setInputFiles({ name: text("export.csv", 200), mimeType: "text/csv", buffer: Buffer.from(csv) });
-  await page.getByLabel("Key column").fill("Reference");
-  await page.getByRole("button", { name: "Compare" }).click();
+  await page.getByLabel("Meaning of Status Declined").selectOption("failed");
   await takeViews(page, name);
 }
 

@@ -4,19 +4,19 @@ import { shellWord } from "../../src/cli/shell-word.ts";
 export interface Command {
   /** Such as `sequence skip`. */
   readonly name: string;
-  readonly argument?: string;
-  /** By long name. `true` is a flag. Undefined, false and empty values are left out. */
-  readonly options: Readonly<Record<string, string | boolean | undefined>>;
+  readonly argument?: string | readonly string[];
+  /** By long name. `true` is a flag, and a list repeats the option. Undefined, false and empty values are left out. */
+  readonly options: Readonly<Record<string, string | readonly string[] | boolean | undefined>>;
 }
 
 /** Quotes every value for the shell. @returns undefined if a value contains NUL, which no argument can */
-export function commandLine({ name, argument, options }: Command): string | undefined {
+export function commandLine({ name, argument = [], options }: Command): string | undefined {
   const flags = Object.entries(options).flatMap(([option, value]) => {
     if (!value || (option === "namespace" && value === "default")) return [];
-    return value === true ? [`--${option}`] : [`--${option}`, value];
+    return value === true ? [`--${option}`] : [value].flat().flatMap((one) => [`--${option}`, one]);
   });
-  const rest =
-    argument === undefined ? flags : argument.startsWith("-") ? [...flags, "--", argument] : [argument, ...flags];
+  const args = [argument].flat();
+  const rest = args.some((one) => one.startsWith("-")) ? [...flags, "--", ...args] : [...args, ...flags];
   const words = rest.map(shellWord);
   return words.includes(undefined) ? undefined : ["onceward", name, ...words].join(" ");
 }

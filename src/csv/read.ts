@@ -31,11 +31,11 @@ const OTHER_FORMATS: readonly (readonly [start: readonly number[], what: string]
 ];
 
 /**
- * Yields the rows in batches, starting with the header: the row that has the column `column`. Title rows above it and
- * empty rows are skipped.
+ * Yields the rows in batches, starting with the header: the widest of the first rows that has the column `column`, if
+ * that is given. Title rows above it and empty rows are skipped.
  * @throws {CsvError}
  */
-export async function* readCsv(bytes: AsyncIterable<Uint8Array>, column: string): AsyncGenerator<CsvRow[]> {
+export async function* readCsv(bytes: AsyncIterable<Uint8Array>, column?: string): AsyncGenerator<CsvRow[]> {
   let pending = "";
   let layout: Layout | undefined;
   for await (const { text, isLast } of decoded(bytes)) {
@@ -107,7 +107,7 @@ interface Layout {
 }
 
 /** A title may mention the column too, so the header is the widest line that has it. */
-function findHeader(lines: readonly string[], column: string): Layout {
+function findHeader(lines: readonly string[], column: string | undefined): Layout {
   const readings = lines.flatMap((line, rowsBefore) =>
     DELIMITERS.map((delimiter) => {
       const cells = Papa.parse<string[]>(line, { delimiter, newline: "\n" }).data[0] ?? [];
@@ -117,10 +117,11 @@ function findHeader(lines: readonly string[], column: string): Layout {
     }),
   );
   readings.sort((a, b) => b.width - a.width);
-  const header = readings.find(({ names }) => names.some((name) => foldedName(name) === foldedName(column)));
+  const isWanted = (name: string) => column === undefined || foldedName(name) === foldedName(column);
+  const header = readings.find(({ names }) => names.some(isWanted));
   if (header !== undefined) return { delimiter: header.delimiter, rowsBefore: header.rowsBefore };
   const names = readings[0]?.names ?? [];
-  throw names.length === 0 ? new CsvError("the file is empty") : noSuchColumn(column, names);
+  throw names.length === 0 || column === undefined ? new CsvError("the file is empty") : noSuchColumn(column, names);
 }
 
 /** Unless this is the end of the file, the last row may be incomplete and is returned as `rest`. */

@@ -17,6 +17,8 @@ export interface Seen {
   readonly state: string;
   readonly fencingToken: string;
   readonly createdAt: string;
+  /** When the latest attempt began, if it has not ended; otherwise empty. */
+  readonly startedAt: string;
   readonly updatedAt: string;
   /** The latest time at which an attempt may have been running: the last change, or the end of a lease. */
   readonly activeUntil: string;
@@ -29,6 +31,7 @@ interface ListedPage {
     readonly fencingToken?: string | undefined;
     readonly createdAt?: string | undefined;
     readonly updatedAt?: string | undefined;
+    readonly startedAt?: string | undefined;
     readonly leaseUntil?: string | undefined;
   }[];
   readonly nextPageToken?: string;
@@ -75,9 +78,17 @@ export async function listAll(
 
 function seenOf(record: NonNullable<ListedPage["records"]>[number]): Seen {
   const { namespace = "", operation = "", stream = "", key = "" } = record.address ?? {};
-  const { state = "", fencingToken = "0", createdAt = "", updatedAt = "", leaseUntil = "" } = record;
+  const { state = "", fencingToken = "0", createdAt = "", startedAt = "", updatedAt = "", leaseUntil = "" } = record;
   const activeUntil = Date.parse(leaseUntil) > Date.parse(updatedAt) ? leaseUntil : updatedAt;
-  return { address: { namespace, operation, stream, key }, state, fencingToken, createdAt, updatedAt, activeUntil };
+  return {
+    address: { namespace, operation, stream, key },
+    state,
+    fencingToken,
+    createdAt,
+    startedAt,
+    updatedAt,
+    activeUntil,
+  };
 }
 
 export interface Preview {

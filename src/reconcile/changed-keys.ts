@@ -1,63 +1,101 @@
-import type { ExportRow } from "./export-rows.ts";
-import { asNumber, dateStyleOf, keepsLeadingZero, mayBecomeDate, withoutNumberFormat } from "./spreadsheet.ts";
+/** Collects the rows that may be about a record although their key cell does not name it. */
+import type { Seen } from "./bulk.ts";
+import { detached } from "./files.ts";
+import type { Forms } from "./record-keys.ts";
+import { type Similarity, SimilarKeys } from "./similar-keys.ts";
+import { SpreadsheetKeys } from "./spreadsheet-keys.ts";
 
-const FIX = "Use the provider's original file, or import the key column as text";
+/** Most cells that are remembered, so that a cell that is similar to many keys is not searched in each of its rows. */
+const SEARCHED_MAX = 10_000;
+const CELL_SHOWN_MAX = 100;
 
-interface Cell {
-  readonly text: string;
-  readonly row: number;
+interface Subject {
+  readonly record: Seen;
+  readonly forms: Forms;
+  /** A cell names it exactly. */
+  readonly hasRow: boolean;
 }
 
-/**
- * Finds records whose key a spreadsheet may have changed in the file, such as `007` into `7`. Reporting such a record
- * as missing would invite a second charge, and the changed key may be that of another record.
- */
+interface Suspect {
+  readonly note: string;
+  readonly length: number;
+  /** The records that the cell names exactly. */
+  readonly owners: readonly Subject[];
+}
+
 export class ChangedKeys {
-  /** The records' keys, by the digits that a spreadsheet makes of them. */
-  readonly #keysByDigits = new Map<string, string[]>();
-  /** For a record's key, the first cell that may be a changed form of it. */
-  readonly #cellByKey = new Map<string, Cell>();
-  readonly #cellByDateStyle = new Map<string, Cell>();
-  readonly #keysInFile = new Set<string>();
-  readonly #hasDateKeys: boolean = false;
-  #keepsLeadingZeros = false;
+  readonly #similar: SimilarKeys<Subject>;
+  readonly #spreadsheet: SpreadsheetKeys;
+  /** The first cell that is similar to the subject's key and names no record. */
+  readonly #changed = new Map<Subject, string>();
+  /** The first cell that names one record, and may as well be the subject's changed key. */
+  readonly #shared = new Map<Subject, Suspect>();
+  /** Of the current file: the longest cells that may be cut keys, and the length of its longest key. */
+  readonly #cut = new Map<Subject, Suspect>();
+  #longest = 0;
+  readonly #searched = new Set<string>();
 
-  constructor(keys: Iterable<string>) {
-    for (const key of keys) {
-      this.#hasDateKeys ||= mayBecomeDate(key);
-      for (const digits of new Set(asNumber(key))) {
-        this.#keysByDigits.set(digits, [...(this.#keysByDigits.get(digits) ?? []), key]);
-      }
+  constructor(subjects: readonly Subject[]) {
+    const keysOf = ({ exact, bare }: Forms) => (bare === undefined ? exact : [...exact, bare]);
+    this.#similar = new SimilarKeys(subjects.flatMap((one) => keysOf(one.forms).map((key) => [key, one] as const)));
+    this.#spreadsheet = new SpreadsheetKeys(subjects.map(({ record }) => record.address.key));
+  }
+
+  /** @param row such as `row 7` */
+  add(cell: string, row: string, owners: readonly Subject[]): void {
+    this.#spreadsheet.add(cell, row);
+    this.#longest = Math.max(this.#longest, cell.length);
+    if (this.#searched.has(cell)) return;
+    let hits = 0;
+    this.#similar.find(cell, (subject, how) => {
+      if (owners.includes(subject)) return;
+      hits++;
+      const suspect = () => ({ note: noteOf(subject, how, cell, row), length: cell.length, owners });
+      if (how === "cut") {
+        if (cell.length > (this.#cut.get(subject)?.length ?? 0)) this.#cut.set(subject, suspect());
+      } else if (owners.length === 0 || how === "same") this.#keep(subject, suspect);
+    });
+    if (hits > 1 && this.#searched.size < SEARCHED_MAX) this.#searched.add(detached(cell));
+  }
+
+  endFile(): void {
+    for (const [subject, suspect] of this.#cut) {
+      if (suspect.length === this.#longest) this.#keep(subject, () => suspect);
     }
+    this.#cut.clear();
+    this.#searched.clear();
+    this.#longest = 0;
   }
 
-  add(text: string, { number: row, isSelected }: ExportRow): void {
-    this.#keepsLeadingZeros ||= keepsLeadingZero(text);
-    const style = this.#hasDateKeys ? dateStyleOf(text) : undefined;
-    if (style !== undefined && !this.#cellByDateStyle.has(style)) this.#cellByDateStyle.set(style, { text, row });
-    if (!isSelected || this.#keysByDigits.size === 0) return;
-    for (const key of this.#keysByDigits.get(withoutNumberFormat(text)) ?? []) {
-      if (key === text) this.#keysInFile.add(key);
-      // Joining copies the cell, which as a slice would keep its piece of the file in memory.
-      else if (!this.#cellByKey.has(key)) this.#cellByKey.set(key, { text: [...text].join(""), row });
-    }
+  /** After the last file. A doubt about absence prevents a retry, and one about presence prevents a success. */
+  doubts(): Record<"absence" | "presence", (of: Subject) => string | undefined> {
+    const bySpreadsheet = this.#spreadsheet.doubts();
+    // A key that is also in the file unchanged shows that the similar cell belongs to its owner.
+    const shared = new Map([...this.#shared].filter(([subject]) => !subject.hasRow));
+    const ofOwners = new Map([...shared.values()].flatMap(({ note, owners }) => owners.map((one) => [one, note])));
+    return {
+      absence: (subject) =>
+        (subject.hasRow ? undefined : bySpreadsheet(subject.record.address.key, false)) ??
+        this.#changed.get(subject) ??
+        shared.get(subject)?.note,
+      presence: (subject) => bySpreadsheet(subject.record.address.key, true) ?? ofOwners.get(subject),
+    };
   }
 
-  /** After the last row: returns a function that says why the file proves nothing about a key, if so. */
-  doubts(): (key: string, isFound: boolean) => string | undefined {
-    const [ifMissing, ifFound] = [new Map<string, string>(), new Map<string, string>()];
-    for (const [key, { text, row }] of this.#keepsLeadingZeros ? [] : this.#cellByKey) {
-      if (this.#keysInFile.has(key)) continue;
-      const doubt = `row ${row} has ${text}, which is what a spreadsheet makes of the key ${key}. ${FIX}`;
-      ifMissing.set(key, doubt);
-      ifFound.set(text, doubt);
-    }
-    return (key, isFound) => (isFound ? ifFound.get(key) : (ifMissing.get(key) ?? this.#dateDoubt(key)));
+  #keep(subject: Subject, suspect: () => Suspect): void {
+    if (this.#changed.has(subject)) return;
+    const found = suspect();
+    if (found.owners.length === 0) this.#changed.set(subject, found.note);
+    else if (!this.#shared.has(subject)) this.#shared.set(subject, found);
   }
+}
 
-  #dateDoubt(key: string): string | undefined {
-    if (!mayBecomeDate(key)) return undefined;
-    const [, cell] = [...this.#cellByDateStyle].find(([style]) => style !== dateStyleOf(key)) ?? [];
-    return cell && `row ${cell.row} has ${cell.text}: a spreadsheet may have turned keys into dates. ${FIX}`;
+function noteOf({ record, forms }: Subject, how: Similarity, cell: string, row: string): string {
+  const has = `${row} has ${detached(cell.slice(0, CELL_SHOWN_MAX))}`;
+  if (cell === forms.bare) return `${has}, this request's Idempotency-Key, but another client may have used it too`;
+  if (forms.exact.some((key) => key !== cell && key.toLowerCase() === cell.toLowerCase())) {
+    return `${has}, the key ${record.address.key} in other letter case. If the provider changes it, use --ignore-case`;
   }
+  const what = how === "part" || how === "cut" ? "a part" : "a changed form";
+  return `${has}, which may be ${what} of the key ${record.address.key}`;
 }

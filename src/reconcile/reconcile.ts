@@ -1,27 +1,27 @@
 /** Compares unknown records with a provider's CSV export, for the CLI and the console. It changes nothing itself. */
-import { CsvError, readCsv } from "../csv/read.ts";
-import { onlyIfUnchanged, type Seen } from "./bulk.ts";
+import { utcText } from "../base/clock.ts";
+import { CsvError, type CsvRow, foldedName } from "../csv/read.ts";
+import type { Seen } from "./bulk.ts";
 import { ChangedKeys } from "./changed-keys.ts";
-import { downstreamKeyOf } from "./downstream-key.ts";
-import { type Columns, type ExportRow, ExportRows } from "./export-rows.ts";
-import { FirstRows } from "./first-rows.ts";
-import { isScientific, unwrapped } from "./spreadsheet.ts";
+import { type NamedValues, namedValues } from "./conditions.ts";
+import { digitsLost, Evidence, type Place, type RetryOptions } from "./evidence.ts";
+import { type Cell, type Columns, type ExportRow, ExportRows } from "./export-rows.ts";
+import { type ExportFile, readFile } from "./files.ts";
+import { MARGIN_MS_DEFAULT } from "./period.ts";
+import { formsOf, KeyIndex, type KeyOptions } from "./record-keys.ts";
+import { type RepeatedKey, RepeatedKeys } from "./repeated-keys.ts";
+import { isScientific } from "./spreadsheet.ts";
+import { isPlainSuccess, roleOf } from "./status-columns.ts";
+import { type ColumnValues, ValueCounts } from "./value-counts.ts";
 
-export const TOMBSTONE_MS_DEFAULT = 30 * 86_400_000;
-/** Most repeated keys that are listed. All are counted. */
-const REPEATED_LISTED_MAX = 10_000;
-
-/** Show this before records are resolved. */
-export const SKIPPED_WORK_WARNING =
-  "Whatever the effect does after the provider call, such as saving the charge or sending a receipt, will not run.";
-
-export interface ReconcileOptions extends Columns {
-  /** The part that the effect passed to `downstreamKeyOf`, if any. */
-  readonly part?: string | undefined;
+export interface ReconcileOptions extends Columns, KeyOptions, RetryOptions {
+  /** Allows `retryMissing` although no row names an unfinished record. */
+  readonly trustKeyColumn?: boolean | undefined;
 }
 
 export interface Found {
   readonly record: Seen;
+  readonly file: string;
   readonly row: number;
   /** The cell of the result column; empty if there is none. */
   readonly result: string;
@@ -32,22 +32,35 @@ export interface Noted {
   readonly note: string;
 }
 
-export interface RepeatedKey {
-  readonly key: string;
-  readonly firstRow: number;
-  readonly lastRow: number;
-  readonly count: number;
+interface Missing extends Noted {
+  /** It lies within the period of `retryMissing`, and so is released. */
+  readonly retry: boolean;
+}
+
+interface ComparedFile {
+  readonly name: string;
+  readonly sha256: string;
+  readonly rows: number;
 }
 
 export interface Reconciliation {
+  readonly files: readonly ComparedFile[];
   readonly rows: number;
-  /** Number of rows that match the conditions and have a key. */
+  /** Number of rows that have a key and mean "happened". */
   readonly selectedRows: number;
-  /** Unknown records that the provider has. Only these are resolved. */
+  /** The values of every column. */
+  readonly columns: readonly ColumnValues[];
+  /** Those of the columns that have a condition or may be a status. */
+  readonly statuses: readonly ColumnValues[];
+  /** Records are undecided because of columns that are not known as statuses, so `allSucceeded` may be right. */
+  readonly hasUnknownColumns: boolean;
+  /** Unknown records whose effect happened. They are resolved as succeeded. */
   readonly found: readonly Found[];
-  /** Unknown records that the file lacks. The note is empty unless the conditions excluded their row. */
-  readonly missing: readonly Noted[];
-  /** Unknown records about which the file proves nothing, and other unfinished ones that it has. The note says why. */
+  /** Unknown records whose rows all mean "did not happen". They are released. */
+  readonly failed: readonly Noted[];
+  /** Unknown records without a row. */
+  readonly missing: readonly Missing[];
+  /** Unknown records about which the export proves nothing, and other unfinished ones that happened. */
   readonly undecided: readonly Noted[];
   /** Keys in more than one selected row: possible double charges. */
   readonly repeated: readonly RepeatedKey[];
@@ -56,157 +69,215 @@ export interface Reconciliation {
   readonly warnings: readonly string[];
 }
 
-/** What the file says about one record. */
-interface Evidence {
-  readonly record: Seen;
-  found?: Found;
-  doubt?: string;
-  excludedRow?: number;
-}
+/** Providers cut or split an export at such a number of rows. */
+const ROUND_ROWS = 1000;
+const VALUES_SHOWN_MAX = 8;
 
 /**
- * @param records all unfinished records of the operation. Those that are not unknown are never in `found`.
+ * @param records all unfinished records of the operation. Only unknown ones are resolved or released.
  * @throws {CsvError}
  */
 export async function reconcile(
   records: readonly Seen[],
-  file: AsyncIterable<Uint8Array>,
+  files: readonly ExportFile[],
   options: ReconcileOptions,
 ): Promise<Reconciliation> {
-  const comparison = new Comparison(records, options.part);
-  let exported: ExportRows | undefined;
-  for await (const rows of readCsv(file, options.keyColumn)) {
-    for (const row of rows) {
-      if (exported === undefined) exported = new ExportRows(row.cells, options);
-      else comparison.add(exported.read(row));
-    }
-  }
-  const result = comparison.end();
-  if (exported !== undefined && options.where?.length && result.rows > 0 && result.selectedRows === 0) {
-    throw exported.noRowSelected();
-  }
-  return { ...result, warnings: warningsOf(result, exported?.unusedStatusColumn) };
+  checkPeriod(files, options);
+  const comparison = new Comparison(records, options, files.length > 1);
+  for (const file of files) await comparison.read(file);
+  return comparison.end();
 }
 
-/** The Resolve request for a record that the provider has, without the tombstone. */
-export function resolutionOf({ record, row, result }: Found, { reason, actor }: { reason: string; actor: string }) {
-  // A size without a body means "not kept". An empty result would be replayed as if the effect had returned nothing.
-  const stored =
-    result === ""
-      ? { bodySize: "1" }
-      : { body: new TextEncoder().encode(JSON.stringify(result)), contentType: "application/json" };
-  const audited = { reason: `${reason} (row ${row} of the export)`, actor };
-  return { ...onlyIfUnchanged(record), ...audited, resolution: "SUCCEEDED", result: stored } as const;
+/** The columns of a file, each with the number of its rows that name one of the records. @throws {CsvError} */
+export async function keyColumnsOf(
+  records: readonly Seen[],
+  file: ExportFile,
+  options: KeyOptions,
+): Promise<{ readonly column: string; readonly matches: number }[]> {
+  const index = new KeyIndex(records, ({ address }) => formsOf(address, options.part).exact, options);
+  let columns: { column: string; matches: number }[] = [];
+  await readFile(file, undefined, (header) => {
+    columns = header.map((name) => ({ column: name.trim(), matches: 0 }));
+    return ({ cells }) => {
+      for (const [at, column] of columns.entries())
+        if (index.get(index.keyIn(cells[at] ?? "")).length) column.matches++;
+    };
+  });
+  return columns.filter(({ column }) => column !== "");
+}
+
+function checkPeriod(files: readonly ExportFile[], { retryMissing }: ReconcileOptions): void {
+  const savedAt = Math.max(...files.map((file) => file.savedAt ?? Number.POSITIVE_INFINITY));
+  if (retryMissing === undefined || retryMissing.to <= savedAt + MARGIN_MS_DEFAULT) return;
+  const saved = `the export was saved at ${utcText(Math.floor(savedAt / 1000))}Z`;
+  throw new CsvError(`${saved}, so it cannot cover a later time. End the period before that, or export again`);
 }
 
 class Comparison {
+  readonly #options: ReconcileOptions;
+  readonly #hasSeveralFiles: boolean;
+  readonly #named: readonly NamedValues[];
   readonly #all: readonly Evidence[];
-  readonly #byKey: Map<string, Evidence[]>;
+  readonly #index: KeyIndex<Evidence>;
   readonly #changedKeys: ChangedKeys;
-  readonly #firstRows = new FirstRows();
-  readonly #repeated = new Map<number, RepeatedKey>();
-  readonly #counts = { rows: 0, selectedRows: 0, repeatedRows: 0 };
+  readonly #values = new ValueCounts();
+  readonly #repeated = new RepeatedKeys();
+  readonly #files: ComparedFile[] = [];
+  /** By folded name: a cell of each column that no condition covers, preferably one with a value. */
+  readonly #unexplained = new Map<string, Cell>();
+  readonly #counts = { selected: 0, named: 0, withoutKey: 0 };
 
-  constructor(records: readonly Seen[], part: string | undefined) {
-    this.#all = records.map((record) => ({ record }));
-    this.#byKey = Map.groupBy(this.#all, ({ record }) => record.address.key);
-    this.#changedKeys = new ChangedKeys(this.#byKey.keys());
-    for (const evidence of this.#all) {
-      const key = downstreamKeyOf(evidence.record.address, part);
-      this.#byKey.set(key, [...(this.#byKey.get(key) ?? []), evidence]);
-    }
+  constructor(records: readonly Seen[], options: ReconcileOptions, hasSeveralFiles: boolean) {
+    this.#options = options;
+    this.#hasSeveralFiles = hasSeveralFiles;
+    this.#named = namedValues(options);
+    this.#all = records.map((record) => new Evidence(record, formsOf(record.address, options.part)));
+    this.#index = new KeyIndex(this.#all, ({ forms }) => forms.exact, options);
+    this.#changedKeys = new ChangedKeys(this.#all);
   }
 
-  add(row: ExportRow | undefined): void {
-    if (row === undefined) return;
-    this.#counts.rows++;
-    const key = this.#byKey.has(row.key) ? row.key : unwrapped(row.key);
-    if (key === "") return;
-    const matches = this.#byKey.get(key) ?? [];
-    if (matches.length === 0 && isScientific(key)) throw digitsLost(row.number, "key", key);
-    if (matches.length > 0 && row.isCutOff) {
-      throw new CsvError(`the file ends in the middle of row ${row.number}: download it again`);
-    }
-    this.#changedKeys.add(key, row);
-    for (const evidence of matches) this.#note(evidence, row, matches.length);
-    if (row.isSelected) this.#count(key, row.number);
+  async read(file: ExportFile): Promise<void> {
+    const { name } = file;
+    let count = 0;
+    this.#repeated.startFile(name);
+    const sha256 = await readFile(file, this.#options.keyColumn, (header) => {
+      const rows = new ExportRows(header, this.#options, this.#named);
+      const countValues = this.#values.counterFor(header);
+      return (csvRow: CsvRow) => {
+        const row = rows.read(csvRow);
+        if (row === undefined) return;
+        count++;
+        const { number } = csvRow;
+        if (this.#hasSeveralFiles && this.#repeated.isInEarlierFile(row.cells, number)) return;
+        const place = { file: name, row: number, text: `row ${number}${this.#hasSeveralFiles ? ` of ${name}` : ""}` };
+        const unknown = this.#add(row, rows, place).filter(({ record }) => record.state === "UNKNOWN");
+        if (!row.isCutOff) countValues(row.cells, unknown);
+      };
+    });
+    this.#changedKeys.endFile();
+    this.#files.push({ name, sha256, rows: count });
   }
 
-  end(): Omit<Reconciliation, "warnings"> {
-    const doubts = this.#changedKeys.doubts();
-    const [found, missing, undecided]: [Found[], Noted[], Noted[]] = [[], [], []];
-    for (const { record, ...evidence } of this.#all) {
-      const doubt = evidence.doubt ?? doubts(record.address.key, evidence.found !== undefined);
-      if (record.state !== "UNKNOWN") {
-        // Unreported, it would be retried with the records that the provider does not have.
-        if (evidence.found !== undefined) undecided.push({ record, note: doubt ?? notUnknown(evidence.found) });
-        continue;
+  /** @returns the records that the row names */
+  #add(row: ExportRow, rows: ExportRows, place: Place): readonly Evidence[] {
+    const { failedWhere = [], retryMissing } = this.#options;
+    const key = this.#index.keyIn(row.key);
+    const matches = this.#index.get(key);
+    // Whatever came after that row may have been a charge. A single cell is a footer, such as "Total".
+    const mayRelease = (failedWhere.length > 0 || retryMissing !== undefined) && row.cells.length > 1;
+    if (row.isCutOff && (matches.length > 0 || mayRelease)) {
+      throw new CsvError(`the file ends in the middle of row ${place.row}: download it again`);
+    }
+    if (matches.length === 0) this.#noteOtherColumns(row, rows, place);
+    if (key === "") {
+      if (row.meaning === "happened") this.#counts.withoutKey++;
+      return [];
+    }
+    if (matches.length === 0 && isScientific(key)) throw digitsLost(place.row, "key", key);
+    this.#changedKeys.add(key, place.text, matches);
+    for (const evidence of matches) {
+      for (const cell of evidence.add({ place, row, rows, records: matches.length })) {
+        if (!this.#unexplained.get(foldedName(cell.column))?.value)
+          this.#unexplained.set(foldedName(cell.column), cell);
       }
-      const excluded = `row ${evidence.excludedRow} has this key, but does not match the conditions`;
-      if (doubt !== undefined) undecided.push({ record, note: doubt });
-      else if (evidence.found !== undefined) found.push(evidence.found);
-      else missing.push({ record, note: evidence.excludedRow === undefined ? "" : excluded });
     }
-    return { ...this.#counts, found, missing, undecided, repeated: [...this.#repeated.values()] };
+    if (row.meaning !== "undecided") this.#counts.named++;
+    if (row.meaning === "happened") {
+      this.#counts.selected++;
+      this.#repeated.add(key, place.row, matches.length > 0);
+    }
+    return matches;
   }
 
-  #note(evidence: Evidence, { number: row, isSelected, failure, result: cell }: ExportRow, matches: number): void {
-    if (!isSelected) {
-      evidence.excludedRow ??= row;
+  /** The key column may be the wrong one, for all rows or for those of one integration. */
+  #noteOtherColumns({ cells }: ExportRow, { header }: ExportRows, place: Place): void {
+    for (const [at, cell] of cells.entries()) {
+      // A short number is more likely an amount.
+      for (const evidence of this.#index.get(cell)) {
+        if (/^\d{1,6}$/.test(cell)) continue;
+        evidence.elsewhere ??= `${place.text} has this key in another column, "${header[at]?.trim()}"`;
+      }
+    }
+  }
+
+  end(): Reconciliation {
+    const options = this.#options;
+    const doubts = this.#changedKeys.doubts();
+    const counts = ({ column, value }: Cell) =>
+      value !== "" || roleOf(column) !== undefined || this.#values.hasSuccess(column);
+    const [found, failed, missing, undecided]: [Found[], Noted[], Missing[], Noted[]] = [[], [], [], []];
+    let withFailure = 0;
+    for (const evidence of this.#all) {
+      const { record } = evidence;
+      const [doubtsAbsence, doubtsPresence] = [doubts.absence(evidence), doubts.presence(evidence)];
+      const verdict = evidence.verdict({ ...options, doubtsAbsence, doubtsPresence, counts });
+      if (verdict.kind === "found") {
+        found.push({ record, file: verdict.place.file, row: verdict.place.row, result: verdict.result });
+        withFailure += Number(verdict.hasFailure);
+      } else if (verdict.kind === "missing") missing.push({ record, note: verdict.note, retry: verdict.retry });
+      else if (verdict.kind !== "other") ({ failed, undecided })[verdict.kind].push({ record, note: verdict.note });
+    }
+    const columns = this.#values.list(this.#named, (column, value) => {
+      return !options.where?.length && found.length > 0 && (options.allSucceeded || isPlainSuccess(column, value));
+    });
+    // Beside a known status column, the names and descriptions of a wide export would only be noise.
+    const hasRole = columns.some(({ column }) => roleOf(column) !== undefined);
+    const statuses = columns.filter(({ column }) => {
+      const cell = hasRole ? undefined : this.#unexplained.get(foldedName(column));
+      return this.#isNamed(column) || roleOf(column) !== undefined || (cell !== undefined && counts(cell));
+    });
+    const result = {
+      files: this.#files,
+      rows: this.#files.reduce((sum, { rows }) => sum + rows, 0),
+      selectedRows: this.#counts.selected,
+      ...{ columns, statuses, found, failed, missing, undecided },
+      hasUnknownColumns:
+        [...this.#unexplained.values()].some((cell) => counts(cell)) &&
+        columns.every(({ column }) => roleOf(column) === undefined),
+      repeated: this.#repeated.list(),
+      repeatedRows: this.#repeated.rows,
+    };
+    this.#check(result);
+    return { ...result, warnings: this.#warnings(result, withFailure) };
+  }
+
+  #isNamed(column: string): boolean {
+    return this.#named.some((named) => foldedName(named.column) === foldedName(column));
+  }
+
+  #check({ rows, statuses, missing }: Omit<Reconciliation, "warnings">): void {
+    if (this.#options.where?.length && rows > 0 && this.#counts.named === 0) {
+      const columns = statuses.filter(({ column }) => this.#isNamed(column));
+      const seen = columns.map(({ column, values }) => {
+        const shown = values.slice(0, VALUES_SHOWN_MAX).map(({ value }) => `"${value}"`);
+        return `column "${column}" has values such as ${shown.join(", ")}`;
+      });
+      throw new CsvError(`no row matches the conditions: ${seen.join("; ")}`);
+    }
+    if (this.#options.trustKeyColumn || this.#all.some(({ hasRow }) => hasRow) || !missing.some(({ retry }) => retry))
       return;
-    }
-    const result = detached(unwrapped(cell));
-    if (isScientific(result)) throw digitsLost(row, "result", result);
-    evidence.found ??= { record: evidence.record, row, result };
-    if (matches > 1) evidence.doubt ??= `the key in row ${row} matches ${matches} records`;
-    else if (failure !== undefined) {
-      const status = `${failure.column.trim()} "${failure.value.trim().slice(0, 60)}"`;
-      evidence.doubt ??= detached(`row ${row} has ${status}: select the successful rows by that column`);
-    } else if (evidence.found.result !== result) {
-      evidence.doubt ??= `rows ${evidence.found.row} and ${row} have this key with different results`;
-    }
+    throw new CsvError(
+      `no row names an unfinished record, so the column "${this.#options.keyColumn}" may not have your keys. ` +
+        "Check it, and the part of a downstream key. If both are right, add --trust-key-column",
+    );
   }
 
-  #count(key: string, row: number): void {
-    this.#counts.selectedRows++;
-    const firstRow = this.#firstRows.add(key, row);
-    if (firstRow === row) return;
-    this.#counts.repeatedRows++;
-    const before = this.#repeated.get(firstRow);
-    if (before === undefined && this.#repeated.size >= REPEATED_LISTED_MAX && !this.#byKey.has(key)) return;
-    const count = (before?.count ?? 1) + 1;
-    this.#repeated.set(firstRow, { key: before?.key ?? detached(key), firstRow, lastRow: row, count });
+  #warnings({ files, rows, missing }: Omit<Reconciliation, "warnings">, withFailure: number): string[] {
+    const releasesMissing = missing.some(({ retry }) => retry);
+    return [
+      rows === 0 && "The file has no rows below its header.",
+      rows > 0 &&
+        missing.length > 0 &&
+        !this.#all.some(({ hasRow }) => hasRow) &&
+        "No row matches an unknown record. Check the key column, and the period that the file covers.",
+      rows > 0 &&
+        files.every((file) => file.rows % ROUND_ROWS === 0) &&
+        `The export has exactly ${rows} rows. The provider may have cut it there, or split it into more files.`,
+      releasesMissing &&
+        this.#counts.withoutKey > 0 &&
+        `Rows that happened but have no key: ${this.#counts.withoutKey}. Check that none is of a missing record.`,
+      withFailure > 0 &&
+        `Records with both a row that happened and one that did not: ${withFailure}. They count as happened.`,
+    ].filter((warning) => warning !== false);
   }
-}
-
-/** Copies a cell. The cell itself is a slice that would keep its whole piece of the file in memory. */
-function detached(cell: string): string {
-  return JSON.parse(JSON.stringify(cell));
-}
-
-function notUnknown({ record, row }: Found): string {
-  const advice =
-    record.state === "IN_PROGRESS"
-      ? "in progress: compare again after its attempt has ended"
-      : `${record.state.toLowerCase().replace("_", "-")}: a retry may repeat the effect, so resolve it by its key`;
-  return `row ${row} has this key, but the record is ${advice}`;
-}
-
-function digitsLost(row: number, what: string, cell: string): CsvError {
-  const cause = `row ${row} has the ${what} ${cell}: a spreadsheet has read it as a number and dropped digits`;
-  return new CsvError(`${cause}. Use the provider's original file, or import that column as text`);
-}
-
-function warningsOf(result: Omit<Reconciliation, "warnings">, statusColumn: string | undefined): string[] {
-  const { rows, found, missing, undecided } = result;
-  const warnings: string[] = [];
-  if (rows === 0) warnings.push("The file has no rows below its header.");
-  else if (missing.length > 0 && found.length + undecided.length === 0) {
-    warnings.push("No row matches an unknown record. Check the key column, and the period that the file covers.");
-  }
-  if (statusColumn !== undefined) {
-    const fix = `If the file includes failed operations, select the successful ones by "${statusColumn.trim()}".`;
-    warnings.push(`Every selected row counts as a success. ${fix}`);
-  }
-  return warnings;
 }

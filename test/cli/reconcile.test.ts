@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
@@ -51,18 +52,37 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
     const csv = "key,status\n007,paid\n7,declined\n";
     const args = ["-n", "a", "--where", "status=paid"];
     const report = await reconcile(csv, ...args);
-    expect(report).toMatchObject({ code: 0, stderr: "", stdout: expect.stringContaining("Nothing was changed.") });
+    expect(report).toMatchObject({ code: 1, stderr: "", stdout: expect.stringContaining("Nothing was changed.") });
     expect(report.stdout).toContain("after the provider call");
     expect(await stateAt(paid)).toBe("UNKNOWN");
 
     const applied = await reconcile(csv, ...args, "--apply", "--reason", "export of May");
-    expect(applied).toMatchObject({ code: 0, stdout: expect.stringContaining("Resolved 1 record as succeeded.") });
+    expect(applied).toMatchObject({ code: 1, stdout: expect.stringContaining("Resolved 1 record as succeeded.") });
     expect(await Promise.all([paid, declined, other].map(stateAt))).toEqual(["SUCCEEDED", "UNKNOWN", "UNKNOWN"]);
     const effect = vi.fn();
     await expect(client.once("charge", "007", effect, { namespace: "a" })).rejects.toMatchObject({
       outcome: "resultGone",
     });
     expect(effect).not.toHaveBeenCalled();
+  });
+
+  it("resolves and releases in one audited run, and does not release a new attempt by the old export", async () => {
+    const addresses = ["a", "b", "c", "d"].map((key) => at("h", key));
+    await crash(...addresses);
+    const csv = "id,Status,key\nch_1,Paid,a\nch_2,Partially Refunded,b\nch_3,Failed,c\n";
+    const period = `2020-01-01T00:00Z..${new Date().toISOString()}`;
+    const args = ["-n", "h", "--where", "Status=Paid", "--failed-where", "Status=Failed", "--apply", "--reason=r"];
+    const first = await reconcile(csv, ...args, "--retry-missing", period, "--margin", "0s", "--json");
+    expect([first.code, JSON.parse(first.stdout)]).toMatchObject([1, { resolved: 1, released: 2 }]);
+    const { entries } = await client.call("AdminService/ListAudit", { namespace: "h", action: "run" });
+    expect(entries).toMatchObject([{ details: { kind: "reconcile", files: "stdin", sha256: hash("sha256", csv) } }]);
+    const begun = await Promise.all(addresses.map((address) => begin(address)));
+    expect(begun.map(({ outcome }) => outcome)).toEqual(["REPLAY", "UNRESOLVED", "STARTED", "STARTED"]);
+
+    for (const key of ["c", "d"]) await vi.waitUntil(async () => (await stateAt(at("h", key))) === "UNKNOWN", 30_000);
+    const again = await reconcile(csv, ...args);
+    expect(again.stdout).toMatch(/^c .* had several attempts/m);
+    expect(await Promise.all(addresses.map(stateAt))).toEqual(["SUCCEEDED", "UNKNOWN", "UNKNOWN", "UNKNOWN"]);
   });
 
   it.each([

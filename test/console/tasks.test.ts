@@ -178,24 +178,39 @@ describe.each([
   it("reconciles with an export that a spreadsheet saved", async () => {
     await user.open("Records");
     await user.follow("Reconcile");
-    const saved = `\ufeffCharges;;\r\n${providerExport().replaceAll(",", ";")}`;
-    await user.chooseFile("export.csv", Buffer.from(saved, "utf16le"));
+    const [header, ...rows] = providerExport()
+      .replaceAll(",", ";")
+      .split(/(?<=\n)/);
+    const saved = (part: readonly string[]) => Buffer.from(`\ufeffCharges;;\r\n${header}${part.join("")}`, "utf16le");
+    await user.chooseFiles({ "first.csv": saved(rows.slice(0, 20)), "second.csv": saved(rows.slice(20)) });
     await user.choose("Operation", "charge");
-    await user.type("Key column", "Referenz");
-    await user.press("Compare");
-    await user.sees(/Reference/, user.page.getByRole("alert"));
-    await user.type("Key column", "reference");
-    await user.type("Only rows where (optional)", "Status=Paid");
-    await user.press("Compare");
     await user.sees("order-1007", user.page.getByRole("table", { name: "Repeated keys" }));
+    expect(await user.page.getByLabel("Key column").inputValue()).toBe("Reference");
+    await user.sees('has Status "Declined"', user.page.getByRole("table", { name: "Undecided" }));
+    await user.choose("Meaning of Status Declined", "Did not happen");
+    await user.sees("order-1031", user.page.getByRole("table", { name: "Did not happen" }));
+
+    await user.type("Export starts", "2020-01-01 00:00");
+    await user.type("Export is complete until", new Date().toISOString());
+    await user.type("Margin in minutes", "0");
+    await user.press("Use this period");
+    await user.sees(/time zone/, user.page.getByRole("alert"));
+    await user.type("Export starts", "2020-01-01 00:00 UTC");
+    await user.press("Use this period");
+    await user.sees("Will be released", user.page.getByRole("table", { name: "Not in the file" }));
     expect(await recordOf("order-1001")).toMatchObject({ state: "UNKNOWN" });
-    await user.press("Resolve 30 records…");
-    await user.confirm("Resolve as succeeded", "in the provider's export");
-    await user.close("30 records resolved as succeeded.");
+    await user.press("Apply to 37 records…");
+    await user.confirm("Apply", "in the provider's export");
+    expect(user.commands.at(-1)).toMatch(
+      /^onceward reconcile first.csv second.csv .* --failed-where 'Status=Declined' --retry-missing 2020/,
+    );
+    await user.close("Resolved 30 records as succeeded and released 7 records for a retry.");
     expect(await recordOf("order-1001")).toMatchObject({ state: "SUCCEEDED", resultOmitted: true });
-    expect(await recordOf("order-1031")).toMatchObject({ state: "UNKNOWN" });
+    expect(await recordOf("order-1031")).toMatchObject({ state: "RETRYABLE" });
     const { entries } = await lab.call("AdminService/ListAudit", { namespace, subject: "order-1001" });
-    expect(entries[0]?.reason).toMatch(/^in the provider's export \(row \d+ of the export\)$/);
+    expect(entries[0]?.reason).toBe("in the provider's export (row 3 of first.csv)");
+    await user.open("Audit");
+    await user.sees("first.csv, second.csv", user.row("in the provider's export"));
   });
 
   it("sees what blocks a stream, and skips or resets it", async () => {

@@ -55,10 +55,12 @@ export class User {
     await this.page.keyboard.type(option);
   }
 
-  async chooseFile(name: string, buffer: Buffer): Promise<void> {
+  async chooseFiles(files: Readonly<Record<string, Buffer>>): Promise<void> {
     const chooser = this.page.waitForEvent("filechooser");
     await this.activate(this.page.getByLabel("CSV file"));
-    await (await chooser).setFiles({ name, mimeType: "text/csv", buffer });
+    await (await chooser).setFiles(
+      Object.entries(files).map(([name, buffer]) => ({ name, mimeType: "text/csv", buffer })),
+    );
   }
 
   open(section: string): Promise<void> {

@@ -7,6 +7,6 @@ it("reconciles the example export as the page says", async () => {
   onTestFinished(() => killAll().finally(folder.remove));
   const sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}` });
   const steps = stepsOf(page("docs/reconcile.md"));
-  expect(steps).toHaveLength(5);
+  expect(steps).toHaveLength(4);
   for await (const { asked, printed, prints } of follow(steps, sidecar.ready)) expect(printed, asked).toContain(prints);
 });

@@ -1,35 +1,11 @@
+import { hash } from "node:crypto";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { FirstRows } from "../../src/reconcile/first-rows.ts";
-import { type ReconcileOptions, reconcile } from "../../src/reconcile/reconcile.ts";
-
-const unknown = (key: string, stream = "", state = "UNKNOWN") => ({
-  address: { namespace: "pay", operation: "charge", stream, key },
-  state,
-  fencingToken: "1",
-  updatedAt: "2026-01-01T00:00:00Z",
-  createdAt: "2026-01-01T00:00:00Z",
-  activeUntil: "2026-01-01T00:00:00Z",
-});
-
-async function* pieces(bytes: Uint8Array, size: number) {
-  for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
-}
-
-type Records = readonly (string | ReturnType<typeof unknown>)[];
-
-async function compare(
-  records: Records,
-  file: string | Buffer,
-  options: Partial<ReconcileOptions> = {},
-  size = 65_536,
-) {
-  const seen = records.map((record) => (typeof record === "string" ? unknown(record) : record));
-  const result = await reconcile(seen, pieces(Buffer.from(file), size), { keyColumn: "key", ...options });
-  const keysOf = (all: readonly { record: (typeof seen)[0] }[]) => all.map(({ record }) => record.address.key);
-  return { result, found: keysOf(result.found), missing: keysOf(result.missing), undecided: keysOf(result.undecided) };
-}
+import { parsePeriod } from "../../src/reconcile/period.ts";
+import { keyColumnsOf, type ReconcileOptions, reconcile } from "../../src/reconcile/reconcile.ts";
+import { compare, DAY, fileOf, unknown } from "./compare.ts";
 
 const CLEAN =
   'id,key,status,note\nch_1,007,paid,"a, b"\nch_2,bö-2,paid,"two\nlines"\nch_3,o-3,failed,\nch_4,o-9,paid,\n';
@@ -54,7 +30,7 @@ describe("an export as people save it", () => {
     ["joined from two files", CLEAN.replace("ch_3", "\ufeffid,key,status,note\nch_3")],
   ])("gives the same result %s", async (_how, file) => {
     for (const size of [1, 65_536]) {
-      const expected = { found: ["007", "bö-2"], missing: ["7", "o-3", "o-4"], undecided: [] };
+      const expected = { found: ["007", "bö-2"], missing: ["7", "o-4"], undecided: ["o-3"] };
       expect(await compare(RECORDS, file, PAID, size)).toMatchObject(expected);
     }
   });
@@ -64,7 +40,7 @@ describe("an export as people save it", () => {
     const keys = ['k"0', 'k"3333', 'k"5999'];
     await fc.assert(
       fc.asyncProperty(fc.integer({ min: 7, max: 70_000 }), async (size) => {
-        const { result } = await compare(keys, `key,note\r\n${rows.join("")}`, {}, size);
+        const { result } = await compare(keys, `key,note\r\n${rows.join("")}`, { allSucceeded: true }, size);
         expect(result).toMatchObject({
           rows: 6000,
           repeatedRows: 0,
@@ -94,7 +70,9 @@ describe("an export as people save it", () => {
   });
 
   it("ignores invalid bytes in a column that it does not use", async () => {
-    expect((await compare(["o-1"], Buffer.from("key,name\no-1,Müller\n", "latin1"))).found).toEqual(["o-1"]);
+    expect((await compare(["o-1"], Buffer.from("key,status,name\no-1,paid,Müller\n", "latin1"), PAID)).found).toEqual([
+      "o-1",
+    ]);
   });
 });
 
@@ -110,7 +88,7 @@ describe("a key that a spreadsheet may have changed", () => {
     ["11-3", "03-Nov"],
   ])("leaves %s undecided when the file has %s", async (key, cell) => {
     const { result, ...keys } = await compare([key], `key\n${cell}\n`);
-    expect(keys).toEqual({ found: [], missing: [], undecided: [key] });
+    expect(keys).toEqual({ found: [], failed: [], missing: [], undecided: [key] });
     expect(result.undecided[0]?.note).toMatch(/^row 2 has .*spreadsheet/);
   });
 
@@ -148,19 +126,8 @@ describe("matching", () => {
   ])("reports a record in the state %s only if the provider has its effect", async (state, note) => {
     const records = ["o-1", "o-2", "o-3"].map((key) => unknown(key, "", state));
     const { result, ...keys } = await compare(records, "key,status\no-1,paid\no-2,failed\n", PAID);
-    expect(keys).toEqual({ found: [], missing: [], undecided: ["o-1"] });
+    expect(keys).toEqual({ found: [], failed: [], missing: [], undecided: ["o-1"] });
     expect(result.undecided[0]?.note).toMatch(note);
-  });
-
-  it.each<[string, Partial<ReconcileOptions>]>([
-    ["no condition", {}],
-    ["a condition on another column", { where: [["currency", "eur"]] }],
-  ])("does not take a failed row for a success with %s", async (_how, options) => {
-    const file = "key,currency,Status\no-1,eur,Paid\no-2,eur,Declined\n";
-    const { result, ...keys } = await compare(["o-1", "o-2"], file, options);
-    expect(keys).toEqual({ found: ["o-1"], missing: [], undecided: ["o-2"] });
-    expect(result.undecided[0]?.note).toBe('row 3 has Status "Declined": select the successful rows by that column');
-    expect(result.warnings).toEqual([expect.stringMatching(/by "Status"/)]);
   });
 
   it("trusts a condition on a status column, whatever other status columns say", async () => {
@@ -194,12 +161,21 @@ describe("matching", () => {
     ] as const;
     const { found, result } = await compare(["1", "2", "3"], "key,s,live\n1,a,TRUE\n2,b,true\n3,a,false\n", { where });
     expect(found).toEqual(["1", "2"]);
-    expect(result.missing).toMatchObject([{ note: "row 4 has this key, but does not match the conditions" }]);
+    expect(result.undecided).toMatchObject([{ note: 'row 4 has s "a" and live "false"' }]);
   });
 
-  it("warns if a status column is not used, or nothing matches", async () => {
-    const { warnings } = (await compare(["other"], CLEAN)).result;
-    expect(warnings).toEqual([expect.stringMatching(/^No row matches/), expect.stringMatching(/by "status"/)]);
+  it("warns if nothing matches", async () => {
+    expect((await compare(["other"], CLEAN)).result.warnings).toEqual([expect.stringMatching(/^No row matches/)]);
+  });
+
+  it("counts the matches of each column, below title rows", async () => {
+    expect(
+      await keyColumnsOf(
+        RECORDS.map((key) => unknown(key)),
+        fileOf(`Payments,May\n${CLEAN}`),
+        {},
+      ),
+    ).toEqual(Object.entries({ id: 0, key: 3, status: 0, note: 0 }).map(([column, matches]) => ({ column, matches })));
   });
 
   it("confuses none of 300,000 similar keys, and finds each again", () => {
@@ -207,5 +183,265 @@ describe("matching", () => {
     const numbers = Array.from({ length: 300_000 }, (_, n) => n + 1);
     expect(numbers.filter((n) => rows.add(`order-${n}`, n) !== n)).toEqual([]);
     expect(numbers.filter((n) => rows.add(`order-${n}`, 1e6) !== n)).toEqual([]);
+  });
+});
+
+const pairs = (...all: string[]) => all.map((pair) => pair.split("=") as [string, string]);
+const STATUS = { where: pairs("status=paid"), failedWhere: pairs("status=failed") };
+
+describe("the meaning of a row", () => {
+  const stripe = "id,Status,key\nch_1,Paid,a\nch_2,Partially Refunded,b\nch_3,Failed,c\nch_4,Paid,z\n";
+
+  it("is undecided until the operator names its value, and the report counts each value", async () => {
+    const { result, ...keys } = await compare(["a", "b", "c", "d"], stripe, { ...STATUS, retryMissing: DAY });
+    expect(keys).toEqual({ found: ["a"], undecided: ["b"], failed: ["c"], missing: ["d"] });
+    expect(result.undecided[0]?.note).toBe('row 3 has Status "Partially Refunded"');
+    expect(result.statuses).toEqual([
+      {
+        column: "Status",
+        hasMore: false,
+        values: [
+          { value: "Paid", records: 1, rows: 2, meaning: "happened" },
+          { value: "Partially Refunded", records: 1, rows: 1, meaning: "undecided" },
+          { value: "Failed", records: 1, rows: 1, meaning: "failed" },
+        ],
+      },
+    ]);
+  });
+
+  it.each<[string, string, Partial<ReconcileOptions>?]>([
+    ["Record Type", "Refused"],
+    ["État", "Refusé"],
+    ["Status", "Abgelehnt"],
+    ["Status", "Incomplete"],
+    ["Status", ""],
+    ["Status", "2"],
+    ["Wynik", "Odrzucona"],
+    ["Antwort", "51"],
+    ["response_code", "2001"],
+    ["結果", "失敗"],
+    ["paid", "false"],
+    ["refunded", "true"],
+    ["Reason", "3ds_check_failed_402"],
+    ["État", "Refusé", { where: pairs("currency=eur") }],
+    ["Wynik", "Odrzucona", { where: pairs("currency=eur") }],
+  ])("is no success with the column %s and the value %j", async (column, value, options = {}) => {
+    const { result, undecided } = await compare(["a"], `key,currency,${column}\na,EUR,${value}\n`, options);
+    expect(undecided).toEqual(["a"]);
+    expect(result.undecided[0]?.note).toBe(`row 2 has ${column} "${value}", and no condition covers that column`);
+    expect(result.statuses.at(-1)).toMatchObject({ column, values: [{ value, records: 1, meaning: "undecided" }] });
+    expect((await compare(["a"], `key,${column}\na,${value}\n`, { allSucceeded: true })).found).toEqual(["a"]);
+  });
+
+  it.each([
+    "key\na\n",
+    "id,created,amount,currency,key\nch_1,2026-11-30 14:02:11,19.99,usd,a\n",
+    "Nummer;Datum;Betrag;Währung;key\n8XY12345678901234;30.11.2026;1.019,99 €;EUR;a\n",
+    'charge_id,date,cents,email,key,status,refund_id\n17,"Nov 30, 2026 2:02 PM",500,a@shop.example,a,succeeded,\n',
+    "key,paid,type,at\na,TRUE,sale,2026-11-30T14:02:11.000+01:00\n",
+  ])("is a success without conditions in %j", async (file) => {
+    expect((await compare(["a"], file)).found).toEqual(["a"]);
+  });
+
+  it("is no success if a column that has words for success is empty in it", async () => {
+    expect(await compare(["a", "b"], "key,Wynik\na,\nb,ok\n")).toMatchObject({ found: ["b"], undecided: ["a"] });
+  });
+
+  it("notices a status column whose name is not UTF-8", async () => {
+    const file = Buffer.from("key;Type;État\na;Paiement;Refusé\n", "latin1");
+    expect((await compare(["a"], file, { where: pairs("Type=Paiement") })).undecided).toEqual(["a"]);
+  });
+
+  const paypal = [
+    "key,Type,Status",
+    ...["paid,Payment,Completed", "denied,Payment,Denied", "pending,Payment,Pending"],
+    ...["void,Void of Authorization,Completed", "refund,Payment Refund,Denied", ""],
+  ].join("\n");
+  it.each<[string[], string[], string[], string[]]>([
+    [["Status=Completed"], ["Status=Denied"], ["paid"], ["denied"]],
+    [["Type=Payment"], [], ["paid"], []],
+    [["Type=Payment", "Status=Completed"], ["Status=Denied"], ["paid"], ["denied"]],
+    [
+      ["Type=Payment", "Status=Completed"],
+      ["Status=Denied", "Type=Void of Authorization"],
+      ["paid"],
+      ["denied", "void"],
+    ],
+    [
+      ["Type=Payment", "Type=Payment Refund", "Status=Completed"],
+      ["Type=Payment", "Status=Denied"],
+      ["paid"],
+      ["denied"],
+    ],
+    [["Status=Completed"], ["Type=Payment", "Status=Denied"], [], ["denied"]],
+  ])("takes both type and status into account with %j and failures %j", async (where, failures, found, failed) => {
+    const options = { where: pairs(...where), failedWhere: pairs(...failures) };
+    const keys = ["paid", "denied", "pending", "void", "refund"];
+    expect(await compare(keys, paypal, options)).toMatchObject({ found, failed, missing: [] });
+  });
+
+  it("releases a record only if every try that started has failed", async () => {
+    const rows = [
+      "a,Received",
+      "a,Refused",
+      "b,Received",
+      "c,Received",
+      "c,Refused",
+      "c,Received",
+      "d,Refused",
+      "d,Held",
+    ];
+    const options = { failedWhere: pairs("Type=Refused"), startedWhere: pairs("Type=Received") };
+    const compared = await compare(["a", "b", "c", "d"], `key,Type\n${rows.join("\n")}\n`, options);
+    expect(compared).toMatchObject({ failed: ["a"], undecided: ["b", "c", "d"] });
+  });
+
+  it("rejects a value with two meanings", async () => {
+    const options = { where: pairs("Status=Paid"), failedWhere: pairs("status=PAID") };
+    await expect(compare(["a"], stripe, options)).rejects.toThrow("Status=paid has two meanings");
+  });
+});
+
+describe("a key that a provider or a shop may have changed", () => {
+  const [scope, uuid] = ["ab".repeat(16), "6F9619FF-8B86-D011-B42D-00C04FC964FF"];
+  const released = { ...STATUS, retryMissing: DAY };
+
+  it("is found by the bare UUID of a guard's record, unless two clients have used it", async () => {
+    const file = `key\n${uuid}\n`;
+    expect((await compare([`${scope}.1:${uuid}`], file)).found).toHaveLength(1);
+    expect((await compare([`${scope}:${uuid}`, `${"cd".repeat(16)}:${uuid}`], file)).undecided).toHaveLength(2);
+  });
+
+  it.each([
+    [`${scope}:order-17`, "order-17", /another client may have used it/],
+    [`${scope}:${uuid}`, uuid.toLowerCase(), /other letter case/],
+    [uuid, uuid.toLowerCase(), /--ignore-case/],
+    [uuid, uuid.replaceAll("-", ""), /changed form/],
+    [uuid, `WC${uuid}`, /changed form/],
+    [uuid, uuid.slice(0, 12), /part of/],
+    [uuid, `${uuid.slice(0, 25)}…`, /part of/],
+    [uuid, uuid.slice(-15), /part of/],
+    [`${uuid.slice(0, 30)}558562`, `${uuid.slice(0, 30)}5`, /part of/],
+    [uuid, `shop/${uuid.slice(0, 30)}`, /part of/],
+    ["1001", "#1001", /changed form/],
+    ["1001", "INV1001", /changed form/],
+    ["1001", "000001001", /changed form/],
+    ["shop:1001:charge", "1001", /part of/],
+    ["bestellung-münchen-7", "BESTELLUNG MUNCHEN 7", /changed form/],
+    ["invoice-2026-000123", "invoice-2026-0001", /part of/],
+  ])("leaves %s undecided when the file has %s, even beside a failed row", async (key, cell, note) => {
+    for (const rest of ["", `${key.slice(0, cell.length) === cell ? "x" : key},failed\n`]) {
+      const { result, undecided } = await compare([key, "x"], `key,status\nx,paid\n${cell},paid\n${rest}`, released);
+      expect(undecided).toEqual([key]);
+      expect(result.undecided[0]?.note).toMatch(note);
+    }
+  });
+
+  it("is found in other letter case with ignoreCase", async () => {
+    expect((await compare([uuid], `key\n${uuid.toLowerCase()}\n`, { ignoreCase: true })).found).toEqual([uuid]);
+  });
+
+  it("does not resolve a record by a row that may be about its twin", async () => {
+    expect((await compare(["aB", "ab"], "key\nab\n")).undecided).toEqual(["aB", "ab"]);
+    expect(await compare(["aB", "ab"], "key,status\nab,paid\naB,failed\n", STATUS)).toMatchObject({
+      found: ["ab"],
+      failed: ["aB"],
+    });
+  });
+
+  it("does not take neighbouring counters for each other", async () => {
+    const keys = ["order-1", "order-170", "subscription-renewal-1000", "subscription-renewal-20001"];
+    const file = "key\norder-17\nsubscription-renewal-10001\nsubscription-renewal-2000\n";
+    expect((await compare(keys, file)).missing).toEqual(keys);
+  });
+
+  it("leaves a record undecided whose key is in another column", async () => {
+    const { result } = await compare(["o-1", "o-2", "19"], "key,description,amount\no-1,,19\n,o-2,19\n", {
+      retryMissing: DAY,
+    });
+    expect(result.undecided).toMatchObject([{ note: 'row 3 has this key in another column, "description"' }]);
+    expect(result).toMatchObject({ missing: [{ retry: true }], warnings: [expect.stringMatching(/no key: 1/)] });
+  });
+});
+
+describe("the period of an export", () => {
+  const file = "key,status\na,paid\nb,failed\n";
+  const during = (key: string, createdAt: string, activeUntil: string, startedAt = createdAt) => ({
+    ...unknown(key),
+    ...{ createdAt: `2026-${createdAt}Z`, startedAt: `2026-${startedAt}Z`, activeUntil: `2026-${activeUntil}Z` },
+  });
+
+  it("releases only records that lie inside it by the margin", async () => {
+    const records = [
+      during("inside", "11-30T00:05", "11-30T23:55"),
+      during("early", "11-30T00:04", "11-30T01:00"),
+      during("late", "11-30T23:00", "11-30T23:56"),
+    ];
+    const missingOf = async (options: object) => (await compare(["a", ...records], file, options)).result.missing;
+    expect(await missingOf({ retryMissing: DAY })).toMatchObject([
+      { retry: true },
+      { retry: false, note: "needs an export that covers 2026-11-29T23:59:00Z..2026-11-30T01:05:00Z" },
+      { retry: false },
+    ]);
+    expect(await missingOf({ retryMissing: DAY, margin: 0 })).toMatchObject(Array(3).fill({ retry: true }));
+    expect(await missingOf({})).toMatchObject(Array(3).fill({ retry: false }));
+  });
+
+  it("does not release a record by a failure that may be older than its last attempt", async () => {
+    const again = during("b", "11-30T14:00", "12-02T10:01", "12-02T10:00");
+    expect((await compare([again], file, STATUS)).undecided).toEqual(["b"]);
+    expect((await compare([again], file, { ...STATUS, retryMissing: DAY })).undecided).toEqual(["b"]);
+    const longer = { from: DAY.from, to: Date.parse("2026-12-03T00:00Z") };
+    expect((await compare([again], file, { ...STATUS, retryMissing: longer })).failed).toEqual(["b"]);
+  });
+
+  it("is rejected if no row shows that the key column is right", async () => {
+    await expect(compare(["z"], file, { retryMissing: DAY })).rejects.toThrow(/no row names .* --trust-key-column$/);
+    const { result } = await compare(["z"], file, { retryMissing: DAY, trustKeyColumn: true });
+    expect(result.missing).toMatchObject([{ retry: true }]);
+  });
+
+  it("is rejected if the file was saved before its end, or is cut off", async () => {
+    const saved = { ...fileOf(file), savedAt: Date.parse("2026-11-30T18:00Z") };
+    const early = reconcile([unknown("a")], [saved], { keyColumn: "key", retryMissing: DAY });
+    await expect(early).rejects.toThrow("saved at 2026-11-30T18:00:00Z");
+    const cut = compare(["a"], "id,key,status\n1,a,paid\n2,othe", { retryMissing: DAY });
+    await expect(cut).rejects.toThrow("ends in the middle of row 3");
+  });
+
+  it.each([
+    ["2026-11-30T00:00Z..2026-12-01 01:00:00+0100", DAY],
+    ["2026-11-30 00:00 UTC .. 2026-11-30T16:00-08:00", DAY],
+    ["2026-11-30..2026-12-01", expect.stringMatching(/time zone/)],
+    ["2026-11-30T00:00..2026-12-01T00:00", expect.stringMatching(/time zone/)],
+    ["2026-02-30T00:00Z..2026-12-01T00:00Z", expect.stringMatching(/two times/)],
+    ["2026-12-01T00:00Z..2026-11-30T00:00Z", expect.stringMatching(/start before/)],
+    ["2026-11-30T00:00Z..2026-12-03T00:00Z", expect.stringMatching(/future/)],
+  ])("reads %s", (text, period) => {
+    expect(parsePeriod(text, Date.parse("2026-12-02T00:00Z"))).toEqual(period);
+  });
+});
+
+describe("several files", () => {
+  it("are one export, in which a row of two files counts once", async () => {
+    const files = ["id,key,status\n1,a,failed\n2,b,paid\n3,c,paid\n", "id;key;status\n2;b;paid\n4;a;paid\n5;c;paid\n"];
+    const { result, found } = await compare(["a", "b"], files, STATUS);
+    expect(found).toEqual(["a", "b"]);
+    expect(result.found[0]).toMatchObject({ file: "part-2.csv", row: 3 });
+    expect(result.repeated).toEqual([
+      { key: "c", count: 2, firstFile: "part-1.csv", firstRow: 4, lastFile: "part-2.csv", lastRow: 4 },
+    ]);
+    expect(result.files.map(({ sha256 }) => sha256)).toEqual(files.map((file) => hash("sha256", file)));
+  });
+
+  it("are rejected together, with the name of the one that cannot be used", async () => {
+    await expect(compare(["a"], ["key\na\n", "id\n1\n"])).rejects.toThrow(/^part-2.csv: there is no column "key"/);
+  });
+
+  it("get a warning if a further one may be missing", async () => {
+    const rows = Array.from({ length: 2000 }, (_, n) => `o-${n}\n`);
+    expect((await compare(["o-1"], `key\n${rows.join("")}`)).result.warnings).toEqual([
+      expect.stringMatching(/exactly 2000 rows/),
+    ]);
   });
 });

@@ -1,61 +1,139 @@
 /** What `onceward reconcile` prints. */
-import { type Found, type Noted, type Reconciliation, SKIPPED_WORK_WARNING } from "../../../reconcile/reconcile.ts";
+import type { Meaning } from "../../../reconcile/conditions.ts";
+import { type Decision, decisionsOf, SKIPPED_WORK_WARNING, summaryOf } from "../../../reconcile/decisions.ts";
+import type { Noted, ReconcileOptions, Reconciliation } from "../../../reconcile/reconcile.ts";
+import type { ColumnValues } from "../../../reconcile/value-counts.ts";
 import { changedText } from "../../bulk/action.ts";
 import { type Applied, records, recordTable } from "../../bulk/steps.ts";
 import { printable } from "../../format.ts";
 import { paint, table } from "../../output.ts";
+import { shellWord } from "../../shell-word.ts";
 
 const ROWS_SHOWN_MAX = 20;
+/** Of a column with too many values to be a status. */
+const EXAMPLES_MAX = 3;
+const MEANINGS: Readonly<Record<Meaning, string>> = {
+  happened: "happened",
+  failed: "did not happen",
+  started: "only started",
+  undecided: "not named",
+};
 
-export function reportJson(result: Reconciliation, applied: Applied<Found> | undefined): object {
-  const noted = ({ record, note }: Noted) => ({ address: record.address, note });
+export function reportJson(
+  { columns: _, hasUnknownColumns: __, ...result }: Reconciliation,
+  applied: Applied<Decision> | undefined,
+): object {
+  const addressed = <Item extends Pick<Noted, "record">>({ record, ...rest }: Item) => ({
+    address: record.address,
+    ...rest,
+  });
+  const count = (wanted: Decision["resolution"]) =>
+    applied?.done.filter(({ resolution }) => resolution === wanted).length ?? 0;
   return {
     ...result,
-    found: result.found.map(({ record, ...found }) => ({ address: record.address, ...found })),
-    missing: result.missing.map(noted),
-    undecided: result.undecided.map(noted),
+    found: result.found.map(addressed),
+    failed: result.failed.map(addressed),
+    missing: result.missing.map(addressed),
+    undecided: result.undecided.map(addressed),
     applied: applied !== undefined,
-    resolved: applied?.done.length ?? 0,
+    runId: applied?.runId,
+    resolved: count("SUCCEEDED"),
+    released: count("RETRY"),
     changed: applied?.changed.map(({ record }) => record.address) ?? [],
   };
 }
 
-export function reportText(result: Reconciliation, applied: Applied<Found> | undefined): string {
-  const { rows, selectedRows, found, missing, undecided } = result;
+export function reportText(
+  result: Reconciliation,
+  options: ReconcileOptions,
+  applied: Applied<Decision> | undefined,
+): string {
+  const { files, rows, found, failed, missing, undecided } = result;
   const undecidedUnknown = undecided.filter(({ record }) => record.state === "UNKNOWN");
-  const unknown = records(found.length + missing.length + undecidedUnknown.length, "unknown");
+  const unknown = records(found.length + failed.length + missing.length + undecidedUnknown.length, "unknown");
+  const placeOf = (file: string, row: number) => (files.length > 1 ? `${row} of ${file}` : String(row));
   const notes = (all: readonly Noted[]) => all.map(({ record, note }) => [record, note] as const);
   const section = (title: string, all: Parameters<typeof recordTable>[0], column: string) =>
     all.length === 0 ? `${title}: 0` : `${title}: ${all.length}\n${recordTable(all, column, ROWS_SHOWN_MAX)}`;
-  const inFile = found.map(({ record, row }) => [record, String(row)] as const);
+  const [retried, left] = [missing.filter(({ retry }) => retry), missing.filter(({ retry }) => !retry)];
+  const source = files.length > 1 ? `${files.length} files` : "the file";
   return [
-    `Compared ${unknown} with ${selectedRows} of the file's ${rows} rows.`,
-    section("In the file", inFile, "ROW"),
-    section("Not in the file, left unchanged", notes(missing), "NOTE"),
+    `Compared ${unknown} with the ${rows} ${rows === 1 ? "row" : "rows"} of ${source}.`,
+    ...result.statuses.map(valuesText),
+    section(
+      "Happened",
+      found.map(({ record, file, row }) => [record, placeOf(file, row)]),
+      "ROW",
+    ),
+    section("Did not happen", notes(failed), "WHY"),
+    options.retryMissing && section("Not in the file, and within its period", notes(retried), "NOTE"),
+    section("Not in the file, left unchanged", notes(left), "NOTE"),
     section("Undecided, left unchanged", notes(undecided), "WHY"),
-    repeatedText(result),
-    outcomeText(result, applied),
-  ].join("\n\n");
+    repeatedText(result, placeOf),
+    [...outcomeLines(result, applied), ...adviceLines(result, options)].join("\n"),
+  ]
+    .filter((part) => part !== undefined)
+    .join("\n\n");
 }
 
-function repeatedText({ repeated, repeatedRows }: Reconciliation): string {
+function valuesText({ column, values, hasMore }: ColumnValues): string {
+  const rows = (
+    hasMore ? values.filter(({ meaning }, at) => meaning !== "undecided" || at < EXAMPLES_MAX) : values
+  ).map(({ value, rows, records, meaning }) => [
+    printable(value) || "(empty)",
+    String(records),
+    String(rows),
+    MEANINGS[meaning],
+  ]);
+  const more = hasMore ? "\nand more values; these counts cover only the start of the file" : "";
+  return table([printable(column), "RECORDS", "ROWS", "MEANING"], rows) + more;
+}
+
+function repeatedText(
+  { repeated, repeatedRows }: Reconciliation,
+  placeOf: (file: string, row: number) => string,
+): string {
   const title = `Rows that repeat a key, possible double charges: ${repeatedRows}`;
   if (repeated.length === 0) return title;
-  const rows = repeated.slice(0, ROWS_SHOWN_MAX).map(({ key, count, firstRow, lastRow }) => {
-    return [printable(key), ...[count, firstRow, lastRow].map(String)];
+  const rows = repeated.slice(0, ROWS_SHOWN_MAX).map(({ key, count, firstFile, firstRow, lastFile, lastRow }) => {
+    return [key, String(count), placeOf(firstFile, firstRow), placeOf(lastFile, lastRow)].map((cell) =>
+      printable(cell),
+    );
   });
   const more = repeated.length > ROWS_SHOWN_MAX ? "\nand more; --json lists up to 10,000" : "";
   return `${paint("bad", title)}\n${table(["KEY", "ROWS", "FIRST ROW", "LAST ROW"], rows)}${more}`;
 }
 
-function outcomeText({ found, missing }: Reconciliation, applied: Applied<Found> | undefined): string {
-  const period =
-    missing.length === 0 ? [] : ["Before you retry a missing record, check that the file covers its time."];
-  const skippedWork = (applied?.done.length ?? found.length) === 0 ? [] : [SKIPPED_WORK_WARNING];
-  if (applied !== undefined) {
-    const changed = changedText(applied.changed.map(({ record }) => record));
-    return [`Resolved ${records(applied.done.length)} as succeeded.`, ...skippedWork, ...changed, ...period].join("\n");
+function outcomeLines(result: Reconciliation, applied: Applied<Decision> | undefined): string[] {
+  const decisions = applied?.done ?? decisionsOf(result);
+  const skippedWork = decisions.some(({ resolution }) => resolution === "SUCCEEDED") ? [SKIPPED_WORK_WARNING] : [];
+  if (applied === undefined) {
+    const next = decisions.length === 0 ? "" : ` Add --apply and --reason to ${summaryOf(decisions)}.`;
+    return [`Nothing was changed.${next}`, ...skippedWork];
   }
-  const next = found.length === 0 ? "" : ` Add --apply and --reason to resolve ${records(found.length)} as succeeded.`;
-  return [`Nothing was changed.${next}`, ...skippedWork, ...period].join("\n");
+  const done = summaryOf(decisions, ["resolved", "released"]).replace("r", "R");
+  const audit = applied.runId === undefined ? [] : [`The audit log has this as run ${applied.runId}.`];
+  return [`${done}.`, ...audit, ...skippedWork, ...changedText(applied.changed.map(({ record }) => record))];
+}
+
+/** The options that would decide the records that are left. */
+function adviceLines(
+  { statuses, undecided, missing, hasUnknownColumns }: Reconciliation,
+  { retryMissing }: ReconcileOptions,
+): string[] {
+  const unnamed = statuses.flatMap(({ column, values, hasMore }) =>
+    values
+      .filter(({ records, meaning }) => !hasMore && records > 0 && meaning === "undecided")
+      .map(({ value }) => `${column}=${value}`),
+  );
+  const word = unnamed.map(shellWord).find((one) => one !== undefined);
+  return [
+    undecided.length > 0 &&
+      word !== undefined &&
+      `Say what each value means, as in --where ${word} if it happened, or --failed-where ${word} if not.`,
+    hasUnknownColumns && "If no column without a condition is a status, add --all-succeeded.",
+    missing.length > 0 &&
+      retryMissing === undefined &&
+      "To release the records without a row, add --retry-missing with the period that the export covers.",
+  ].filter((line) => line !== false);
 }

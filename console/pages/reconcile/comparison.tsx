@@ -1,0 +1,60 @@
+/** Compares the files again whenever the operator's statements change. */
+import type { VNode } from "preact";
+import { useRef, useState } from "preact/hooks";
+import type { RetryOptions } from "../../../src/reconcile/evidence.ts";
+import type { ReconcileOptions, Reconciliation } from "../../../src/reconcile/reconcile.ts";
+import { sentence } from "../../lib/format.ts";
+import { useQuery } from "../../lib/query.ts";
+import { useSession } from "../../lib/session.ts";
+import { Loading } from "../../ui/layout.tsx";
+import { Check, Problem } from "./controls.tsx";
+import { PeriodForm } from "./period.tsx";
+import { compare } from "./reading.ts";
+import { Report } from "./report.tsx";
+import { conditionsOf, NO_MARKS, Statuses } from "./statuses.tsx";
+
+interface ComparisonProps {
+  readonly files: readonly File[];
+  /** Undefined while there is no key column. The marks are kept meanwhile. */
+  readonly options: (ReconcileOptions & { readonly operation: string }) | undefined;
+}
+
+export function Comparison({ files, options: given }: ComparisonProps): VNode | null {
+  const { namespace } = useSession();
+  const [marks, setMarks] = useState(NO_MARKS);
+  const [retry, setRetry] = useState<RetryOptions>({});
+  /** The key column that the operator has confirmed. */
+  const [trusted, setTrusted] = useState<string>();
+  const [runs, setRuns] = useState(0);
+  const trustKeyColumn = trusted !== undefined && trusted === given?.keyColumn;
+  const options = given && { ...given, ...conditionsOf(marks), ...retry, trustKeyColumn };
+  const { data, error } = useQuery<Reconciliation | string | undefined, string>(
+    [options, runs],
+    async (context) => options && compare({ namespace, operation: options.operation, files }, options, context),
+    "once",
+  );
+  // The last report stays on the page during a comparison, so that its fields keep the focus.
+  const last = useRef<Reconciliation>(undefined);
+  if (typeof data === "object") last.current = data;
+  const report = last.current;
+  if (options === undefined) return null;
+  const progress = typeof data === "object" ? undefined : (data ?? "Comparing…");
+  return (
+    <>
+      {report && <Statuses report={report} isStale={data !== report} marks={marks} onChange={setMarks} />}
+      {report && <PeriodForm value={retry} onChange={setRetry} />}
+      {error && <Problem>{sentence(error.message.replace("add --trust-key-column", "confirm that below"))}</Problem>}
+      {(error?.message.endsWith("--trust-key-column") || trustKeyColumn) && (
+        <Check checked={trustKeyColumn} onChange={(checked) => setTrusted(checked ? options.keyColumn : undefined)}>
+          The key column is right, although no row names an unfinished record
+        </Check>
+      )}
+      {!error &&
+        (report ? (
+          <Report {...{ report, options, progress }} onApplied={() => setRuns(runs + 1)} />
+        ) : (
+          <Loading>{progress}</Loading>
+        ))}
+    </>
+  );
+}

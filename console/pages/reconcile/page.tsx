@@ -1,0 +1,167 @@
+/** Compares unknown records with a provider's CSV export. The files are read in the browser and never uploaded. */
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { call } from "../../lib/api.ts";
+import { counted, formatBytes, sentence } from "../../lib/format.ts";
+import { useQuery } from "../../lib/query.ts";
+import type { Params } from "../../lib/route.ts";
+import { summaryOf, useSession } from "../../lib/session.ts";
+import { Field, type Input } from "../../ui/form.tsx";
+import { Icon } from "../../ui/icon.tsx";
+import { Card, Loading } from "../../ui/layout.tsx";
+import { Text } from "../../ui/text.tsx";
+import { RecordsFrame } from "../records.tsx";
+import { Comparison } from "./comparison.tsx";
+import { Check, Problem } from "./controls.tsx";
+import { type Survey, survey } from "./reading.ts";
+
+export function ReconcilePage({ params }: { readonly params: Params }): VNode {
+  const { namespace } = useSession();
+  const operations = useOperations();
+  const [chosen, setChosen] = useState<Readonly<Record<string, string | undefined>>>(params);
+  const [ignoreCase, setIgnoreCase] = useState(false);
+  const [{ files, drops }, setDropped] = useState({ files: [] as readonly File[], drops: 0 });
+  const operation = chosen.operation ?? operations[0] ?? "";
+  const keyOptions = { part: chosen.part || undefined, ignoreCase };
+  const { data, error } = useQuery<Survey | string | undefined, string>(
+    [namespace, operation, drops, keyOptions],
+    async (context) => (files.length === 0 ? undefined : survey({ namespace, operation, files }, keyOptions, context)),
+    "once",
+  );
+  const surveyed = typeof data === "object" ? data : undefined;
+  const columns = surveyed?.columns ?? [];
+  const among = (name: string | undefined) => columns.find(({ column }) => column === name)?.column;
+  const keyColumn =
+    among(chosen["key-column"]) ??
+    columns.toSorted((a, b) => b.matches - a.matches).find(({ matches }) => matches > 0)?.column ??
+    "";
+  const field = (name: string, value: string) => ({
+    value,
+    onChange: (next: string) => setChosen({ ...chosen, [name]: next }),
+  });
+  return (
+    <RecordsFrame>
+      <Card
+        title="Reconcile with a provider's export"
+        about="Finds out which unknown effects did happen. Nothing changes until you confirm."
+      >
+        <div class="stack padded">
+          <Drop files={files} onChange={(next) => setDropped({ files: next, drops: drops + 1 })} />
+          <div class="fields">
+            <Field
+              input={{
+                name: "operation",
+                label: "Operation",
+                options: operations.map((name) => [name, name || "(none)"]),
+              }}
+              {...field("operation", operation)}
+            />
+            {surveyed && <Field input={keyColumnInput(surveyed, keyColumn)} {...field("key-column", keyColumn)} />}
+          </div>
+          <details>
+            <summary>More options</summary>
+            <div class="fields">
+              <Field
+                input={{
+                  name: "result-column",
+                  label: "Result column",
+                  hint: "Stored as a JSON string, for effects that return that string.",
+                  options: [["", "(none)"], ...columns.map(({ column }) => [column, column] as const)],
+                }}
+                {...field("result-column", among(chosen["result-column"]) ?? "")}
+              />
+              <Field
+                input={{
+                  name: "part",
+                  label: "Downstream key part",
+                  hint: "If the effect passed a part to derive its downstream key.",
+                }}
+                {...field("part", chosen.part ?? "")}
+              />
+            </div>
+            <Check checked={ignoreCase} onChange={setIgnoreCase}>
+              The provider changes the letter case of keys
+            </Check>
+          </details>
+        </div>
+      </Card>
+      {error && <Problem>{sentence(error.message)}</Problem>}
+      {typeof data === "string" && <Loading>{data}</Loading>}
+      {files.length > 0 && (
+        <Comparison
+          key={`${drops} ${namespace} ${operation}`}
+          files={files}
+          options={
+            surveyed && keyColumn !== ""
+              ? { operation, keyColumn, resultColumn: among(chosen["result-column"]), ...keyOptions }
+              : undefined
+          }
+        />
+      )}
+    </RecordsFrame>
+  );
+}
+
+function Drop({
+  files,
+  onChange,
+}: {
+  readonly files: readonly File[];
+  readonly onChange: (files: File[]) => void;
+}): VNode {
+  const bytes = files.reduce((sum, { size }) => sum + size, 0);
+  return (
+    <label class="drop">
+      <Icon name="upload" />
+      <strong>
+        {files.length > 0 ? (
+          <Text of={files.map(({ name }) => name).join(", ")} short />
+        ) : (
+          "Drop the export's CSV files here, or choose them"
+        )}
+      </strong>
+      <span class="muted">
+        {files.length > 0
+          ? `${counted(files.length, "file")}, ${formatBytes(bytes)}. A new choice replaces this one.`
+          : "All files of the export together, up to 50 MB each. They stay in your browser."}
+      </span>
+      <input
+        type="file"
+        multiple
+        aria-label="CSV file"
+        onChange={({ currentTarget }) => onChange([...(currentTarget.files ?? [])])}
+      />
+    </label>
+  );
+}
+
+function keyColumnInput({ columns }: Survey, chosen: string): Input {
+  const options = columns.map(
+    ({ column, matches }) =>
+      [column, matches > 0 ? `${column} (${counted(matches, "matching row")})` : column] as const,
+  );
+  const input = {
+    name: "key-column",
+    label: "Key column",
+    options,
+    hint: "Holds the record's key or its downstream key.",
+  };
+  if (chosen !== "") return input;
+  const hint = "No column has the key of an unfinished record. Check the operation and More options.";
+  return { ...input, hint, options: [["", "Choose a column"], ...options] };
+}
+
+/** The operation with the most unknown records comes first. */
+function useOperations(): string[] {
+  const session = useSession();
+  const { namespace } = session;
+  const { data: affected = [] } = useQuery(
+    namespace,
+    async ({ signal }) => {
+      const request = { namespace, states: ["UNKNOWN"] } as const;
+      return (await call("AdminService/GroupRecords", request, { signal })).groups.map(({ operation }) => operation);
+    },
+    "once",
+  );
+  return [...new Set([...affected, ...(summaryOf(session)?.operations ?? [])])];
+}

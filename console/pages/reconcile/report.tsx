@@ -1,0 +1,212 @@
+/** The result of comparing a provider's export with the unknown records, and the action that applies it. */
+import type { VNode } from "preact";
+import {
+  changeOf,
+  decisionsOf,
+  runDetails,
+  SKIPPED_WORK_WARNING,
+  summaryOf,
+} from "../../../src/reconcile/decisions.ts";
+import { periodText } from "../../../src/reconcile/period.ts";
+import type { Found, Noted, ReconcileOptions, Reconciliation } from "../../../src/reconcile/reconcile.ts";
+import type { RepeatedKey } from "../../../src/reconcile/repeated-keys.ts";
+import { runOnAll } from "../../actions/bulk.tsx";
+import { downloadCsv } from "../../lib/export.ts";
+import { counted, formatCount, sentence } from "../../lib/format.ts";
+import { useSession } from "../../lib/session.ts";
+import { type Action, ActionButton } from "../../ui/action.tsx";
+import { Icon } from "../../ui/icon.tsx";
+import { Card, type Fact, Notice, Tile } from "../../ui/layout.tsx";
+import { type Column, Table } from "../../ui/table.tsx";
+import { Text } from "../../ui/text.tsx";
+import { RecordLink } from "../records.tsx";
+
+const ROWS_SHOWN_MAX = 20;
+
+interface ReportProps {
+  readonly report: Reconciliation;
+  readonly options: ReconcileOptions & { readonly operation: string };
+  /** Set while a newer comparison runs: its progress. This report cannot be applied then. */
+  readonly progress: string | undefined;
+  readonly onApplied: () => void;
+}
+
+export function Report({ report, options, progress, onApplied }: ReportProps): VNode {
+  const { namespace } = useSession();
+  const { files, found, failed, missing, undecided, repeated, warnings, rows } = report;
+  const decisions = decisionsOf(report);
+  const retried = missing.filter(({ retry }) => retry).length;
+  const placeOf = (file: string, row: number) => <Text of={files.length > 1 ? `${row} of ${file}` : `${row}`} short />;
+  const key: Column<Found | Noted> = ["Key", "main", ({ record }) => <RecordLink of={record.address} />];
+  const noted: readonly Column<Noted>[] = [key, ["Why", "wide", ({ note }) => <Text of={note} />]];
+  const foundColumns: readonly Column<Found>[] = [
+    key,
+    options.resultColumn !== undefined && ["Result", "wide", ({ result }) => <Text of={result} code short />],
+    ["Row", "wide", ({ file, row }) => placeOf(file, row)],
+  ];
+  const repeatedColumns: readonly Column<RepeatedKey>[] = [
+    ["Key", "main", ({ key }) => <Text of={key} code short />],
+    ["Times", "number", ({ count }) => count],
+    ["First row", "fit", ({ firstFile, firstRow }) => placeOf(firstFile, firstRow)],
+    ["Last row", "fit", ({ lastFile, lastRow }) => placeOf(lastFile, lastRow)],
+  ];
+  return (
+    <>
+      <div class="page-head">
+        <p role="status">{progress ?? `Compared ${counted(rows, "row")} of ${counted(files.length, "file")}.`}</p>
+        {progress === undefined && (
+          <div class="buttons">
+            <button type="button" class="button" onClick={() => downloadCsv("reconciliation.csv", reportRows(report))}>
+              <Icon name="download" /> Export report
+            </button>
+            {decisions.length > 0 && (
+              <ActionButton primary action={() => applyAction(namespace, { report, options, onApplied })}>
+                Apply to {counted(decisions.length, "record")}…
+              </ActionButton>
+            )}
+          </div>
+        )}
+      </div>
+      {warnings.map((warning) => (
+        <Notice key={warning} tone="warn">
+          <Text of={warning} />
+        </Notice>
+      ))}
+      <div class="tiles">
+        <Tile
+          label="Happened"
+          value={formatCount(found.length)}
+          note="Will be resolved as succeeded"
+          tone="good"
+          icon="ok"
+        />
+        <Tile label="Did not happen" value={formatCount(failed.length)} note="Will be released for a retry" />
+        <Tile
+          label="Not in the file"
+          value={formatCount(missing.length)}
+          note={retried > 0 ? `${formatCount(retried)} will be released for a retry` : "Stay unknown"}
+          tone="warn"
+          icon="unknown"
+        />
+        <Tile
+          label="Undecided"
+          value={formatCount(undecided.length)}
+          note="Stay as they are"
+          tone="warn"
+          icon="warning"
+        />
+      </div>
+      <Part title="Repeated keys: possible double charges" rows={repeated} columns={repeatedColumns} />
+      <Part title="Undecided" rows={undecided} columns={noted} />
+      <Part
+        title="Not in the file"
+        rows={missing}
+        columns={[
+          key,
+          ["Outcome", "wide", (one) => <Text of={one.retry ? "Will be released" : one.note || "Stays unknown"} />],
+        ]}
+      />
+      <Part title="Did not happen" rows={failed} columns={noted} />
+      <Part title="Happened" rows={found} columns={foundColumns} />
+    </>
+  );
+}
+
+function applyAction(namespace: string, { report, options, onApplied }: Omit<ReportProps, "progress">): Action {
+  const decisions = decisionsOf(report);
+  const names = report.files.map(({ name }) => name);
+  const pairs = (all: ReconcileOptions["where"] = []) => all.map((pair) => pair.join("="));
+  const conditions = {
+    Happened: options.where,
+    "Did not happen": options.failedWhere,
+    "Only started": options.startedWhere,
+  };
+  const period = options.retryMissing && periodText(options.retryMissing);
+  return {
+    title: sentence(summaryOf(decisions)).slice(0, -1),
+    subject: [
+      ["Operation", <Text of={options.operation} short />],
+      ["Evidence", <Text of={names.join(", ")} short />],
+      ...Object.entries(conditions).map(
+        ([name, all]): Fact => !!all?.length && [name, <Text of={pairs(all).join(", ")} />],
+      ),
+      period !== undefined && ["Period", period],
+    ],
+    effect:
+      "A succeeded effect will not run again. A released one runs when its caller next retries. " +
+      "A record that has changed since the comparison is skipped.",
+    warning: [...(report.found.length > 0 ? [SKIPPED_WORK_WARNING] : []), ...report.warnings].join(" "),
+    confirm: "Apply",
+    command: () => ({
+      // Empty options are left out, but this one is required.
+      name: options.operation ? "reconcile" : "reconcile --operation ''",
+      argument: names,
+      options: {
+        namespace,
+        operation: options.operation,
+        "key-column": options.keyColumn,
+        where: pairs(options.where),
+        "failed-where": pairs(options.failedWhere),
+        "started-where": pairs(options.startedWhere),
+        "all-succeeded": options.allSucceeded,
+        "retry-missing": period,
+        margin: period !== undefined && options.margin !== undefined && `${options.margin / 1000}s`,
+        "trust-key-column": options.trustKeyColumn,
+        "ignore-case": options.ignoreCase,
+        "result-column": options.resultColumn,
+        part: options.part,
+        apply: true,
+      },
+    }),
+    run: (context) =>
+      runOnAll(
+        { kind: "reconcile", namespace, ...context.audit, details: runDetails(report, options) },
+        decisions,
+        (decision) => changeOf(decision, context.audit.reason),
+        context,
+        ({ done }) => sentence(summaryOf(done, ["resolved", "released"])),
+      ).finally(onApplied),
+  };
+}
+
+function Part<Row>({
+  title,
+  rows,
+  columns,
+}: {
+  readonly title: string;
+  readonly rows: readonly Row[];
+  readonly columns: readonly Column<Row>[];
+}): VNode | null {
+  if (rows.length === 0) return null;
+  return (
+    <Card
+      title={title}
+      about={rows.length > ROWS_SHOWN_MAX && `The first ${ROWS_SHOWN_MAX} are shown. The exported report has all.`}
+    >
+      <Table label={title} rows={rows.slice(0, ROWS_SHOWN_MAX)} columns={columns} id={(row) => row} />
+    </Card>
+  );
+}
+
+function reportRows({ found, failed, missing, undecided, repeated }: Reconciliation): string[][] {
+  const row = (finding: string, { record: { address } }: Found | Noted, note: string) => [
+    finding,
+    address.key,
+    address.stream,
+    note,
+  ];
+  return [
+    ["finding", "key", "stream", "note"],
+    ...repeated.map(({ key, count, firstFile, firstRow, lastFile, lastRow }) => [
+      "repeated",
+      key,
+      "",
+      `${count} times from row ${firstRow} of ${firstFile} to row ${lastRow} of ${lastFile}`,
+    ]),
+    ...undecided.map((one) => row("undecided", one, one.note)),
+    ...missing.map((one) => row("missing", one, one.retry ? "within the period" : one.note)),
+    ...failed.map((one) => row("failed", one, one.note)),
+    ...found.map((one) => row("found", one, `row ${one.row} of ${one.file}`)),
+  ];
+}

@@ -1,0 +1,142 @@
+/** Lets the operator say what each status value of an export means. */
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { onOneLine } from "../../../src/base/text.ts";
+import type { Conditions, Meaning } from "../../../src/reconcile/conditions.ts";
+import type { Reconciliation } from "../../../src/reconcile/reconcile.ts";
+import type { ColumnValues, ValueCount } from "../../../src/reconcile/value-counts.ts";
+import { formatCount } from "../../lib/format.ts";
+import { Field, Form } from "../../ui/form.tsx";
+import { Card } from "../../ui/layout.tsx";
+import { Table } from "../../ui/table.tsx";
+import { Text } from "../../ui/text.tsx";
+import { Check } from "./controls.tsx";
+
+const MEANINGS: Readonly<Record<Meaning, string>> = {
+  undecided: "Undecided",
+  happened: "Happened",
+  failed: "Did not happen",
+  started: "Only started",
+};
+
+const ABOUT =
+  "A charge that was refunded later still happened. Choose Only started for a value whose outcome follows in another " +
+  "row. A record stays undecided until its values have a meaning.";
+
+export interface Marks {
+  readonly values: readonly { readonly column: string; readonly value: string; readonly meaning: Meaning }[];
+  /** The columns that the operator has added or marked. */
+  readonly columns: readonly string[];
+  readonly allSucceeded: boolean;
+}
+
+export const NO_MARKS: Marks = { values: [], columns: [], allSucceeded: false };
+
+export function conditionsOf({ values, allSucceeded }: Marks): Conditions {
+  const pairs = (wanted: Meaning) =>
+    values.filter(({ meaning }) => meaning === wanted).map(({ column, value }) => [column, value] as const);
+  return { where: pairs("happened"), failedWhere: pairs("failed"), startedWhere: pairs("started"), allSucceeded };
+}
+
+interface StatusesProps {
+  readonly report: Reconciliation;
+  /** The report is from before the last change. */
+  readonly isStale: boolean;
+  readonly marks: Marks;
+  readonly onChange: (marks: Marks) => void;
+}
+
+export function Statuses({ report, isStale, marks, onChange }: StatusesProps): VNode {
+  const isShown = (one: ColumnValues) =>
+    marks.columns.includes(one.column) || (!one.hasMore && report.statuses.some(({ column }) => column === one.column));
+  const shown = report.columns.filter(isShown);
+  const others = report.columns.filter((one) => one.column !== "" && !one.hasMore && !isShown(one));
+  // Until a value is marked as happened, plain words for success count as that, as they do in the CLI.
+  const hasHappened = marks.values.some(({ meaning }) => meaning === "happened");
+  const isMarked = (column: string, value: string) =>
+    marks.values.find((mark) => mark.column === column && mark.value === value);
+  const meaningOf = (column: string, { value, meaning }: ValueCount): Meaning =>
+    isMarked(column, value)?.meaning ?? (!hasHappened && meaning === "happened" && !isStale ? meaning : "undecided");
+  const mark = (column: string, value: string, meaning: Meaning) => {
+    const values = shown
+      .flatMap((one) =>
+        one.values.map((count) => ({ column: one.column, value: count.value, meaning: meaningOf(one.column, count) })),
+      )
+      .map((one) => (one.column === column && one.value === value ? { ...one, meaning } : one))
+      .filter((one) => one.meaning !== "undecided");
+    onChange({ ...marks, values, columns: [...new Set([...marks.columns, column])] });
+  };
+  return (
+    <Card title="What do the statuses mean?" about={ABOUT}>
+      {shown.map(({ column, values }) => (
+        <Table
+          key={column}
+          label={`Values of ${onOneLine(column)}`}
+          rows={values}
+          id={({ value }) => value}
+          columns={[
+            [onOneLine(column), "main", ({ value }) => <Text of={value || "(empty)"} short />],
+            ["Unknown records", "number", ({ records }) => formatCount(records)],
+            ["Rows", "number", ({ rows }) => formatCount(rows)],
+            [
+              "Meaning",
+              "fit",
+              (count) => (
+                <select
+                  class={`meaning ${meaningOf(column, count)}`}
+                  aria-label={onOneLine(`Meaning of ${column} ${count.value || "(empty)"}`)}
+                  value={meaningOf(column, count)}
+                  onInput={({ currentTarget }) => mark(column, count.value, currentTarget.value as Meaning)}
+                >
+                  {Object.entries(MEANINGS).map(([meaning, label]) => (
+                    <option key={meaning} value={meaning}>
+                      {label}
+                    </option>
+                  ))}
+                </select>
+              ),
+            ],
+          ]}
+        />
+      ))}
+      <div class="stack padded">
+        {shown.length === 0 && <p>No column looks like a status.</p>}
+        {(report.hasUnknownColumns || marks.allSucceeded) && (
+          <Check checked={marks.allSucceeded} onChange={(allSucceeded) => onChange({ ...marks, allSucceeded })}>
+            {hasHappened
+              ? "The columns without a marked value are no statuses"
+              : "No column is a status: every row happened"}
+          </Check>
+        )}
+        <AddColumn of={others} onAdd={(column) => onChange({ ...marks, columns: [...marks.columns, column] })} />
+      </div>
+    </Card>
+  );
+}
+
+function AddColumn({
+  of: others,
+  onAdd,
+}: {
+  readonly of: readonly ColumnValues[];
+  readonly onAdd: (column: string) => void;
+}): VNode {
+  const [picked, setAdded] = useState("");
+  const added = others.some(({ column }) => column === picked) ? picked : "";
+  return (
+    <Form class="filters" onSubmit={() => added !== "" && onAdd(added)}>
+      <Field
+        input={{
+          name: "status-column",
+          label: "Another column that tells the outcome",
+          options: [["", "Choose a column"], ...others.map(({ column }) => [column, column] as const)],
+        }}
+        value={added}
+        onChange={setAdded}
+      />
+      <button type="submit" class="button">
+        Show its values
+      </button>
+    </Form>
+  );
+}

@@ -1,0 +1,52 @@
+/** The files that `onceward reconcile` reads, with a progress line. */
+import { createReadStream } from "node:fs";
+import { stat } from "node:fs/promises";
+import { readErrorReason } from "../../../base/file-text.ts";
+import type { ExportFile } from "../../../reconcile/files.ts";
+import { type CommandFailed, usageError } from "../../exit.ts";
+import { printable } from "../../format.ts";
+import { openProgressLine } from "../../progress.ts";
+
+const MIB = 1024 * 1024;
+const FILE_BYTES_MAX = 1024 * MIB;
+
+/** Checks all files before the first is read. @throws {CommandFailed} */
+export function exportFiles(paths: readonly string[]): Promise<ExportFile[]> {
+  if (paths.indexOf("-") !== paths.lastIndexOf("-")) throw usageError("stdin can be read only once: pass - once");
+  return Promise.all(
+    paths.map(async (path): Promise<ExportFile> => {
+      if (path === "-") return { name: "stdin", bytes: () => chunksOf("stdin", process.stdin, 0) };
+      const found = await stat(path).catch((error: unknown) => Promise.reject(unreadable(path, error)));
+      if (found.size > FILE_BYTES_MAX) throw tooLarge(path);
+      const savedAt = found.isFile() ? found.mtimeMs : undefined;
+      return { name: path, savedAt, bytes: () => chunksOf(path, createReadStream(path), found.size) };
+    }),
+  );
+}
+
+/** @param size in bytes; 0 = unknown */
+async function* chunksOf(name: string, stream: AsyncIterable<Uint8Array>, size: number): AsyncGenerator<Uint8Array> {
+  const progress = openProgressLine();
+  const total = size > 0 ? ` of ${Math.ceil(size / MIB)}` : "";
+  let read = 0;
+  try {
+    for await (const chunk of stream) {
+      read += chunk.length;
+      if (read > FILE_BYTES_MAX) throw tooLarge(name);
+      progress.show(() => `${printable(name)}: read ${Math.floor(read / MIB)}${total} MiB`);
+      yield chunk;
+    }
+  } catch (error) {
+    throw error instanceof Error && "syscall" in error ? unreadable(name, error) : error;
+  } finally {
+    progress.clear();
+  }
+}
+
+function unreadable(name: string, error: unknown): CommandFailed {
+  return usageError(`cannot read ${printable(name)}: ${readErrorReason(error)}`, error);
+}
+
+function tooLarge(name: string): CommandFailed {
+  return usageError(`${printable(name)}: the file is over 1 GiB: export a shorter period or fewer columns`);
+}

@@ -1,0 +1,83 @@
+/** Turns a comparison into one audited run. */
+import { type Change, onlyIfUnchanged, type RunDescription, type Seen } from "./bulk.ts";
+import type { Pairs } from "./conditions.ts";
+import { periodText } from "./period.ts";
+import type { ReconcileOptions, Reconciliation } from "./reconcile.ts";
+
+const TOMBSTONE_MS_DEFAULT = 30 * 86_400_000;
+
+/** Show this before records are resolved. */
+export const SKIPPED_WORK_WARNING =
+  "Whatever the effect does after the provider call, such as saving the charge or sending a receipt, will not run.";
+
+export interface Decision {
+  readonly record: Seen;
+  readonly resolution: "SUCCEEDED" | "RETRY";
+  /** Why, for the record's audit entry. */
+  readonly evidence: string;
+  readonly result: string;
+}
+
+/**
+ * The records without a row come first. If the run is interrupted, the others are then still unfinished, and their rows
+ * show the next run that the key column is right.
+ */
+export function decisionsOf({ files, found, failed, missing }: Reconciliation): Decision[] {
+  const release = (record: Seen, evidence: string): Decision => ({ record, resolution: "RETRY", evidence, result: "" });
+  return [
+    ...missing.filter(({ retry }) => retry).map(({ record }) => release(record, "no row in the export")),
+    ...found.map(({ record, file, row, result }): Decision => {
+      const evidence = `row ${row} of ${files.length > 1 ? file : "the export"}`;
+      return { record, resolution: "SUCCEEDED", evidence, result };
+    }),
+    ...failed.map(({ record, note }) => release(record, note)),
+  ];
+}
+
+/** @param tombstoneMs by default 30 days, or the namespace's if that is longer */
+export function changeOf(
+  { record, resolution, evidence, result }: Decision,
+  reason: string,
+  tombstoneMs?: number,
+): Change {
+  const common = { ...onlyIfUnchanged(record), resolution, reason: `${reason} (${evidence})` };
+  if (resolution === "RETRY") return { resolve: common };
+  // A size without a body means "not kept". An empty result would be replayed as if the effect had returned nothing.
+  const stored =
+    result === ""
+      ? { bodySize: "1" }
+      : { body: new TextEncoder().encode(JSON.stringify(result)), contentType: "application/json" };
+  const tombstone = {
+    tombstoneRetentionMs: tombstoneMs ?? TOMBSTONE_MS_DEFAULT,
+    tombstoneAtLeast: tombstoneMs === undefined,
+  };
+  return { resolve: { ...common, result: stored, ...tombstone } };
+}
+
+/** Such as `resolve 2 records as succeeded and release 1 for a retry`. */
+export function summaryOf(decisions: readonly Decision[], [resolve, release] = ["resolve", "release"]): string {
+  const succeeded = decisions.filter(({ resolution }) => resolution === "SUCCEEDED").length;
+  const released = decisions.length - succeeded;
+  const records = (count: number) => `${count.toLocaleString("en")} ${count === 1 ? "record" : "records"}`;
+  const parts = [`${resolve} ${records(succeeded)} as succeeded`, `${release} ${records(released)} for a retry`];
+  return (released === 0 ? parts.slice(0, 1) : parts.slice(succeeded === 0 ? 1 : 0)).join(" and ");
+}
+
+/** The files and the conditions, for the run's audit entry. */
+export function runDetails(
+  { files }: Reconciliation,
+  options: ReconcileOptions & { readonly operation: string },
+): RunDescription["details"] {
+  const pairs = (all: Pairs = []) => all.map((pair) => pair.join("=")).join(", ");
+  const details = {
+    operation: options.operation,
+    files: files.map(({ name }) => name).join(", "),
+    sha256: files.map(({ sha256 }) => sha256).join(", "),
+    key_column: options.keyColumn,
+    where: pairs(options.where),
+    failed_where: pairs(options.failedWhere),
+    started_where: pairs(options.startedWhere),
+    retry_missing: options.retryMissing ? periodText(options.retryMissing) : "",
+  };
+  return Object.fromEntries(Object.entries(details).filter(([, value]) => value !== ""));
+}

@@ -1,0 +1,42 @@
+/** The time that an export covers. Only for that time does a missing row mean that nothing happened. */
+import { utcText } from "../base/clock.ts";
+import type { Seen } from "./bulk.ts";
+
+/** Allows for clocks that differ, and for a request that reached the provider after its attempt's lease had ended. */
+export const MARGIN_MS_DEFAULT = 5 * 60_000;
+
+/** In milliseconds since 1970. */
+export interface Period {
+  readonly from: number;
+  readonly to: number;
+}
+
+const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)$/i;
+
+/** Reads `FROM..TO`. @returns the period, or what is wrong with the text */
+export function parsePeriod(text: string, now: number): Period | string {
+  const [from, to, ...more] = text.split("..").map(parseTime);
+  if (from === undefined || to === undefined || more.length > 0) {
+    return "It must be two times with the export's time zone, such as 2026-11-30T00:00Z..2026-12-01T06:00+01:00.";
+  }
+  if (from >= to) return "The period must start before it ends.";
+  return to > now
+    ? "The period ends in the future. End it at the time up to which the export is complete."
+    : { from, to };
+}
+
+function parseTime(text: string): number | undefined {
+  const [, day, time, zone] = TIME.exec(text.trim()) ?? [];
+  const at = Date.parse(`${day}T${time}${zone?.replace(/^(utc|z)$/i, "Z").replace(/(\d\d)(\d\d)$/, "$1:$2")}`);
+  // Date.parse reads 30 February as a day in March.
+  return Number.isNaN(at) || !utcText(Date.parse(`${day}`) / 1000).startsWith(`${day}`) ? undefined : at;
+}
+
+export function periodText({ from, to }: Period): string {
+  return `${utcText(Math.floor(from / 1000))}Z..${utcText(Math.ceil(to / 1000))}Z`;
+}
+
+/** The period that an export must cover to have every request of the record. */
+export function periodOf({ createdAt, activeUntil }: Seen, marginMs: number): Period {
+  return { from: Date.parse(createdAt) - marginMs, to: Date.parse(activeUntil) + marginMs };
+}

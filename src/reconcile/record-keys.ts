@@ -1,0 +1,62 @@
+/** The texts under which a provider's export can have a record. */
+import type { Address } from "./bulk.ts";
+import { downstreamKeyOf } from "./downstream-key.ts";
+import { unwrapped } from "./spreadsheet.ts";
+
+export interface KeyOptions {
+  /** The part that the effect passed to `downstreamKeyOf`, if any. */
+  readonly part?: string | undefined;
+  /** The provider changes the letter case of keys. */
+  readonly ignoreCase?: boolean | undefined;
+}
+
+/** The key of a record from the guard or a middleware: the hash of the client's scope, and its `Idempotency-Key`. */
+const SCOPED = /^[\da-f]{32}(?:\.\d)?:(.+)$/s;
+/** Two clients do not choose such a key by chance. */
+const RANDOM = /[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}/i;
+
+export interface Forms {
+  /** A cell with one of these is about the record. */
+  readonly exact: readonly string[];
+  /** A short `Idempotency-Key` without its scope, which another client may have used too. */
+  readonly bare: string | undefined;
+}
+
+export function formsOf(address: Address, part: string | undefined): Forms {
+  const bare = SCOPED.exec(address.key)?.[1];
+  const exact = [address.key, downstreamKeyOf(address, part)];
+  return bare !== undefined && RANDOM.test(bare) ? { exact: [...exact, bare], bare: undefined } : { exact, bare };
+}
+
+export function append<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
+}
+
+/** Finds the items whose record a cell names exactly. */
+export class KeyIndex<Item> {
+  readonly #items = new Map<string, Item[]>();
+  readonly #ignoreCase: boolean;
+
+  constructor(items: readonly Item[], keysOf: (item: Item) => readonly string[], { ignoreCase = false }: KeyOptions) {
+    this.#ignoreCase = ignoreCase;
+    for (const item of items) {
+      for (const key of keysOf(item)) append(this.#items, this.#folded(key), item);
+    }
+  }
+
+  /** The key in a cell, without the spaces and quotes around it unless a record has them too. */
+  keyIn(cell: string): string {
+    return this.#folded(this.#items.has(this.#folded(cell)) ? cell : unwrapped(cell));
+  }
+
+  /** @param key from {@link keyIn} */
+  get(key: string): readonly Item[] {
+    return this.#items.get(key) ?? [];
+  }
+
+  #folded(key: string): string {
+    return this.#ignoreCase ? key.toLowerCase() : key;
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * Recognizes the cells of an export that cannot contradict a success. Every list here is an allowlist: what it does not
+ * know leaves a record undecided.
+ */
+import { foldedName } from "../csv/read.ts";
+
+/** A `status` says how an operation ended, and a `type` what kind of operation it was, such as a sale or a void. */
+export type Role = "status" | "type";
+
+/** A language needs both words here, or a condition on its type would be trusted without one on its status. */
+const ROLE_NAMES: Readonly<Record<Role, readonly string[]>> = {
+  status: [
+    ...["status", "state", "outcome", "result", "transactionstatus", "paymentstatus", "chargestatus"],
+    ...["état", "statut", "estado", "stato", "stav", "tila", "статус", "ステータス", "状态", "狀態"],
+  ],
+  type: ["type", "recordtype", "transactiontype", "typ", "tipo", "tyyppi", "тип", "タイプ", "类型", "類型"],
+};
+
+const SUCCESS = /^(succeeded|success|successful|paid|captured|settled|completed?|ok)$/;
+const PAYMENT = /^(charge|sale|capture|purchase|((express checkout|website|general|mobile|subscription) )?payment)$/;
+/** Under such a name even a number is a status. */
+const STATUS_NAME = /status|state|outcome|result|code|type/i;
+const NUMBER_NAME = /(^| )(id|key|ref|reference|number|no|charge|order|amount|total|gross|net|fee|price|cents)( |$)/;
+const AMOUNT = /^[-+(]?\p{Sc}?\s?\d[\d.,'’\s]*([.,]\d\d|\d{4})\)?\s?\p{Sc}?$|^\p{Sc}\s?\d[\d.,]*$/u;
+const DATE =
+  /^(?=.*\d)(\d{1,4}[-/. ](\d{1,2}|\p{L}{3})[-/. ]\d{2,4}|\p{L}{3} \d\d?, \d{4})?[ t,]*[\d:.+ -]*([ap]m)?\s?(z|utc)?$/u;
+/** Such as `ch_1`, or a long mix of digits and letters, which no word is. */
+const ID = /^[a-z]{2}_[a-z\d]*\d[a-z\d]*$|^([a-z]{2,4}_)?(?=(\D*\d){2})(?!.*[a-z]{3}_)[a-z\d-]{12,}$/;
+const CURRENCIES = new Set(Intl.supportedValuesOf("currency").map((code) => code.toLowerCase()));
+
+/** A byte that is not UTF-8 stands for any letter, so that `État` is noticed in a file with another encoding. */
+export function roleOf(column: string): Role | undefined {
+  const name = foldedName(column);
+  const isName = (known: string) =>
+    known.length === name.length && [...known].every((letter, at) => letter === name[at] || name[at] === "\ufffd");
+  return (["status", "type"] as const).find((role) => ROLE_NAMES[role].some(isName));
+}
+
+/** True for a plain word for success, or for a payment. @param value in lower case */
+export function isPlainSuccess(column: string, value: string): boolean {
+  if (roleOf(column) === "type") return PAYMENT.test(value);
+  return SUCCESS.test(value) || (SUCCESS.test(foldedName(column)) && /^(true|yes|1)$/.test(value));
+}
+
+/** True for an id, amount, currency, date or e-mail address. @param value in lower case */
+export function isNoStatus(column: string, value: string): boolean {
+  if (roleOf(column) !== undefined || value.length > 200) return false;
+  if (CURRENCIES.has(value) || /^\S+@\S+$/.test(value) || (/\d[-/.:, ]+\w/.test(value) && DATE.test(value)))
+    return true;
+  if (STATUS_NAME.test(column)) return false;
+  const words = column.replace(/(?<=[a-z])(?=[A-Z])|[^a-zA-Z]+/g, " ").toLowerCase();
+  return AMOUNT.test(value) || ID.test(value) || (NUMBER_NAME.test(words) && /^\S*\d\S*$/.test(value));
+}
