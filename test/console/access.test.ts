@@ -22,6 +22,7 @@ const WRITES = [
     "Acquire",
     "ForceRelease",
     "Enqueue",
+    "Erase",
     "Redrive",
     "Discard",
     "Replay",
