@@ -22,7 +22,6 @@ const WRITES = [
     "Acquire",
     "ForceRelease",
     "Enqueue",
-    "Erase",
     "Redrive",
     "Discard",
     "Replay",
