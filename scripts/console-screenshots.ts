@@ -67,10 +67,27 @@ async function takeSet(into: string, set: string): Promise<void> {
       await takeViews(page, join(into, `${set}-${name}-dialog`));
       await page.keyboard.press("Escape");
     }
+    if (set === "incident" || set === "awkward") await takeRun(page, lab.url, join(into, set));
     report(set, problems);
   } finally {
     await lab.stop();
   }
+}
+
+/** Selects rows and acts on them, which puts a run in the audit log. */
+async function takeRun(page: Page, url: string, name: string): Promise<void> {
+  await page.goto(`${url}#/records?ns=payments&state=unknown&from=2020-01-01T00:00:00Z`);
+  for (const row of [0, 2]) await page.locator("tbody").getByRole("checkbox").nth(row).check();
+  await takeViews(page, `${name}-selection`);
+  await page.getByRole("button", { name: "Fail selected…" }).click();
+  await page.getByLabel("Reason").fill("declined by the bank");
+  await page.getByLabel("Your name").fill("on-call");
+  await takeViews(page, `${name}-selection-dialog`);
+  await page.getByRole("button", { name: "Resolve as failed" }).click();
+  await page.getByRole("link", { name: "Show the run" }).click();
+  await takeViews(page, `${name}-run`);
+  await page.goto(`${url}#/audit?ns=payments`);
+  await takeViews(page, `${name}-audit-with-run`);
 }
 
 async function takeComparison(

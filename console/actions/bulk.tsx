@@ -1,105 +1,143 @@
-/** Resolves or forgets all records that match a filter: preview, confirm, watch, stop. */
+/** Resolves or forgets the selected records, or all that match a filter: preview, confirm, watch, stop. */
+import type { VNode } from "preact";
 import {
   type Change,
   filterDetails,
   listAll,
   onlyIfUnchanged,
-  previewOf,
+  RUN_KINDS,
   type RunDescription,
   runChanges,
   type Seen,
   type Tally,
 } from "../../src/reconcile/bulk.ts";
+import { type Preview, previewOf } from "../../src/reconcile/preview.ts";
 import { call } from "../lib/api.ts";
 import { counted, formatCount, sentence } from "../lib/format.ts";
 import { filterOptions, filterRequest } from "../lib/record-filter.ts";
-import type { Params } from "../lib/route.ts";
+import { listRecords } from "../lib/records.ts";
+import { href, type Params } from "../lib/route.ts";
 import type { Action, Outcome, RunContext } from "../ui/action.tsx";
+import { State } from "../ui/badge.tsx";
+import { InboxWarning } from "../ui/inbox-warning.tsx";
 import { type Fact, Loading, Notice } from "../ui/layout.tsx";
-import { Text } from "../ui/text.tsx";
+import { type Column, Table } from "../ui/table.tsx";
+import { LongText, Text, Time } from "../ui/text.tsx";
 
 const KINDS = {
   RETRY: {
-    name: "retry_all",
-    title: "Allow a retry of all matching records",
+    title: (records: string) => `Allow a retry of ${records}`,
     effect: "Each effect runs when its caller next retries. onceward does not call it itself.",
     confirm: "Allow retries",
     done: "released for a retry",
   },
   FAILED: {
-    name: "fail_all",
-    title: "Resolve all matching records as failed",
+    title: (records: string) => `Resolve ${records} as failed`,
     effect: "The effects will not run again, and retries get a permanent failure.",
     confirm: "Resolve as failed",
     done: "resolved as failed",
   },
   FORGET: {
-    name: "forget_all",
-    title: "Forget all matching records",
+    title: (records: string) => `Forget ${records}`,
     effect: "The records are deleted, so the next request with one of their keys runs the effect as if it were new.",
     confirm: "Forget",
     done: "forgotten",
   },
 } as const;
 
-export function bulkAction(params: Params, kind: keyof typeof KINDS): Action {
-  const { name, title, effect, confirm, done } = KINDS[kind];
-  const options = filterOptions(params);
+type Kind = keyof typeof KINDS;
+
+/** @param selected the records to act on; undefined = all that match the filter */
+export function bulkAction(params: Params, kind: Kind, selected?: readonly Seen[]): Action {
+  const { title, effect, confirm, done } = KINDS[kind];
+  const { ns: namespace = "", from, to } = params;
   const changeOf = (target: Seen): Change =>
     kind === "FORGET"
       ? { forget: { ...onlyIfUnchanged(target), onlyUnfinished: true } }
       : { resolve: { ...onlyIfUnchanged(target), resolution: kind } };
-  const described = { kind: name, namespace: params.ns ?? "", details: filterDetails(filterRequest(params)) };
+  const { excludeInbox: _, ...request } = filterRequest(params);
+  const details = filterDetails({ ...request, selected: selected?.length });
   const filters = {
     Namespace: params.ns,
     State: params.state,
     Operation: params.operation,
     "Error contains": params.error,
+    "Key contains": params.key,
     "Unchanged for": params.older,
     "Cause id": params.group,
   };
+  const name = kind === "FORGET" ? "forget --all" : `resolve --all --${kind.toLowerCase()}`;
   return {
-    title,
-    subject: Object.entries(filters).map(([name, value]): Fact => (value ? [name, <Text of={value} short />] : false)),
+    title: title(selected ? counted(selected.length, "selected record") : "all matching records"),
+    subject: [
+      ...Object.entries(filters).map(([name, value]): Fact => (value ? [name, <Text of={value} short />] : false)),
+      from ? ["Started after", <Time at={from} />] : false,
+      to ? ["Started before", <Time at={to} />] : false,
+      selected && ["Keys", <LongText of={selected.map(({ address }) => address.key).join(", ")} code />],
+    ],
     effect,
     confirm,
     danger: kind === "FORGET",
-    command: () => ({ name: kind === "FORGET" ? "forget --all" : `resolve --all --${kind.toLowerCase()}`, options }),
+    command: selected ? undefined : () => ({ name, options: filterOptions(params) }),
     async preview(_, { signal, partial }) {
       const onProgress = (count: number) =>
         partial({ content: <Loading>Found {counted(count, "record")} so far…</Loading> });
-      const { targets, live, unknown, deadLettered } = previewOf(await listMatching(params, { signal, onProgress }));
-      const content = (
-        <>
-          <Notice tone="info">
-            <strong>
-              {counted(targets.length, "record")} will be {done}.
-            </strong>{" "}
-            {live > 0 && `${counted(live, "record")} in progress will be left alone. `}A record that changes after this
-            preview is skipped.
-          </Notice>
-          {kind !== "FAILED" && unknown + deadLettered > 0 && (
-            <Notice tone="warn">
-              {unknown > 0 && <strong>{counted(unknown, "unknown effect")} may run twice. </strong>}
-              {deadLettered > 0 &&
-                `${counted(deadLettered, "dead-lettered effect")} may run twice if an attempt crashed.`}
-            </Notice>
-          )}
-        </>
-      );
+      const listed = selected ?? (await listMatching(params, { signal, onProgress }));
+      const { queues } = await call("InboxService/ListQueues", { namespace }, { signal });
+      const preview = previewOf(listed, { operation: request.operation, queues });
+      const { targets } = preview;
       const run = (context: RunContext) =>
-        runOnAll({ ...described, ...context.audit }, targets, changeOf, context, done);
-      return { content, run: targets.length > 0 ? run : undefined };
+        runOnAll({ kind: RUN_KINDS[kind], namespace, ...context.audit, details }, targets, changeOf, context, done);
+      return { content: <PreviewText of={preview} kind={kind} />, run: targets.length > 0 ? run : undefined };
     },
   };
+}
+
+const COUNT_COLUMNS: readonly Column<Preview["counts"][number]>[] = [
+  ["Operation", "main", ({ operation }) => <Text of={operation} short />],
+  ["State", "fit", ({ state }) => <State of={state} />],
+  ["Records", "number", ({ count }) => formatCount(count)],
+];
+
+function PreviewText({ of, kind }: { readonly of: Preview; readonly kind: Kind }): VNode {
+  const { targets, counts, live, unknown, deadLettered, inbox } = of;
+  const risk = kind === "FAILED" ? "may have happened, and will be reported to callers as failed" : "may run twice";
+  return (
+    <>
+      <Notice tone="info">
+        <strong>
+          {counted(targets.length, "record")} will be {KINDS[kind].done}.
+        </strong>{" "}
+        {live > 0 && `${counted(live, "record")} in progress will be left alone. `}
+        {inbox === "excluded" && "Inbox deliveries are not included. "}A record that changes after this preview is
+        skipped.
+      </Notice>
+      {counts.length > 0 && (
+        <div class="counts">
+          <Table
+            label="Records by operation and state"
+            rows={counts}
+            columns={COUNT_COLUMNS}
+            id={({ operation, state }) => [operation, state]}
+          />
+        </div>
+      )}
+      {inbox === "included" && <InboxWarning kind={kind} />}
+      {unknown + deadLettered > 0 && (
+        <Notice tone="warn">
+          {unknown > 0 && <strong>{`${counted(unknown, "unknown effect")} ${risk}. `}</strong>}
+          {deadLettered > 0 && `If an attempt crashed, ${counted(deadLettered, "dead-lettered effect")} ${risk}.`}
+        </Notice>
+      )}
+    </>
+  );
 }
 
 export function listMatching(
   params: Params,
   watch: { readonly signal: AbortSignal; readonly onProgress: (count: number) => void },
 ): Promise<Seen[]> {
-  const request = { ...filterRequest(params), pageSize: 1000 };
-  return listAll((pageToken) => call("AdminService/ListRecords", { ...request, pageToken }, watch), watch);
+  return listAll((pageToken) => listRecords(params, { pageSize: 1000, pageToken }, watch.signal), watch);
 }
 
 /**
@@ -126,13 +164,14 @@ export async function runOnAll<Target>(
   return outcomeOf(tally, headline);
 }
 
-function outcomeOf({ changed, left, error }: Tally<unknown>, headline: string): Outcome {
+function outcomeOf({ runId, changed, left, error }: Tally<unknown>, headline: string): Outcome {
   const text = (
     <>
       <strong>{headline}</strong>{" "}
       {changed.length > 0 && `Skipped ${formatCount(changed.length)} that changed after the preview. `}
       {error instanceof Error && <Text of={`${sentence(error.message)} `} />}
-      {left > 0 && `Stopped with ${formatCount(left)} left. Run the action again to continue.`}
+      {left > 0 && `Stopped with ${formatCount(left)} left. Run the action again to continue. `}
+      {runId && <a href={href("audit", { run: runId })}>Show the run in the audit log</a>}
     </>
   );
   return { tone: error ? "bad" : left + changed.length > 0 ? "warn" : "good", text };

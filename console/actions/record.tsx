@@ -3,6 +3,7 @@ import { eraseAllPages } from "../../src/reconcile/erase.ts";
 import { call, type Messages } from "../lib/api.ts";
 import type { Action, Outcome } from "../ui/action.tsx";
 import { State } from "../ui/badge.tsx";
+import { WarningIfInbox } from "../ui/inbox-warning.tsx";
 import type { Fact } from "../ui/layout.tsx";
 import { Text } from "../ui/text.tsx";
 
@@ -76,6 +77,7 @@ export function resolveAction(record: Stored, resolution: Resolution): Action {
     subject: subjectOf(record),
     effect: EFFECTS[resolution],
     warning: resolution === "RETRY" && mayHaveRun(record),
+    note: <WarningIfInbox address={record.address} kind={resolution} />,
     confirm: TITLES[resolution],
     inputs: isSuccess ? [RESULT] : [],
     command: ({ result }) => ({
@@ -105,6 +107,7 @@ export function forgetAction(record: Stored): Action {
     subject: subjectOf(record),
     effect: EFFECTS.FORGET,
     warning: mayHaveRun(record),
+    note: <WarningIfInbox address={record.address} kind="FORGET" />,
     confirm: "Forget",
     danger: true,
     command: () => ({

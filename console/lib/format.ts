@@ -1,6 +1,11 @@
 const NUMBER = new Intl.NumberFormat("en-US");
 const COMPACT = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
-const LOCAL_TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
+const LOCAL_TIME = new Intl.DateTimeFormat(undefined, {
+  ...{ year: "numeric", month: "short", day: "numeric" },
+  ...{ hour: "numeric", minute: "2-digit", second: "2-digit", timeZoneName: "shortOffset" },
+});
+/** The browser's time zone, such as `Europe/Berlin`. */
+export const TIME_ZONE = LOCAL_TIME.resolvedOptions().timeZone;
 const TIME_UNITS = [
   ["d", 86_400_000],
   ["h", 3_600_000],
@@ -41,8 +46,9 @@ export function formatPercent(share: number): string {
   return `${Number((share * 100).toFixed(1))}%`;
 }
 
+/** With the offset that applied then, such as `UTC+2`. Abbreviations such as `CST` are ambiguous. */
 export function formatLocalTime(at: string | number): string {
-  return LOCAL_TIME.format(new Date(at));
+  return LOCAL_TIME.format(new Date(at)).replace(/GMT(\+0(?![\d:]))?/, "UTC");
 }
 
 /** Turns the server's lower-case messages, such as `to: must be a number`, into sentences. */

@@ -14,11 +14,19 @@ export function stateParam(state: string): string {
   return state.toLowerCase().replace("_", "-");
 }
 
-export function filterParams({ state, operation, error, older }: Params): Params {
-  return { state, operation, error, older };
+export function filterParams({ state, operation, error, older, key, from, to }: Params): Params {
+  return { state, operation, error, older, key, from, to };
 }
 
-export function filterRequest({ ns, state, operation, error, older, group }: Params) {
+/** @throws if the URL has an invalid time, which must not select every record. */
+function boundMs(time: string | undefined): number {
+  if (!time) return 0;
+  const ms = Date.parse(time);
+  if (ms > 0) return ms;
+  throw new Error(`${time} is not a time after 1970: correct the filter`);
+}
+
+export function filterRequest({ ns, state, operation, error, older, group, key, from, to }: Params) {
   // The server rejects an invalid state.
   const states = state ? [state.toUpperCase().replace("-", "_") as UnfinishedState] : [];
   return {
@@ -28,9 +36,16 @@ export function filterRequest({ ns, state, operation, error, older, group }: Par
     errorContains: error,
     olderThanMs: ageMs(older),
     group,
+    keyContains: key,
+    startedAfterMs: boundMs(from),
+    startedBeforeMs: boundMs(to),
+    excludeInbox: !operation,
   };
 }
 
-export function filterOptions({ ns, state, operation, error, older, group }: Params) {
-  return { namespace: ns, state, operation, error, "older-than": older, "group-id": group };
+export function filterOptions({ ns, state, operation, error, older, group, key, from, to }: Params) {
+  return {
+    ...{ namespace: ns, state, operation, error, "older-than": older, "group-id": group },
+    ...{ "key-contains": key, "started-after": from, "started-before": to },
+  };
 }

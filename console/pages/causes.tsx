@@ -1,10 +1,9 @@
 /** Unfinished records, one line for each operation and error. */
 import type { VNode } from "preact";
-import { readGroups } from "../../clients/typescript/src/groups.ts";
-import { allPages, call, type Messages } from "../lib/api.ts";
 import { counted, formatCount } from "../lib/format.ts";
-import { type LoadContext, useQuery } from "../lib/query.ts";
-import { filterParams, filterRequest } from "../lib/record-filter.ts";
+import { useQuery } from "../lib/query.ts";
+import { filterParams } from "../lib/record-filter.ts";
+import { type Cause, loadCauses, recordsIn } from "../lib/records.ts";
 import { href, type Params } from "../lib/route.ts";
 import { Badge, lookOf } from "../ui/badge.tsx";
 import { Card, Loaded, Loading } from "../ui/layout.tsx";
@@ -13,20 +12,6 @@ import { Text, Time } from "../ui/text.tsx";
 import { NoRecords, RecordFilters, RecordLink, RecordsFrame } from "./records.tsx";
 
 const CAUSES_SHOWN_MAX = 100;
-
-type Cause = Messages["RecordGroup"];
-
-/** Shows the causes so far after each part of the index. */
-async function loadCauses(params: Params, { signal, partial }: LoadContext<Cause[]>): Promise<Cause[]> {
-  const read = (pageToken: string) =>
-    call("AdminService/GroupRecords", { ...filterRequest(params), pageToken }, { signal });
-  let causes: Cause[] = [];
-  for await (const { groups, nextPageToken } of allPages(read)) {
-    causes = await readGroups(async () => ({ groups: [...causes, ...groups], nextPageToken: "" }));
-    if (nextPageToken !== "" && causes.length > 0) partial(causes);
-  }
-  return causes;
-}
 
 function columnsFor(params: Params): readonly Column<Cause>[] {
   return [
@@ -76,10 +61,7 @@ function columnsFor(params: Params): readonly Column<Cause>[] {
 export function CausesPage({ params }: { readonly params: Params }): VNode {
   const query = useQuery<Cause[], Cause[]>(params, (context) => loadCauses(params, context), "scan");
   const causes = query.data ?? [];
-  const total = counted(
-    causes.reduce((sum, { count }) => sum + Number(count), 0),
-    "record",
-  );
+  const total = counted(recordsIn(causes), "record");
   return (
     <RecordsFrame>
       <Card>

@@ -9,7 +9,7 @@ import {
   storeFindings,
   warningFindings,
 } from "../lib/findings.ts";
-import { formatCompact, formatCount, formatDuration, formatPercent } from "../lib/format.ts";
+import { formatCompact, formatCount, formatDuration, formatPercent, TIME_ZONE } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
 import { stateParam } from "../lib/record-filter.ts";
 import { href } from "../lib/route.ts";
@@ -174,7 +174,7 @@ function Charts(): VNode {
     <>
       <div class="section-title">
         <h2>Last hour</h2>
-        <p class="muted">as seen by this sidecar</p>
+        <p class="muted">as seen by this sidecar, times in {TIME_ZONE}</p>
       </div>
       {query.error && <Failure error={query.error} />}
       <div class="charts">

@@ -1,9 +1,13 @@
 /** The unfinished records of a namespace. */
 import type { ComponentChildren, VNode } from "preact";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { seenOf } from "../../src/reconcile/bulk.ts";
 import { bulkAction } from "../actions/bulk.tsx";
-import { allPages, call, type Messages, readPage } from "../lib/api.ts";
+import { allPages, type Messages, readPage } from "../lib/api.ts";
+import { counted, formatCount } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
-import { AGES, filterParams, filterRequest, stateParam } from "../lib/record-filter.ts";
+import { AGES, filterParams, stateParam } from "../lib/record-filter.ts";
+import { type Cause, listRecords, loadCauses, recordsIn } from "../lib/records.ts";
 import { href, hrefWith, type Params, recordHref, route } from "../lib/route.ts";
 import { summaryOf, useSession } from "../lib/session.ts";
 import { ActionButton } from "../ui/action.tsx";
@@ -24,6 +28,12 @@ export const RECORD_COLUMNS: readonly Column<Messages["Record"]>[] = [
   ["Attempts", "number", ({ attempts }) => attempts],
   ["Changed", "fit", ({ updatedAt }) => <Time at={updatedAt} ago />],
 ];
+
+const LIST_COLUMNS = RECORD_COLUMNS.toSpliced(-1, 0, [
+  "Started",
+  "fit",
+  ({ createdAt }) => <Time at={createdAt} ago />,
+]);
 
 export function RecordLink({ of }: { readonly of: Messages["RecordAddress"] | undefined }): VNode {
   return (
@@ -82,6 +92,9 @@ export function RecordFilters(): VNode {
           options: [["", "Any time"], ...Object.keys(AGES).map((age) => [age, `${age} or more`] as const)],
         },
         { name: "error", label: "Error contains" },
+        { name: "key", label: "Key contains" },
+        { name: "from", label: "Started after", type: "time" },
+        { name: "to", label: "Started before", type: "time" },
       ]}
     />
   );
@@ -97,7 +110,8 @@ export function NoRecords({ params }: { readonly params: Params }): VNode {
   }
   return (
     <Empty title="No unfinished records">
-      Finished records are not listed. To look one up, <a href={href("find")}>find it by its key</a>.
+      Finished records are not listed. To look one up, <a href={href("find")}>find it by its key</a>. Deliveries of
+      events are in the <a href={href("inbox")}>inbox</a>.
     </Empty>
   );
 }
@@ -116,8 +130,7 @@ const CSV_HEADER = [
 ];
 
 async function* csvPages(params: Params, signal: AbortSignal): AsyncGenerator<string[][]> {
-  const read = (pageToken: string) =>
-    call("AdminService/ListRecords", { ...filterRequest(params), pageSize: 1000, pageToken }, { signal });
+  const read = (pageToken: string) => listRecords(params, { pageSize: 1000, pageToken }, signal);
   for await (const { records } of allPages(read)) {
     yield records.map(({ address: at, state, attempts, owner, lastError, createdAt, updatedAt }) =>
       [at?.namespace, at?.operation, at?.stream, at?.key, state, attempts, owner, lastError, createdAt, updatedAt].map(
@@ -127,18 +140,70 @@ async function* csvPages(params: Params, signal: AbortSignal): AsyncGenerator<st
   }
 }
 
+/** Only rows that are on the screen can be selected: another page or filter starts with none. */
+function useSelection(params: Params, shown: readonly Messages["Record"][]) {
+  const view = JSON.stringify(params);
+  const [ids, setIds] = useState<readonly string[]>([]);
+  useLayoutEffect(() => setIds([]), [view]);
+  const idOf = ({ address }: Messages["Record"]) => JSON.stringify(address);
+  return {
+    nameOf: ({ address }: Messages["Record"]) => address?.key ?? "",
+    rows: shown.filter((record) => ids.includes(idOf(record))),
+    onChange: (rows: readonly Messages["Record"][]) => setIds(rows.map(idOf)),
+  };
+}
+
+/** The number of matching records, and the actions on all of them or on the selected ones. */
+function BulkBar({
+  params,
+  selected,
+}: {
+  readonly params: Params;
+  readonly selected: readonly Messages["Record"][];
+}): VNode {
+  const { canAct } = useSession();
+  const { data, loading, error } = useQuery<Cause[], Cause[]>(
+    { ...params, after: undefined },
+    (context) => loadCauses(params, context),
+    "scan",
+  );
+  const total = counted(recordsIn(data ?? []), "matching record");
+  const some = selected.length > 0 ? selected.map(seenOf) : undefined;
+  const which = some ? "selected" : "all";
+  return (
+    <div class="bulk">
+      <span>
+        {some && <strong>{formatCount(some.length)} selected of </strong>}
+        {error ? "an unknown number of records" : loading ? `${total} so far…` : total}
+        {!some && canAct && <span class="muted">. Act on all of them, or select rows.</span>}
+      </span>
+      {canAct && (
+        <div class="buttons">
+          <ActionButton action={() => bulkAction(params, "RETRY", some)}>Retry {which}…</ActionButton>
+          <ActionButton action={() => bulkAction(params, "FAILED", some)}>Fail {which}…</ActionButton>
+          <ActionButton action={() => bulkAction(params, "FORGET", some)}>Forget {which}…</ActionButton>
+        </div>
+      )}
+    </div>
+  );
+}
+
 export function RecordsPage({ params }: { readonly params: Params }): VNode {
   const { canAct } = useSession();
   const query = useQuery(
     params,
     ({ signal }) => {
-      const read = (page: object) =>
-        call("AdminService/ListRecords", { ...filterRequest(params), ...page }, { signal });
-      return readPage(params.after ?? "", read, ({ records }) => records);
+      return readPage(
+        params.after ?? "",
+        (page) => listRecords(params, page, signal),
+        ({ records }) => records,
+      );
     },
     "scan",
   );
-  const hasRows = (query.data?.items.length ?? 0) > 0;
+  const rows = query.data?.items ?? [];
+  const hasRows = rows.length > 0;
+  const selection = useSelection(params, rows);
   return (
     <RecordsFrame
       actions={
@@ -158,22 +223,14 @@ export function RecordsPage({ params }: { readonly params: Params }): VNode {
       )}
       <Card>
         <RecordFilters />
-        {hasRows && canAct && (
-          <div class="bulk">
-            <span class="muted">All matching records, on every page:</span>
-            <div class="buttons">
-              <ActionButton action={() => bulkAction(params, "RETRY")}>Retry all…</ActionButton>
-              <ActionButton action={() => bulkAction(params, "FAILED")}>Fail all…</ActionButton>
-              <ActionButton action={() => bulkAction(params, "FORGET")}>Forget all…</ActionButton>
-            </div>
-          </div>
-        )}
+        {hasRows && <BulkBar params={params} selected={selection.rows} />}
         <Loaded query={query}>
           {(page) => (
             <PagedTable
               label="Unfinished records"
               page={page}
-              columns={RECORD_COLUMNS}
+              columns={LIST_COLUMNS}
+              selection={canAct ? selection : undefined}
               id={({ address }) => address}
               empty={<NoRecords params={params} />}
             />

@@ -41,10 +41,13 @@ export interface Action {
   readonly subject: readonly Fact[];
   readonly effect: string;
   readonly warning?: string | false;
+  /** Shown below the warning. */
+  readonly note?: VNode;
   readonly confirm: string;
   readonly danger?: boolean;
   readonly inputs?: readonly Input[];
-  readonly command: (values: Values) => Command;
+  /** Absent if no single command does the same. */
+  readonly command?: ((values: Values) => Command) | undefined;
   readonly run?: Run;
   /** Runs again whenever one of the `inputs` changes. */
   readonly preview?: (values: Values, context: LoadContext<Preview>) => Promise<Preview>;
@@ -167,15 +170,18 @@ function Question({ action, error, onConfirm, onCancel }: QuestionProps): VNode 
     savedActor.set(actor);
     if (run) void onConfirm(run, { values, audit: { reason, actor } });
   };
-  const command = action.command(values);
-  const line = commandLine({
-    ...command,
-    options: { ...command.options, reason: reason || "…", actor, address: settings.address },
-  });
+  const command = action.command?.(values);
+  const line =
+    command &&
+    commandLine({
+      ...command,
+      options: { ...command.options, reason: reason || "…", actor, address: settings.address },
+    });
   return (
     <Form class="stack" onSubmit={confirm}>
       <p>{action.effect}</p>
       {action.warning && <Notice tone="warn">{action.warning}</Notice>}
+      {action.note}
       <Fields inputs={action.inputs ?? []} values={values} onChange={setValues} />
       {action.preview && (
         <div class="stack">

@@ -1,6 +1,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useState } from "preact/hooks";
 import { onOneLine } from "../../src/base/text.ts";
+import { TIME_ZONE } from "../lib/format.ts";
 import { refreshAll } from "../lib/query.ts";
 import { hrefWith, navigate, route } from "../lib/route.ts";
 
@@ -12,7 +13,8 @@ export interface Input {
   readonly initial?: string;
   readonly required?: boolean;
   readonly pattern?: string;
-  readonly type?: "password" | "textarea";
+  /** A `time` is typed in the browser's zone, which its label names. Its value is an ISO string in UTC. */
+  readonly type?: "password" | "textarea" | "time";
   /** Makes it a drop-down list. */
   readonly options?: readonly (readonly [value: string, label: string])[];
 }
@@ -34,8 +36,8 @@ export function Field({ input, value, onChange }: FieldProps): VNode {
   const typed = { ...common, placeholder, autocomplete: "off", spellcheck: false };
   const isListed = options?.some(([option]) => option === value);
   return (
-    <div class="field">
-      <label for={id}>{label}</label>
+    <div class={`field ${type ?? ""}`}>
+      <label for={id}>{type === "time" ? `${label} (${TIME_ZONE})` : label}</label>
       {options ? (
         <select {...common}>
           {[...options, ...(isListed ? [] : [[value, value]])].map(([option, text]) => (
@@ -46,6 +48,8 @@ export function Field({ input, value, onChange }: FieldProps): VNode {
         </select>
       ) : type === "textarea" ? (
         <textarea {...typed} rows={2} />
+      ) : type === "time" ? (
+        <TimeInput {...common} onInput={onChange} />
       ) : type === "password" ? (
         <input {...typed} type="password" />
       ) : (
@@ -58,6 +62,31 @@ export function Field({ input, value, onChange }: FieldProps): VNode {
       )}
     </div>
   );
+}
+
+interface TimeInputProps {
+  readonly value: string;
+  readonly onInput: (value: string) => void;
+}
+
+function TimeInput({ value, onInput, ...attributes }: TimeInputProps): VNode {
+  // What was typed is kept while it means `value`, because writing to the field would interrupt typing.
+  const [typed, setTyped] = useState("");
+  const change = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => {
+    setTyped(currentTarget.value);
+    onInput(toUtc(currentTarget.value));
+  };
+  const shown = toUtc(typed) === value ? typed : toLocal(value);
+  return <input {...attributes} type="datetime-local" max="9999-12-31T23:59" value={shown} onInput={change} />;
+}
+
+function toUtc(local: string): string {
+  return new Date(local).toJSON()?.replace(".000", "") ?? "";
+}
+
+function toLocal(utc: string): string {
+  const at = new Date(utc);
+  return new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toJSON()?.slice(0, 16) ?? "";
 }
 
 interface FieldsProps {

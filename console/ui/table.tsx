@@ -16,16 +16,55 @@ interface TableProps<Row> {
   /** Identifies a row, so that the focus stays on it when a live update moves it. */
   readonly id: (row: Row) => unknown;
   readonly empty?: VNode;
+  /** Gives each row a checkbox. */
+  readonly selection?: Selection<Row> | undefined;
+}
+
+interface Selection<Row> {
+  /** Names a row for screen readers. */
+  readonly nameOf: (row: Row) => string;
+  readonly rows: readonly Row[];
+  readonly onChange: (rows: readonly Row[]) => void;
+}
+
+function Checkbox<Row>({
+  label,
+  of,
+  selection,
+}: {
+  readonly label: string;
+  readonly of: readonly Row[];
+  readonly selection: Selection<Row>;
+}): VNode {
+  const others = selection.rows.filter((row) => !of.includes(row));
+  const count = selection.rows.length - others.length;
+  const isAll = count === of.length;
+  return (
+    <label>
+      <input
+        type="checkbox"
+        aria-label={label}
+        checked={isAll}
+        indeterminate={count > 0 && !isAll}
+        onChange={() => selection.onChange(isAll ? others : [...others, ...of])}
+      />
+    </label>
+  );
 }
 
 /** On a narrow screen each row becomes a block with labelled values. */
-export function Table<Row>({ label, rows, columns, id, empty }: TableProps<Row>): VNode | null {
+export function Table<Row>({ label, rows, columns, id, empty, selection }: TableProps<Row>): VNode | null {
   if (rows.length === 0) return empty ?? null;
   const shown = columns.filter((column) => column !== false);
   return (
     <table aria-label={label}>
       <thead>
         <tr>
+          {selection && (
+            <td class="select">
+              <Checkbox label="Select all rows on this page" of={rows} selection={selection} />
+            </td>
+          )}
           {shown.map(([title, width]) => (
             <th key={title} scope="col" class={width}>
               <span class={width === "actions" ? "hidden" : undefined}>{title}</span>
@@ -36,6 +75,11 @@ export function Table<Row>({ label, rows, columns, id, empty }: TableProps<Row>)
       <tbody>
         {rows.map((row) => (
           <tr key={JSON.stringify(id(row))}>
+            {selection && (
+              <td class="select">
+                <Checkbox label={`Select ${selection.nameOf(row)}`} of={[row]} selection={selection} />
+              </td>
+            )}
             {shown.map(([title, width, cell]) => (
               <td key={title} class={width} data-label={title}>
                 {cell(row)}

@@ -115,6 +115,7 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
     namespaces: () => [...new Set([...settings.namespaces.keys(), ...counters.namespaces()])],
   });
   const indexer = new Indexer({ store, clock: systemClock, logger, auditRetention: settings.audit_retention });
+  const inbox = new InboxHub(settings);
   return {
     ...others,
     ...telemetry,
@@ -129,9 +130,9 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
     answers: new AnswerMemory(Math.max(settings.result_inline, settings.checkpoint_inline)),
     census,
     indexer,
-    overview: new Overview({ store, indexer, census, clock: systemClock, logger }),
+    overview: new Overview({ store, indexer, inbox, census, clock: systemClock, logger }),
     activity: new Activity(telemetry, systemClock),
-    inbox: new InboxHub(settings),
+    inbox,
     version: readVersion(),
   };
 }

@@ -2,6 +2,7 @@
  * Resolves or forgets many records, for the CLI and the console. There is no job in the store: each change does nothing
  * if its record has changed since it was listed. So a run can be stopped and repeated.
  */
+import { utcText } from "../base/clock.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 
 export interface Address {
@@ -50,6 +51,23 @@ export interface Watch {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The filters of ListRecords and GroupRecords that sidecars before 0.2.0 ignore. */
+interface Search {
+  readonly keyContains?: string | undefined;
+  readonly startedAfterMs?: number | undefined;
+  readonly startedBeforeMs?: number | undefined;
+}
+
+/**
+ * Returns the page if the sidecar has applied the request's search. Every page needs this check, because a load
+ * balancer may send each to another sidecar.
+ * @throws {BulkError}
+ */
+export function searched<Page extends { readonly supportsSearch: boolean }>(request: Search, page: Page): Page {
+  if (page.supportsSearch || !(request.keyContains || request.startedAfterMs || request.startedBeforeMs)) return page;
+  throw new BulkError("this sidecar is too old to filter by key or start time: update it first");
+}
+
 /**
  * Lists all pages of ListRecords, or the first `limit` records. Each record is returned once, as it was last seen.
  * @throws {BulkError}
@@ -76,7 +94,7 @@ export async function listAll(
   return [...byAddress.values()];
 }
 
-function seenOf(record: NonNullable<ListedPage["records"]>[number]): Seen {
+export function seenOf(record: NonNullable<ListedPage["records"]>[number]): Seen {
   const { namespace = "", operation = "", stream = "", key = "" } = record.address ?? {};
   const { state = "", fencingToken = "0", createdAt = "", startedAt = "", updatedAt = "", leaseUntil = "" } = record;
   const activeUntil = Date.parse(leaseUntil) > Date.parse(updatedAt) ? leaseUntil : updatedAt;
@@ -91,27 +109,13 @@ function seenOf(record: NonNullable<ListedPage["records"]>[number]): Seen {
   };
 }
 
-export interface Preview {
-  readonly targets: readonly Seen[];
-  /** Number of records with a live attempt. They are left alone. */
-  readonly live: number;
-  /** Number of targets whose effect may have happened, and so may run twice after a retry or forget. */
-  readonly unknown: number;
-  /** Number of dead-lettered targets. Those whose last attempt lapsed may run twice as well. */
-  readonly deadLettered: number;
-}
-
-export function previewOf(records: readonly Seen[]): Preview {
-  const targets = records.filter(({ state }) => state !== "IN_PROGRESS");
-  const count = (wanted: string) => targets.filter(({ state }) => state === wanted).length;
-  const live = records.length - targets.length;
-  return { targets, live, unknown: count("UNKNOWN"), deadLettered: count("DEAD_LETTERED") };
-}
-
 /** The fields that make a Resolve or Forget apply only to the record as it was listed. */
 export function onlyIfUnchanged({ address, fencingToken, updatedAt }: Seen) {
   return { address, fencingToken, seenUpdatedAtMs: String(Date.parse(updatedAt)) };
 }
+
+/** The `kind` of each bulk action's run. */
+export const RUN_KINDS = { RETRY: "retry_all", FAILED: "fail_all", FORGET: "forget_all" } as const;
 
 /** What the audit log keeps about a run. */
 export interface RunDescription {
@@ -130,7 +134,11 @@ export function filterDetails({ namespace: _, ...filters }: Readonly<Record<stri
     const text = String(value ?? "");
     // The empty operation is a filter too.
     const isSet = name === "operation" ? value !== undefined : text !== "" && value !== 0 && value !== false;
-    return isSet ? [[name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), text]] : [];
+    if (!isSet) return [];
+    const field = name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+    return [
+      field.startsWith("started_") ? [field.replace(/_ms$/, ""), `${utcText(Number(value) / 1000)}Z`] : [field, text],
+    ];
   });
   return Object.fromEntries(details);
 }

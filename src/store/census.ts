@@ -1,7 +1,7 @@
 /** Counts unfinished records by the state that callers see. */
 import { durationMs } from "../base/units.ts";
 import { type RecordState, recordState } from "../domain/record.ts";
-import type { CensusPage, CensusQuery, IdempotencyStore, StateCount } from "./port.ts";
+import type { CensusPage, CensusQuery, IdempotencyStore, ListQuery, StateCount } from "./port.ts";
 
 /** Adds up the counts of several pages or shards. */
 export class CensusTotals {
@@ -20,8 +20,11 @@ export class CensusTotals {
   }
 }
 
-/** Counts records by reading them, for a store in which reading is cheap. */
-export async function censusByList(store: Pick<IdempotencyStore, "list">, query: CensusQuery): Promise<CensusPage> {
+/** Counts records by reading them, for a store in which reading is cheap, or to leave some out. */
+export async function censusByList(
+  store: Pick<IdempotencyStore, "list">,
+  query: CensusQuery & Pick<ListQuery, "accepts">,
+): Promise<CensusPage> {
   const { records, next } = await store.list({ ...query, states: new Set(), olderThan: durationMs(0) });
   const totals = new CensusTotals();
   for (const { record, now } of records) {

@@ -3,7 +3,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { type OnceAttempt, type Onceward, openOnceward } from "../../clients/typescript/src/index.ts";
-import { listAll, onlyIfUnchanged, previewOf, runChanges } from "../../src/reconcile/bulk.ts";
+import { listAll, onlyIfUnchanged, runChanges } from "../../src/reconcile/bulk.ts";
+import { previewOf } from "../../src/reconcile/preview.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { type Beside, onceward, startBeside } from "./process.ts";
@@ -180,7 +181,7 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
     const tally = await runChanges(
       { call: client.call.bind(client), errorOf: () => new Error() },
       run,
-      previewOf(listed).targets,
+      previewOf(listed, { operation: undefined, queues: [] }).targets,
       (target) =>
         rpc === "Forget"
           ? { forget: { ...onlyIfUnchanged(target), onlyUnfinished: true } }

@@ -8,6 +8,7 @@ import { addUnknown, type Lab, launchChromium, openTab, startConsole, startLab }
 import { User } from "./user.ts";
 
 const namespace = "payments";
+const ZONE = "Asia/Kathmandu";
 const POLL = { timeout: 60_000 };
 
 let browser: Browser;
@@ -33,7 +34,7 @@ describe.each([
     await lab.call("AdminService/Upgrade", {});
     await stageIncident(lab.call);
     relay = server === "the sidecar" ? undefined : await startConsole(["--address", lab.sidecar.ready.listen]);
-    const tab = await openTab(browser, relay?.url ?? lab.url);
+    const tab = await openTab(browser, relay?.url ?? lab.url, { timezoneId: ZONE });
     [user, problems] = [new User(tab.page, device), tab.problems];
   }, 180_000);
   afterAll(async () => {
@@ -140,38 +141,103 @@ describe.each([
     expect(await recordOf("refund-506", "refund")).toMatchObject({ state: "RETRYABLE" });
   });
 
+  // Neither depends on the store, and each device is tested once.
+  if (store === "embedded") {
+    it("filters by key and start time, acts on selected rows, and finds the run in the audit log", async () => {
+      await addUnknown(lab.call, 13, "select");
+      await expect.poll(async () => (await recordOf("bulk-12", "select"))?.state, POLL).toBe("UNKNOWN");
+      const local = (minutes: number) => new Date(Date.now() + (345 + minutes) * 60_000).toISOString().slice(0, 16);
+      await user.open("Records");
+      await user.type("Key contains", "BULK-1");
+      // Chromium may know the zone by its older name.
+      const zone = await user.page.evaluate("Intl.DateTimeFormat().resolvedOptions().timeZone");
+      await user.typeTime(`Started before (${zone})`, local(-30));
+      await user.press("Filter");
+      await user.sees("No record matches");
+      await user.typeTime(`Started after (${zone})`, local(-30));
+      await user.typeTime(`Started before (${zone})`, local(30));
+      await user.press("Filter");
+      await user.sees("4 matching records");
+      await user.check("Select all rows on this page");
+      await user.check("Select bulk-11");
+      await user.sees("3 selected of");
+      await user.press("Fail selected…");
+      await user.sees("3 unknown effects may have happened");
+      expect(await user.dialog.getByRole("row").last().innerText()).toMatch(/select\s+Unknown\s+3/);
+      await user.confirm("Resolve as failed", "picked by hand");
+      await user.close("3 records resolved as failed.");
+      await user.press("Forget all…");
+      await user.confirm("Forget", "the last match");
+      await user.close("1 record forgotten.");
+      const states = ["bulk-10", "bulk-11", "bulk-2"].map(async (key) => (await recordOf(key, "select"))?.state);
+      expect(await Promise.all(states)).toEqual(["FAILED", undefined, "UNKNOWN"]);
+      await user.open("Audit");
+      await user.sees("3 resolved as failed", user.row("picked by hand"));
+      expect(await user.row("picked by hand").innerText()).toMatch(/UTC\+5:45\s+Bulk fail/);
+      await user.follow("3 records", user.row("picked by hand"));
+      await user.sees("BULK-1");
+      await expect.poll(() => user.row("picked by hand").count(), POLL).toBe(3);
+    });
+
+    it("is warned before changing the record of an inbox delivery, which is listed only by its operation", async () => {
+      const { records } = await lab.call("AdminService/ListRecords", { namespace, states: ["DEAD_LETTERED"] });
+      const { operation = "", key = "" } =
+        records.find(({ address }) => address?.operation.includes("#"))?.address ?? {};
+      await user.open("Records");
+      await user.choose("State", "Dead-lettered");
+      await user.type("Key contains", key);
+      await user.press("Filter");
+      await user.sees("No record matches");
+      await user.choose("Operation", operation);
+      await user.sees(key);
+      await user.press("Fail all…");
+      await user.sees("dropped without being delivered", user.dialog);
+      await user.press("Cancel", user.dialog);
+      await user.follow(key);
+      await user.press("Forget…");
+      await user.sees("is sent to its target again", user.dialog);
+    });
+  }
+
   it("filters, previews, watches and stops a bulk action, and continues it", async () => {
-    await addUnknown(lab.call, 60, "import");
+    await addUnknown(lab.call, 510, "import");
     const left = async () =>
-      (await lab.call("AdminService/ListRecords", { namespace, operation: "import", states: ["UNKNOWN"] })).records
-        .length;
-    await expect.poll(left, POLL).toBe(60);
+      (
+        await lab.call("AdminService/ListRecords", {
+          namespace,
+          operation: "import",
+          states: ["UNKNOWN"],
+          pageSize: 1000,
+        })
+      ).records.length;
+    await expect.poll(left, POLL).toBe(510);
     await user.open("Records");
     await user.page.reload();
     await user.choose("Operation", "import");
     await user.sees("bulk-");
+    await user.sees("510 matching records");
     await user.follow("Next page");
-    await user.sees("10 rows on this page");
-    // Lets 10 calls through and holds the others, so that the run is still going when Stop is pressed.
+    await user.sees("First page");
+    // Holds the second batch, so that the run is still going when Stop is pressed.
     const held = Promise.withResolvers<void>();
     let calls = 0;
-    await user.page.route("**/Forget", async (route) => {
-      if (++calls > 10) await held.promise;
+    await user.page.route("**/ApplyRun", async (route) => {
+      if (++calls > 1) await held.promise;
       await route.continue();
     });
     await user.press("Forget all…");
-    await user.sees("60 unknown effects may run twice");
+    await user.sees("510 unknown effects may run twice");
     await user.confirm("Forget", "test data");
-    await user.sees("10 of 60");
+    await user.sees("250 of 510");
     await user.press("Stop");
     held.resolve();
-    await user.close("26 records forgotten. Stopped with 34 left.");
-    await user.page.unroute("**/Forget");
-    expect(await left()).toBe(34);
+    await user.close("500 records forgotten. Stopped with 10 left.");
+    await user.page.unroute("**/ApplyRun");
+    expect(await left()).toBe(10);
     await user.follow("First page");
     await user.press("Forget all…");
     await user.confirm("Forget", "test data");
-    await user.close("34 records forgotten.");
+    await user.close("10 records forgotten.");
     expect(await left()).toBe(0);
   });
 

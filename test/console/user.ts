@@ -47,6 +47,25 @@ export class User {
     await this.page.keyboard.insertText(text);
   }
 
+  async check(label: string): Promise<void> {
+    const box = this.page.getByRole("checkbox", { name: label, exact: true });
+    if (!this.#isKeyboard) return box.click();
+    await this.#reach(box);
+    await this.page.keyboard.press("Space");
+  }
+
+  /** @param time such as `2026-03-01T14:05`, in the browser's zone */
+  async typeTime(label: string, time: string): Promise<void> {
+    const field = this.page.getByLabel(label, { exact: true });
+    if (!this.#isKeyboard) return field.fill(time);
+    // Coming from above, the focus lands on the month.
+    await this.#reach(this.page.getByLabel("State", { exact: true }));
+    await this.#reach(field);
+    const [year, month, day, hour, minute] = time.split(/\D/);
+    const twelve = String(Number(hour) % 12 || 12).padStart(2, "0");
+    await this.page.keyboard.type(`${month}${day}${year}${twelve}${minute}${Number(hour) < 12 ? "A" : "P"}`);
+  }
+
   async choose(label: string, option: string): Promise<void> {
     const list = this.page.getByLabel(label, { exact: true });
     if (!this.#isKeyboard) return void (await list.selectOption({ label: option }));
@@ -94,7 +113,7 @@ export class User {
   async confirm(button: string, reason: string): Promise<void> {
     await this.type("Reason", reason, this.dialog);
     await this.type("Your name", "on-call", this.dialog);
-    this.commands.push((await this.dialog.locator(".command code").textContent()) ?? "");
+    this.commands.push(...(await this.dialog.locator(".command code").allTextContents()));
     await this.press(button, this.dialog);
   }
 

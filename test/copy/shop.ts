@@ -93,7 +93,10 @@ async function fillRecords({ call }: Sidecar) {
   const running = await begin(at("running"));
   await call("IdempotencyService/Checkpoint", { ...running, name: "charged", data: "ch_1", leaseMs: HOUR });
   const forgotten = await begin(at("forgotten", "s"));
-  await call("AdminService/Forget", { address: forgotten.address, reason: "a test order", actor: "operator" });
+  const run = { namespace, runId: (await call("AdminService/StartRun", { namespace, kind: "forget_all" })).runId };
+  const forget = { address: forgotten.address, reason: "a test order", actor: "operator" };
+  await call("AdminService/ApplyRun", { ...run, changes: [{ forget }] });
+  await call("AdminService/EndRun", { ...run, forgotten: 1 });
   await complete(await begin(at("1", "ordered"), { ordering: { mode: STRICT, sequence: "1" } }), {});
   const ordered = await begin(at("2", "ordered"), { ordering: { mode: STRICT, sequence: "2" } });
   await complete(await begin(at("1", "blocked"), { ordering: { mode: STRICT, sequence: "1" } }), {});
@@ -134,7 +137,7 @@ async function snapshot(sidecar: Sidecar) {
     records: await Promise.all(addresses.map((address) => call("IdempotencyService/Get", { address }))),
     unfinished: records.map(({ address }) => address?.key).sort(),
     blocked: streams.filter(({ stream }) => stream === "blocked"),
-    audit: (await call("AdminService/ListAudit", { namespace })).entries,
+    audit: (await call("AdminService/ListAudit", { namespace, runs: "EXPANDED" })).entries,
     hasOperation: namespaces.some(({ operations }) => operations.includes("charge")),
     leases: (await call("LeaseService/List", { namespace })).leases.map(({ fencingToken }) => fencingToken),
     sources: (await call("InboxService/ListQueues", { namespace })).sources,

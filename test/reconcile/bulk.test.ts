@@ -2,7 +2,16 @@ import { describe, expect, it, vi } from "vitest";
 import { OncewardError as ClientError } from "../../clients/typescript/src/index.ts";
 import { OncewardError } from "../../src/base/errors.ts";
 import { errorOf } from "../../src/cli/bulk/steps.ts";
-import { type Change, listAll, onlyIfUnchanged, runChanges, type Seen, type Watch } from "../../src/reconcile/bulk.ts";
+import {
+  type Change,
+  listAll,
+  onlyIfUnchanged,
+  runChanges,
+  type Seen,
+  searched,
+  type Watch,
+} from "../../src/reconcile/bulk.ts";
+import { previewOf } from "../../src/reconcile/preview.ts";
 import { operatorOver, WHO } from "../support/operator.ts";
 import { openReference } from "../support/reference-store.ts";
 
@@ -43,6 +52,21 @@ describe("listAll", () => {
     expect(await listAll(async () => ({ records, supportsFilters: true }))).toMatchObject(
       [later, updatedAt, updatedAt].map((activeUntil) => ({ createdAt, activeUntil })),
     );
+  });
+});
+
+describe("with a sidecar before 0.2.0", () => {
+  it.each([{ keyContains: "a" }, { startedAfterMs: 1 }, { startedBeforeMs: 1 }])("the filter %j fails", (request) => {
+    expect(() => searched(request, { supportsSearch: false })).toThrow(/too old/);
+  });
+
+  it("the preview leaves out the inbox's records", async () => {
+    const records = ["charge", "orders#a"].map((operation) => ({ address: { operation }, state: "UNKNOWN" }));
+    const listed = await listAll(async () => ({ records, supportsFilters: true }));
+    expect(previewOf(listed, { operation: undefined, queues: [{ source: "orders", target: "a" }] })).toMatchObject({
+      targets: [{ address: { operation: "charge" } }],
+      unknown: 1,
+    });
   });
 });
 

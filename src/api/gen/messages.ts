@@ -525,10 +525,15 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":4,"name":"operation","type":"string","oneof":"_operation"},
     {"number":5,"name":"errorContains","type":"string"},
     {"number":6,"name":"pageToken","type":"string"},
+    {"number":7,"name":"keyContains","type":"string"},
+    {"number":8,"name":"startedAfterMs","type":"uint64"},
+    {"number":9,"name":"startedBeforeMs","type":"uint64"},
+    {"number":10,"name":"excludeInbox","type":"bool"},
   ],
   "onceward.v1.GroupRecordsResponse": [
     {"number":1,"name":"groups","type":"onceward.v1.RecordGroup","is":"repeated"},
     {"number":2,"name":"nextPageToken","type":"string"},
+    {"number":3,"name":"supportsSearch","type":"bool"},
   ],
   "onceward.v1.InboxQueue": [
     {"number":1,"name":"source","type":"string"},
@@ -714,11 +719,16 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":6,"name":"operation","type":"string","oneof":"_operation"},
     {"number":7,"name":"errorContains","type":"string"},
     {"number":8,"name":"group","type":"string"},
+    {"number":9,"name":"keyContains","type":"string"},
+    {"number":10,"name":"startedAfterMs","type":"uint64"},
+    {"number":11,"name":"startedBeforeMs","type":"uint64"},
+    {"number":12,"name":"excludeInbox","type":"bool"},
   ],
   "onceward.v1.ListRecordsResponse": [
     {"number":1,"name":"records","type":"onceward.v1.Record","is":"repeated"},
     {"number":2,"name":"nextPageToken","type":"string"},
     {"number":3,"name":"supportsFilters","type":"bool"},
+    {"number":4,"name":"supportsSearch","type":"bool"},
   ],
   "onceward.v1.ListRequest": [
     {"number":1,"name":"namespace","type":"string"},

@@ -1,12 +1,16 @@
 /** `resolve --all` and `forget --all`: preview, confirm, apply. */
 import { type Command, Option } from "commander";
 import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
-import { type Change, filterDetails, type Preview, previewOf, type Seen } from "../../reconcile/bulk.ts";
-import { usageError } from "../exit.ts";
+import { type Change, filterDetails, RUN_KINDS, type Seen } from "../../reconcile/bulk.ts";
+import { type Preview, previewOf } from "../../reconcile/preview.ts";
+import { printError, usageError } from "../exit.ts";
+import { printable } from "../format.ts";
 import type { ConnectionOptions } from "../options.ts";
-import { printAnswer } from "../output.ts";
+import { printAnswer, table } from "../output.ts";
+import { withClient } from "../sidecar.ts";
 import { confirm } from "./confirm.ts";
 import { type FilterOptions, filterOptions, filtersOf } from "./filters.ts";
+import { inboxWarning } from "./inbox.ts";
 import { applyToAll, listSeen, records, recordTable } from "./steps.ts";
 
 export interface BulkOptions extends ConnectionOptions, FilterOptions {
@@ -18,13 +22,11 @@ export interface BulkOptions extends ConnectionOptions, FilterOptions {
 }
 
 interface BulkAction {
-  readonly kind: "retry_all" | "fail_all" | "forget_all";
+  readonly kind: keyof typeof RUN_KINDS;
   /** Such as "forget 3 records". */
   describe(what: string): string;
   /** Such as "Forgot". */
   readonly past: string;
-  /** True if the effects can run again afterwards. */
-  readonly allowsRerun: boolean;
   changeOf(target: Seen): Change;
 }
 
@@ -38,7 +40,10 @@ export function withAll(command: Command): Command {
   const reason = command.options.find((option) => option.long === "--reason");
   command.on("option:dry-run", () => reason?.makeOptionMandatory(false));
   const options = [
-    new Option("--all", "all unfinished records that match the filters and -o, except live attempts"),
+    new Option(
+      "--all",
+      "all unfinished records that match the filters and -o, except live attempts; the inbox's only with -o",
+    ),
     ...filterOptions(),
     new Option("--dry-run", "show what would change, and change nothing"),
     new Option("-y, --yes", "do not ask for confirmation"),
@@ -61,7 +66,10 @@ export async function actOnMatching(command: Command, action: BulkAction): Promi
   const options = command.opts<BulkOptions>();
   // For one record, no operation means the empty one. Here it means all.
   const operation = command.getOptionValueSource("operation") === "default" ? undefined : options.operation;
-  const { targets, ...counts } = previewOf(await listSeen({ ...options, operation }));
+  const { namespace, reason = "", actor, limit } = options;
+  const seen = await listSeen({ ...options, operation });
+  const { queues } = await withClient(options, (call) => call("InboxService/ListQueues", { namespace }));
+  const { targets, ...counts } = previewOf(seen, { operation, queues });
   const preview = () => previewText({ targets, ...counts }, action);
   if (options.dryRun || targets.length === 0) {
     const listed = targets.map(({ address, state }) => ({ address, state }));
@@ -71,14 +79,13 @@ export async function actOnMatching(command: Command, action: BulkAction): Promi
   if (!options.yes) {
     process.stderr.write(`${preview()}\n`);
     if (!(await confirm("Continue?"))) throw usageError("nothing was changed");
-  }
-  const { namespace, reason = "", actor } = options;
+  } else if (counts.inbox === "included") printError(`warning: ${inboxWarning(action.kind)}`);
   const run = {
-    kind: action.kind,
+    kind: RUN_KINDS[action.kind],
     namespace,
     reason,
     actor,
-    details: filterDetails(filtersOf({ ...options, operation })),
+    details: filterDetails({ ...filtersOf({ ...options, operation }), limit }),
   };
   const { exit, runId, done, changed, left } = await applyToAll(options, run, targets, action.changeOf);
   const tally = { done: done.length, ...counts, changed: changed.map(({ address }) => address), left, runId };
@@ -94,21 +101,29 @@ export function changedText(changed: readonly Seen[]): string[] {
   return [`Skipped ${records(changed.length)} that changed after the preview:`, recordTable(rows, "WAS", PREVIEW_ROWS)];
 }
 
-function previewText({ targets, live, unknown, deadLettered }: Preview, action: BulkAction): string {
+function previewText({ targets, counts, live, unknown, deadLettered, inbox }: Preview, action: BulkAction): string {
   const spared = live === 0 ? [] : [`It leaves ${records(live)} with a live attempt unchanged.`];
+  if (inbox === "excluded") spared.push("Inbox deliveries are not included. To manage them, use onceward inbox.");
   if (targets.length === 0) return ["No matching records to change.", ...spared].join("\n");
   const rows = targets.map((record) => [record, record.state] as const);
   const effects = `${unknown} unknown ${unknown === 1 ? "effect" : "effects"}`;
-  const risk = action.allowsRerun
-    ? `${effects} may run twice. To check against the provider first, use onceward reconcile.`
-    : `${effects} may have happened, and will be reported to callers as failed.`;
+  const risk =
+    action.kind !== "FAILED"
+      ? `${effects} may run twice. To check against the provider first, use onceward reconcile.`
+      : `${effects} may have happened, and will be reported to callers as failed.`;
   const dead = `The same holds for those of the ${records(deadLettered, "dead-lettered")} whose attempt crashed.`;
   return [
     recordTable(rows, "STATE", PREVIEW_ROWS),
+    "",
+    table(
+      ["OPERATION", "STATE", "RECORDS"],
+      counts.map(({ operation, state, count }) => [printable(operation), state, String(count)]),
+    ),
     "",
     `This would ${action.describe(records(targets.length))}.`,
     ...spared,
     ...(unknown + deadLettered > 0 ? [risk] : []),
     ...(deadLettered > 0 ? [dead] : []),
+    ...(inbox === "included" ? [inboxWarning(action.kind)] : []),
   ].join("\n");
 }

@@ -4,12 +4,12 @@ import type { Messages } from "../../../clients/typescript/src/index.ts";
 import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
 import { PAGE_SIZE_MAX } from "../../base/limits.ts";
 import {
-  BulkError,
   type Change,
   listAll,
   type RunDescription,
   runChanges,
   type Seen,
+  searched,
   type Tally,
 } from "../../reconcile/bulk.ts";
 import { CommandFailed, printError } from "../exit.ts";
@@ -17,26 +17,25 @@ import { printable } from "../format.ts";
 import type { ConnectionOptions } from "../options.ts";
 import { table } from "../output.ts";
 import { openProgressLine } from "../progress.ts";
-import { withClient } from "../sidecar.ts";
-import { type FilterOptions, filtersOf } from "./filters.ts";
+import { type CallSidecar, withClient } from "../sidecar.ts";
+import { FILTER_FLAGS, type FilterOptions, failOnOldSidecar, filtersOf } from "./filters.ts";
 
 const BAR_COLUMNS = 20;
 const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
-export async function listSeen(options: ConnectionOptions & FilterOptions): Promise<Seen[]> {
+/** Lists the matching records. The inbox's are included only if `operation` names them. */
+export function listSeen(options: ConnectionOptions & FilterOptions): Promise<Seen[]> {
   const progress = openProgressLine();
   const onProgress = (count: number) => progress.show(() => `listed ${count} records`);
-  const request = { ...filtersOf(options), pageSize: PAGE_SIZE_MAX };
-  try {
-    return await withClient(options, (call) => {
-      const page = (pageToken: string) => call("AdminService/ListRecords", { ...request, pageToken });
-      return listAll(page, { onProgress, limit: options.limit });
-    });
-  } catch (error) {
-    throw error instanceof BulkError ? new CommandFailed(EXIT_CODE.no, [error.message], error) : error;
-  } finally {
-    progress.clear();
-  }
+  const request = { ...filtersOf(options), excludeInbox: options.operation === undefined, pageSize: PAGE_SIZE_MAX };
+  const list = (call: CallSidecar) => {
+    const page = async (pageToken: string) =>
+      searched(request, await call("AdminService/ListRecords", { ...request, pageToken }));
+    return listAll(page, { onProgress, limit: options.limit });
+  };
+  return withClient(options, list, { typed: FILTER_FLAGS })
+    .catch(failOnOldSidecar(EXIT_CODE.no))
+    .finally(() => progress.clear());
 }
 
 export interface Applied<Target> extends Omit<Tally<Target>, "error"> {

@@ -3,6 +3,7 @@ import type { Messages } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
 import { onlyIfUnchanged } from "../../reconcile/bulk.ts";
 import { actOnMatching, type BulkOptions, withAll } from "../bulk/action.ts";
+import { warnIfInbox } from "../bulk/inbox.ts";
 import { deletionOf } from "../effect-row.ts";
 import { withExitCode } from "../exit.ts";
 import {
@@ -48,16 +49,19 @@ async function forget(key: string, options: ForgetOptions, command: Command) {
   const { reason, actor, token } = options;
   if (options.all) {
     return actOnMatching(command, {
-      kind: "forget_all",
+      kind: "FORGET",
       describe: (what) => `forget ${what}`,
       past: "Forgot",
-      allowsRerun: true,
       changeOf: (target) => ({ forget: { ...onlyIfUnchanged(target), onlyUnfinished: true } }),
     });
   }
   const address = addressOf(key, options);
   const request = { address, reason, actor, fencingToken: token ?? "0", onlyUnfinished: token !== undefined };
-  const response = await withClient(options, (call) => call("AdminService/Forget", request));
+  const response = await withClient(options, async (call) => {
+    const forgot = await call("AdminService/Forget", request);
+    if (forgot.outcome === "FORGOTTEN") await warnIfInbox(call, options, "FORGET");
+    return forgot;
+  });
   const text = explainOutcome(TEXTS, response.outcome);
   if (response.outcome === "FENCED") {
     const fields =

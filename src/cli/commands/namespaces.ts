@@ -21,7 +21,8 @@ export function namespacesCommand(): Command {
   );
   command.addHelpText(
     "after",
-    "\nA large namespace is counted in the background. COUNTED shows the age of its numbers.",
+    "\nA large namespace is counted in the background. COUNTED shows the age of its numbers.\n" +
+      "Inbox deliveries are not counted: see onceward inbox status.",
   );
   return withExample(command, "onceward namespaces").action(withExitCode(namespaces));
 }

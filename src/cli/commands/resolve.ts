@@ -3,6 +3,7 @@ import type { Messages } from "../../../clients/typescript/src/index.ts";
 import type { DurationMs } from "../../base/units.ts";
 import { onlyIfUnchanged } from "../../reconcile/bulk.ts";
 import { actOnMatching, type BulkOptions, withAll } from "../bulk/action.ts";
+import { warnIfInbox } from "../bulk/inbox.ts";
 import { usageError, withExitCode } from "../exit.ts";
 import { type ResultOptions, resultOf, withResult } from "../input.ts";
 import {
@@ -78,16 +79,19 @@ async function resolve(key: string, options: ResolveOptions, command: Command) {
   };
   if (options.all) {
     return actOnMatching(command, {
-      kind: options.retry ? "retry_all" : "fail_all",
+      kind: options.retry ? "RETRY" : "FAILED",
       describe: (what) => (options.retry ? `let ${what} run again` : `resolve ${what} as failed`),
       past: "Resolved",
-      allowsRerun: options.retry === true,
       changeOf: (target) => ({ resolve: { ...decision, ...onlyIfUnchanged(target) } }),
     });
   }
   const address = addressOf(key, options);
   const request = { ...decision, address, fencingToken: options.token ?? "0" };
-  const response = await withClient(options, (call) => call("AdminService/Resolve", request));
+  const response = await withClient(options, async (call) => {
+    const resolved = await call("AdminService/Resolve", request);
+    if (resolved.outcome === "RESOLVED") await warnIfInbox(call, options, decision.resolution);
+    return resolved;
+  });
   const text = explainOutcome(TEXTS, response.outcome);
   printAnswer(response, options, () => `${headline(response.outcome, text)}\n${formatFields(addressFields(address))}`);
   return text.exit;

@@ -4,6 +4,7 @@ import { truncateUtf8 } from "../../base/text.ts";
 import { type RecordAddress, shortened, streamLocationOf } from "../address.ts";
 import type { InboxQueue, InboxSource } from "./entry.ts";
 import type { EventDetails } from "./event.ts";
+import { operationOf } from "./operations.ts";
 
 /** The addresses at which the record of one delivery can be. */
 export interface RecordPlaces {
@@ -36,12 +37,13 @@ export function streamDetails(source: string, value: string): Pick<EventDetails,
  * @param run the name of a replay run, or empty
  */
 export function ownAddress({ namespace, source, target }: InboxQueue, details: EventDetails, run = ""): RecordAddress {
+  const operation = operationOf({ source, target }, run);
   const stream = details.stream === undefined ? "" : (details.streamDigest ?? `${source} ${details.stream}`);
   const key = shortened(details.key, KEY_BYTES_MAX);
-  if (target === UPSTREAM && run === "") return { namespace, operation: source, stream, key };
+  if (target === UPSTREAM && run === "") return { namespace, operation, stream, key };
   return {
     namespace,
-    operation: run === "" ? `${source}#${target}` : `${source}#${target}#${run}`,
+    operation,
     stream: stream === "" ? "" : shortened(`#${target} ${stream}`, STREAM_BYTES_MAX),
     key,
   };

@@ -29,21 +29,23 @@ interface Group {
 
 /** Groups one part of a namespace's unfinished records by operation and error pattern. */
 export async function groupRecords(
-  { store }: ServiceDeps,
+  deps: ServiceDeps,
   request: GroupRecordsRequest__Output,
 ): Promise<GroupRecordsResponse> {
-  const fields = new FieldChecks();
-  const filter = readRecordFilter(fields, { ...request, group: "" });
-  fields.check();
+  const filter = await readRecordFilter(deps, new FieldChecks(), { ...request, group: "" });
   const groups = new Map<string, Group>();
   let { cursor } = filter;
   for (let step = 0; step < STEPS_MAX && groups.size < GROUPS_MAX; step++) {
-    const page = await store.list({ ...filter, limit: STEP_RECORDS, cursor });
+    const page = await deps.store.list({ ...filter, limit: STEP_RECORDS, cursor });
     for (const record of page.records) addTo(groups, record);
     cursor = page.next;
     if (cursor === "") break;
   }
-  return { groups: [...groups.values()].sort((a, b) => b.count - a.count).map(groupMessage), nextPageToken: cursor };
+  return {
+    groups: [...groups.values()].sort((a, b) => b.count - a.count).map(groupMessage),
+    nextPageToken: cursor,
+    supportsSearch: true,
+  };
 }
 
 function addTo(groups: Map<string, Group>, { record, now }: RecordAsOf<UnfinishedRecord>): void {

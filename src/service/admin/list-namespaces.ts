@@ -27,7 +27,7 @@ export async function listNamespaces(
   const all = names.map((namespace) => ({ namespace, ...overview.summarize(namespace, recount) }));
   await within(Promise.all(all.map(({ ready }) => ready)), WAIT_MS);
   const namespaces = all.flatMap(({ namespace, summary }) => {
-    const background = deps.census.latest(namespace);
+    const background = summary.hasInbox ? undefined : deps.census.latest(namespace);
     const census = (background?.at ?? 0) > (summary.census?.at ?? 0) ? background : summary.census;
     const unfinished = unfinishedCounts(census);
     if (!known.has(namespace) && names.length > 1 && census !== undefined && unfinished.length === 0) return [];

@@ -25,8 +25,7 @@ export async function listRecords(
   { identity }: Caller,
 ): Promise<ListRecordsResponse> {
   const fields = new FieldChecks();
-  const query = { limit: fields.pageSize(request.pageSize), ...readRecordFilter(fields, request) };
-  fields.check();
+  const query = { limit: fields.pageSize(request.pageSize), ...(await readRecordFilter(deps, fields, request)) };
   const page = await readPage(deps, query);
   // A fencing token is all that Complete needs, so only an operator sees it.
   const view = {
@@ -36,7 +35,12 @@ export async function listRecords(
     redacted: !hasRole(identity, "caller"),
   };
   const records = page.records.map(({ record, now }) => recordMessage(record, now, view));
-  return { records: records.filter((record) => record !== null), nextPageToken: page.next, supportsFilters: true };
+  return {
+    records: records.filter((record) => record !== null),
+    nextPageToken: page.next,
+    supportsFilters: true,
+    supportsSearch: true,
+  };
 }
 
 /** Reads one page: as many records as are asked for, or as fit into one message. */

@@ -1,8 +1,11 @@
 import type { ListRecordsRequest__Output } from "../../api/gen/onceward/v1/ListRecordsRequest.ts";
-import { ERROR_BYTES_MAX, OPERATION_BYTES_MAX, TOMBSTONE_MS_MAX } from "../../base/limits.ts";
+import { ERROR_BYTES_MAX, KEY_BYTES_MAX, OPERATION_BYTES_MAX, TOMBSTONE_MS_MAX } from "../../base/limits.ts";
+import { isOperationOf } from "../../domain/inbox/operations.ts";
 import { errorPattern, GROUP_ID, groupId } from "../../domain/operator/cause.ts";
 import type { ListQuery } from "../../store/port.ts";
+import type { ServiceDeps } from "../context.ts";
 import type { FieldChecks } from "../field-checks.ts";
+import { queueNames } from "../inbox/list-queues.ts";
 
 /** Most states that a request may name, repeats included. There are four. */
 const STATES_MAX = 16;
@@ -15,20 +18,37 @@ const STATE = {
 
 type FilterFields = Omit<ListRecordsRequest__Output, "pageSize">;
 
-/** Reads the filters that ListRecords and GroupRecords share. */
-export function readRecordFilter(fields: FieldChecks, request: FilterFields): Omit<ListQuery, "limit"> {
+/** Reads the filters that ListRecords and GroupRecords share, and checks all fields. */
+export async function readRecordFilter(
+  deps: ServiceDeps,
+  fields: FieldChecks,
+  request: FilterFields,
+): Promise<Omit<ListQuery, "limit">> {
   const { operation, group } = request;
   const states = request.states.slice(0, STATES_MAX);
   if (states.length < request.states.length) fields.reject("states", `must be at most ${STATES_MAX}`);
   fields.text("operation", operation ?? "", { min: 0, max: OPERATION_BYTES_MAX });
   const text = fields.text("error_contains", request.errorContains, { min: 0, max: ERROR_BYTES_MAX }).toLowerCase();
   if (group !== "" && !GROUP_ID.test(group)) fields.reject("group", "must be the id of a group: 12 hex digits");
-  return {
+  const part = fields.text("key_contains", request.keyContains, { min: 0, max: KEY_BYTES_MAX }).toLowerCase();
+  const after = fields.instant("started_after_ms", request.startedAfterMs) ?? 0;
+  const before = fields.instant("started_before_ms", request.startedBeforeMs) ?? Number.POSITIVE_INFINITY;
+  if (before <= after) fields.reject("started_before_ms", "must be later than the start of the range");
+  const query = {
     namespace: fields.namespace("namespace", request.namespace),
     states: new Set(states.map((state, i) => fields.choice(`states[${i}]`, state, STATE))),
     olderThan: fields.duration("older_than_ms", request.olderThanMs, { min: 0, max: TOMBSTONE_MS_MAX }),
     cursor: request.pageToken,
-    accepts: ({ address, lastError }) =>
+  };
+  fields.check();
+  const isExcluded = isOperationOf(request.excludeInbox ? await queueNames(deps, query.namespace) : []);
+  return {
+    ...query,
+    accepts: ({ address, lastError, createdAt }) =>
+      createdAt >= after &&
+      createdAt < before &&
+      !isExcluded(address.operation) &&
+      (part === "" || address.key.toLowerCase().includes(part)) &&
       (operation === undefined || address.operation === operation) &&
       (text === "" || lastError.toLowerCase().includes(text)) &&
       (group === "" || groupId(address.operation, errorPattern(lastError)) === group),

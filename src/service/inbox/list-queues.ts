@@ -3,11 +3,14 @@ import type { InboxSource } from "../../api/gen/onceward/v1/InboxSource.ts";
 import type { ListQueuesRequest__Output } from "../../api/gen/onceward/v1/ListQueuesRequest.ts";
 import type { ListQueuesResponse } from "../../api/gen/onceward/v1/ListQueuesResponse.ts";
 import { UPSTREAM } from "../../base/limits.ts";
+import type { QueueName } from "../../domain/inbox/operations.ts";
 import type { SourceStatus } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { timestamp } from "../record-message.ts";
 import type { SourceSettings } from "./hub.ts";
+
+type Deps = Pick<ServiceDeps, "store" | "inbox">;
 
 /** A source that is configured, stored or both. */
 interface Known {
@@ -21,18 +24,32 @@ export async function listQueues(deps: ServiceDeps, request: ListQueuesRequest__
   const fields = new FieldChecks();
   const namespace = fields.namespace("namespace", request.namespace);
   fields.check();
+  const known = await knownSources(deps, namespace);
+  return { sources: known.map(sourceMessage), queues: known.flatMap((source) => queueMessages(deps, source)) };
+}
+
+/** The names of the queues that ListQueues returns. */
+export async function queueNames(deps: Deps, namespace: string): Promise<QueueName[]> {
+  const known = await knownSources(deps, namespace);
+  return known.flatMap((one) => targetsOf(one).map((target) => ({ source: one.source, target })));
+}
+
+async function knownSources(deps: Deps, namespace: string): Promise<Known[]> {
   const stored = (await (await deps.store.inbox.find())?.sources(namespace)) ?? [];
   const configured = deps.inbox.sources.filter((source) => source.namespace === namespace);
   const names = [
     ...configured.filter(({ targets }) => targets.length > 0),
     ...stored.filter(({ queues, keptBytes }) => queues.length > 0 || keptBytes > 0),
   ].map(({ source }) => source);
-  const known = [...new Set(names)].sort().map((name) => ({
+  return [...new Set(names)].sort().map((name) => ({
     source: name,
     settings: configured.find(({ source }) => source === name),
     status: stored.find(({ source }) => source === name),
   }));
-  return { sources: known.map(sourceMessage), queues: known.flatMap((source) => queueMessages(deps, source)) };
+}
+
+function targetsOf({ settings, status }: Known): string[] {
+  return [...new Set([...(settings?.targets ?? []), ...(status?.queues ?? []).map(({ target }) => target)])].sort();
 }
 
 function sourceMessage({ source, settings, status }: Known): InboxSource {
@@ -46,11 +63,12 @@ function sourceMessage({ source, settings, status }: Known): InboxSource {
   };
 }
 
-function queueMessages({ inbox }: ServiceDeps, { source, settings, status }: Known): InboxQueue[] {
+function queueMessages({ inbox }: ServiceDeps, known: Known): InboxQueue[] {
+  const { source, settings, status } = known;
   const [listed, stored] = [settings?.targets ?? [], status?.queues ?? []];
   // A synchronous path still drains its `upstream` queue.
   const delivered = settings !== undefined && listed.length === 0 ? [UPSTREAM] : listed;
-  return [...new Set([...listed, ...stored.map(({ target }) => target)])].sort().map((target) => {
+  return targetsOf(known).map((target) => {
     const { waiting = 0, parked = 0, dead = 0 } = stored.find((queue) => queue.target === target) ?? {};
     const configured = delivered.includes(target);
     return {

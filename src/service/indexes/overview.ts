@@ -1,10 +1,14 @@
 /** Summarizes namespaces on demand, and reuses each summary for so long that polling costs about 1 % of a core. */
 import type { Clock } from "../../base/clock.ts";
 import type { EpochMs } from "../../base/units.ts";
-import { CensusTotals } from "../../store/census.ts";
+import { isOperationOf, type QueueName } from "../../domain/inbox/operations.ts";
+import type { UnfinishedRecord } from "../../domain/record.ts";
+import { CensusTotals, censusByList } from "../../store/census.ts";
 import type { IdempotencyStore } from "../../store/port.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import type { Census, CensusJob } from "../admin/census.ts";
+import type { InboxHub } from "../inbox/hub.ts";
+import { queueNames } from "../inbox/list-queues.ts";
 import { readBlocked } from "./blocked.ts";
 import type { Indexer } from "./indexer.ts";
 
@@ -23,8 +27,10 @@ const REUSE_MS_MIN = 1000;
 const REUSE_MS_MAX = 300_000;
 
 export interface Summary {
-  /** Undefined until the first count has ended. */
+  /** Undefined until the first count has ended. It leaves out the inbox's records. */
   census: Census | undefined;
+  /** If true, the census job's count cannot replace `census`, because it includes the inbox's records. */
+  hasInbox: boolean;
   operations: readonly string[];
   blocked: number;
 }
@@ -40,6 +46,7 @@ interface Tracked extends Summary {
 interface OverviewDeps {
   readonly store: IdempotencyStore;
   readonly indexer: Indexer;
+  readonly inbox: InboxHub;
   readonly census: Pick<CensusJob, "latest">;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -58,7 +65,7 @@ export class Overview {
   /** Returns the summary, which a count in the background updates, and a promise that is worth waiting for. */
   summarize(namespace: string, recount: boolean): { readonly summary: Summary; readonly ready: Promise<void> } {
     const tracked = this.#tracked.get(namespace) ?? {
-      ...{ census: undefined, operations: [], blocked: 0 },
+      ...{ census: undefined, hasInbox: false, operations: [], blocked: 0 },
       ...{ costMs: 0, endedAt: undefined, awaited: undefined, isOutdated: false },
     };
     this.#tracked.set(namespace, tracked);
@@ -77,7 +84,10 @@ export class Overview {
     try {
       tracked.operations = await this.#deps.indexer.operations(namespace);
       tracked.blocked = await this.#countBlocked(namespace, tracked);
-      if (needsCount) tracked.census = await this.#countUnfinished(namespace, tracked, resolve);
+      const queues = await queueNames(this.#deps, namespace);
+      tracked.hasInbox = queues.length > 0;
+      if (needsCount || tracked.hasInbox)
+        tracked.census = await this.#countUnfinished(namespace, queues, tracked, resolve);
     } catch (error) {
       this.#deps.logger.debug({ err: error, namespace }, "summarizing a namespace failed");
     }
@@ -104,13 +114,27 @@ export class Overview {
     return Math.min(blocked, BLOCKED_MAX);
   }
 
-  async #countUnfinished(namespace: string, tracked: Tracked, onLong: () => void): Promise<Census> {
+  async #countUnfinished(
+    namespace: string,
+    queues: readonly QueueName[],
+    tracked: Tracked,
+    onLong: () => void,
+  ): Promise<Census> {
     const { store, clock } = this.#deps;
     const at = clock.now();
     const totals = new CensusTotals();
     let [records, cursor] = [0, ""];
+    const isInbox = isOperationOf(queues);
+    const accepts = ({ address }: UnfinishedRecord) => {
+      if (!isInbox(address.operation)) return true;
+      records++; // reading it took as long as any other
+      return false;
+    };
     do {
-      const { counted, next } = await store.census({ namespace, limit: STEP_RECORDS, cursor });
+      const query = { namespace, limit: STEP_RECORDS, cursor };
+      const { counted, next } = await (queues.length === 0
+        ? store.census(query)
+        : censusByList(store, { ...query, accepts }));
       for (const [state, count] of counted) {
         totals.add(state, count);
         records += count.records;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { epochMs } from "../../../src/base/units.ts";
-import { type AuditWrite, auditWrite, parseAuditRow } from "../../../src/domain/operator/audit.ts";
+import { type AuditWrite, auditWrite, parseAuditRow, runRowsOf } from "../../../src/domain/operator/audit.ts";
 import { readMerged } from "../../../src/store/indexes/merge.ts";
 import type { IndexName } from "../../../src/store/indexes/port.ts";
 import { freshNamespace, LEASE } from "../../support/commands.ts";
@@ -47,9 +47,9 @@ function rows(on: () => Harness): void {
   });
 }
 
-function row(namespace: string, n: number): AuditWrite {
+function row(namespace: string, n: number, more: { readonly runId?: string } = {}): AuditWrite {
   const action = { namespace, action: "forget", outcome: "done", actor: "", credential: "", reason: `${n}` } as const;
-  return auditWrite(n.toString(16).padStart(16, "0"), action);
+  return auditWrite(n.toString(16).padStart(16, "0"), { ...action, ...more });
 }
 
 function auditRows(on: () => Harness): void {
@@ -82,6 +82,16 @@ function auditRows(on: () => Harness): void {
     for (let n = 0; n < 6; n++) await indexes.audit(0, { ...row(namespace, n), rowsMax: 3 * indexes.parts });
     const reasons = async () => (await readAll(namespace, 10)).map((entry) => entry?.reason);
     await expect.poll(reasons, { timeout: 30_000 }).toEqual(["5", "4", "3"]);
+  });
+
+  it("never drops another row for the rows of a run", async () => {
+    const [namespace, { indexes }] = [freshNamespace(), on().store];
+    const rowsMax = 3 * indexes.parts;
+    await indexes.audit(0, { ...row(namespace, 0), rowsMax });
+    for (let n = 1; n < 7; n++) await indexes.audit(0, { ...row(namespace, n, { runId: "r" }), rowsMax });
+    const reasons = async (log: string) => (await readAll(log, 10)).map((entry) => entry?.reason);
+    await expect.poll(() => reasons(runRowsOf(namespace)), { timeout: 30_000 }).toEqual(["6", "5", "4"]);
+    expect(await reasons(namespace)).toEqual(["0"]);
   });
 }
 

@@ -45,6 +45,39 @@ function audit(on: On): void {
     const entries = (await audit()).filter((entry) => entry.namespace !== "*");
     expect(entries).toMatchObject(expected.map((one) => ({ ...one, ...WHO, namespace, outcome: "done" })));
   });
+
+  it("lists a run as one entry on any page, or as the entries of its records", async () => {
+    const { namespace, client, call, at, fail } = await operatorOver(on().store);
+    const start = async (kind: string) => (await call("AdminService/StartRun", { namespace, kind, total: 2 })).runId;
+    const [runId, killed] = [await start("ended"), await start("killed")];
+    for (const key of ["a", "b", "c"]) await fail({ key });
+    const resolve = { address: at({ key: "a" }), resolution: "RETRY" } as const;
+    await call("AdminService/ApplyRun", { namespace, runId, changes: [{ resolve }] });
+    await call("AdminService/ApplyRun", {
+      namespace,
+      runId: killed,
+      changes: [{ forget: { address: at({ key: "b" }) } }],
+    });
+    await call("AdminService/Forget", { address: at({ key: "c" }) });
+    for (const released of [1, 2]) await call("AdminService/EndRun", { namespace, runId, released, left: 1 });
+    const list = async (filter: object) => {
+      const names: string[] = [];
+      let pageToken = "";
+      do {
+        const page = await call("AdminService/ListAudit", { namespace, pageSize: 1, pageToken, ...filter });
+        const own = page.entries.filter((entry) => entry.namespace === namespace);
+        names.push(...own.map(({ key, outcome, details }) => key || `${details.kind} ${outcome}`));
+        pageToken = page.nextPageToken;
+      } while (pageToken !== "");
+      return names.sort();
+    };
+    expect(await list({})).toEqual(["a", "b", "c"]);
+    expect(await list({ runs: "COLLAPSED" })).toEqual(["c", "ended stopped", "killed requested"]);
+    expect(await list({ runs: "EXPANDED", runId })).toEqual(["a", "ended stopped"]);
+    expect(await Array.fromAsync(client.admin.audit({ namespace, subject: "b" }))).toMatchObject([{ runId: killed }]);
+    const runs = await Array.fromAsync(client.admin.audit({ namespace, action: "run", runId }));
+    expect(runs).toMatchObject([{ details: { released: "1" } }]);
+  });
 }
 
 function streams(on: On): void {

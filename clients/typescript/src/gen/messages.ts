@@ -517,12 +517,17 @@ export interface Messages {
     readonly olderThanMs: Uint64;
     readonly errorContains: string;
     readonly pageToken: string;
+    readonly keyContains: string;
+    readonly startedAfterMs: Uint64;
+    readonly startedBeforeMs: Uint64;
+    readonly excludeInbox: boolean;
     readonly operation?: string;
     readonly _operation?: "operation";
   };
   GroupRecordsResponse: {
     readonly groups: readonly Messages["RecordGroup"][];
     readonly nextPageToken: string;
+    readonly supportsSearch: boolean;
   };
   InboxQueue: {
     readonly source: string;
@@ -693,6 +698,10 @@ export interface Messages {
     readonly pageToken: string;
     readonly errorContains: string;
     readonly group: string;
+    readonly keyContains: string;
+    readonly startedAfterMs: Uint64;
+    readonly startedBeforeMs: Uint64;
+    readonly excludeInbox: boolean;
     readonly operation?: string;
     readonly _operation?: "operation";
   };
@@ -700,6 +709,7 @@ export interface Messages {
     readonly records: readonly Messages["Record"][];
     readonly nextPageToken: string;
     readonly supportsFilters: boolean;
+    readonly supportsSearch: boolean;
   };
   ListRequest: {
     readonly namespace: string;
@@ -1119,8 +1129,8 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   GetServerInfoResponse: [[7,"warnings","Warning","repeated"], [8,"gapWindows","GapWindow","repeated"], [1,"version","string"], [2,"storeKind","string"], [3,"topology","Topology"], [4,"limits","Limits"], [5,"defaults","Defaults"], [6,"durability","string"], [9,"leases","LeaseInfo"], [10,"caller","CallerInfo"], [11,"storeFormat","uint32"], [12,"storeFormatMax","uint32"]],
   GetStatsRequest: [],
   GetStatsResponse: [[1,"namespaces","NamespaceStats","repeated"], [5,"retriedOperations","RetriedOperation","repeated"], [6,"retriedRecords","RetriedRecord","repeated"], [2,"uptimeMs","uint64"], [3,"inFlight","uint32"], [4,"waiters","uint32"]],
-  GroupRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [5,"errorContains","string"], [6,"pageToken","string"], [4,"operation","string","optional","_operation"]],
-  GroupRecordsResponse: [[1,"groups","RecordGroup","repeated"], [2,"nextPageToken","string"]],
+  GroupRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [5,"errorContains","string"], [6,"pageToken","string"], [7,"keyContains","string"], [8,"startedAfterMs","uint64"], [9,"startedBeforeMs","uint64"], [10,"excludeInbox","bool"], [4,"operation","string","optional","_operation"]],
+  GroupRecordsResponse: [[1,"groups","RecordGroup","repeated"], [2,"nextPageToken","string"], [3,"supportsSearch","bool"]],
   InboxQueue: [[1,"source","string"], [2,"target","string"], [3,"waiting","uint64"], [4,"parked","uint64"], [5,"dead","uint64"], [6,"configured","bool"], [7,"breakerOpen","bool"]],
   InboxSource: [[1,"source","string"], [2,"backlogBytes","uint64"], [3,"backlogBytesMax","uint64"], [4,"backlogEntries","uint64"], [5,"backlogEntriesMax","uint64"], [6,"keptBytes","uint64"], [7,"oldestKeptAt","instant"], [8,"shortage","string"]],
   InspectRequest: [[1,"namespace","string"], [2,"resource","string"]],
@@ -1143,8 +1153,8 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   ListNamespacesResponse: [[1,"namespaces","NamespaceSummary","repeated"]],
   ListQueuesRequest: [[1,"namespace","string"]],
   ListQueuesResponse: [[1,"queues","InboxQueue","repeated"], [2,"sources","InboxSource","repeated"]],
-  ListRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [4,"pageSize","uint32"], [5,"pageToken","string"], [7,"errorContains","string"], [8,"group","string"], [6,"operation","string","optional","_operation"]],
-  ListRecordsResponse: [[1,"records","Record","repeated"], [2,"nextPageToken","string"], [3,"supportsFilters","bool"]],
+  ListRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [4,"pageSize","uint32"], [5,"pageToken","string"], [7,"errorContains","string"], [8,"group","string"], [9,"keyContains","string"], [10,"startedAfterMs","uint64"], [11,"startedBeforeMs","uint64"], [12,"excludeInbox","bool"], [6,"operation","string","optional","_operation"]],
+  ListRecordsResponse: [[1,"records","Record","repeated"], [2,"nextPageToken","string"], [3,"supportsFilters","bool"], [4,"supportsSearch","bool"]],
   ListRequest: [[1,"namespace","string"], [2,"pageSize","uint32"], [3,"pageToken","string"]],
   ListResponse: [[1,"leases","Lease","repeated"], [2,"nextPageToken","string"]],
   ListStreamsRequest: [[1,"namespace","string"], [2,"pageSize","uint32"], [3,"pageToken","string"]],

@@ -520,7 +520,16 @@ type ListRecordsRequest struct {
 	// Only records whose `last_error` contains this text, ignoring case. 0..4096 bytes. Empty = all.
 	ErrorContains string `protobuf:"bytes,7,opt,name=error_contains,json=errorContains,proto3" json:"error_contains,omitempty"`
 	// Only records of this group: a `RecordGroup.id`. Empty = all.
-	Group         string `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`
+	Group string `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`
+	// Only records whose key contains this text, ignoring case. 0..512 bytes. Empty = all.
+	KeyContains string `protobuf:"bytes,9,opt,name=key_contains,json=keyContains,proto3" json:"key_contains,omitempty"`
+	// Only records whose `created_at` is at or after this time, in milliseconds since 1970. 0 = all.
+	StartedAfterMs uint64 `protobuf:"varint,10,opt,name=started_after_ms,json=startedAfterMs,proto3" json:"started_after_ms,omitempty"`
+	// Only records whose `created_at` is before this time, in milliseconds since 1970. 0 = all.
+	StartedBeforeMs uint64 `protobuf:"varint,11,opt,name=started_before_ms,json=startedBeforeMs,proto3" json:"started_before_ms,omitempty"`
+	// Leaves out the records of inbox deliveries: those with the operation of a queue that InboxService.ListQueues
+	// returns, or of a replay to it. Resolving or forgetting one drops or resends its event.
+	ExcludeInbox  bool `protobuf:"varint,12,opt,name=exclude_inbox,json=excludeInbox,proto3" json:"exclude_inbox,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -611,6 +620,34 @@ func (x *ListRecordsRequest) GetGroup() string {
 	return ""
 }
 
+func (x *ListRecordsRequest) GetKeyContains() string {
+	if x != nil {
+		return x.KeyContains
+	}
+	return ""
+}
+
+func (x *ListRecordsRequest) GetStartedAfterMs() uint64 {
+	if x != nil {
+		return x.StartedAfterMs
+	}
+	return 0
+}
+
+func (x *ListRecordsRequest) GetStartedBeforeMs() uint64 {
+	if x != nil {
+		return x.StartedBeforeMs
+	}
+	return 0
+}
+
+func (x *ListRecordsRequest) GetExcludeInbox() bool {
+	if x != nil {
+		return x.ExcludeInbox
+	}
+	return false
+}
+
 // One page of unfinished records.
 type ListRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -622,8 +659,10 @@ type ListRecordsResponse struct {
 	// `seen_updated_at_ms`, `unless_in_progress` and `tombstone_at_least`. Older sidecars ignore those fields, so check
 	// this before acting on a filtered list.
 	SupportsFilters bool `protobuf:"varint,3,opt,name=supports_filters,json=supportsFilters,proto3" json:"supports_filters,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The same for `key_contains`, `started_after_ms`, `started_before_ms` and `exclude_inbox`.
+	SupportsSearch bool `protobuf:"varint,4,opt,name=supports_search,json=supportsSearch,proto3" json:"supports_search,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ListRecordsResponse) Reset() {
@@ -677,6 +716,13 @@ func (x *ListRecordsResponse) GetSupportsFilters() bool {
 	return false
 }
 
+func (x *ListRecordsResponse) GetSupportsSearch() bool {
+	if x != nil {
+		return x.SupportsSearch
+	}
+	return false
+}
+
 // Which unfinished records to group.
 type GroupRecordsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -691,7 +737,15 @@ type GroupRecordsRequest struct {
 	// As in `ListRecordsRequest`.
 	ErrorContains string `protobuf:"bytes,5,opt,name=error_contains,json=errorContains,proto3" json:"error_contains,omitempty"`
 	// `next_page_token` of the previous response. Empty = start at the beginning.
-	PageToken     string `protobuf:"bytes,6,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,6,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// As in `ListRecordsRequest`.
+	KeyContains string `protobuf:"bytes,7,opt,name=key_contains,json=keyContains,proto3" json:"key_contains,omitempty"`
+	// As in `ListRecordsRequest`.
+	StartedAfterMs uint64 `protobuf:"varint,8,opt,name=started_after_ms,json=startedAfterMs,proto3" json:"started_after_ms,omitempty"`
+	// As in `ListRecordsRequest`.
+	StartedBeforeMs uint64 `protobuf:"varint,9,opt,name=started_before_ms,json=startedBeforeMs,proto3" json:"started_before_ms,omitempty"`
+	// As in `ListRecordsRequest`.
+	ExcludeInbox  bool `protobuf:"varint,10,opt,name=exclude_inbox,json=excludeInbox,proto3" json:"exclude_inbox,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -768,6 +822,34 @@ func (x *GroupRecordsRequest) GetPageToken() string {
 	return ""
 }
 
+func (x *GroupRecordsRequest) GetKeyContains() string {
+	if x != nil {
+		return x.KeyContains
+	}
+	return ""
+}
+
+func (x *GroupRecordsRequest) GetStartedAfterMs() uint64 {
+	if x != nil {
+		return x.StartedAfterMs
+	}
+	return 0
+}
+
+func (x *GroupRecordsRequest) GetStartedBeforeMs() uint64 {
+	if x != nil {
+		return x.StartedBeforeMs
+	}
+	return 0
+}
+
+func (x *GroupRecordsRequest) GetExcludeInbox() bool {
+	if x != nil {
+		return x.ExcludeInbox
+	}
+	return false
+}
+
 // The groups in one part of the index.
 type GroupRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -775,8 +857,10 @@ type GroupRecordsResponse struct {
 	Groups []*RecordGroup `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
 	// Continues with the next part. Opaque. Empty = this is the last part.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// As in `ListRecordsResponse`.
+	SupportsSearch bool `protobuf:"varint,3,opt,name=supports_search,json=supportsSearch,proto3" json:"supports_search,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GroupRecordsResponse) Reset() {
@@ -821,6 +905,13 @@ func (x *GroupRecordsResponse) GetNextPageToken() string {
 		return x.NextPageToken
 	}
 	return ""
+}
+
+func (x *GroupRecordsResponse) GetSupportsSearch() bool {
+	if x != nil {
+		return x.SupportsSearch
+	}
+	return false
 }
 
 // Unfinished records with the same operation and a similar last error.
@@ -1621,7 +1712,8 @@ type NamespaceSummary struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The namespace.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// Unfinished records at `counted_at`, by state. States without a record are omitted.
+	// Unfinished records at `counted_at`, by state, except those of inbox deliveries. States without a record are
+	// omitted.
 	Unfinished []*UnfinishedCount `protobuf:"bytes,2,rep,name=unfinished,proto3" json:"unfinished,omitempty"`
 	// When the count began. Not set = the first count is still running.
 	CountedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=counted_at,json=countedAt,proto3" json:"counted_at,omitempty"`
@@ -1880,8 +1972,8 @@ type AuditEntry struct {
 	At *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
 	// The namespace, or `*` for an action that affects the whole store.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// `resolve`, `forget`, `erase`, `read_result`, `read_event`, `skip`, `reset`, `force_release`, `redrive`, `discard`,
-	// `replay`, `upgrade` or `accept_loss`. Later versions may add others.
+	// `resolve`, `forget`, `run`, `erase`, `read_result`, `read_event`, `skip`, `reset`, `force_release`, `redrive`,
+	// `discard`, `replay`, `upgrade` or `accept_loss`. Later versions may add others.
 	Action string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
 	// `done` if the entry was written together with the action. An action that takes several steps has two entries:
 	// `requested` before it starts, then its outcome, such as `done` or `not_held`. After `failed`, a part of it may
@@ -5484,7 +5576,7 @@ var File_onceward_v1_admin_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xb3\x02\n" +
+	"\x17onceward/v1/admin.proto\x12\vonceward.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17google/rpc/status.proto\x1a\x17onceward/v1/types.proto\"\xd1\x03\n" +
 	"\x12ListRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +
@@ -5494,13 +5586,19 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"page_token\x18\x05 \x01(\tR\tpageToken\x12!\n" +
 	"\toperation\x18\x06 \x01(\tH\x00R\toperation\x88\x01\x01\x12%\n" +
 	"\x0eerror_contains\x18\a \x01(\tR\rerrorContains\x12\x14\n" +
-	"\x05group\x18\b \x01(\tR\x05groupB\f\n" +
+	"\x05group\x18\b \x01(\tR\x05group\x12!\n" +
+	"\fkey_contains\x18\t \x01(\tR\vkeyContains\x12(\n" +
+	"\x10started_after_ms\x18\n" +
+	" \x01(\x04R\x0estartedAfterMs\x12*\n" +
+	"\x11started_before_ms\x18\v \x01(\x04R\x0fstartedBeforeMs\x12#\n" +
+	"\rexclude_inbox\x18\f \x01(\bR\fexcludeInboxB\f\n" +
 	"\n" +
-	"_operation\"\x97\x01\n" +
+	"_operation\"\xc0\x01\n" +
 	"\x13ListRecordsResponse\x12-\n" +
 	"\arecords\x18\x01 \x03(\v2\x13.onceward.v1.RecordR\arecords\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12)\n" +
-	"\x10supports_filters\x18\x03 \x01(\bR\x0fsupportsFilters\"\x81\x02\n" +
+	"\x10supports_filters\x18\x03 \x01(\bR\x0fsupportsFilters\x12'\n" +
+	"\x0fsupports_search\x18\x04 \x01(\bR\x0esupportsSearch\"\x9f\x03\n" +
 	"\x13GroupRecordsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12\"\n" +
@@ -5508,12 +5606,18 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\toperation\x18\x04 \x01(\tH\x00R\toperation\x88\x01\x01\x12%\n" +
 	"\x0eerror_contains\x18\x05 \x01(\tR\rerrorContains\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x06 \x01(\tR\tpageTokenB\f\n" +
+	"page_token\x18\x06 \x01(\tR\tpageToken\x12!\n" +
+	"\fkey_contains\x18\a \x01(\tR\vkeyContains\x12(\n" +
+	"\x10started_after_ms\x18\b \x01(\x04R\x0estartedAfterMs\x12*\n" +
+	"\x11started_before_ms\x18\t \x01(\x04R\x0fstartedBeforeMs\x12#\n" +
+	"\rexclude_inbox\x18\n" +
+	" \x01(\bR\fexcludeInboxB\f\n" +
 	"\n" +
-	"_operation\"p\n" +
+	"_operation\"\x99\x01\n" +
 	"\x14GroupRecordsResponse\x120\n" +
 	"\x06groups\x18\x01 \x03(\v2\x18.onceward.v1.RecordGroupR\x06groups\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xd0\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12'\n" +
+	"\x0fsupports_search\x18\x03 \x01(\bR\x0esupportsSearch\"\xd0\x02\n" +
 	"\vRecordGroup\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\toperation\x18\x02 \x01(\tR\toperation\x12#\n" +

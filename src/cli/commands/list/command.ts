@@ -1,7 +1,8 @@
 import { Command } from "commander";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
-import { type FilterOptions, filterOptions, filtersOf } from "../../bulk/filters.ts";
+import { searched } from "../../../reconcile/bulk.ts";
+import { FILTER_FLAGS, type FilterOptions, failOnOldSidecar, filterOptions, filtersOf } from "../../bulk/filters.ts";
 import { CommandFailed, printError, usageError, withExitCode } from "../../exit.ts";
 import { printable } from "../../format.ts";
 import { shortText, when } from "../../lists/cells.ts";
@@ -50,7 +51,10 @@ export function listCommand(): Command {
     .description("Lists the unfinished records of a namespace. Use find or get to read a finished record.")
     .option("-o, --operation <name>", "only records of this operation");
   for (const option of filterOptions()) command.addOption(option);
-  command.option("--group", "print one line per operation and error pattern; --limit then counts groups");
+  command.option(
+    "--group",
+    "print one line per operation and error pattern, the inbox's only with -o; --limit then counts groups",
+  );
   withConnection(withCsv(command)).addHelpText("after", "\nWith --json, prints one object per line for each record.");
   return withExample(
     command,
@@ -65,16 +69,18 @@ async function list(options: ListOptions) {
     throw usageError("--group lists the groups and --group-id the records of one: pass only one of them");
   }
   const printAll = options.group ? printGroups : printRecords;
-  const typed = { group: "--group-id", error_contains: "--error" };
-  const count = await withClient(options, (call) => printAll(call, options), { typed });
+  const count = await withClient(options, (call) => printAll(call, options), { typed: FILTER_FLAGS }).catch(
+    failOnOldSidecar(EXIT_CODE.unavailable),
+  );
   if (count === 0) printError(`no matching unfinished records in namespace ${printable(options.namespace)}`);
   return EXIT_CODE.done;
 }
 
 function printRecords(call: CallSidecar, options: ListOptions): Promise<number> {
+  const filters = filtersOf(options);
   const needsFilters = (options.operation ?? options.error ?? options.groupId) !== undefined;
   return printPages(options, LAYOUT, async (page) => {
-    const response = await call("AdminService/ListRecords", { ...filtersOf(options), ...page });
+    const response = searched(filters, await call("AdminService/ListRecords", { ...filters, ...page }));
     if (needsFilters && !response.supportsFilters) {
       const line = "this sidecar is too old for --operation, --error and --group-id: update it first";
       throw new CommandFailed(EXIT_CODE.unavailable, [line]);

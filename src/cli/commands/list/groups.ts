@@ -1,5 +1,6 @@
 import { readGroups } from "../../../../clients/typescript/src/groups.ts";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
+import { searched } from "../../../reconcile/bulk.ts";
 import { type FilterOptions, filtersOf } from "../../bulk/filters.ts";
 import { printable } from "../../format.ts";
 import { shortText, stateCounts, when } from "../../lists/cells.ts";
@@ -32,11 +33,12 @@ const LAYOUT: Layout<Messages["RecordGroup"]> = {
 /** Prints the groups, the largest first, and returns their number. */
 export async function printGroups(call: CallSidecar, options: FilterOptions & RowOptions): Promise<number> {
   const { group: _, ...filters } = filtersOf(options);
+  const excludeInbox = options.operation === undefined;
   const progress = openProgressLine();
   let records = 0;
   const groups = await readGroups(async (pageToken) => {
     progress.show(() => `grouped ${records} records`);
-    const page = await call("AdminService/GroupRecords", { ...filters, pageToken });
+    const page = searched(filters, await call("AdminService/GroupRecords", { ...filters, excludeInbox, pageToken }));
     for (const { count } of page.groups) records += Number(count);
     return page;
   }).finally(() => progress.clear());

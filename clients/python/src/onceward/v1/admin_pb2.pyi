@@ -35,6 +35,10 @@ class ListRecordsRequest(google.protobuf.message.Message):
     OPERATION_FIELD_NUMBER: builtins.int
     ERROR_CONTAINS_FIELD_NUMBER: builtins.int
     GROUP_FIELD_NUMBER: builtins.int
+    KEY_CONTAINS_FIELD_NUMBER: builtins.int
+    STARTED_AFTER_MS_FIELD_NUMBER: builtins.int
+    STARTED_BEFORE_MS_FIELD_NUMBER: builtins.int
+    EXCLUDE_INBOX_FIELD_NUMBER: builtins.int
     namespace: builtins.str
     """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
     @property
@@ -58,6 +62,16 @@ class ListRecordsRequest(google.protobuf.message.Message):
     """Only records whose `last_error` contains this text, ignoring case. 0..4096 bytes. Empty = all."""
     group: builtins.str
     """Only records of this group: a `RecordGroup.id`. Empty = all."""
+    key_contains: builtins.str
+    """Only records whose key contains this text, ignoring case. 0..512 bytes. Empty = all."""
+    started_after_ms: builtins.int
+    """Only records whose `created_at` is at or after this time, in milliseconds since 1970. 0 = all."""
+    started_before_ms: builtins.int
+    """Only records whose `created_at` is before this time, in milliseconds since 1970. 0 = all."""
+    exclude_inbox: builtins.bool
+    """Leaves out the records of inbox deliveries: those with the operation of a queue that InboxService.ListQueues
+    returns, or of a replay to it. Resolving or forgetting one drops or resends its event.
+    """
     def __init__(
         self,
         *,
@@ -69,9 +83,13 @@ class ListRecordsRequest(google.protobuf.message.Message):
         operation: builtins.str | None = ...,
         error_contains: builtins.str = ...,
         group: builtins.str = ...,
+        key_contains: builtins.str = ...,
+        started_after_ms: builtins.int = ...,
+        started_before_ms: builtins.int = ...,
+        exclude_inbox: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "operation", b"operation"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "group", b"group", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_size", b"page_size", "page_token", b"page_token", "states", b"states"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "exclude_inbox", b"exclude_inbox", "group", b"group", "key_contains", b"key_contains", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_size", b"page_size", "page_token", b"page_token", "started_after_ms", b"started_after_ms", "started_before_ms", b"started_before_ms", "states", b"states"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_operation", b"_operation"]) -> typing_extensions.Literal["operation"] | None: ...
 
 global___ListRecordsRequest = ListRecordsRequest
@@ -85,6 +103,7 @@ class ListRecordsResponse(google.protobuf.message.Message):
     RECORDS_FIELD_NUMBER: builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
     SUPPORTS_FILTERS_FIELD_NUMBER: builtins.int
+    SUPPORTS_SEARCH_FIELD_NUMBER: builtins.int
     @property
     def records(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[onceward.v1.types_pb2.Record]:
         """The records. `fencing_token` is 0 for a role below `operator`, and checkpoint data is empty for `observer`."""
@@ -95,14 +114,17 @@ class ListRecordsResponse(google.protobuf.message.Message):
     `seen_updated_at_ms`, `unless_in_progress` and `tombstone_at_least`. Older sidecars ignore those fields, so check
     this before acting on a filtered list.
     """
+    supports_search: builtins.bool
+    """The same for `key_contains`, `started_after_ms`, `started_before_ms` and `exclude_inbox`."""
     def __init__(
         self,
         *,
         records: collections.abc.Iterable[onceward.v1.types_pb2.Record] | None = ...,
         next_page_token: builtins.str = ...,
         supports_filters: builtins.bool = ...,
+        supports_search: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["next_page_token", b"next_page_token", "records", b"records", "supports_filters", b"supports_filters"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["next_page_token", b"next_page_token", "records", b"records", "supports_filters", b"supports_filters", "supports_search", b"supports_search"]) -> None: ...
 
 global___ListRecordsResponse = ListRecordsResponse
 
@@ -118,6 +140,10 @@ class GroupRecordsRequest(google.protobuf.message.Message):
     OPERATION_FIELD_NUMBER: builtins.int
     ERROR_CONTAINS_FIELD_NUMBER: builtins.int
     PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    KEY_CONTAINS_FIELD_NUMBER: builtins.int
+    STARTED_AFTER_MS_FIELD_NUMBER: builtins.int
+    STARTED_BEFORE_MS_FIELD_NUMBER: builtins.int
+    EXCLUDE_INBOX_FIELD_NUMBER: builtins.int
     namespace: builtins.str
     """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
     @property
@@ -131,6 +157,14 @@ class GroupRecordsRequest(google.protobuf.message.Message):
     """As in `ListRecordsRequest`."""
     page_token: builtins.str
     """`next_page_token` of the previous response. Empty = start at the beginning."""
+    key_contains: builtins.str
+    """As in `ListRecordsRequest`."""
+    started_after_ms: builtins.int
+    """As in `ListRecordsRequest`."""
+    started_before_ms: builtins.int
+    """As in `ListRecordsRequest`."""
+    exclude_inbox: builtins.bool
+    """As in `ListRecordsRequest`."""
     def __init__(
         self,
         *,
@@ -140,9 +174,13 @@ class GroupRecordsRequest(google.protobuf.message.Message):
         operation: builtins.str | None = ...,
         error_contains: builtins.str = ...,
         page_token: builtins.str = ...,
+        key_contains: builtins.str = ...,
+        started_after_ms: builtins.int = ...,
+        started_before_ms: builtins.int = ...,
+        exclude_inbox: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "operation", b"operation"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_token", b"page_token", "states", b"states"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_operation", b"_operation", "error_contains", b"error_contains", "exclude_inbox", b"exclude_inbox", "key_contains", b"key_contains", "namespace", b"namespace", "older_than_ms", b"older_than_ms", "operation", b"operation", "page_token", b"page_token", "started_after_ms", b"started_after_ms", "started_before_ms", b"started_before_ms", "states", b"states"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_operation", b"_operation"]) -> typing_extensions.Literal["operation"] | None: ...
 
 global___GroupRecordsRequest = GroupRecordsRequest
@@ -155,18 +193,22 @@ class GroupRecordsResponse(google.protobuf.message.Message):
 
     GROUPS_FIELD_NUMBER: builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    SUPPORTS_SEARCH_FIELD_NUMBER: builtins.int
     @property
     def groups(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___RecordGroup]:
         """The groups, the largest first. Counts cover this part only."""
     next_page_token: builtins.str
     """Continues with the next part. Opaque. Empty = this is the last part."""
+    supports_search: builtins.bool
+    """As in `ListRecordsResponse`."""
     def __init__(
         self,
         *,
         groups: collections.abc.Iterable[global___RecordGroup] | None = ...,
         next_page_token: builtins.str = ...,
+        supports_search: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["groups", b"groups", "next_page_token", b"next_page_token"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["groups", b"groups", "next_page_token", b"next_page_token", "supports_search", b"supports_search"]) -> None: ...
 
 global___GroupRecordsResponse = GroupRecordsResponse
 
@@ -608,7 +650,9 @@ class NamespaceSummary(google.protobuf.message.Message):
     """The namespace."""
     @property
     def unfinished(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___UnfinishedCount]:
-        """Unfinished records at `counted_at`, by state. States without a record are omitted."""
+        """Unfinished records at `counted_at`, by state, except those of inbox deliveries. States without a record are
+        omitted.
+        """
     @property
     def counted_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When the count began. Not set = the first count is still running."""
@@ -771,8 +815,8 @@ class AuditEntry(google.protobuf.message.Message):
     namespace: builtins.str
     """The namespace, or `*` for an action that affects the whole store."""
     action: builtins.str
-    """`resolve`, `forget`, `erase`, `read_result`, `read_event`, `skip`, `reset`, `force_release`, `redrive`, `discard`,
-    `replay`, `upgrade` or `accept_loss`. Later versions may add others.
+    """`resolve`, `forget`, `run`, `erase`, `read_result`, `read_event`, `skip`, `reset`, `force_release`, `redrive`,
+    `discard`, `replay`, `upgrade` or `accept_loss`. Later versions may add others.
     """
     outcome: builtins.str
     """`done` if the entry was written together with the action. An action that takes several steps has two entries:

@@ -10,6 +10,10 @@ export interface GroupRecordsRequest {
   'operation'?: (string);
   'errorContains'?: (string);
   'pageToken'?: (string);
+  'keyContains'?: (string);
+  'startedAfterMs'?: (number | string | Long);
+  'startedBeforeMs'?: (number | string | Long);
+  'excludeInbox'?: (boolean);
   '_operation'?: "operation";
 }
 
@@ -20,5 +24,9 @@ export interface GroupRecordsRequest__Output {
   'operation'?: (string);
   'errorContains': (string);
   'pageToken': (string);
+  'keyContains': (string);
+  'startedAfterMs': (string);
+  'startedBeforeMs': (string);
+  'excludeInbox': (boolean);
   '_operation'?: "operation";
 }

@@ -5,9 +5,11 @@ import type { RecordGroup as _onceward_v1_RecordGroup, RecordGroup__Output as _o
 export interface GroupRecordsResponse {
   'groups'?: (_onceward_v1_RecordGroup)[];
   'nextPageToken'?: (string);
+  'supportsSearch'?: (boolean);
 }
 
 export interface GroupRecordsResponse__Output {
   'groups': (_onceward_v1_RecordGroup__Output)[];
   'nextPageToken': (string);
+  'supportsSearch': (boolean);
 }

@@ -12,6 +12,10 @@ export interface ListRecordsRequest {
   'operation'?: (string);
   'errorContains'?: (string);
   'group'?: (string);
+  'keyContains'?: (string);
+  'startedAfterMs'?: (number | string | Long);
+  'startedBeforeMs'?: (number | string | Long);
+  'excludeInbox'?: (boolean);
   '_operation'?: "operation";
 }
 
@@ -24,5 +28,9 @@ export interface ListRecordsRequest__Output {
   'operation'?: (string);
   'errorContains': (string);
   'group': (string);
+  'keyContains': (string);
+  'startedAfterMs': (string);
+  'startedBeforeMs': (string);
+  'excludeInbox': (boolean);
   '_operation'?: "operation";
 }

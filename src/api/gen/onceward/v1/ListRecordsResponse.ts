@@ -6,10 +6,12 @@ export interface ListRecordsResponse {
   'records'?: (_onceward_v1_Record)[];
   'nextPageToken'?: (string);
   'supportsFilters'?: (boolean);
+  'supportsSearch'?: (boolean);
 }
 
 export interface ListRecordsResponse__Output {
   'records': (_onceward_v1_Record__Output)[];
   'nextPageToken': (string);
   'supportsFilters': (boolean);
+  'supportsSearch': (boolean);
 }

@@ -1,0 +1,60 @@
+/** What a bulk action would do, in the same words for the CLI and the console. */
+import { isOperationOf, type QueueName } from "../domain/inbox/operations.ts";
+import type { Seen } from "./bulk.ts";
+
+export interface Preview {
+  readonly targets: readonly Seen[];
+  /** Number of targets by operation and state, the largest first. */
+  readonly counts: readonly { readonly operation: string; readonly state: string; readonly count: number }[];
+  /** Number of records with a live attempt. They are left alone. */
+  readonly live: number;
+  /** Number of targets whose effect may have happened, and so may run twice after a retry or forget. */
+  readonly unknown: number;
+  /** Number of dead-lettered targets. Those whose last attempt lapsed may run twice as well. */
+  readonly deadLettered: number;
+  /** `included`: the targets are inbox deliveries. `excluded`: the namespace has an inbox, which is left alone. */
+  readonly inbox: "included" | "excluded" | "none";
+}
+
+interface Scope {
+  /** The operation that the operator named. Undefined = none. */
+  readonly operation: string | undefined;
+  /** The namespace's queues, read after the records so that none of their queues is missing. */
+  readonly queues: readonly QueueName[];
+}
+
+/** Leaves out the inbox's records unless their operation was named. A sidecar before 0.2.0 lists them regardless. */
+export function previewOf(listed: readonly Seen[], { operation, queues }: Scope): Preview {
+  const isInbox = isOperationOf(queues);
+  const records = listed.filter(({ address }) => address.operation === operation || !isInbox(address.operation));
+  const targets = records.filter(({ state }) => state !== "IN_PROGRESS");
+  const counts = [...Map.groupBy(targets, ({ address }) => address.operation)].flatMap(([name, some]) =>
+    Array.from(
+      Map.groupBy(some, ({ state }) => state),
+      ([state, { length }]) => ({ operation: name, state, count: length }),
+    ),
+  );
+  const count = (wanted: string) => targets.filter(({ state }) => state === wanted).length;
+  const isExcluded = operation === undefined && queues.length > 0;
+  return {
+    targets,
+    counts: counts.sort((a, b) => b.count - a.count),
+    live: records.length - targets.length,
+    unknown: count("UNKNOWN"),
+    deadLettered: count("DEAD_LETTERED"),
+    inbox: operation !== undefined && isInbox(operation) ? "included" : isExcluded ? "excluded" : "none",
+  };
+}
+
+const NOT_SENT = "is not sent to this target again, and inbox redrive cannot find it";
+
+/** What changing the record of an inbox delivery does to its event. */
+export const INBOX_EFFECTS = {
+  SUCCEEDED: `An event whose record is resolved as succeeded counts as delivered. It ${NOT_SENT}.`,
+  FAILED: `An event whose record is resolved as failed is dropped without being delivered. It ${NOT_SENT}.`,
+  RETRY: "An event whose record is released is sent to its target again, even if it is a dead letter.",
+  FORGET: "A waiting event or dead letter whose record is forgotten is sent to its target again.",
+} as const;
+
+/** A resolution, or Forget. */
+export type ChangeKind = keyof typeof INBOX_EFFECTS;
