@@ -41,7 +41,10 @@ export const TOMBSTONE_MS_MAX = 365 * 86_400_000;
 export const RETRY_AFTER_MS_MAX = 30 * 86_400_000;
 
 export const BATCH_ITEMS_MAX = 500;
-/** Limit for all names and values of a run's details together. It has room for about 200 files with their hashes. */
+/**
+ * Limit for a run's details as JSON: about 200 files with their hashes. With the longest reason, its audit row still
+ * fits into the 64 KiB that a backup allows.
+ */
 export const RUN_DETAILS_BYTES_MAX = 32 * 1024;
 /** Most records in one page of ListRecords, and the number of records if the caller names none. */
 export const PAGE_SIZE_MAX = 1000;

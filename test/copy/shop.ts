@@ -80,6 +80,12 @@ export async function openShop() {
 
 type Held = Awaited<ReturnType<typeof fillRecords>>;
 
+/** JSON takes six bytes for each of these characters. */
+const LARGEST_RUN = {
+  ...{ namespace, kind: "\x01".repeat(64), reason: "\x01".repeat(4096), actor: "\x01".repeat(256) },
+  details: { files: "\x01".repeat(5459) },
+};
+
 async function fillRecords({ call }: Sidecar) {
   const begin = async (address: ReturnType<typeof at>, more = {}) => {
     const { attempt } = await call("IdempotencyService/Begin", { address, leaseMs: HOUR, owner: "worker-1", ...more });
@@ -93,7 +99,7 @@ async function fillRecords({ call }: Sidecar) {
   const running = await begin(at("running"));
   await call("IdempotencyService/Checkpoint", { ...running, name: "charged", data: "ch_1", leaseMs: HOUR });
   const forgotten = await begin(at("forgotten", "s"));
-  const run = { namespace, runId: (await call("AdminService/StartRun", { namespace, kind: "forget_all" })).runId };
+  const run = { namespace, runId: (await call("AdminService/StartRun", LARGEST_RUN)).runId };
   const forget = { address: forgotten.address, reason: "a test order", actor: "operator" };
   await call("AdminService/ApplyRun", { ...run, changes: [{ forget }] });
   await call("AdminService/EndRun", { ...run, forgotten: 1 });

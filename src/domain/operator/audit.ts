@@ -68,9 +68,12 @@ export function runEndId(runId: string): string {
   return `${runId.slice(0, -1)}1`;
 }
 
-/** The log with the rows of the records that runs have changed. No namespace contains a slash. */
+/**
+ * The log with the rows of the records that runs have changed. No namespace has capital letters, and the backups of
+ * 0.1.0 accept no other separator.
+ */
 export function runRowsOf(namespace: string): string {
-  return `${namespace}/runs`;
+  return `${namespace}.RUNS`;
 }
 
 /** The start of the rows of one instant. `scripts/indexes/audit.lua` formats it too. */

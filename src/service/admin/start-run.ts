@@ -3,7 +3,6 @@ import type { StartRunRequest__Output } from "../../api/gen/onceward/v1/StartRun
 import type { StartRunResponse } from "../../api/gen/onceward/v1/StartRunResponse.ts";
 import { ERROR_BYTES_MAX, OWNER_BYTES_MAX, RUN_DETAILS_BYTES_MAX } from "../../base/limits.ts";
 import { auditTime } from "../../domain/operator/audit.ts";
-import { metadataBytes } from "../../domain/result.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
@@ -23,9 +22,9 @@ export async function startRun(
   const kind = fields.text("kind", request.kind, KIND);
   const reason = fields.text("reason", request.reason, { min: 0, max: ERROR_BYTES_MAX });
   const actor = fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX });
-  const bytes = metadataBytes(Object.entries(request.details));
+  const bytes = Buffer.byteLength(JSON.stringify(request.details));
   if (bytes > RUN_DETAILS_BYTES_MAX) {
-    fields.reject("details", `are ${bytes} bytes long, at most ${RUN_DETAILS_BYTES_MAX} are allowed`);
+    fields.reject("details", `are ${bytes} bytes long as JSON, at most ${RUN_DETAILS_BYTES_MAX} are allowed`);
   }
   const reserved = RESERVED_DETAILS.find((name) => Object.hasOwn(request.details, name));
   if (reserved !== undefined) fields.reject("details", `must not use the reserved name ${reserved}`);

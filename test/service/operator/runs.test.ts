@@ -34,7 +34,7 @@ describe("a run", () => {
     const start = (more: object) => call("AdminService/StartRun", { namespace, kind: "k", ...more });
     await expect(start({ kind: "" })).rejects.toMatchObject(invalid("kind"));
     await expect(start({ details: { skipped: "0" } })).rejects.toMatchObject(invalid("details"));
-    await expect(start({ details: { file: "x".repeat(33_000) } })).rejects.toMatchObject(invalid("details"));
+    await expect(start({ details: { file: "\n".repeat(17_000) } })).rejects.toMatchObject(invalid("details"));
     await expect(forget()).rejects.toMatchObject(invalid("changes"));
     await expect(forget(...Array(501).fill("k"))).rejects.toMatchObject(invalid("changes"));
     const unknown = { namespace, runId: "0".repeat(32), changes };
@@ -69,7 +69,7 @@ describe("a run", () => {
     const { namespace, store, deps, fail, forget } = await withRun(env, (Date.now() - 3 * DAY) * 1000);
     await fail({ key: "k" });
     await forget("k");
-    const rows = () => store.indexes.read(`audit:${namespace}/runs`, 0, { limit: 9 });
+    const rows = () => store.indexes.read(`audit:${namespace}.RUNS`, 0, { limit: 9 });
     expect(await rows()).toHaveLength(1);
     await deps.indexer.flush();
     await deps.indexer.sweep();

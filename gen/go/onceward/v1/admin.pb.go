@@ -2468,7 +2468,7 @@ type StartRunRequest struct {
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor string `protobuf:"bytes,4,opt,name=actor,proto3" json:"actor,omitempty"`
-	// What else the entry should keep, such as filters, file names and hashes. At most 32768 bytes in all. The names
+	// What else the entry should keep, such as filters, file names and hashes. At most 32768 bytes as JSON. The names
 	// `kind`, `total`, `ended_at` and those of EndRun's counts are reserved.
 	Details map[string]string `protobuf:"bytes,5,rep,name=details,proto3" json:"details,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The number of records that the run is going to change.

@@ -1156,7 +1156,7 @@ class StartRunRequest(google.protobuf.message.Message):
     """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     @property
     def details(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
-        """What else the entry should keep, such as filters, file names and hashes. At most 32768 bytes in all. The names
+        """What else the entry should keep, such as filters, file names and hashes. At most 32768 bytes as JSON. The names
         `kind`, `total`, `ended_at` and those of EndRun's counts are reserved.
         """
     total: builtins.int
