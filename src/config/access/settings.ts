@@ -24,7 +24,8 @@ export const ACCESS_SETTINGS = {
   audit_retention: setting(
     duration({ min: RETENTION_MS_MIN, max: 10 * TOMBSTONE_MS_MAX }),
     "90d",
-    "How long the audit log keeps an operator's action. It keeps at most 100 000 entries per namespace, and as many for the records of bulk runs.",
+    "How long the audit log keeps an operator's action. It keeps at most 100 000 entries per namespace, " +
+      "and as many for the records of bulk runs.",
   ),
 } as const;
 
