@@ -20,6 +20,11 @@ import { releasingUnusedAttempt } from "./unused-attempt.ts";
 const BEGIN_MS_MAX = 5000;
 /** How long an attempt that may have begun for nobody is looked for, ms: a store is mostly back by then. */
 const GIVE_UP_MS_MAX = 60_000;
+/**
+ * Most attempts of the dispatcher that are looked for at a time. In an outage the Begin of every queued event fails,
+ * but only the first few can have reached the store. An attempt that is not found lapses, and is taken over.
+ */
+const QUEUED_GIVE_UPS_MAX = 32;
 /** How long a Complete is repeated, ms: the request has been carried out, and nobody else may do it again. */
 const COMPLETE_MS_MAX = 30_000;
 /** Share of the lease after which it is renewed, and after a renewal without an answer. */
@@ -27,6 +32,8 @@ const RENEW_SHARE = 1 / 3;
 const RENEW_SHARE_AFTER_FAILURE = 1 / 20;
 
 const { IdempotencyService: RPC } = RPCS;
+
+let queuedGiveUps = 0;
 
 export interface AttemptRequest {
   readonly address: RecordAddress__Output;
@@ -42,7 +49,10 @@ export interface AttemptRequest {
   readonly leaseMs: number;
   /** Place in a stream; null = none. */
   readonly ordering?: BeginRequest__Output["ordering"];
-  /** Set by the inbox's dispatcher. Its Begins never run unguarded, and do not count as duplicates. */
+  /**
+   * Set by the inbox's dispatcher. Its Begins never run unguarded, and do not count as duplicates. They are not retried
+   * here, because they would hold a slot of the target meanwhile.
+   */
   readonly queued?: { readonly maxAttempts: number };
 }
 
@@ -78,7 +88,7 @@ export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, ca
   };
   const begin = { request, caller, oldAddress, isQueued: queued !== undefined };
   // Most requests are the first of their key: to look first costs less than to prepare a wait.
-  let result = await askBegin(deps, begin, BEGIN_MS_MAX);
+  let result = await askBegin(deps, begin, begin.isQueued ? 0 : BEGIN_MS_MAX);
   const waitMs = Math.min(wanted.waitMs, deps.settings.wait_max);
   if ("response" in result && result.response.outcome === "IN_PROGRESS" && waitMs > 0 && !caller.signal().aborted) {
     result = await askBegin(deps, { ...begin, request: { ...request, waitMs: String(waitMs) } }, BEGIN_MS_MAX);
@@ -119,7 +129,10 @@ async function askBegin(deps: ServiceDeps, begin: BeginCall, forMs: number): Pro
 
 /** Looks for an attempt that may have begun for nobody, and gives it back, so that the key is not held for nothing. */
 async function giveUp(deps: ServiceDeps, begin: BeginCall): Promise<void> {
+  if (begin.isQueued && queuedGiveUps >= QUEUED_GIVE_UPS_MAX) return;
+  queuedGiveUps += Number(begin.isQueued);
   const result = await askBegin(deps, begin, GIVE_UP_MS_MAX);
+  queuedGiveUps -= Number(begin.isQueued);
   if ("response" in result) {
     await startedAttempt(deps, begin.request.address, result.response, begin.caller)?.release();
   }
@@ -203,10 +216,10 @@ export class GuardedAttempt {
     return this.#complete({ kind: "RETRYABLE", error: why, retryAfterMs: String(afterMs) });
   }
 
-  /** Saves a checkpoint without data, which later attempts receive. Resolves with false if it was not saved. */
-  async checkpoint(name: string): Promise<boolean> {
+  /** Saves a checkpoint, which later attempts receive. Resolves with false if it was not saved. */
+  async checkpoint(name: string, data: Buffer = NOTHING): Promise<boolean> {
     const { token = "", address, leaseMs, caller } = this.#started;
-    const request = { address, fencingToken: token, name, data: NOTHING, leaseMs: String(leaseMs), step: "0" };
+    const request = { address, fencingToken: token, name, data, leaseMs: String(leaseMs), step: "0" };
     const result = await call(this.#deps, ["Checkpoint", RPC.Checkpoint], { request, caller });
     return "response" in result && result.response.outcome === "SAVED";
   }

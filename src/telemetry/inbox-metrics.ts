@@ -88,7 +88,7 @@ export const INBOX_METRICS = {
     name: "onceward.inbox.breaker_open",
     kind: "gauge",
     unit: "{breaker}",
-    meaning: "1 while this sidecar's circuit breaker for the target is open, else 0.",
+    meaning: "1 while this sidecar's circuit breaker for the queue is open, else 0.",
     attributes: [SOURCE, TARGET],
   },
 } as const;

@@ -1,4 +1,4 @@
-/** A circuit breaker for one target in one sidecar. Times are in ms on any monotonic clock. */
+/** A circuit breaker for one queue in one sidecar. Times are in ms on any monotonic clock. */
 
 export interface BreakerSettings {
   /** Different events that must fail in a row; 0 turns the breaker off. */
@@ -9,14 +9,15 @@ export interface BreakerSettings {
 
 /** What one request showed about the target's health. */
 interface Observation {
-  readonly eventId: string;
+  /** Undefined if no event was sent. Each such failure counts, because no event can have caused it. */
+  readonly eventId: string | undefined;
   readonly isHealthy: boolean;
   readonly isProbe: boolean;
 }
 
 export class Breaker {
   /** Counting events instead of requests keeps one poison event from opening the breaker. */
-  readonly #failing = new Set<string>();
+  readonly #failing = new Set<string | number>();
   #pauseMs = 0;
   #probeAt: number | undefined;
 
@@ -32,7 +33,8 @@ export class Breaker {
   observe({ eventId, isHealthy, isProbe }: Observation, settings: BreakerSettings, now: number): void {
     if (isHealthy || settings.breaker_failures === 0) this.close();
     else if (!this.isOpen) {
-      if (this.#failing.add(eventId).size >= settings.breaker_failures) this.#pause(settings.breaker_pause, now);
+      this.#failing.add(eventId ?? this.#failing.size);
+      if (this.#failing.size >= settings.breaker_failures) this.#pause(settings.breaker_pause, now);
     } else if (isProbe) {
       // Requests that were already in flight when the breaker opened do not lengthen the pause.
       this.#pause(Math.min(2 * this.#pauseMs, settings.breaker_pause_max), now);

@@ -2,9 +2,22 @@
 import { KEY_BYTES_MAX, STREAM_BYTES_MAX, UPSTREAM } from "../../base/limits.ts";
 import { truncateUtf8 } from "../../base/text.ts";
 import { type RecordAddress, shortened, streamLocationOf } from "../address.ts";
+import type { StoredRecord } from "../record.ts";
 import type { InboxQueue, InboxSource } from "./entry.ts";
 import type { EventDetails } from "./event.ts";
 import { operationOf } from "./operations.ts";
+
+/** Checkpoint names. They are stored in records, so they must never change. Their data is a connection error. */
+export const [SENDING, NOT_SENT] = ["sending", "not sent"];
+
+/** Why a delivery last failed. A failure to connect is not an attempt, so it is not in `lastError`. */
+export function lastErrorOf(record: StoredRecord): string {
+  const checkpoint = "checkpoint" in record ? record.checkpoint : undefined;
+  if (checkpoint?.name !== SENDING && checkpoint?.name !== NOT_SENT) return record.lastError;
+  const connectionError = Buffer.from(checkpoint.data).toString();
+  const isLatest = record.state === "retryable" && record.endedBy === "released";
+  return (isLatest && connectionError) || record.lastError || connectionError;
+}
 
 /** The addresses at which the record of one delivery can be. */
 export interface RecordPlaces {

@@ -21,7 +21,7 @@ interface FailedAttempt {
 
 /** False for a status that blames the target. Any other status is about the one event. */
 export function isHealthyStatus(status: number): boolean {
-  return status < 500 && status !== 408 && status !== 429;
+  return status < 500 && status !== 408 && status !== 410 && status !== 429;
 }
 
 /** The delay after a failed attempt, ms. It is at least 1, because 0 would select the namespace's backoff. */

@@ -3,7 +3,7 @@ import type { BeginResponse } from "../../api/gen/onceward/v1/BeginResponse.ts";
 import { OncewardError } from "../../base/errors.ts";
 import { type Entry, runOf } from "../../domain/inbox/entry.ts";
 import type { EventHead } from "../../domain/inbox/event.ts";
-import { recordPlaces } from "../../domain/inbox/records.ts";
+import { NOT_SENT, recordPlaces, SENDING } from "../../domain/inbox/records.ts";
 import { isHealthyStatus, retryDelay } from "../../domain/inbox/retry.ts";
 import { UINT64_MAX } from "../../domain/stream.ts";
 import { INTERNAL } from "../../service/access/identity.ts";
@@ -21,8 +21,6 @@ import { buildRequest, type DispatchContext, type Route } from "./request.ts";
 
 /** The delay of an entry whose Begin names none, ms. */
 const RETRY_MS = 1000;
-/** Checkpoint names. They are stored in records, so they must never change. */
-const [SENDING, NOT_SENT] = ["sending", "not sent"];
 
 export interface DeliveryOutcome {
   /** What becomes of the entry. A number is the delay until it is due again, ms. */
@@ -163,19 +161,23 @@ export class Delivery {
     const response = await this.#route.endpoint.send(request, (abort) => {
       this.#abortRequest = abort;
     });
-    return this.#record(attempt, response);
+    return this.#record(attempt, response, number > 1);
   }
 
-  async #record(attempt: GuardedAttempt, response: TargetResponse): Promise<DeliveryOutcome> {
+  async #record(attempt: GuardedAttempt, response: TargetResponse, isRepeat: boolean): Promise<DeliveryOutcome> {
     const { source, target } = this.#route;
     if (response.kind !== "status") {
       const isHealthy = response.kind === "aborted" ? undefined : false;
       if (response.kind !== "unreachable") {
         return { ...(await this.#fail(attempt, `no response from the target: ${response.reason}`)), isHealthy };
       }
+      const reason = `cannot connect to the target: ${response.reason}`;
+      // A released attempt has no error, so the checkpoint keeps it for `lastErrorOf`.
+      const data = Buffer.from(reason).subarray(0, this.#context.deps.settings.checkpoint_inline);
+      if (await attempt.checkpoint(isRepeat ? SENDING : NOT_SENT, data)) this.#undoesCheckpoint = false;
       await this.#release(attempt);
       const next = Math.ceil(this.#context.deps.random() * target.backoff_base);
-      return { next, result: "unreachable", isHealthy, reason: `cannot connect to the target: ${response.reason}` };
+      return { next, result: "unreachable", isHealthy, reason };
     }
     const { status, retryAfter } = response;
     this.#span?.set({ "http.response.status_code": status });

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { UPSTREAM } from "../../base/limits.ts";
 import { within } from "../../base/wait.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
-import type { InboxSource } from "../../domain/inbox/entry.ts";
+import type { InboxQueue, InboxSource } from "../../domain/inbox/entry.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import type { SourceSettings } from "../../service/inbox/hub.ts";
 import type { InboxStore } from "../../store/inbox-port.ts";
@@ -13,7 +13,7 @@ import { SecretFiles } from "../webhooks/secrets.ts";
 import { Endpoint } from "./endpoint.ts";
 import { type DispatchContext, type Route, routeOf } from "./request.ts";
 import { keepUp } from "./upkeep.ts";
-import { TargetWorker } from "./worker.ts";
+import { type QueueHealth, TargetWorker } from "./worker.ts";
 
 /** How long a stopping sidecar waits for the results of aborted requests to be stored, ms. */
 const RECORDING_MS_MAX = 1000;
@@ -60,8 +60,8 @@ export class Dispatcher {
     for (const { worker } of this.#targets.values()) worker.nudge(source);
   }
 
-  isBreakerOpen(target: string): boolean {
-    return this.#targets.get(target)?.worker.breaker.isOpen ?? false;
+  healthOf({ source, target }: InboxQueue): QueueHealth | undefined {
+    return this.#targets.get(target)?.worker.healthOf(source);
   }
 
   /** Stops claiming. Requests in flight get the same time as the guard's, and are then aborted and retried later. */
@@ -84,8 +84,6 @@ export class Dispatcher {
     const known = this.#targets.get(settings.name);
     if (known !== undefined && isDeepStrictEqual(known.settings, settings)) return known.endpoint;
     const endpoint = new Endpoint(settings, this.#context.deps.settings.http_upstream);
-    // New settings are often the fix for a failing target, so they get a fresh start.
-    known?.worker.breaker.close();
     this.#targets.set(settings.name, { settings, endpoint, worker: known?.worker ?? new TargetWorker(this.#context) });
     return endpoint;
   }

@@ -1,4 +1,4 @@
-/** Claims the due entries of one target's queues and delivers them, within its concurrency and circuit breaker. */
+/** Claims the due entries of one target's queues and delivers them, within its concurrency and their breakers. */
 import { monotonicMs } from "../../base/clock.ts";
 import { HighChurnMap } from "../../base/high-churn-map.ts";
 import { runAfter } from "../../base/wait.ts";
@@ -17,7 +17,17 @@ const COLLECT_MS = 5;
 /** Every so many claims prefer due retries. Otherwise a steady backlog of new events would postpone them forever. */
 const RETRIES_FIRST_EVERY = 4;
 
-interface QueueState {
+/** Of the slots that a target's other queues leave free, one queue may fill this much. A hanging handler keeps them. */
+const SLOT_SHARE = 3 / 4;
+
+/** What this sidecar has seen of a queue's handler. */
+export interface QueueHealth {
+  readonly breaker: Breaker;
+  /** Why the latest delivery failed; empty once one has succeeded. */
+  lastError: string;
+}
+
+interface QueueState extends QueueHealth {
   route: Route;
   metrics: QueueMetrics;
   /** False once the queue is removed from the settings. It stays until its results are stored. */
@@ -27,6 +37,7 @@ interface QueueState {
   /** After a store error, no step starts before this time. */
   pausedUntil: number;
   isStepping: boolean;
+  isProbing: boolean;
   /** Counts the steps that claimed anything. */
   claims: number;
   results: EntryResult[];
@@ -34,17 +45,15 @@ interface QueueState {
   readonly running: HighChurnMap<Entry, { readonly delivery: Delivery; claim: number }>;
 }
 
-const IDLE = { pausedUntil: 0, isStepping: false, claims: 0 };
+const IDLE = { pausedUntil: 0, isStepping: false, isProbing: false, claims: 0, lastError: "" };
 
 export class TargetWorker {
-  readonly breaker = new Breaker();
   readonly #context: DispatchContext;
   /** In round-robin order: a queue moves to the end when it asks for entries, and again if it gets any. */
   #queues: QueueState[] = [];
   #running = 0;
   /** Places that steps in flight may fill. */
   #reserved = 0;
-  #isProbing = false;
   #timer: { readonly at: number; readonly cancel: () => void } | undefined;
   #onIdle: (() => void) | undefined;
 
@@ -58,22 +67,28 @@ export class TargetWorker {
     for (const route of routes) {
       const { namespace, source, target } = route.queue;
       const metrics = this.#context.deps.inboxCounters.source(source).queue(target);
-      metrics.isBreakerOpen = this.breaker.isOpen;
       const current = { route, metrics, isConfigured: true, dueAt: 0 };
       const known = this.#queues.find(
         ({ route: { queue } }) => queue.source === source && queue.namespace === namespace,
       );
+      // New settings are often the fix for a failing target, so they get a fresh start.
+      if (known?.route.endpoint !== route.endpoint) known?.breaker.close();
+      metrics.isBreakerOpen = known?.breaker.isOpen ?? false;
       if (known !== undefined) Object.assign(known, current);
-      else this.#queues.push({ ...current, ...IDLE, results: [], running: new HighChurnMap() });
+      else this.#queues.push({ ...current, ...IDLE, breaker: new Breaker(), results: [], running: new HighChurnMap() });
     }
     this.#pumpSoon();
   }
 
   nudge(source: string): void {
-    const state = this.#queues.find(({ route, isConfigured }) => isConfigured && route.queue.source === source);
+    const state = this.#configured(source);
     if (state === undefined) return;
     state.dueAt = 0;
     this.#pumpSoon();
+  }
+
+  healthOf(source: string): QueueHealth | undefined {
+    return this.#configured(source);
   }
 
   /** Resolves when no delivery is running and all results are stored. Only one caller may wait. */
@@ -93,6 +108,10 @@ export class TargetWorker {
   close(): void {
     this.#queues = [];
     this.#timer?.cancel();
+  }
+
+  #configured(source: string): QueueState | undefined {
+    return this.#queues.find(({ route, isConfigured }) => isConfigured && route.queue.source === source);
   }
 
   #pumpSoon(): void {
@@ -140,21 +159,24 @@ export class TargetWorker {
   /** When the queue may claim next; Infinity if a delivery or step has to end first. */
   #claimAt(state: QueueState, dueAt = state.dueAt): number {
     const mayClaim = state.isConfigured && !this.#context.deps.stopping.aborted && this.#free(state) > 0;
-    return mayClaim ? Math.max(dueAt, this.breaker.probeAt ?? 0) : Number.POSITIVE_INFINITY;
+    return mayClaim ? Math.max(dueAt, state.breaker.probeAt ?? 0) : Number.POSITIVE_INFINITY;
   }
 
-  #free({ route }: QueueState): number {
-    const free = route.target.concurrency - this.#running - this.#reserved;
-    return this.breaker.isOpen ? Math.min(free, this.#isProbing ? 0 : 1) : free;
+  /** How many more deliveries the queue may start. */
+  #free({ route, running, breaker, isProbing }: QueueState): number {
+    const left = route.target.concurrency - this.#reserved - (this.#running - running.size);
+    const share = this.#queues.length > 1 && left > 1 ? Math.floor(left * SLOT_SHARE) : left;
+    const free = Math.max(0, share - running.size);
+    return breaker.isOpen ? Math.min(free, isProbing ? 0 : 1) : free;
   }
 
   async #step(state: QueueState, count: number): Promise<void> {
     const { route, results } = state;
-    const probe = count > 0 && this.breaker.isOpen;
+    const probe = count > 0 && state.breaker.isOpen;
     state.results = [];
     state.isStepping = true;
     this.#reserved += count;
-    this.#isProbing ||= probe;
+    state.isProbing ||= probe;
     if (count > 0) {
       // A nudge during the step resets this, so it is not lost.
       state.dueAt = Number.POSITIVE_INFINITY;
@@ -176,7 +198,7 @@ export class TargetWorker {
       state.pausedUntil = monotonicMs() + POLL_MS;
       this.#context.warn("step", { ...route.queue, err: error }, "cannot read the inbox; deliveries are paused");
     }
-    if (probe && !hasStarted) this.#isProbing = false;
+    if (probe && !hasStarted) state.isProbing = false;
     state.isStepping = false;
     this.#reserved -= count;
     this.#pumpSoon();
@@ -204,12 +226,12 @@ export class TargetWorker {
       void started.delivery.run().then((outcome) => {
         state.running.delete(entry);
         this.#running--;
-        if (isProbe) this.#isProbing = false;
+        if (isProbe) state.isProbing = false;
         if (outcome.result !== undefined) metrics.deliveries[outcome.result]++;
         if (outcome.result === "delivered" && runOf(entry) === "") {
           metrics.delay.observe(Math.max(0, clock.now() - head.acceptedAt));
         }
-        this.#observe(state.route, entry, outcome, isProbe);
+        this.#observe(state, entry, outcome, isProbe);
         state.results.push(resultOf(entry, outcome, { first: claim, latest: started.claim }));
         state.dueAt = 0;
         this.#pumpSoon();
@@ -219,16 +241,20 @@ export class TargetWorker {
     return false;
   }
 
-  #observe({ queue, target }: Route, entry: Entry, { isHealthy, reason }: DeliveryOutcome, isProbe: boolean): void {
+  #observe(state: QueueState, entry: Entry, { result, isHealthy, reason }: DeliveryOutcome, isProbe: boolean): void {
     const { deps, warn } = this.#context;
-    if (reason !== undefined) warn(`target ${target.name}`, { ...queue, cause: reason }, "a delivery failed");
+    const { breaker, route } = state;
+    const { queue, target } = route;
+    if (reason !== undefined || result === "delivered") state.lastError = reason ?? "";
+    if (reason !== undefined) warn(`${queue.target} ${queue.source}`, { ...queue, cause: reason }, "a delivery failed");
     if (isHealthy === undefined) return;
-    const wasOpen = this.breaker.isOpen;
-    this.breaker.observe({ eventId: eventIdIn(entry), isHealthy, isProbe }, target, monotonicMs());
-    if (this.breaker.isOpen === wasOpen) return;
-    for (const { metrics } of this.#queues) metrics.isBreakerOpen = !wasOpen;
-    if (wasOpen) deps.logger.info({ target: target.name }, "the circuit breaker closed");
-    else deps.logger.warn({ target: target.name, cause: reason }, "the circuit breaker opened; sending only probes");
+    const wasOpen = breaker.isOpen;
+    const eventId = result === "unreachable" ? undefined : eventIdIn(entry);
+    breaker.observe({ eventId, isHealthy, isProbe }, target, monotonicMs());
+    if (breaker.isOpen === wasOpen) return;
+    state.metrics.isBreakerOpen = !wasOpen;
+    if (wasOpen) deps.logger.info({ ...queue }, "the circuit breaker closed");
+    else deps.logger.warn({ ...queue, cause: reason }, "the circuit breaker opened; sending only probes");
   }
 }
 

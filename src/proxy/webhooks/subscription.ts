@@ -25,7 +25,7 @@ export async function beginForSubscription(
   const ownAddress = { ...address, key: subscription.key };
   const failsOpen = policies(deps, address).fail_open && address.stream === "" && options.queued === undefined;
   // Check the subscription's own key first: after Release or Forget the plain id accepts any fingerprint.
-  const own = await getRecord(deps, ownAddress, caller, failsOpen ? 0 : undefined);
+  const own = await getRecord(deps, ownAddress, caller, failsOpen || options.queued ? 0 : undefined);
   if ("error" in own && !(failsOpen && own.error.reason === "STORE_UNAVAILABLE")) return own;
   if ("error" in own || !own.response.found) {
     const fingerprint = { source: "digest", ...subscriptionFingerprint(subscription.name) } as const;

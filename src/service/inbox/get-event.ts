@@ -7,7 +7,7 @@ import { ERROR_BYTES_MAX, OPERATION_BYTES_MAX, OWNER_BYTES_MAX, UPSTREAM } from 
 import { locationOf } from "../../domain/address.ts";
 import type { InboxSource } from "../../domain/inbox/entry.ts";
 import { chunkCount, type EventHead, isErased } from "../../domain/inbox/event.ts";
-import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
+import { lastErrorOf, ownAddress, streamDetails } from "../../domain/inbox/records.ts";
 import { readBodyChunk, readPayload, type StoredEvent } from "../../store/inbox-payload.ts";
 import type { InboxStore, Page, Selection } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
@@ -105,5 +105,7 @@ async function targetRecord(
   target: string,
 ): Promise<TargetRecord> {
   const { outcome } = await deliveryRecord(deps, { ...source, target }, head, "");
-  return { target, record: outcome.kind === "found" ? recordMessage(outcome.record, outcome.now, {}) : null };
+  if (outcome.kind !== "found") return { target, record: null };
+  const { record, now } = outcome;
+  return { target, record: { ...recordMessage(record, now, {}), lastError: lastErrorOf(record) } };
 }

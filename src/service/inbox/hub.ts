@@ -4,7 +4,8 @@ import type { DurationMs } from "../../base/units.ts";
 import type { InboxLimits, TargetSettings } from "../../config/inbox.ts";
 import type { Settings } from "../../config/settings.ts";
 import { type WebhookSettings, webhookBodyMax } from "../../config/webhooks.ts";
-import type { InboxSource } from "../../domain/inbox/entry.ts";
+import type { Breaker } from "../../domain/inbox/breaker.ts";
+import type { InboxQueue, InboxSource } from "../../domain/inbox/entry.ts";
 import type { SourceLimits } from "../../store/inbox-port.ts";
 
 /** A configured webhook path or topic. */
@@ -23,7 +24,8 @@ export type ReloadedInbox = Pick<Settings, "webhooks" | "topics" | "targets">;
 
 interface LocalDispatcher {
   nudge(source: InboxSource): void;
-  isBreakerOpen(target: string): boolean;
+  /** Undefined if the queue is not configured. Like `source`, it does not compare the namespace. */
+  healthOf(queue: InboxQueue): { readonly breaker: Breaker; readonly lastError: string } | undefined;
 }
 
 export class InboxHub {
@@ -58,8 +60,8 @@ export class InboxHub {
   }
 
   /** The state of this sidecar's breaker. */
-  isBreakerOpen(target: string): boolean {
-    return this.dispatcher?.isBreakerOpen(target) ?? false;
+  isBreakerOpen(queue: InboxQueue): boolean {
+    return this.dispatcher?.healthOf(queue)?.breaker.isOpen ?? false;
   }
 
   replace({ webhooks, topics, targets }: ReloadedInbox): void {

@@ -3,6 +3,7 @@ import type { ListDeliveriesRequest__Output } from "../../api/gen/onceward/v1/Li
 import type { ListDeliveriesResponse } from "../../api/gen/onceward/v1/ListDeliveriesResponse.ts";
 import { truncateUtf8 } from "../../base/text.ts";
 import { eventIdIn, type InboxQueue, runOf } from "../../domain/inbox/entry.ts";
+import { lastErrorOf } from "../../domain/inbox/records.ts";
 import type { InboxStore, ListedEntry, Page } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
@@ -54,7 +55,8 @@ async function deliveryMessage(deps: ServiceDeps, queue: InboxQueue, item: Liste
   const common = { state: STATE[item.state], run: runOf(entry), eventId: eventIdIn(entry) };
   if (head === undefined) return { ...common, lastError: "the stored event is missing or corrupt: discard it" };
   const { address, outcome } = await deliveryRecord(deps, queue, head, common.run);
-  const { attempts = 0, lastError = "" } = outcome.kind === "found" ? outcome.record : {};
+  const [attempts, lastError] =
+    outcome.kind === "found" ? [outcome.record.attempts, lastErrorOf(outcome.record)] : [0, ""];
   const error = outcome.kind === "corrupt" ? "the record is corrupt: forget it, or discard the delivery" : lastError;
   return { ...common, ...eventFields(head), address, attempts, lastError: truncateUtf8(error, ERROR_BYTES_MAX) };
 }

@@ -78,7 +78,7 @@ function queueMessages({ inbox }: ServiceDeps, known: Known): InboxQueue[] {
       parked,
       dead,
       configured,
-      breakerOpen: configured && inbox.isBreakerOpen(target),
+      breakerOpen: configured && settings !== undefined && inbox.isBreakerOpen({ ...settings, target }),
     };
   });
 }

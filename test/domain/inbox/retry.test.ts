@@ -34,9 +34,9 @@ describe("the circuit breaker", () => {
   };
   const succeed = (breaker: Breaker) => breaker.observe({ eventId: "z", isHealthy: true, isProbe: false }, settings, 0);
 
-  it("blames the target for 5xx, 408 and 429 only", () => {
-    const statuses = [200, 301, 400, 404, 408, 422, 429, 500, 503];
-    expect(statuses.filter((status) => !isHealthyStatus(status))).toEqual([408, 429, 500, 503]);
+  it("blames the target for 5xx, 408, 410 and 429 only", () => {
+    const statuses = [200, 301, 400, 404, 408, 410, 422, 429, 500, 503];
+    expect(statuses.filter((status) => !isHealthyStatus(status))).toEqual([408, 410, 429, 500, 503]);
   });
 
   it("opens when enough different events fail in a row", () => {
