@@ -50,6 +50,8 @@ export interface Context extends RetryOptions {
 
 export class Evidence {
   readonly record: Seen;
+  /** Its position among the compared records. */
+  readonly number: number;
   readonly forms: Forms;
   hasRow = false;
   /** A note about a row that has the key outside the key column. */
@@ -62,10 +64,11 @@ export class Evidence {
   /** Prevents any decision. */
   #conflict: string | undefined;
   /** By column: the first cell that may contradict a success. */
-  readonly #unexplained = new Map<string, Cell & { readonly place: Place }>();
+  #unexplained: Map<string, Cell & { readonly place: Place }> | undefined;
 
-  constructor(record: Seen, forms: Forms) {
+  constructor(record: Seen, number: number, forms: Forms) {
     this.record = record;
+    this.number = number;
     this.forms = forms;
   }
 
@@ -119,13 +122,14 @@ export class Evidence {
       this.#conflict ??= `${this.#happened.place.text} and ${place.text} have this key with different results`;
     }
     for (const { column, value } of unexplained) {
+      this.#unexplained ??= new Map();
       if (this.#unexplained.get(column)?.value) continue;
       this.#unexplained.set(column, { column, value: detached(value.slice(0, VALUE_SHOWN_MAX)), place });
     }
   }
 
   #successDoubt({ doubtsPresence, counts }: Context): string | undefined {
-    const cells = [...this.#unexplained.values()].filter(counts);
+    const cells = [...(this.#unexplained?.values() ?? [])].filter(counts);
     const cell = cells.find(({ column }) => roleOf(column) === "status") ?? cells[0];
     return cell === undefined ? doubtsPresence : unexplainedNote(cell, cell.place);
   }

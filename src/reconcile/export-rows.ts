@@ -35,6 +35,7 @@ export class ExportRows {
   readonly #meaningOf: (values: readonly string[]) => Meaning;
   /** By a row's meaning: the columns without a condition that could contradict it. */
   readonly #unnamed: Partial<Record<Meaning, readonly number[]>>;
+  readonly #unnamedRoles: readonly number[];
 
   /** @throws {CsvError} if a column is missing. */
   constructor(header: readonly string[], columns: Columns, named: readonly NamedValues[]) {
@@ -56,6 +57,7 @@ export class ExportRows {
       // A refund that was declined says nothing against the charge.
       failed: others.filter((index) => roles[index] === "type" && lacksRole(index, this.namedIndexes)),
     };
+    this.#unnamedRoles = this.#unnamed.happened?.filter((index) => roles[index] !== undefined) ?? [];
   }
 
   /** Undefined for a repeated header, as in files that were joined. @throws {CsvError} */
@@ -94,6 +96,12 @@ export class ExportRows {
       .map((index) => this.#cell(cells, index))
       .filter(({ column, value }) => !isPlainSuccess(column, foldedValue(value)))
       .filter(({ column, value }) => !isNoStatus(column, foldedValue(value)));
+  }
+
+  /** True if the row happened, and no known status or type column without a condition speaks against that. */
+  isSelected({ cells, meaning }: ExportRow): boolean {
+    const isPlain = (index: number) => isPlainSuccess(this.header[index] ?? "", foldedValue(cells[index] ?? ""));
+    return meaning === "happened" && this.#unnamedRoles.every(isPlain);
   }
 
   #cell(cells: readonly string[], index: number): Cell {

@@ -120,7 +120,7 @@ class Comparison {
   readonly #all: readonly Evidence[];
   readonly #index: KeyIndex<Evidence>;
   readonly #changedKeys: ChangedKeys;
-  readonly #values = new ValueCounts();
+  readonly #values: ValueCounts;
   readonly #repeated = new RepeatedKeys();
   readonly #files: ComparedFile[] = [];
   /** By folded name: a cell of each column that no condition covers, preferably one with a value. */
@@ -131,7 +131,8 @@ class Comparison {
     this.#options = options;
     this.#hasSeveralFiles = hasSeveralFiles;
     this.#named = namedValues(options);
-    this.#all = records.map((record) => new Evidence(record, formsOf(record.address, options.part)));
+    this.#all = records.map((record, number) => new Evidence(record, number, formsOf(record.address, options.part)));
+    this.#values = new ValueCounts(records.length);
     this.#index = new KeyIndex(this.#all, ({ forms }) => forms.exact, options);
     this.#changedKeys = new ChangedKeys(this.#all);
   }
@@ -151,7 +152,11 @@ class Comparison {
         if (this.#hasSeveralFiles && this.#repeated.isInEarlierFile(row.cells, number)) return;
         const place = { file: name, row: number, text: `row ${number}${this.#hasSeveralFiles ? ` of ${name}` : ""}` };
         const unknown = this.#add(row, rows, place).filter(({ record }) => record.state === "UNKNOWN");
-        if (!row.isCutOff) countValues(row.cells, unknown);
+        if (!row.isCutOff)
+          countValues(
+            row.cells,
+            unknown.map(({ number }) => number),
+          );
       };
     });
     this.#changedKeys.endFile();
@@ -182,7 +187,7 @@ class Comparison {
       }
     }
     if (row.meaning !== "undecided") this.#counts.named++;
-    if (row.meaning === "happened") {
+    if (rows.isSelected(row)) {
       this.#counts.selected++;
       this.#repeated.add(key, place.row, matches.length > 0);
     }

@@ -15,6 +15,8 @@ const SCOPED = /^[\da-f]{32}(?:\.\d)?:(.+)$/s;
 /** Two clients do not choose such a key by chance. */
 const RANDOM = /[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}/i;
 
+const NONE: readonly never[] = [];
+
 export interface Forms {
   /** A cell with one of these is about the record. */
   readonly exact: readonly string[];
@@ -22,10 +24,18 @@ export interface Forms {
   readonly bare: string | undefined;
 }
 
+/** The console compares the same records again after each of the operator's choices. */
+const known = new WeakMap<Address, Forms & { readonly part: string | undefined }>();
+
 export function formsOf(address: Address, part: string | undefined): Forms {
+  const before = known.get(address);
+  if (before !== undefined && before.part === part) return before;
   const bare = SCOPED.exec(address.key)?.[1];
   const exact = [address.key, downstreamKeyOf(address, part)];
-  return bare !== undefined && RANDOM.test(bare) ? { exact: [...exact, bare], bare: undefined } : { exact, bare };
+  const isRandom = bare !== undefined && RANDOM.test(bare);
+  const forms = isRandom ? { exact: [...exact, bare], bare: undefined, part } : { exact, bare, part };
+  known.set(address, forms);
+  return forms;
 }
 
 export function append<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
@@ -37,6 +47,8 @@ export function append<Item>(lists: Map<string, Item[]>, key: string, item: Item
 /** Finds the items whose record a cell names exactly. */
 export class KeyIndex<Item> {
   readonly #items = new Map<string, Item[]>();
+  /** Rules out most cells of a wide file without hashing them. */
+  readonly #lengths = new Set<number>();
   readonly #ignoreCase: boolean;
 
   constructor(items: readonly Item[], keysOf: (item: Item) => readonly string[], { ignoreCase = false }: KeyOptions) {
@@ -44,16 +56,17 @@ export class KeyIndex<Item> {
     for (const item of items) {
       for (const key of keysOf(item)) append(this.#items, this.#folded(key), item);
     }
+    for (const key of this.#items.keys()) this.#lengths.add(key.length);
   }
 
   /** The key in a cell, without the spaces and quotes around it unless a record has them too. */
   keyIn(cell: string): string {
-    return this.#folded(this.#items.has(this.#folded(cell)) ? cell : unwrapped(cell));
+    return this.#folded(this.get(this.#folded(cell)).length > 0 ? cell : unwrapped(cell));
   }
 
   /** @param key from {@link keyIn} */
   get(key: string): readonly Item[] {
-    return this.#items.get(key) ?? [];
+    return (this.#lengths.has(key.length) && this.#items.get(key)) || NONE;
   }
 
   #folded(key: string): string {

@@ -28,15 +28,18 @@ interface Shape {
 
 interface Entry<Item> extends Shape {
   readonly item: Item;
-  readonly reversed: string;
 }
 
+type OnFound<Item> = (item: Item, how: Similarity) => void;
+
 function shapeOf(key: string): Shape {
-  const plain = key.slice(0, CELL_LENGTH_MAX).normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
+  const start = key.slice(0, CELL_LENGTH_MAX);
+  const plain = (/^[ -~]*$/.test(start) ? start : start.normalize("NFKD").replace(/\p{M}/gu, "")).toLowerCase();
   const words = plain.match(/[\p{L}\p{N}]+/gu) ?? [];
   const text = words.join("");
   // Inside a UUID or a hash, any number occurs by chance.
-  if (/^[\da-f]{32,}$/.test(text) && words.length <= 5 && /[a-f]/.test(text)) return { text, bounds: [0, text.length] };
+  const isRandom = /^[\da-f]{32,}$/.test(text) && words.length <= 5 && /[a-f]/.test(text);
+  if (isRandom) return { text, bounds: [0, text.length] };
   const bounds = [0];
   for (const word of words) {
     const runs = word.match(/0+(?=\d)|\d+|\D+/g) ?? [];
@@ -46,91 +49,117 @@ function shapeOf(key: string): Shape {
 }
 
 const runsOf = ({ text, bounds }: Shape): string[] => bounds.slice(1).map((end, at) => text.slice(bounds[at], end));
-const reversedOf = (text: string): string => text.split("").reverse().join("");
+
+/** A hash of the distinct part at an offset. It rules out most offsets without making a string for each. */
+function hashAt(text: string, from: number): number {
+  let hash = 0;
+  for (let at = from; at < from + DISTINCT_LENGTH; at++) hash = (Math.imul(hash, 31) + text.charCodeAt(at)) | 0;
+  return hash >> 2;
+}
+
+type Order = (a: string, b: string) => number;
+
+const byStart: Order = (a, b) => (a < b ? -1 : Number(a > b));
+const byEnd: Order = (a, b) => {
+  for (let back = 1; back <= Math.min(a.length, b.length); back++) {
+    const difference = a.charCodeAt(a.length - back) - b.charCodeAt(b.length - back);
+    if (difference !== 0) return difference;
+  }
+  return a.length - b.length;
+};
 
 export class SimilarKeys<Item> {
   readonly #byText = new Map<string, Entry<Item>[]>();
   readonly #byRun = new Map<string, Entry<Item>[]>();
-  readonly #lengths = new Set<number>();
-  /** The starts of the long keys. */
-  readonly #starts = new Set<string>();
-  /** The ends of the keys, as long as the lowest limit. */
-  readonly #ends = new Set<string>();
-  readonly #sorted: { readonly text: Entry<Item>[]; readonly reversed: Entry<Item>[] };
+  readonly #shortLengths = new Set<number>();
+  readonly #longLengths = new Set<number>();
+  /** The hashes of the long keys' starts. */
+  readonly #starts = new Set<number>();
+  readonly #byStart: readonly Entry<Item>[];
+  readonly #byEnd: readonly Entry<Item>[];
 
   constructor(keys: Iterable<readonly [key: string, item: Item]>) {
     const entries: Entry<Item>[] = [];
     for (const [key, item] of keys) {
-      const shape = shapeOf(key);
-      const { text } = shape;
+      const { text, bounds } = shapeOf(key);
       if (text === "") continue;
-      const entry = { ...shape, item, reversed: reversedOf(text) };
+      const entry = { text, bounds: bounds.slice(), item }; // the copy has no spare capacity
       entries.push(entry);
       append(this.#byText, text, entry);
-      for (const run of new Set(runsOf(shape))) append(this.#byRun, run, entry);
-      this.#lengths.add(text.length);
-      if (text.length >= DISTINCT_LENGTH) this.#starts.add(text.slice(0, DISTINCT_LENGTH));
-      this.#ends.add(text.slice(-LIMIT_MIN / 2));
+      if (bounds.length > 2) for (const run of new Set(runsOf(entry))) append(this.#byRun, run, entry);
+      (text.length < DISTINCT_LENGTH ? this.#shortLengths : this.#longLengths).add(text.length);
+      if (text.length >= DISTINCT_LENGTH) this.#starts.add(hashAt(text, 0));
     }
-    const by = (field: "text" | "reversed") => entries.toSorted((a, b) => (a[field] < b[field] ? -1 : 1));
-    this.#sorted = { text: by("text"), reversed: by("reversed") };
+    this.#byStart = entries.toSorted((a, b) => byStart(a.text, b.text));
+    this.#byEnd = entries.toSorted((a, b) => byEnd(a.text, b.text));
   }
 
   /** Calls `found` for each key that is similar to the cell, perhaps more than once. */
-  find(cell: string, found: (item: Item, how: Similarity) => void): void {
+  find(cell: string, found: OnFound<Item>): void {
     const shape = shapeOf(cell);
-    if (shape.text === "") return;
+    const { text } = shape;
+    if (text === "") return;
     this.#findInside(shape, found);
     this.#findAround(shape, found);
-    if (cell.length < LIMIT_MIN || shape.text.length < LIMIT_MIN / 2) return;
-    this.#findCut("text", shape.text, found);
-    if (this.#ends.has(shape.text.slice(-LIMIT_MIN / 2))) this.#findCut("reversed", reversedOf(shape.text), found);
-  }
-
-  #findInside({ text, bounds }: Shape, found: (item: Item, how: Similarity) => void): void {
-    for (let from = 0; from < text.length; from++) {
-      const isLong =
-        from + DISTINCT_LENGTH <= text.length && this.#starts.has(text.slice(from, from + DISTINCT_LENGTH));
-      const isBound = bounds.includes(from);
-      if (!isLong && !isBound) continue;
-      for (const length of this.#lengths) {
-        const to = from + length;
-        if (to > text.length || !(length < DISTINCT_LENGTH ? isBound : isLong)) continue;
-        // `order-17` is not a longer form of `order-1`.
-        if (!bounds.includes(to) && (length < DISTINCT_LENGTH || continuesNumber(text, to))) continue;
-        const how = length === text.length ? "same" : "longer";
-        for (const { item } of this.#byText.get(text.slice(from, to)) ?? []) found(item, how);
-      }
-      // A prefix was added, and the end no longer fitted.
-      if (isLong && from > 0) this.#findCut("text", text.slice(from), found);
+    if (cell.length < LIMIT_MIN || text.length < LIMIT_MIN / 2) return;
+    this.#findByStart(text, found);
+    for (const key of after(this.#byEnd, text, byEnd)) {
+      if (!key.text.endsWith(text)) break;
+      found(key.item, splitsNumber(key.text, key.text.length - text.length) ? "cut" : "part");
     }
   }
 
-  #findAround(shape: Shape, found: (item: Item, how: Similarity) => void): void {
+  #findInside({ text, bounds }: Shape, found: OnFound<Item>): void {
+    const report = (from: number, length: number) => {
+      const how = length === text.length ? "same" : "longer";
+      for (const { item } of this.#byText.get(text.slice(from, from + length)) ?? []) found(item, how);
+    };
+    for (const length of this.#shortLengths) {
+      // `order-17` is not a longer form of `order-1`.
+      for (const from of bounds) if (bounds.includes(from + length)) report(from, length);
+    }
+    for (let from = 0; from + DISTINCT_LENGTH <= text.length; from++) {
+      if (!this.#starts.has(hashAt(text, from))) continue;
+      for (const length of this.#longLengths) {
+        const to = from + length;
+        if (to <= text.length && (bounds.includes(to) || !splitsNumber(text, to))) report(from, length);
+      }
+      // A prefix was added, and the end no longer fitted.
+      if (from > 0) this.#findByStart(text.slice(from), found);
+    }
+  }
+
+  #findAround(shape: Shape, found: OnFound<Item>): void {
     const { text } = shape;
     const candidates = runsOf(shape).map((run) => this.#byRun.get(run) ?? []);
     for (const key of candidates.reduce((fewest, one) => (one.length < fewest.length ? one : fewest))) {
       const isAt = (from: number) => key.text.startsWith(text, from) && key.bounds.includes(from + text.length);
-      if (key.text !== text && key.bounds.some(isAt)) found(key.item, "part");
+      if (key.text.length > text.length && key.bounds.some(isAt)) found(key.item, "part");
     }
   }
 
-  #findCut(field: "text" | "reversed", start: string, found: (item: Item, how: Similarity) => void): void {
-    const sorted = this.#sorted[field];
-    let [low, high] = [0, sorted.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((sorted[middle]?.[field] ?? "") <= start) low = middle + 1;
-      else high = middle;
-    }
-    for (let key = sorted[low]; key?.[field].startsWith(start); key = sorted[++low]) {
-      found(key.item, continuesNumber(key[field], start.length) ? "cut" : "part");
+  #findByStart(start: string, found: OnFound<Item>): void {
+    for (const key of after(this.#byStart, start, byStart)) {
+      if (!key.text.startsWith(start)) break;
+      found(key.item, splitsNumber(key.text, start.length) ? "cut" : "part");
     }
   }
 }
 
-/** True if the text ends with a counter, of which only some digits are before the offset. */
-function continuesNumber(text: string, offset: number): boolean {
-  // A random id, in which digits and letters alternate, ends with digits only by chance.
-  return /^\d{2,7}$/.test(text.slice(offset - 1)) && text.split(/\D+/).length < 5;
+/** The entries that sort after the text. */
+function* after<Item>(sorted: readonly Entry<Item>[], text: string, order: Order): Generator<Entry<Item>> {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (order(sorted[middle]?.text ?? "", text) <= 0) low = middle + 1;
+    else high = middle;
+  }
+  for (let entry = sorted[low]; entry !== undefined; entry = sorted[++low]) yield entry;
+}
+
+/** True if the offset is inside a counter at the start or the end of the text. */
+function splitsNumber(text: string, offset: number): boolean {
+  const isCounter = [text.slice(offset - 1), text.slice(0, offset + 1)].some((part) => /^\d{2,7}$/.test(part));
+  // A random id, in which digits and letters alternate, starts or ends with digits only by chance.
+  return isCounter && text.split(/\D+/).length < 5;
 }

@@ -6,6 +6,7 @@ const PRECISION = 15;
 /** Removes spaces, and the `="…"` or apostrophe with which an export protects a cell. None of them loses anything. */
 export function unwrapped(cell: string): string {
   const text = cell.trim();
+  if (/^(?![='])[ -~]*$/.test(text)) return text;
   return (/^="(.*)"$/s.exec(text)?.[1] ?? text.replace(/^'/, "")).normalize("NFC");
 }
 

@@ -28,7 +28,9 @@ export interface ColumnValues {
 interface Tally {
   readonly value: string;
   rows: number;
-  readonly records: Set<object>;
+  records: number;
+  /** A bit for each record, by its number. */
+  seen?: Uint8Array;
 }
 
 interface Column {
@@ -42,9 +44,15 @@ interface Column {
 
 export class ValueCounts {
   readonly #columns = new Map<string, Column>();
+  readonly #records: number;
+
+  /** @param records how many there are. They are numbered from 0. */
+  constructor(records: number) {
+    this.#records = records;
+  }
 
   /** Returns the function that counts a row of a file with this header. Files share the columns of one name. */
-  counterFor(header: readonly string[]): (cells: readonly string[], records: readonly object[]) => void {
+  counterFor(header: readonly string[]): (cells: readonly string[], records: readonly number[]) => void {
     const columns = header.map((name) => {
       const column = this.#columns.get(foldedName(name)) ?? { column: name.trim(), tallies: new Map(), hasMore: false };
       this.#columns.set(foldedName(name), column);
@@ -55,9 +63,16 @@ export class ValueCounts {
         const tally = column.hasMore ? undefined : tallyOf(column, cells[index] ?? "");
         if (tally === undefined) continue;
         tally.rows++;
-        for (const record of records) tally.records.add(record);
+        for (const record of records) this.#addRecord(tally, record);
       }
     };
+  }
+
+  #addRecord(tally: Tally, record: number): void {
+    tally.seen ??= new Uint8Array(Math.ceil(this.#records / 8));
+    const [byte, bit] = [tally.seen[record >> 3] ?? 0, 1 << (record & 7)];
+    if ((byte & bit) === 0) tally.records++;
+    tally.seen[record >> 3] = byte | bit;
   }
 
   /** True if the column has a word for success, so that an empty cell in it is no success. */
@@ -73,7 +88,7 @@ export class ValueCounts {
       const values = [...tallies].map(([folded, { value, rows, records }]): ValueCount => {
         const said = conditions === undefined ? "undecided" : meaningOfValue(conditions, folded);
         const meaning = said === "undecided" && isSuccess(column, folded) ? "happened" : said;
-        return { value, rows, records: records.size, meaning };
+        return { value, rows, records, meaning };
       });
       return { column, values: values.sort((a, b) => b.records - a.records || b.rows - a.rows), hasMore };
     });
@@ -86,7 +101,7 @@ function tallyOf(column: Column, cell: string): Tally | undefined {
   column.hasMore = !column.tallies.has(folded) && (column.tallies.size >= VALUES_MAX || cell.length > VALUE_LENGTH_MAX);
   if (column.hasMore) return undefined;
   if (!column.tallies.has(folded)) {
-    column.tallies.set(detached(folded), { value: detached(cell.trim()), rows: 0, records: new Set() });
+    column.tallies.set(detached(folded), { value: detached(cell.trim()), rows: 0, records: 0 });
   }
   [column.lastCell, column.last] = [cell, column.tallies.get(folded)];
   return column.last;

@@ -276,7 +276,7 @@ describe.each([
     const { entries } = await lab.call("AdminService/ListAudit", { namespace, subject: "order-1001" });
     expect(entries[0]?.reason).toBe("in the provider's export (row 3 of first.csv)");
     await user.open("Audit");
-    await user.sees("first.csv, second.csv", user.row("in the provider's export"));
+    await user.sees("first.csv, second.csv", user.row("30 resolved as succeeded"));
   });
 
   it("sees what blocks a stream, and skips or resets it", async () => {

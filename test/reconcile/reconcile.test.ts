@@ -149,6 +149,10 @@ describe("matching", () => {
     });
   });
 
+  it("reports no double charge for rows whose status has no meaning yet", async () => {
+    expect((await compare(["a"], "key,Record Type\na,Received\na,Refused\n")).result.repeated).toEqual([]);
+  });
+
   it("does not choose between two results", async () => {
     expect((await compare(["o-1"], "key,id\no-1,a\no-1,b\n", { resultColumn: "id" })).undecided).toEqual(["o-1"]);
   });

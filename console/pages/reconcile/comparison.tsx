@@ -1,11 +1,11 @@
 /** Compares the files again whenever the operator's statements change. */
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
+import type { Seen } from "../../../src/reconcile/bulk.ts";
 import type { RetryOptions } from "../../../src/reconcile/evidence.ts";
 import type { ReconcileOptions, Reconciliation } from "../../../src/reconcile/reconcile.ts";
 import { sentence } from "../../lib/format.ts";
 import { useQuery } from "../../lib/query.ts";
-import { useSession } from "../../lib/session.ts";
 import { Loading } from "../../ui/layout.tsx";
 import { Check, Problem } from "./controls.tsx";
 import { PeriodForm } from "./period.tsx";
@@ -14,23 +14,23 @@ import { Report } from "./report.tsx";
 import { conditionsOf, NO_MARKS, Statuses } from "./statuses.tsx";
 
 interface ComparisonProps {
+  readonly records: readonly Seen[];
   readonly files: readonly File[];
-  /** Undefined while there is no key column. The marks are kept meanwhile. */
+  readonly onApplied: () => void;
+  /** Undefined while the records are listed or there is no key column. The marks are kept meanwhile. */
   readonly options: (ReconcileOptions & { readonly operation: string }) | undefined;
 }
 
-export function Comparison({ files, options: given }: ComparisonProps): VNode | null {
-  const { namespace } = useSession();
+export function Comparison({ records, files, options: given, onApplied }: ComparisonProps): VNode | null {
   const [marks, setMarks] = useState(NO_MARKS);
   const [retry, setRetry] = useState<RetryOptions>({});
   /** The key column that the operator has confirmed. */
   const [trusted, setTrusted] = useState<string>();
-  const [runs, setRuns] = useState(0);
   const trustKeyColumn = trusted !== undefined && trusted === given?.keyColumn;
   const options = given && { ...given, ...conditionsOf(marks), ...retry, trustKeyColumn };
   const { data, error } = useQuery<Reconciliation | string | undefined, string>(
-    [options, runs],
-    async (context) => options && compare({ namespace, operation: options.operation, files }, options, context),
+    options,
+    async (context) => options && compare(records, files, options, context),
     "once",
   );
   // The last report stays on the page during a comparison, so that its fields keep the focus.
@@ -50,11 +50,7 @@ export function Comparison({ files, options: given }: ComparisonProps): VNode | 
         </Check>
       )}
       {!error &&
-        (report ? (
-          <Report {...{ report, options, progress }} onApplied={() => setRuns(runs + 1)} />
-        ) : (
-          <Loading>{progress}</Loading>
-        ))}
+        (report ? <Report {...{ report, options, progress }} onApplied={onApplied} /> : <Loading>{progress}</Loading>)}
     </>
   );
 }

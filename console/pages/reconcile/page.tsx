@@ -21,10 +21,11 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
   const [chosen, setChosen] = useState<Readonly<Record<string, string | undefined>>>(params);
   const [ignoreCase, setIgnoreCase] = useState(false);
   const [{ files, drops }, setDropped] = useState({ files: [] as readonly File[], drops: 0 });
+  const [runs, setRuns] = useState(0);
   const operation = chosen.operation ?? operations[0] ?? "";
   const keyOptions = { part: chosen.part || undefined, ignoreCase };
   const { data, error } = useQuery<Survey | string | undefined, string>(
-    [namespace, operation, drops, keyOptions],
+    [namespace, operation, drops, runs, keyOptions],
     async (context) => (files.length === 0 ? undefined : survey({ namespace, operation, files }, keyOptions, context)),
     "once",
   );
@@ -90,6 +91,8 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
       {files.length > 0 && (
         <Comparison
           key={`${drops} ${namespace} ${operation}`}
+          records={surveyed?.records ?? []}
+          onApplied={() => setRuns(runs + 1)}
           files={files}
           options={
             surveyed && keyColumn !== ""

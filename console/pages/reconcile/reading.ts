@@ -17,38 +17,47 @@ interface Subject {
 }
 
 export interface Survey {
-  /** The columns of the first file, with the number of rows in all files that name an unfinished record. */
+  /** The operation's unfinished records. One that changes after this listing is skipped by the run. */
+  readonly records: readonly Seen[];
+  /** The columns of the first file, with the number of rows in all files that name one of the records. */
   readonly columns: readonly { readonly column: string; readonly matches: number }[];
 }
 
-export async function survey(subject: Subject, options: KeyOptions, context: LoadContext<string>): Promise<Survey> {
-  const { records, files, library } = await prepare(subject, context);
-  const perFile: Survey["columns"][] = [];
-  for (const file of files) perFile.push(await library.keyColumnsOf(records, file, options));
-  const matchesOf = (name: string) =>
-    perFile.flat().reduce((sum, { column, matches }) => sum + (column === name ? matches : 0), 0);
-  return { columns: (perFile[0] ?? []).map(({ column }) => ({ column, matches: matchesOf(column) })) };
-}
+const library = () => import("../../../src/reconcile/reconcile.ts");
 
-/** Lists the records again each time, so that the result can be applied as it is shown. */
-export async function compare(
-  subject: Subject,
-  options: ReconcileOptions,
+export async function survey(
+  { namespace, operation, files }: Subject,
+  options: KeyOptions,
   context: LoadContext<string>,
-): Promise<Reconciliation> {
-  const { records, files, library } = await prepare(subject, context);
-  return library.reconcile(records, files, options);
-}
-
-async function prepare({ namespace, operation, files }: Subject, context: LoadContext<string>) {
+): Promise<Survey> {
   const { signal, partial } = context;
   const large = files.find(({ size }) => size > FILE_BYTES_MAX);
   if (large) throw new Error(`${large.name} is larger than 50 MB: use onceward reconcile, which reads up to 1 GiB`);
   const onProgress = (count: number) => partial(`Listed ${counted(count, "record")}…`);
-  const listed = await listMatching({ ns: namespace, operation }, { signal, onProgress });
-  const records: readonly Seen[] = listed.filter(({ address }) => address.operation === operation);
-  const library = await import("../../../src/reconcile/reconcile.ts");
-  return { records, files: files.map((file) => exportFile(file, context)), library };
+  const [listed, { keyColumnsOf }] = await Promise.all([
+    listMatching({ ns: namespace, operation }, { signal, onProgress }),
+    library(),
+  ]);
+  const records = listed.filter(({ address }) => address.operation === operation);
+  const perFile: Survey["columns"][] = [];
+  for (const file of files) perFile.push(await keyColumnsOf(records, exportFile(file, context), options));
+  const matchesOf = (name: string) =>
+    perFile.flat().reduce((sum, { column, matches }) => sum + (column === name ? matches : 0), 0);
+  return { records, columns: (perFile[0] ?? []).map(({ column }) => ({ column, matches: matchesOf(column) })) };
+}
+
+export async function compare(
+  records: readonly Seen[],
+  files: readonly File[],
+  options: ReconcileOptions,
+  context: LoadContext<string>,
+): Promise<Reconciliation> {
+  const { reconcile } = await library();
+  return reconcile(
+    records,
+    files.map((file) => exportFile(file, context)),
+    options,
+  );
 }
 
 function exportFile(file: File, { signal, partial }: LoadContext<string>): ExportFile {

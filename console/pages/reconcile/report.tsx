@@ -47,8 +47,8 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
   const repeatedColumns: readonly Column<RepeatedKey>[] = [
     ["Key", "main", ({ key }) => <Text of={key} code short />],
     ["Times", "number", ({ count }) => count],
-    ["First row", "fit", ({ firstFile, firstRow }) => placeOf(firstFile, firstRow)],
-    ["Last row", "fit", ({ lastFile, lastRow }) => placeOf(lastFile, lastRow)],
+    ["First row", "wide", ({ firstFile, firstRow }) => placeOf(firstFile, firstRow)],
+    ["Last row", "wide", ({ lastFile, lastRow }) => placeOf(lastFile, lastRow)],
   ];
   return (
     <>
@@ -80,7 +80,12 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
           tone="good"
           icon="ok"
         />
-        <Tile label="Did not happen" value={formatCount(failed.length)} note="Will be released for a retry" />
+        <Tile
+          label="Did not happen"
+          value={formatCount(failed.length)}
+          note="Will be released for a retry"
+          icon="retry"
+        />
         <Tile
           label="Not in the file"
           value={formatCount(missing.length)}

@@ -20,8 +20,9 @@ const MEANINGS: Readonly<Record<Meaning, string>> = {
 };
 
 const ABOUT =
-  "A charge that was refunded later still happened. Choose Only started for a value whose outcome follows in another " +
-  "row. A record stays undecided until its values have a meaning.";
+  "A row happened if all its values did. It did not happen if one value says so and the others have a meaning. " +
+  "A refunded charge still happened; leave the refund's own row undecided. " +
+  '"Only started" is for a value whose outcome follows in another row.';
 
 export interface Marks {
   readonly values: readonly { readonly column: string; readonly value: string; readonly meaning: Meaning }[];
@@ -69,35 +70,39 @@ export function Statuses({ report, isStale, marks, onChange }: StatusesProps): V
   return (
     <Card title="What do the statuses mean?" about={ABOUT}>
       {shown.map(({ column, values }) => (
-        <Table
-          key={column}
-          label={`Values of ${onOneLine(column)}`}
-          rows={values}
-          id={({ value }) => value}
-          columns={[
-            [onOneLine(column), "main", ({ value }) => <Text of={value || "(empty)"} short />],
-            ["Unknown records", "number", ({ records }) => formatCount(records)],
-            ["Rows", "number", ({ rows }) => formatCount(rows)],
-            [
-              "Meaning",
-              "fit",
-              (count) => (
-                <select
-                  class={`meaning ${meaningOf(column, count)}`}
-                  aria-label={onOneLine(`Meaning of ${column} ${count.value || "(empty)"}`)}
-                  value={meaningOf(column, count)}
-                  onInput={({ currentTarget }) => mark(column, count.value, currentTarget.value as Meaning)}
-                >
-                  {Object.entries(MEANINGS).map(([meaning, label]) => (
-                    <option key={meaning} value={meaning}>
-                      {label}
-                    </option>
-                  ))}
-                </select>
-              ),
-            ],
-          ]}
-        />
+        <section key={column} class="statuses">
+          <h3>
+            <Text of={column} short />
+          </h3>
+          <Table
+            label={`Values of ${onOneLine(column)}`}
+            rows={values}
+            id={({ value }) => value}
+            columns={[
+              ["Value", "main", ({ value }) => <Text of={value || "(empty)"} short />],
+              ["Records", "number", ({ records }) => formatCount(records)],
+              ["Rows", "number", ({ rows }) => formatCount(rows)],
+              [
+                "Meaning",
+                "fit",
+                (count) => (
+                  <select
+                    class={`meaning ${meaningOf(column, count)}`}
+                    aria-label={onOneLine(`Meaning of ${column} ${count.value || "(empty)"}`)}
+                    value={meaningOf(column, count)}
+                    onInput={({ currentTarget }) => mark(column, count.value, currentTarget.value as Meaning)}
+                  >
+                    {Object.entries(MEANINGS).map(([meaning, label]) => (
+                      <option key={meaning} value={meaning}>
+                        {label}
+                      </option>
+                    ))}
+                  </select>
+                ),
+              ],
+            ]}
+          />
+        </section>
       ))}
       <div class="stack padded">
         {shown.length === 0 && <p>No column looks like a status.</p>}
@@ -124,7 +129,7 @@ function AddColumn({
   const [picked, setAdded] = useState("");
   const added = others.some(({ column }) => column === picked) ? picked : "";
   return (
-    <Form class="filters" onSubmit={() => added !== "" && onAdd(added)}>
+    <Form class="filters add-column" onSubmit={() => added !== "" && onAdd(added)}>
       <Field
         input={{
           name: "status-column",
