@@ -10,12 +10,12 @@ import { type ExportFile, readFile } from "./files.ts";
 import { MARGIN_MS_DEFAULT } from "./period.ts";
 import { formsOf, KeyIndex, type KeyOptions } from "./record-keys.ts";
 import { type RepeatedKey, RepeatedKeys } from "./repeated-keys.ts";
-import { isScientific } from "./spreadsheet.ts";
+import { isErrorValue, isScientific } from "./spreadsheet.ts";
 import { isPlainSuccess, roleOf } from "./status-columns.ts";
 import { type ColumnValues, ValueCounts } from "./value-counts.ts";
 
 export interface ReconcileOptions extends Columns, KeyOptions, RetryOptions {
-  /** Allows `retryMissing` although no row names an unfinished record. */
+  /** Allows `retryMissing` although no row names an unfinished record, or rows that happened have no key. */
   readonly trustKeyColumn?: boolean | undefined;
 }
 
@@ -126,6 +126,7 @@ class Comparison {
   /** By folded name: a cell of each column that no condition covers, preferably one with a value. */
   readonly #unexplained = new Map<string, Cell>();
   readonly #counts = { selected: 0, named: 0, withoutKey: 0 };
+  #firstWithoutKey = "";
 
   constructor(records: readonly Seen[], options: ReconcileOptions, hasSeveralFiles: boolean) {
     this.#options = options;
@@ -174,8 +175,8 @@ class Comparison {
       throw new CsvError(`the file ends in the middle of row ${place.row}: download it again`);
     }
     if (matches.length === 0) this.#noteOtherColumns(row, rows, place);
-    if (key === "") {
-      if (row.meaning === "happened") this.#counts.withoutKey++;
+    if (key === "" || (matches.length === 0 && isErrorValue(key))) {
+      if (rows.isSelected(row) && !row.isCutOff && this.#counts.withoutKey++ === 0) this.#firstWithoutKey = place.text;
       return [];
     }
     if (matches.length === 0 && isScientific(key)) throw digitsLost(place.row, "key", key);
@@ -250,7 +251,7 @@ class Comparison {
     return this.#named.some((named) => foldedName(named.column) === foldedName(column));
   }
 
-  #check({ rows, statuses, missing }: Omit<Reconciliation, "warnings">): void {
+  #check({ rows, statuses, missing, undecided }: Omit<Reconciliation, "warnings">): void {
     if (this.#options.where?.length && rows > 0 && this.#counts.named === 0) {
       const columns = statuses.filter(({ column }) => this.#isNamed(column));
       const seen = columns.map(({ column, values }) => {
@@ -259,16 +260,22 @@ class Comparison {
       });
       throw new CsvError(`no row matches the conditions: ${seen.join("; ")}`);
     }
-    if (this.#options.trustKeyColumn || this.#all.some(({ hasRow }) => hasRow) || !missing.some(({ retry }) => retry))
-      return;
-    throw new CsvError(
-      `no row names an unfinished record, so the column "${this.#options.keyColumn}" may not have your keys. ` +
-        "Check it, and the part of a downstream key. If both are right, add --trust-key-column",
-    );
+    const { trustKeyColumn, keyColumn } = this.#options;
+    if (trustKeyColumn || !missing.some(({ retry }) => retry)) return;
+    const { withoutKey } = this.#counts;
+    if (!this.#all.some(({ hasRow }) => hasRow)) {
+      const cause =
+        undecided[0]?.note ?? `the column "${keyColumn}" may not have your keys, or a downstream key's part is wrong`;
+      throw new CsvError(`no row names an unfinished record: ${cause}. If the column is right, add --trust-key-column`);
+    }
+    if (withoutKey > 0) {
+      const rows = `${this.#firstWithoutKey}${withoutKey > 1 ? ` and ${withoutKey - 1} more` : ""}`;
+      const cause = `${rows} happened, but "${keyColumn}" has no key there`;
+      throw new CsvError(`${cause}. If that is about none of the records, add --trust-key-column`);
+    }
   }
 
   #warnings({ files, rows, missing }: Omit<Reconciliation, "warnings">, withFailure: number): string[] {
-    const releasesMissing = missing.some(({ retry }) => retry);
     return [
       rows === 0 && "The file has no rows below its header.",
       rows > 0 &&
@@ -278,9 +285,6 @@ class Comparison {
       rows > 0 &&
         files.every((file) => file.rows % ROUND_ROWS === 0) &&
         `The export has exactly ${rows} rows. The provider may have cut it there, or split it into more files.`,
-      releasesMissing &&
-        this.#counts.withoutKey > 0 &&
-        `Rows that happened but have no key: ${this.#counts.withoutKey}. Check that none is of a missing record.`,
       withFailure > 0 &&
         `Records with both a row that happened and one that did not: ${withFailure}. They count as happened.`,
     ].filter((warning) => warning !== false);

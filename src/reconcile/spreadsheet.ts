@@ -15,6 +15,11 @@ export function isScientific(cell: string): boolean {
   return /^-?\d([.,]\d+)?E\+\d+$/i.test(cell);
 }
 
+/** True for what a spreadsheet or a script leaves in place of a value, such as `#N/A`, `#NAME?`, `####` or `null`. */
+export function isErrorValue(cell: string): boolean {
+  return /^(#+|#[\p{L}/0]+[!?]|#?n\/?[av]|nan|null|none|undefined)$/iu.test(cell);
+}
+
 /** True if a cell shows that its column was not read as numbers. */
 export function keepsLeadingZero(cell: string): boolean {
   return /^0\d+$/.test(cell);

@@ -362,9 +362,10 @@ describe("a key that a provider or a shop may have changed", () => {
   it("leaves a record undecided whose key is in another column", async () => {
     const { result } = await compare(["o-1", "o-2", "19"], "key,description,amount\no-1,,19\n,o-2,19\n", {
       retryMissing: DAY,
+      trustKeyColumn: true,
     });
     expect(result.undecided).toMatchObject([{ note: 'row 3 has this key in another column, "description"' }]);
-    expect(result).toMatchObject({ missing: [{ retry: true }], warnings: [expect.stringMatching(/no key: 1/)] });
+    expect(result).toMatchObject({ missing: [{ retry: true }] });
   });
 });
 
@@ -403,6 +404,14 @@ describe("the period of an export", () => {
     await expect(compare(["z"], file, { retryMissing: DAY })).rejects.toThrow(/no row names .* --trust-key-column$/);
     const { result } = await compare(["z"], file, { retryMissing: DAY, trustKeyColumn: true });
     expect(result.missing).toMatchObject([{ retry: true }]);
+  });
+
+  it.each(["", "#N/A", "#WERT!", "####", "null"])("is rejected if a row that happened has the key %j", async (cell) => {
+    const options = { ...STATUS, retryMissing: DAY };
+    await expect(compare(["a", "z"], `${file}${cell},paid\n`, options)).rejects.toThrow(
+      /^row 4 happened, but "key" has no key/,
+    );
+    expect((await compare(["a", "z"], `${file}${cell},failed\n`, options)).missing).toEqual(["z"]);
   });
 
   it("is rejected if the file was saved before its end, or is cut off", async () => {

@@ -46,7 +46,7 @@ export function Comparison({ records, files, options: given, onApplied }: Compar
       {error && <Problem>{sentence(error.message.replace("add --trust-key-column", "confirm that below"))}</Problem>}
       {(error?.message.endsWith("--trust-key-column") || trustKeyColumn) && (
         <Check checked={trustKeyColumn} onChange={(checked) => setTrusted(checked ? options.keyColumn : undefined)}>
-          The key column is right, although no row names an unfinished record
+          Every row about one of these records would have its key in the key column
         </Check>
       )}
       {!error &&

@@ -57,7 +57,7 @@ export function reconcileCommand(): Command {
     .option("--all-succeeded", "every row happened; with --where, every row that it selects")
     .option("--retry-missing <from..to>", "release records without a row, if they are within this period", period)
     .option("--margin <duration>", "how far within that period a record must be (default: 5m)", margin)
-    .option("--trust-key-column", "allow --retry-missing although no row names an unfinished record")
+    .option("--trust-key-column", "allow --retry-missing although rows lack a key, or none names a record")
     .option("--ignore-case", "match keys without regard to letter case")
     .option("--part <name>", "the part in the downstream key, for an effect that calls several providers")
     .option("--result-column <name>", "store this cell as the result, a JSON string")
