@@ -25,7 +25,7 @@ export interface EventDetails {
   readonly plainKey?: string | undefined;
   /** What differs in the address at which earlier builds recorded this event. */
   readonly oldAddress?: { readonly namespace: string; readonly stream: string } | undefined;
-  /** Identifies the secret that verified the sender's timestamped signature. */
+  /** Identifies the shared secret that verified the event. 0.1.0 stored it only for timestamped signatures. */
   readonly secretId?: string | undefined;
   /** The accept span, which delivery spans link to. */
   readonly traceparent?: string | undefined;
@@ -38,6 +38,15 @@ export interface EventRequest {
   readonly query: string;
   /** Names and values in turn, like `rawHeaders`. */
   readonly headers: readonly string[];
+}
+
+/** Headers that may hold a credential or signature, or repeat a URL whose query may hold one. */
+const CREDENTIAL =
+  /auth|cookie|token|secret|key|pass|credential|session|jwt|oidc|assertion|cert|sig|hmac|hash|ur[il]|path|referer/i;
+
+/** Such a header is neither shown to operators nor sent to a `url` target. */
+export function isCredentialHeader(name: string): boolean {
+  return CREDENTIAL.test(name);
 }
 
 /** An event to store. */

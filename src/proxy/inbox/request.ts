@@ -1,16 +1,18 @@
 /** Builds the HTTP request of one delivery from a stored event. */
+import { readVersion } from "../../base/version.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
+import { hasSenderPrefix, hmacHeaders, signatureHeaders } from "../../config/webhook-headers.ts";
 import type { InboxQueue } from "../../domain/inbox/entry.ts";
-import type { EventHead, EventRequest } from "../../domain/inbox/event.ts";
+import { type EventHead, type EventRequest, isCredentialHeader } from "../../domain/inbox/event.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import type { SourceSettings } from "../../service/inbox/hub.ts";
 import { readPayload } from "../../store/inbox-payload.ts";
 import type { InboxStore } from "../../store/inbox-port.ts";
 import type { ThrottledWarn } from "../../telemetry/throttled-warnings.ts";
-import { type RawHeaders, valuesOf, without } from "../http/headers.ts";
+import { type RawHeaders, valuesOf } from "../http/headers.ts";
 import type { SecretFiles, SecretOwner } from "../webhooks/secrets.ts";
 import type { Endpoint } from "./endpoint.ts";
-import { type Signer, senderSigner, signatureHeaders, standardSigner } from "./signing.ts";
+import { findKey, type Signer, senderSigner, standardSigner } from "./signing.ts";
 
 /** What the deliveries of all queues share. */
 export interface DispatchContext {
@@ -27,25 +29,32 @@ export interface Route {
   readonly target: TargetSettings;
   readonly endpoint: Endpoint;
   readonly targetSecrets: SecretOwner;
-  /** Lowercase names of the sender's headers that this target does not get. */
-  readonly dropped: ReadonlySet<string>;
+  /** Whether this target gets the stored header with this lowercase name. */
+  readonly forwards: (name: string) => boolean;
 }
 
-/** These are meant for the address that the sender posted to, and must not reach another server. */
-const NOT_FOR_URLS = ["host", "authorization", "cookie"];
+const USER_AGENT = `onceward/${readVersion()}`;
 /** Svix's libraries prefer these names to the standard ones. */
 const SVIX = ["svix-id", "svix-timestamp", "svix-signature"];
 
 export function routeOf(source: SourceSettings, target: TargetSettings, endpoint: Endpoint): Route {
-  const { name, url, sign, secrets, secret_places } = target;
-  const dropped = new Set([
-    ...(url === "" ? [] : NOT_FOR_URLS),
-    ...(sign === "sender" || source.webhook === undefined ? [] : signatureHeaders(source.webhook)),
-    ...(sign === "standard" ? SVIX : []),
-  ]);
+  const { name, secrets, secret_places } = target;
   const queue = { namespace: source.namespace, source: source.source, target: name };
   const targetSecrets = { path: `targets.${name}`, scheme: "standard", secrets, secret_places } as const;
-  return { queue, source, target, endpoint, targetSecrets, dropped };
+  return { queue, source, target, endpoint, targetSecrets, forwards: headerFilter(source, target) };
+}
+
+/** A proxy in front of the sidecar can add credentials under any name, so a `url` target gets an allowlist. */
+function headerFilter({ webhook }: SourceSettings, { url, sign }: TargetSettings): Route["forwards"] {
+  if (webhook === undefined) return () => true;
+  const [signatures, configured] = [signatureHeaders(webhook), hmacHeaders(webhook)];
+  return (name) => {
+    if (signatures.includes(name)) return sign === "sender";
+    if (sign === "standard" && SVIX.includes(name)) return false;
+    if (url === "" || name === "user-agent" || configured.includes(name)) return true;
+    const isAllowed = webhook.scheme === "hmac" || name.startsWith("content-") || hasSenderPrefix(webhook, name);
+    return isAllowed && name !== "host" && !isCredentialHeader(name);
+  };
 }
 
 /**
@@ -66,9 +75,16 @@ export async function buildRequest(
     return signer?.update;
   });
   const added = [...own, ...(signer?.headers() ?? []), "Content-Length", String(head.bodyBytes)];
-  const dropped = new Set(route.dropped);
-  for (let n = 0; n < added.length; n += 2) dropped.add(added[n]?.toLowerCase() ?? "");
-  const kept = without(request.headers, dropped);
+  const replaced = new Set<string>();
+  for (let n = 0; n < added.length; n += 2) replaced.add(added[n]?.toLowerCase() ?? "");
+  const kept: string[] = [];
+  for (let n = 0; n < request.headers.length; n += 2) {
+    const name = request.headers[n] ?? "";
+    const lower = name.toLowerCase();
+    if (!replaced.has(lower) && route.forwards(lower)) kept.push(name, request.headers[n + 1] ?? "");
+  }
+  // Some firewalls block requests without a User-Agent.
+  if (!replaced.has("user-agent") && valuesOf(kept, "user-agent").length === 0) kept.push("User-Agent", USER_AGENT);
   if (valuesOf(kept, "host").length === 0) kept.unshift("Host", endpoint.host);
   // Without an id, the target of an unsigned delivery could not recognize a repeat.
   if (target.sign === "none" && valuesOf(kept, "webhook-id").length === 0) kept.push("webhook-id", messageId(head));
@@ -87,8 +103,11 @@ function signerFor(
     return standardSigner(secrets.secretsOf(targetSecrets), messageId(head), deps.clock.now());
   }
   if (target.sign === "none" || webhook === undefined) return undefined;
-  const original = { headers, secretId: head.details.secretId };
-  return senderSigner(webhook, secrets.secretsOf(webhook), original, deps.clock.now());
+  const { secretId } = head.details;
+  const known = secrets.secretsOf(webhook);
+  // The listener may have read a changed secret file before the dispatcher did.
+  const listed = findKey(known, secretId) === undefined ? (secrets.newerOf(webhook) ?? known) : known;
+  return senderSigner(webhook, listed, { headers, secretId }, deps.clock.now());
 }
 
 function messageId({ position }: EventHead): string {

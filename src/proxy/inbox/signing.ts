@@ -1,10 +1,10 @@
-/** Signs a delivery while its body is read, so that the body is never held in memory as a whole. */
+/** Signs a delivery while its body is read, so that the body is not held in memory as a whole. */
 import { createHmac } from "node:crypto";
 import type { WebhookSecret } from "../../config/webhook-secret.ts";
 import type { SigningSettings } from "../../config/webhooks.ts";
-import { type RawHeaders, valuesOf } from "../http/headers.ts";
-import { SLACK } from "../webhooks/schemes.ts";
-import { keysOf, secretIdOf } from "../webhooks/verify.ts";
+import { inPairs, type RawHeaders, valuesOf } from "../http/headers.ts";
+import { GITHUB, readClaim, SHOPIFY, type SingleForm, SLACK } from "../webhooks/schemes.ts";
+import { secretIdOf } from "../webhooks/verify.ts";
 
 export interface Signer {
   update(part: Buffer): void;
@@ -12,49 +12,36 @@ export interface Signer {
   headers(): RawHeaders;
 }
 
-/** A signature over `before`, the body and `after`. */
+/** How one signature header is made. */
 interface Recipe {
-  readonly before: string;
-  readonly after?: string;
-  readonly algorithm?: string;
+  /** The signed text, split where the body goes. */
+  readonly around: readonly string[];
+  readonly algorithm?: string | undefined;
   readonly encoding: "hex" | "base64";
-  /** Builds the headers from one signature per key. */
+  /** Builds the headers from one signature per key. A header with room for one signature gets the first. */
   headers(signatures: readonly string[]): RawHeaders;
 }
 
-/** Lowercase names of the headers that carry a sender's signature or signed timestamp. */
-export function signatureHeaders(webhook: SigningSettings): readonly string[] {
-  switch (webhook.scheme) {
-    case "standard":
-      return ["webhook-signature", "webhook-timestamp", "svix-signature", "svix-timestamp"];
-    case "github":
-      return ["x-hub-signature-256", "x-hub-signature"];
-    case "shopify":
-      return ["x-shopify-hmac-sha256", "shopify-hmac-sha256"];
-    case "slack":
-      return ["x-slack-signature", "x-slack-request-timestamp"];
-    case "hmac":
-      return [webhook.hmac.signature, webhook.hmac.timestamp ?? []].flat().map((name) => name.toLowerCase());
-    default:
-      return [`${webhook.scheme}-signature`];
-  }
+interface Original {
+  readonly headers: RawHeaders;
+  /** Undefined if a public key verified the event, or if 0.1.0 stored an event without a signed timestamp. */
+  readonly secretId: string | undefined;
 }
 
 /** Signs by the Standard Webhooks scheme, once with each secret. */
 export function standardSigner(secrets: readonly WebhookSecret[], id: string, nowMs: number): Signer {
   const keys = secrets.flatMap((secret) => (secret.kind === "shared" ? [secret.key] : []));
-  return signerOf(standardRecipe(id, secondsOf(nowMs), ["webhook"]), keys);
+  return signerOf([standardRecipe(id, secondsOf(nowMs), ["webhook"])], keys);
 }
 
-interface Original {
-  readonly headers: RawHeaders;
-  /** Undefined if the sender signed no timestamp, or signed with a private key. */
-  readonly secretId: string | undefined;
+/** The key with this id, if one of the secrets has it. */
+export function findKey(secrets: readonly WebhookSecret[], secretId: string | undefined): Buffer | undefined {
+  return secrets.flatMap(sharedKeys).find((key) => secretIdOf(key) === secretId);
 }
 
 /**
- * Renews a sender's timestamped signature, with the secret that verified it or else the first one. Returns undefined if
- * the original signature has to stay.
+ * Renews a sender's signature with every listed secret that verifies the original, or else with the first one. Returns
+ * undefined if the original signature stays.
  */
 export function senderSigner(
   webhook: SigningSettings,
@@ -62,43 +49,107 @@ export function senderSigner(
   { headers, secretId }: Original,
   nowMs: number,
 ): Signer | undefined {
-  if (secretId === undefined) return undefined;
-  const keys = secrets.flatMap(keysOf).flatMap((secret) => (secret.kind === "shared" ? [secret.key] : []));
-  const key = keys.find((one) => secretIdOf(one) === secretId) ?? keys[0];
-  const recipe = senderRecipe(webhook, headers, nowMs);
-  return key && recipe && signerOf(recipe, [key]);
+  const shared = secrets.filter(({ kind }) => kind === "shared");
+  const [first] = shared;
+  const isByPublicKey = secretId === undefined && shared.length < secrets.length;
+  if (first === undefined || isByPublicKey) return undefined;
+  const recorded = findKey(shared, secretId);
+  if (recorded !== undefined && !hasTimestamp(webhook)) return undefined;
+  const recipes = senderRecipes(webhook, headers, nowMs);
+  const fallback = recorded === undefined ? sharedKeys(first) : [recorded];
+  if (shared.length === 1) return signerOf(recipes, fallback);
+  // The stored id names at most one secret, so the original signatures are checked again.
+  const keys = shared.flatMap(sharedKeys);
+  const check = checkOriginal(webhook, headers, keys);
+  const signers = signerOf(recipes, keys);
+  return {
+    update(part) {
+      check.update(part);
+      signers.update(part);
+    },
+    headers() {
+      const verified = check.matchingKeys();
+      return signers.headers(verified.length > 0 ? verified : fallback);
+    },
+  };
 }
 
-function senderRecipe(webhook: SigningSettings, original: RawHeaders, nowMs: number): Recipe | undefined {
+/** A Standard Webhooks sender uses either the decoded secret or its text as the key. */
+function sharedKeys(secret: WebhookSecret): readonly Buffer[] {
+  if (secret.kind !== "shared") return [];
+  return secret.textKey === undefined ? [secret.key] : [secret.key, secret.textKey];
+}
+
+function hasTimestamp({ scheme, hmac }: SigningSettings): boolean {
+  return hmac === undefined ? scheme !== "github" && scheme !== "shopify" : hmac.timestamp !== undefined;
+}
+
+/** Finds the keys that made a stored request's signatures, in the order of the signatures. */
+function checkOriginal(webhook: SigningSettings, raw: RawHeaders, keys: readonly Buffer[]) {
+  const headers: Record<string, string> = Object.create(null);
+  for (const [name, value] of inPairs(raw)) {
+    const lower = name.toLowerCase();
+    headers[lower] = lower in headers ? `${headers[lower]}, ${value}` : value;
+  }
+  const body = Buffer.alloc(0);
+  const claim = readClaim(webhook, { headers, body });
+  const signatures = "header" in claim ? [] : claim.signatures.filter(({ by }) => by === "shared");
+  const around = [""];
+  for (const piece of signatures[0]?.content ?? []) around.push(piece === body ? "" : `${around.pop()}${piece}`);
+  const macs = bodyMacs({ around, algorithm: webhook.hmac?.algorithm }, keys);
+  return {
+    update: macs.update,
+    matchingKeys(): readonly Buffer[] {
+      const digests = macs.digests(keys);
+      const matching = signatures.flatMap(({ bytes }) => keys[digests.findIndex((mac) => mac.equals(bytes))] ?? []);
+      return [...new Set(matching)];
+    },
+  };
+}
+
+function senderRecipes(webhook: SigningSettings, original: RawHeaders, nowMs: number): readonly Recipe[] {
   const time = secondsOf(nowMs);
+  const has = (name: string) => valuesOf(original, name.toLowerCase()).length > 0;
+  const single = (form: SingleForm, algorithm?: string): Recipe => {
+    const { signature, prefix, timestamp, encoding } = form;
+    const inMs = valuesOf(original, timestamp?.toLowerCase() ?? "")[0]?.length === String(nowMs).length;
+    const signed = inMs ? String(nowMs) : time;
+    const around = form.signed.replaceAll("{timestamp}", signed).split("{body}");
+    const others = timestamp === undefined ? [] : [timestamp, signed];
+    return { around, algorithm, encoding, headers: ([mac]) => [signature, prefix + mac, ...others] };
+  };
   switch (webhook.scheme) {
     case "standard": {
-      const prefixes = ["webhook", "svix"].filter((prefix) => valuesOf(original, `${prefix}-signature`).length > 0);
+      const prefixes = ["webhook", "svix"].filter((prefix) => has(`${prefix}-signature`));
       const [id] = valuesOf(original, `${prefixes[0]}-id`);
-      return id === undefined ? undefined : standardRecipe(id, time, prefixes);
+      return id === undefined ? [] : [standardRecipe(id, time, prefixes)];
     }
-    case "stripe":
-      return { before: `${time}.`, encoding: "hex", headers: ([mac]) => ["Stripe-Signature", `t=${time},v1=${mac}`] };
-    case "paddle":
-      return { before: `${time}:`, encoding: "hex", headers: ([mac]) => ["Paddle-Signature", `ts=${time};h1=${mac}`] };
+    case "stripe": {
+      const headers: Recipe["headers"] = (macs) => ["Stripe-Signature", `t=${time},v1=${macs.join(",v1=")}`];
+      return [{ around: [`${time}.`, ""], encoding: "hex", headers }];
+    }
+    case "paddle": {
+      const headers: Recipe["headers"] = (macs) => ["Paddle-Signature", `ts=${time};h1=${macs.join(";h1=")}`];
+      return [{ around: [`${time}:`, ""], encoding: "hex", headers }];
+    }
+    case "github": {
+      const legacy = { ...GITHUB, signature: "X-Hub-Signature", prefix: "sha1=" };
+      return has(legacy.signature) ? [single(GITHUB), single(legacy, "sha1")] : [single(GITHUB)];
+    }
+    case "shopify":
+      return ["X-Shopify-Hmac-Sha256", "Shopify-Hmac-Sha256"]
+        .filter(has)
+        .map((signature) => single({ ...SHOPIFY, signature }));
     case "slack":
-    case "hmac": {
-      const form = webhook.hmac ?? { ...SLACK, algorithm: "sha256" };
-      const { signature, prefix, timestamp, algorithm, encoding } = form;
-      if (timestamp === undefined) return undefined;
-      const inMs = valuesOf(original, timestamp.toLowerCase())[0]?.length === String(nowMs).length;
-      const signed = inMs ? String(nowMs) : time;
-      const [before = "", after = ""] = form.signed.replaceAll("{timestamp}", signed).split("{body}");
-      return { before, after, algorithm, encoding, headers: ([mac]) => [signature, prefix + mac, timestamp, signed] };
-    }
-    default:
-      return undefined;
+      return [single(SLACK)];
+    case "hmac":
+      return [single(webhook.hmac, webhook.hmac.algorithm)];
   }
 }
 
 function standardRecipe(id: string, time: string, prefixes: readonly string[]): Recipe {
   return {
-    before: `${id}.${time}.`,
+    around: [`${id}.${time}.`, ""],
     encoding: "base64",
     headers(signatures) {
       const all = signatures.map((signature) => `v1,${signature}`).join(" ");
@@ -107,13 +158,38 @@ function standardRecipe(id: string, time: string, prefixes: readonly string[]): 
   };
 }
 
-function signerOf({ before, after = "", algorithm = "sha256", encoding, headers }: Recipe, keys: Buffer[]): Signer {
-  const macs = keys.map((key) => createHmac(algorithm, key).update(before));
+/** `headers` can be limited to some of the keys. */
+function signerOf(recipes: readonly Recipe[], keys: readonly Buffer[]) {
+  const all = recipes.map((recipe) => ({ recipe, macs: bodyMacs(recipe, keys) }));
   return {
-    update(part) {
-      for (const mac of macs) mac.update(part);
+    update(part: Buffer): void {
+      for (const { macs } of all) macs.update(part);
     },
-    headers: () => headers(macs.map((mac) => mac.update(after).digest(encoding))),
+    headers: (chosen = keys): RawHeaders =>
+      all.flatMap(({ recipe, macs }) =>
+        recipe.headers(macs.digests(chosen).map((mac) => mac.toString(recipe.encoding))),
+      ),
+  };
+}
+
+/** One HMAC per key. The body is copied only for a template that contains it more than once. */
+function bodyMacs({ around, algorithm = "sha256" }: Pick<Recipe, "around" | "algorithm">, keys: readonly Buffer[]) {
+  const [before = "", after = "", ...further] = around;
+  const macs = keys.map((key) => createHmac(algorithm, key).update(before));
+  const copies: Buffer[] = [];
+  return {
+    update(part: Buffer): void {
+      for (const mac of macs) mac.update(part);
+      if (further.length > 0) copies.push(Buffer.from(part));
+    },
+    digests(chosen: readonly Buffer[]): readonly Buffer[] {
+      const rest = [after, ...further.flatMap((text) => [...copies, text])];
+      return chosen.flatMap((key) => {
+        const mac = macs[keys.indexOf(key)];
+        for (const piece of rest) mac?.update(piece);
+        return mac?.digest() ?? [];
+      });
+    },
   };
 }
 

@@ -21,7 +21,7 @@ interface Verified {
   readonly request: IncomingMessage;
   readonly body: Buffer;
   readonly event: WebhookEvent;
-  /** The key that can renew the signature, if it has a timestamp. */
+  /** The shared key that verified the signature. */
   readonly key: Buffer | undefined;
 }
 

@@ -43,9 +43,9 @@ const SIGNATURES_MAX = 8;
 const HEX = /^(?:[0-9a-f]{2})+$/i;
 
 /** One signature in one header. */
-type SingleForm = Omit<HmacSettings, "algorithm" | "id">;
+export type SingleForm = Omit<HmacSettings, "algorithm" | "id">;
 
-const GITHUB: SingleForm = {
+export const GITHUB: SingleForm = {
   signature: "X-Hub-Signature-256",
   prefix: "sha256=",
   encoding: "hex",
@@ -59,7 +59,7 @@ export const SLACK: SingleForm = {
   signed: "v0:{timestamp}:{body}",
   timestamp: "X-Slack-Request-Timestamp",
 };
-const SHOPIFY = { prefix: "", encoding: "base64", signed: "{body}", timestamp: undefined } as const;
+export const SHOPIFY = { prefix: "", encoding: "base64", signed: "{body}", timestamp: undefined } as const;
 
 /** Reads the signature headers of a delivery. */
 export function readClaim(webhook: SigningSettings, delivery: Delivery): Claim | NoClaim {

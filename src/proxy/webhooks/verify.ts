@@ -18,8 +18,8 @@ interface Genuine {
   readonly kind: "genuine";
   /** The event's id, if it is in a signed header. */
   readonly id: string | undefined;
-  /** The shared key that verified a signature with a timestamp. The inbox renews such a signature with it. */
-  readonly key?: Buffer;
+  /** The shared key that verified the signature; undefined for a public key. */
+  readonly key: Buffer | undefined;
 }
 
 export type Verification = Genuine | Distrust;
@@ -47,21 +47,25 @@ export function verifyDelivery(
   const algorithm = isHmac ? webhook.hmac.algorithm : "sha256";
   const matching = matchingSecrets(claim.signatures, webhook.secrets.flatMap(keysOf), algorithm);
   if (matching.length === 0) return { kind: "wrong_signature" };
-  const genuine = { kind: "genuine", id: claim.id } as const;
+  const key = matching.find((secret) => secret.kind === "shared")?.key;
+  const genuine = { kind: "genuine", id: claim.id, key } as const;
   if (claim.time === undefined) return genuine;
   const byMs = now - Number(claim.time) * (inMs ? 1 : 1000);
-  const key = matching.find((secret) => secret.kind === "shared")?.key;
-  if (Math.abs(byMs) <= webhook.tolerance) return key === undefined ? genuine : { ...genuine, key };
+  if (Math.abs(byMs) <= webhook.tolerance) return genuine;
   return { kind: byMs > 0 ? "too_old" : "too_new", byMs: Math.abs(byMs) };
 }
 
+const secretIds = new WeakMap<Buffer, string>();
+
 /** Identifies a shared key in a stored event. */
 export function secretIdOf(key: Buffer): string {
-  return sha256(key).toString("base64url", 0, 6);
+  const id = secretIds.get(key) ?? sha256(key).toString("base64url", 0, 6);
+  secretIds.set(key, id);
+  return id;
 }
 
 /** The keys that a sender may have derived from a secret. */
-export function keysOf(secret: WebhookSecret): readonly WebhookSecret[] {
+function keysOf(secret: WebhookSecret): readonly WebhookSecret[] {
   return secret.kind === "shared" && secret.textKey ? [secret, { kind: "shared", key: secret.textKey }] : [secret];
 }
 

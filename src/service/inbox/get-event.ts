@@ -6,7 +6,7 @@ import { invalidArgument, OncewardError } from "../../base/errors.ts";
 import { ERROR_BYTES_MAX, OPERATION_BYTES_MAX, OWNER_BYTES_MAX, UPSTREAM } from "../../base/limits.ts";
 import { locationOf } from "../../domain/address.ts";
 import type { InboxSource } from "../../domain/inbox/entry.ts";
-import { chunkCount, type EventHead, isErased } from "../../domain/inbox/event.ts";
+import { chunkCount, type EventHead, isCredentialHeader, isErased } from "../../domain/inbox/event.ts";
 import { lastErrorOf, ownAddress, streamDetails } from "../../domain/inbox/records.ts";
 import { readBodyChunk, readPayload, type StoredEvent } from "../../store/inbox-payload.ts";
 import type { InboxStore, Page, Selection } from "../../store/inbox-port.ts";
@@ -18,10 +18,6 @@ import { eventFields } from "./event-fields.ts";
 import { addressOfEvent } from "./events-at.ts";
 import { listQueues } from "./list-queues.ts";
 import { readFilter, selectEvents, unknownSource } from "./selection.ts";
-
-/** Headers that may hold a credential or signature, or repeat a URL whose query may hold one. */
-const CREDENTIAL =
-  /auth|cookie|token|secret|key|pass|credential|session|jwt|oidc|assertion|cert|sig|hmac|hash|ur[il]|path|referer/i;
 
 const NO_PAYLOAD = { body: Buffer.alloc(0), payloadError: "" };
 
@@ -93,7 +89,8 @@ async function payloadFields(deps: ServiceDeps, event: StoredEvent, chunk: numbe
 
 function visibleHeaders(raw: readonly string[], signatureHeader: string): EventHeader[] {
   return raw.flatMap((name, index) => {
-    const isHidden = index % 2 === 1 || CREDENTIAL.test(name) || name.toLowerCase() === signatureHeader.toLowerCase();
+    const isHidden =
+      index % 2 === 1 || isCredentialHeader(name) || name.toLowerCase() === signatureHeader.toLowerCase();
     return isHidden ? [] : [{ name, value: raw[index + 1] ?? "" }];
   });
 }

@@ -168,6 +168,7 @@ export async function openLab(context: Cleanup, store: string | undefined, optio
       return sidecar.deps;
     },
     dispatch: () => sidecar.dispatch(),
+    stop: () => sidecar.stop(),
     post: (sent: Sent, path?: string) => post(sidecar.address, sent, path),
     /** Posts one after another, and throws unless each gets a 200. */
     async accept(...all: readonly Sent[]) {
