@@ -10,6 +10,7 @@ import { useStore } from "./lib/store.ts";
 import { isDark, toggleTheme } from "./lib/theme.ts";
 import { AuditPage } from "./pages/audit.tsx";
 import { CausesPage } from "./pages/causes.tsx";
+import { DeliveredPage } from "./pages/delivered.tsx";
 import { EventPage } from "./pages/event.tsx";
 import { FindPage } from "./pages/find.tsx";
 import { HealthPage } from "./pages/health.tsx";
@@ -41,6 +42,7 @@ const PAGES = new Map<string, readonly [view: View, section: string]>([
   ["reconcile", [ReconcilePage, "records"]],
   ["inbox", [InboxPage, "inbox"]],
   ["queue", [QueuePage, "inbox"]],
+  ["delivered", [DeliveredPage, "inbox"]],
   ["event", [EventPage, "inbox"]],
   ["streams", [StreamsPage, "streams"]],
   ["leases", [LeasesPage, "leases"]],

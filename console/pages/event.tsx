@@ -5,12 +5,12 @@ import { fromBase64 } from "../../src/cli/console/proto-json.ts";
 import { inboxAction } from "../actions/inbox.tsx";
 import { eraseAction } from "../actions/record.tsx";
 import { allPages, call, type Messages } from "../lib/api.ts";
-import { formatBytes } from "../lib/format.ts";
+import { formatBytes, formatDuration } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
 import { href, type Params, recordHref } from "../lib/route.ts";
 import { useSession } from "../lib/session.ts";
 import { ActionButton } from "../ui/action.tsx";
-import { State } from "../ui/badge.tsx";
+import { Badge, State, type Tone } from "../ui/badge.tsx";
 import { Body } from "../ui/body.tsx";
 import { Card, Empty, Facts, Loaded, Notice, Page } from "../ui/layout.tsx";
 import { type Column, Table } from "../ui/table.tsx";
@@ -42,6 +42,7 @@ export function EventPage({ params }: { readonly params: Params }): VNode {
           found ? (
             <>
               <Targets source={source} event={found.event} targets={found.targets} />
+              {found.targets.map((one) => one.lastAttempts.length > 0 && <Attempts key={one.target} of={one} />)}
               <div class="columns">
                 <Details source={source} event={found.event} />
                 <Request key={`${found.event.eventId} ${found.event.erased}`} source={source} event={found.event} />
@@ -112,6 +113,61 @@ function Targets({
   return (
     <Card title="Deliveries">
       <Table label="Targets" rows={targets} columns={columns} id={({ target }) => target} />
+    </Card>
+  );
+}
+
+const OUTCOMES: Readonly<Record<string, readonly [label: string, tone: Tone]>> = {
+  SENDING: ["Sending", "info"],
+  DELIVERED: ["Delivered", "good"],
+  FAILED: ["Failed", "bad"],
+  UNKNOWN: ["Unknown", "warn"],
+  NOT_SENT: ["Not sent", "warn"],
+};
+
+const ATTEMPT_COLUMNS: readonly Column<Messages["DeliveryAttempt"]>[] = [
+  ["Attempt", "fit", ({ number }) => number || "–"],
+  ["Started", "fit", ({ startedAt }) => <Time at={startedAt} />],
+  ["Duration", "number", ({ durationMs }) => (durationMs === undefined ? "–" : formatDuration(durationMs))],
+  [
+    "Status",
+    "fit",
+    ({ outcome, status }) => {
+      const [label, tone] = OUTCOMES[outcome] ?? [outcome, "plain"];
+      return <Badge tone={tone}>{String(status || label)}</Badge>;
+    },
+  ],
+  [
+    "Start of the response, or error",
+    "wide",
+    ({ status, response, error }) => <LongText of={status === 0 ? error : response} code={status !== 0} />,
+  ],
+];
+
+function Attempts({ of: { target, lastAttempts, retryAt } }: { readonly of: Messages["TargetRecord"] }): VNode {
+  const { storeFormat } = useSession().info;
+  const about = (retryAt !== undefined || storeFormat < 2) && (
+    <>
+      {retryAt !== undefined && (
+        <>
+          The backoff ends <Time at={retryAt} ago />.{" "}
+        </>
+      )}
+      {storeFormat < 2 && (
+        <>
+          This store keeps only the latest attempt and the last failure: run <code>onceward upgrade</code> to keep more.
+        </>
+      )}
+    </>
+  );
+  return (
+    <Card title={`Last attempts at ${target}`} about={about}>
+      <Table
+        label={`Attempts at ${target}`}
+        rows={lastAttempts.toReversed()}
+        columns={ATTEMPT_COLUMNS}
+        id={({ number, startedAt, outcome }) => [number, startedAt, outcome]}
+      />
     </Card>
   );
 }

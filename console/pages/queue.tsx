@@ -13,6 +13,7 @@ import { Filters, type Input } from "../ui/form.tsx";
 import { Card, Empty, Loaded, Notice, Page, Tile } from "../ui/layout.tsx";
 import { type Column, PagedTable, Table } from "../ui/table.tsx";
 import { Text, Time } from "../ui/text.tsx";
+import { DeliveredLink } from "./delivered.tsx";
 import { QueueStatus } from "./inbox.tsx";
 
 const STATES = [
@@ -94,7 +95,7 @@ export function QueuePage({ params }: { readonly params: Params }): VNode {
       {key && isOperator ? (
         <a href={href("event", { source, key, stream })}>Look for a delivered event with this key</a>
       ) : (
-        "To see a delivered event, filter by its key."
+        "Delivered events have their own list."
       )}
     </Empty>
   );
@@ -132,7 +133,7 @@ export function QueuePage({ params }: { readonly params: Params }): VNode {
         </div>
       )}
       {queue && (queue.parked !== "0" || queue.dead !== "0") && <Gaps selection={selection} />}
-      <Card title="Unfinished deliveries">
+      <Card title="Unfinished deliveries" actions={<DeliveredLink of={selection} />}>
         <Filters inputs={FILTERS} />
         <Loaded query={query}>
           {(page) => (

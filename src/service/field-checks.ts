@@ -119,7 +119,7 @@ export class FieldChecks {
   choice<T>(field: string, value: string | number, table: Readonly<Record<string, T>>, fallback?: T): T {
     const chosen = typeof value === "string" && Object.hasOwn(table, value) ? table[value] : undefined;
     if (chosen !== undefined) return chosen;
-    const unspecified = typeof value === "string";
+    const unspecified = typeof value === "string" && value.endsWith("UNSPECIFIED");
     if (fallback !== undefined && unspecified) return fallback;
     this.reject(field, `must be one of ${Object.keys(table).join(", ")}`);
     // The refusal ends the request; any member keeps the type whole until then.

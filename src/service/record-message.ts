@@ -1,4 +1,5 @@
 /** Records, attempts and results as the messages that callers get. */
+
 import type { Timestamp } from "../api/gen/google/protobuf/Timestamp.ts";
 import type { Attempt } from "../api/gen/onceward/v1/Attempt.ts";
 import type { Checkpoint as CheckpointMessage } from "../api/gen/onceward/v1/Checkpoint.ts";
@@ -8,6 +9,7 @@ import type { Result as ResultMessage } from "../api/gen/onceward/v1/Result.ts";
 import { type EpochMs, type FencingToken, timeLeft } from "../base/units.ts";
 import type { BeginOutcome } from "../domain/begin.ts";
 import { attemptTraceparent, type EndedAttempt } from "../domain/history.ts";
+import { withoutResponse } from "../domain/inbox/response.ts";
 import {
   type Checkpoint,
   type FinishedRecord,
@@ -63,7 +65,7 @@ export function recordMessage(record: StoredRecord, now: EpochMs, view: RecordVi
     expiresAt: timestamp(record.expiresAt),
     owner: record.owner,
     checkpoint: view.checkpoint === true && "checkpoint" in record ? checkpointShown(record.checkpoint, view) : null,
-    lastError: record.lastError,
+    lastError: withoutResponse(record.lastError),
     duplicates: record.duplicates,
     traceparent: record.traceparent,
     resultOmitted: finished !== undefined && isBodyOmitted(finished, now, view),
@@ -80,7 +82,8 @@ export function recordMessage(record: StoredRecord, now: EpochMs, view: RecordVi
 function endedAttemptMessage(attempt: EndedAttempt, view: RecordView): EndedAttemptMessage {
   const { number, token, startedAt, endedAt, ending, traceparent, owner, error } = attempt;
   return {
-    ...{ number, traceparent, owner, error },
+    ...{ number, traceparent, owner },
+    error: withoutResponse(error),
     fencingToken: view.token === true ? String(token) : 0,
     startedAt: timestamp(startedAt),
     endedAt: timestamp(endedAt),

@@ -26,6 +26,20 @@ function commandsOf(lab: InboxLab) {
 }
 
 describe("onceward inbox", { timeout: 180_000 }, () => {
+  it("shows the last attempts with their responses as text, and lists delivered events", async () => {
+    const lab = await openLab();
+    const { inbox } = commandsOf(lab);
+    const statuses = [422, 200];
+    lab.respond = () => statuses.shift() ?? 200;
+    lab.responseBody = () => (statuses.length > 0 ? `no such customer ${HOSTILE}` : "thanks");
+    await lab.enqueue("e1");
+    await lab.settle();
+    const [shown, listed] = await Promise.all([inbox("show", "orders", "e1"), inbox("list", "--state", "delivered")]);
+    expect(shown.stdout).toMatch(/^a +1 +\d{4}-\S+ +\d+ms +422 +no such customer .*\na +2 +\S+ +\d+ms +200 +thanks$/m);
+    expect(shown.stdout).not.toMatch(CONTROL);
+    expect(listed.stdout).toMatch(/^e1 +orders +a +DELIVERED +2 /m);
+  });
+
   it("enqueues from an argument or stdin, and shows the event as text, JSON or raw bytes", async () => {
     const lab = await openLab();
     const { env, inbox, json, shell } = commandsOf(lab);

@@ -119,6 +119,7 @@ export function pagesOf(text: (text: string, bytesMax: number) => string = (same
     record: ["record", { operation: text("charge", 128), key: text("order-1003", 512) }],
     resolved: ["record", { operation: text("payout", 128), key: text("payout-4", 512) }],
     queue: ["queue", { source: "balances", target: "ledger" }],
+    delivered: ["delivered", { source: "orders", target: "ledger" }],
     event: ["event", { source: "orders", key: text("evt-4", 512) }],
     streams: ["streams", { stream: text("account-42", 256) }],
   };

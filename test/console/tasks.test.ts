@@ -303,6 +303,9 @@ describe.each([
     await user.follow("orders to crm");
     await user.follow("evt-4");
     await user.sees("422", user.row("crm"));
+    const attempts = user.page.getByRole("table", { name: "Attempts at crm" });
+    await user.sees("unknown event type", attempts);
+    await user.sees(/^\d+ (ms|s)$/, attempts);
     await user.press("Show request");
     await user.sees('"type": "order.refunded"');
     await user.follow("2 (timeline)");
@@ -314,6 +317,9 @@ describe.each([
     await user.confirm("Redrive", "the CRM knows refunds now");
     await user.close("3 dead letters queued again.");
     await expect.poll(count("crm", "refunded"), POLL).toBe(3);
+    await user.follow("Delivered events");
+    await user.follow("evt-4", user.page.getByRole("table", { name: "Delivered events" }));
+    await user.sees(/^200$/, attempts);
 
     await user.open("Inbox");
     await user.follow("orders to ledger");

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { eraseAllPages } from "../../src/reconcile/erase.ts";
 import { onceward } from "../cli/process.ts";
-import { HOOK, type InboxLab, keys, ORDERS, openLab } from "../service/inbox/lab.ts";
+import { HOOK, type InboxLab, keys, ORDERS, onBothStores, openLab } from "../service/inbox/lab.ts";
 import { WHO } from "../support/operator.ts";
 import { sendNow } from "../support/webhook-lab.ts";
 
@@ -9,6 +9,25 @@ function erase(lab: InboxLab, place: object) {
   const address = { namespace: lab.namespace, ...place };
   return eraseAllPages((pageToken) => lab.client().call("AdminService/Erase", { address, ...WHO, pageToken }));
 }
+
+onBothStores("Erase", (open) => {
+  it("removes the target's response bodies, and keeps the times of the attempts", async () => {
+    const lab = await open({ target: { max_attempts: 3 } });
+    const statuses = [422, 500, 200];
+    lab.respond = () => statuses.shift() ?? 200;
+    lab.responseBody = () => "private";
+    await lab.enqueue("e1");
+    await lab.settle();
+    const show = () => lab.call("GetEvent", { source: "orders", key: "e1" });
+    const before = (await show()).targets[0]?.lastAttempts ?? [];
+    expect(before.map(({ response }) => response)).toEqual(["private", "private", "private"]);
+    expect((await erase(lab, { operation: "orders", key: "e1" })).outcome).toBe("ERASED");
+    const [after] = (await show()).targets;
+    expect(after?.lastAttempts).toEqual(before.map((one) => ({ ...one, status: 0, response: "", error: "" })));
+    const record = await lab.client().call("IdempotencyService/Get", { address: after?.record?.address });
+    expect(JSON.stringify(record)).not.toContain("private");
+  });
+});
 
 describe("Erase of an inbox event", () => {
   it("waits for every target, and then erases the errors of all deliveries and replay runs", async () => {

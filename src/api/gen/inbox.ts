@@ -5,6 +5,7 @@ import type { Timestamp as _google_protobuf_Timestamp, Timestamp__Output as _goo
 import type { Attempt as _onceward_v1_Attempt, Attempt__Output as _onceward_v1_Attempt__Output } from './onceward/v1/Attempt.ts';
 import type { Checkpoint as _onceward_v1_Checkpoint, Checkpoint__Output as _onceward_v1_Checkpoint__Output } from './onceward/v1/Checkpoint.ts';
 import type { Delivery as _onceward_v1_Delivery, Delivery__Output as _onceward_v1_Delivery__Output } from './onceward/v1/Delivery.ts';
+import type { DeliveryAttempt as _onceward_v1_DeliveryAttempt, DeliveryAttempt__Output as _onceward_v1_DeliveryAttempt__Output } from './onceward/v1/DeliveryAttempt.ts';
 import type { DiscardRequest as _onceward_v1_DiscardRequest, DiscardRequest__Output as _onceward_v1_DiscardRequest__Output } from './onceward/v1/DiscardRequest.ts';
 import type { DiscardResponse as _onceward_v1_DiscardResponse, DiscardResponse__Output as _onceward_v1_DiscardResponse__Output } from './onceward/v1/DiscardResponse.ts';
 import type { EndedAttempt as _onceward_v1_EndedAttempt, EndedAttempt__Output as _onceward_v1_EndedAttempt__Output } from './onceward/v1/EndedAttempt.ts';
@@ -51,6 +52,7 @@ export interface ProtoGrpcType {
       Attempt: MessageTypeDefinition<_onceward_v1_Attempt, _onceward_v1_Attempt__Output>
       Checkpoint: MessageTypeDefinition<_onceward_v1_Checkpoint, _onceward_v1_Checkpoint__Output>
       Delivery: MessageTypeDefinition<_onceward_v1_Delivery, _onceward_v1_Delivery__Output>
+      DeliveryAttempt: MessageTypeDefinition<_onceward_v1_DeliveryAttempt, _onceward_v1_DeliveryAttempt__Output>
       DiscardRequest: MessageTypeDefinition<_onceward_v1_DiscardRequest, _onceward_v1_DiscardRequest__Output>
       DiscardResponse: MessageTypeDefinition<_onceward_v1_DiscardResponse, _onceward_v1_DiscardResponse__Output>
       EndedAttempt: MessageTypeDefinition<_onceward_v1_EndedAttempt, _onceward_v1_EndedAttempt__Output>

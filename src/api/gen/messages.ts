@@ -311,11 +311,21 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":4,"name":"address","type":"onceward.v1.RecordAddress"},
     {"number":5,"name":"attempts","type":"uint32"},
     {"number":6,"name":"lastError","type":"string"},
-    {"number":7,"name":"state","type":["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]},
+    {"number":7,"name":"state","type":["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]},
     {"number":8,"name":"eventId","type":"string"},
     {"number":9,"name":"acceptedAt","type":"google.protobuf.Timestamp"},
     {"number":10,"name":"run","type":"string"},
     {"number":11,"name":"subscription","type":"string"},
+    {"number":12,"name":"deliveredAt","type":"google.protobuf.Timestamp"},
+  ],
+  "onceward.v1.DeliveryAttempt": [
+    {"number":1,"name":"number","type":"uint32"},
+    {"number":2,"name":"outcome","type":["OUTCOME_UNSPECIFIED","SENDING","DELIVERED","FAILED","UNKNOWN","NOT_SENT"]},
+    {"number":3,"name":"startedAt","type":"google.protobuf.Timestamp"},
+    {"number":4,"name":"durationMs","type":"uint32","oneof":"_durationMs"},
+    {"number":5,"name":"status","type":"uint32"},
+    {"number":6,"name":"response","type":"string"},
+    {"number":7,"name":"error","type":"string"},
   ],
   "onceward.v1.DiscardRequest": [
     {"number":1,"name":"namespace","type":"string"},
@@ -330,7 +340,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":10,"name":"reason","type":"string"},
     {"number":11,"name":"actor","type":"string"},
     {"number":12,"name":"dryRun","type":"bool"},
-    {"number":13,"name":"state","type":["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]},
+    {"number":13,"name":"state","type":["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]},
   ],
   "onceward.v1.DiscardResponse": [
     {"number":1,"name":"count","type":"uint32"},
@@ -676,7 +686,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":7,"name":"toMs","type":"uint64"},
     {"number":8,"name":"pageSize","type":"uint32"},
     {"number":9,"name":"pageToken","type":"string"},
-    {"number":10,"name":"state","type":["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]},
+    {"number":10,"name":"state","type":["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]},
   ],
   "onceward.v1.ListDeliveriesResponse": [
     {"number":1,"name":"deliveries","type":"onceward.v1.Delivery","is":"repeated"},
@@ -1060,6 +1070,8 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
   "onceward.v1.TargetRecord": [
     {"number":1,"name":"target","type":"string"},
     {"number":2,"name":"record","type":"onceward.v1.Record"},
+    {"number":3,"name":"lastAttempts","type":"onceward.v1.DeliveryAttempt","is":"repeated"},
+    {"number":4,"name":"retryAt","type":"google.protobuf.Timestamp"},
   ],
   "onceward.v1.Topology": [
     {"number":1,"name":"shards","type":"onceward.v1.Shard","is":"repeated"},

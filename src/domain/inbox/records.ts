@@ -6,17 +6,22 @@ import type { StoredRecord } from "../record.ts";
 import type { InboxQueue, InboxSource } from "./entry.ts";
 import type { EventDetails } from "./event.ts";
 import { operationOf } from "./operations.ts";
+import { withoutResponse } from "./response.ts";
 
 /** Checkpoint names. They are stored in records, so they must never change. Their data is a connection error. */
 export const [SENDING, NOT_SENT] = ["sending", "not sent"];
 
 /** Why a delivery last failed. A failure to connect is not an attempt, so it is not in `lastError`. */
 export function lastErrorOf(record: StoredRecord): string {
-  const checkpoint = "checkpoint" in record ? record.checkpoint : undefined;
-  if (checkpoint?.name !== SENDING && checkpoint?.name !== NOT_SENT) return record.lastError;
-  const connectionError = Buffer.from(checkpoint.data).toString();
+  const connectionError = connectionErrorOf(record);
   const isLatest = record.state === "retryable" && record.endedBy === "released";
-  return (isLatest && connectionError) || record.lastError || connectionError;
+  return (isLatest && connectionError) || withoutResponse(record.lastError) || connectionError;
+}
+
+/** The last failure to connect to the target; empty if that is not stored. */
+export function connectionErrorOf(record: StoredRecord): string {
+  const checkpoint = "checkpoint" in record ? record.checkpoint : undefined;
+  return checkpoint?.name === SENDING || checkpoint?.name === NOT_SENT ? Buffer.from(checkpoint.data).toString() : "";
 }
 
 /** The addresses at which the record of one delivery can be. */

@@ -4,6 +4,7 @@ import { OncewardError } from "../../base/errors.ts";
 import { type Entry, runOf } from "../../domain/inbox/entry.ts";
 import type { EventHead } from "../../domain/inbox/event.ts";
 import { NOT_SENT, recordPlaces, SENDING } from "../../domain/inbox/records.ts";
+import { responseMetadata, statusError, withoutResponse } from "../../domain/inbox/response.ts";
 import { isHealthyStatus, retryDelay } from "../../domain/inbox/retry.ts";
 import { UINT64_MAX } from "../../domain/stream.ts";
 import { INTERNAL } from "../../service/access/identity.ts";
@@ -179,23 +180,24 @@ export class Delivery {
       const next = Math.ceil(this.#context.deps.random() * target.backoff_base);
       return { next, result: "unreachable", isHealthy, reason };
     }
-    const { status, retryAfter } = response;
+    const { status, retryAfter, body } = response;
     this.#span?.set({ "http.response.status_code": status });
     if (!wasTaken(response)) {
-      const failed = await this.#fail(attempt, `the target returned ${status}`, retryAfter);
+      const failed = await this.#fail(attempt, statusError(status, body), retryAfter);
       return { ...failed, isHealthy: isHealthyStatus(status) };
     }
-    const isStored = await recordSuccess(attempt, status, { digest: this.#head.digest, rememberMs: source.remember });
+    const stored = { digest: this.#head.digest, rememberMs: source.remember };
+    const isStored = await recordSuccess(attempt, status, stored, responseMetadata(body));
     // Without a finished record the stream would stay blocked, so the next Begin has to decide.
     return { next: isStored ? "done" : RETRY_MS, result: "delivered", isHealthy: true };
   }
 
-  async #fail(attempt: GuardedAttempt, reason: string, retryAfter?: string): Promise<DeliveryOutcome> {
+  async #fail(attempt: GuardedAttempt, error: string, retryAfter?: string): Promise<DeliveryOutcome> {
     const { clock, random } = this.#context.deps;
     const failed = { number: attempt.number, retryAfter, now: clock.now(), jitter: random() };
     const next = retryDelay(this.#route.target, failed);
-    await attempt.letRetry(reason, next);
-    return { next, result: "failed", reason };
+    await attempt.letRetry(error, next);
+    return { next, result: "failed", reason: withoutResponse(error) };
   }
 
   /** A delivery starts a trace of its own, because it can happen days after the event was accepted. */

@@ -1,6 +1,6 @@
 /**
- * Sends deliveries to one target. Unlike the proxy's `send`, it speaks TLS and discards response bodies, which would
- * almost double the cost of a delivery.
+ * Sends deliveries to one target. Unlike the proxy's `send`, it speaks TLS and reads only the start of a response
+ * body.
  */
 import { type ClientRequest, Agent as HttpAgent, type IncomingMessage, request } from "node:http";
 import { Agent as HttpsAgent, type RequestOptions } from "node:https";
@@ -10,9 +10,17 @@ import type { TargetSettings } from "../../config/inbox.ts";
 import { showDuration } from "../../config/values.ts";
 import { AGENT_OPTIONS, type ServiceRequest, upstreamTarget } from "../http/upstream.ts";
 import { wasTaken } from "../webhooks/deliver.ts";
+import { responseText } from "./response-text.ts";
+
+/** How long and how much of a response body is read. If it ends within both limits, its connection is reused. */
+const BODY_MS_MAX = 250;
+const BODY_BYTES_MAX = 64 * 1024;
+/** A target that echoes the request stalls unless its response is read. An echo is at most this much longer. */
+const ECHO_FACTOR = 8;
 
 export type TargetResponse =
-  | { readonly kind: "status"; readonly status: number; readonly retryAfter: string | undefined }
+  /** `body` is the start of the response body, as one line of text. It must not be logged. */
+  | { readonly kind: "status"; readonly status: number; readonly retryAfter: string | undefined; readonly body: string }
   /** `unreachable`: nothing was sent. `no_response`: the target may have the event. */
   | { readonly kind: "unreachable" | "no_response"; readonly reason: string }
   /** The sidecar ended the request, so this says nothing about the target's health. */
@@ -48,7 +56,7 @@ export class Endpoint {
   }
 
   /**
-   * Never rejects, and does not follow redirects. A status counts even if its response is truncated.
+   * Never rejects, and does not follow redirects. A status counts whether or not the response body ends.
    * @param onStart receives a function that aborts the request
    */
   send(
@@ -65,6 +73,8 @@ export class Endpoint {
     return new Promise((resolve) => {
       let isConnected = false;
       let result: TargetResponse | undefined;
+      let response: IncomingMessage | undefined;
+      const chunks: Buffer[] = [];
       const end = (reason: string, kind: "aborted" | "no_response" = "no_response") => {
         // An early 2xx does not count if the sidecar then withholds the rest of the body.
         const isCutShort = kind === "aborted" && !outgoing.writableFinished;
@@ -72,22 +82,39 @@ export class Endpoint {
         result ??= { kind: isConnected ? kind : "unreachable", reason };
         outgoing.destroy();
       };
-      const cancelTimeout = runAfter(this.#timeoutMs, () => end(`timed out after ${showDuration(this.#timeoutMs)}`));
+      let cancelTimeout = runAfter(this.#timeoutMs, () => end(`timed out after ${showDuration(this.#timeoutMs)}`));
       outgoing.on("socket", (socket) => {
         isConnected = outgoing.reusedSocket;
         if (!isConnected) socket.once(this.#connectEvent, () => (isConnected = true));
       });
       outgoing.on("response", (incoming: IncomingMessage) => {
         const status = incoming.statusCode ?? 0;
-        result ??= { kind: "status", status, retryAfter: incoming.headers["retry-after"] };
+        response = incoming;
+        result ??= { kind: "status", status, retryAfter: incoming.headers["retry-after"], body: "" };
+        const readBody = () => {
+          if (outgoing.destroyed) return;
+          cancelTimeout();
+          cancelTimeout = runAfter(BODY_MS_MAX, () => outgoing.destroy());
+        };
         // A target that rejects a request early may never read the rest. One that accepts it early still needs it.
-        if (outgoing.writableFinished || wasTaken({ status })) incoming.resume();
-        else outgoing.destroy();
+        const isDecided = () => outgoing.writableFinished || !wasTaken({ status });
+        if (isDecided()) readBody();
+        else outgoing.once("finish", readBody);
+        let bytes = 0;
+        incoming.on("data", (chunk: Buffer) => {
+          if (bytes < BODY_BYTES_MAX) chunks.push(chunk);
+          bytes += chunk.length;
+          if (bytes > BODY_BYTES_MAX && isDecided()) outgoing.destroy();
+          else if (bytes > BODY_BYTES_MAX + ECHO_FACTOR * (outgoing.socket?.bytesWritten ?? 0)) incoming.pause();
+        });
+        if (!outgoing.writableFinished && isDecided()) incoming.on("end", () => outgoing.destroy());
       });
       outgoing.on("error", (error) => end(causeOf(error)));
       outgoing.on("close", () => {
         cancelTimeout();
-        resolve(result ?? { kind: "no_response", reason: "the connection was closed" });
+        const ended = result ?? { kind: "no_response", reason: "the connection was closed" };
+        if (ended.kind !== "status" || response === undefined || chunks.length === 0) resolve(ended);
+        else resolve(responseText(Buffer.concat(chunks), response.headers).then((text) => ({ ...ended, body: text })));
       });
       onStart((reason) => end(reason, "aborted"));
       if (Buffer.isBuffer(body)) outgoing.end(body);

@@ -2,9 +2,11 @@
  * Wakes parked and dead entries whose stream or record was changed from outside, such as by `resolve`, `forget` or
  * `sequence skip`, and discards dead letters whose records are about to expire.
  */
+
 import { durationMs } from "../../base/units.ts";
 import { type Entry, runOf } from "../../domain/inbox/entry.ts";
 import type { EventHead } from "../../domain/inbox/event.ts";
+import { withoutResponse } from "../../domain/inbox/response.ts";
 import { isLive, type RecordAsOf } from "../../domain/record.ts";
 import { policies, retentionOf } from "../../service/context.ts";
 import { findRecord } from "../../service/inbox/find-record.ts";
@@ -68,7 +70,7 @@ async function checkDead({ deps }: DispatchContext, { route, entry, head }: Chec
   const command = { resolution: "failed", result: undefined, token: record.token, retention } as const;
   if ((await deps.store.resolve(address, command)).kind !== "resolved") return undefined;
   deps.inboxCounters.source(route.queue.source).queue(route.queue.target).deliveries.expired++;
-  const fields = { ...logFieldsOf(route, head), cause: record.lastError };
+  const fields = { ...logFieldsOf(route, head), cause: withoutResponse(record.lastError) };
   deps.logger.error(fields, "discarded a dead letter because its record was about to expire (unfinished_retention)");
   return "done";
 }

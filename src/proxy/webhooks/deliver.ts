@@ -58,13 +58,14 @@ async function record(
   else await attempt.letRetry(`the upstream returned ${answer.status}`);
 }
 
-/** Resolves with false if the success could not be stored. An empty digest is left out. */
+/** Resolves with false if the success could not be stored. An empty digest is left out. `more` is further metadata. */
 export function recordSuccess(
   attempt: GuardedAttempt,
   status: number,
   { digest, rememberMs }: Pick<DeliveryOptions, "digest" | "rememberMs">,
+  more?: Readonly<Record<string, string>>,
 ): Promise<boolean> {
-  const metadata = { status: String(status), ...(digest !== "" && { [DIGEST_METADATA]: digest }) };
+  const metadata = { status: String(status), ...(digest !== "" && { [DIGEST_METADATA]: digest }), ...more };
   return attempt.succeed({ body: Buffer.alloc(0), contentType: "", metadata }, { rememberMs });
 }
 

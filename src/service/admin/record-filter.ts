@@ -1,6 +1,7 @@
 import type { ListRecordsRequest__Output } from "../../api/gen/onceward/v1/ListRecordsRequest.ts";
 import { ERROR_BYTES_MAX, KEY_BYTES_MAX, OPERATION_BYTES_MAX, TOMBSTONE_MS_MAX } from "../../base/limits.ts";
 import { isOperationOf } from "../../domain/inbox/operations.ts";
+import { withoutResponse } from "../../domain/inbox/response.ts";
 import { errorPattern, GROUP_ID, groupId } from "../../domain/operator/cause.ts";
 import type { ListQuery } from "../../store/port.ts";
 import type { ServiceDeps } from "../context.ts";
@@ -50,7 +51,7 @@ export async function readRecordFilter(
       !isExcluded(address.operation) &&
       (part === "" || address.key.toLowerCase().includes(part)) &&
       (operation === undefined || address.operation === operation) &&
-      (text === "" || lastError.toLowerCase().includes(text)) &&
+      (text === "" || withoutResponse(lastError).toLowerCase().includes(text)) &&
       (group === "" || groupId(address.operation, errorPattern(lastError)) === group),
   };
 }

@@ -12,10 +12,11 @@ import { readBodyChunk, readPayload, type StoredEvent } from "../../store/inbox-
 import type { InboxStore, Page, Selection } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
-import { recordMessage } from "../record-message.ts";
+import { recordMessage, timestamp } from "../record-message.ts";
 import { deliveryRecord } from "./delivery-record.ts";
 import { eventFields } from "./event-fields.ts";
 import { addressOfEvent } from "./events-at.ts";
+import { lastAttempts } from "./last-attempts.ts";
 import { listQueues } from "./list-queues.ts";
 import { readFilter, selectEvents, unknownSource } from "./selection.ts";
 
@@ -104,5 +105,7 @@ async function targetRecord(
   const { outcome } = await deliveryRecord(deps, { ...source, target }, head, "");
   if (outcome.kind !== "found") return { target, record: null };
   const { record, now } = outcome;
-  return { target, record: { ...recordMessage(record, now, {}), lastError: lastErrorOf(record) } };
+  const retryAt = record.state === "retryable" && record.retryAt > now ? timestamp(record.retryAt) : null;
+  const shown = { ...recordMessage(record, now, {}), lastError: lastErrorOf(record) };
+  return { target, record: shown, lastAttempts: lastAttempts(outcome), retryAt };
 }

@@ -7,9 +7,10 @@ import { lastErrorOf } from "../../domain/inbox/records.ts";
 import type { InboxStore, ListedEntry, Page } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
+import { timestamp } from "../record-message.ts";
 import { deliveryRecord } from "./delivery-record.ts";
 import { eventFields } from "./event-fields.ts";
-import { DELIVERY_STATE, inboxOf, readSelection, type Selected, selectEntries } from "./selection.ts";
+import { DELIVERY_STATE, inboxOf, readSelection, type Selected, selectEntries, selectEvents } from "./selection.ts";
 
 const STATE = { waiting: "WAITING", parked: "PARKED", dead: "DEAD" } as const;
 /** Starts the page tokens that follow the dead letters in a list of all states. No entry contains it. */
@@ -17,23 +18,45 @@ const IN_LINE = "+";
 /** Keeps a page of 1000 deliveries within one message. */
 const ERROR_BYTES_MAX = 1024;
 
-/** Lists one page of a queue's unfinished deliveries, with the attempts and error of each record. */
+/** Lists one page of a queue's deliveries, with the attempts and error of each record. */
 export async function listDeliveries(
   deps: ServiceDeps,
   request: ListDeliveriesRequest__Output,
 ): Promise<ListDeliveriesResponse> {
   const fields = new FieldChecks();
-  const state = fields.choice<keyof typeof STATE | "all">("state", request.state, DELIVERY_STATE, "all");
+  const states = { ...DELIVERY_STATE, DELIVERED: "delivered" } as const;
+  const state = fields.choice<keyof typeof STATE | "delivered" | "all">("state", request.state, states, "all");
   const isInLine = state === "all" && request.pageToken.startsWith(IN_LINE);
   const selected = readSelection(fields, request, request.pageToken.slice(isInLine ? IN_LINE.length : 0));
   fields.check();
   const inbox = await inboxOf(deps, { ...selected, cursor: request.pageToken });
   if (inbox === undefined) return {};
+  if (state === "delivered") return listDelivered(deps, inbox, selected);
   const page = await (state !== "all"
     ? selectEntries(inbox, state, selected)
     : (isInLine ? pageOfLine : pageOfAll)(inbox, selected));
   const deliveries = await Promise.all(page.items.map((item) => deliveryMessage(deps, selected.queue, item)));
   return { deliveries, nextPageToken: page.next };
+}
+
+/** A delivered event has no entry, so this reads a page of the source's events and the target's record of each. */
+async function listDelivered(
+  deps: ServiceDeps,
+  inbox: InboxStore,
+  selected: Selected,
+): Promise<ListDeliveriesResponse> {
+  const { items, next } = await selectEvents(inbox, selected.queue, selected);
+  const found = await Promise.all(
+    items.map(async (head): Promise<Delivery[]> => {
+      const { address, outcome } = await deliveryRecord(deps, selected.queue, head, "");
+      if (outcome.kind !== "found" || outcome.record.state !== "succeeded") return [];
+      const { attempts, finishedAt } = outcome.record;
+      const lastError = truncateUtf8(lastErrorOf(outcome.record), ERROR_BYTES_MAX);
+      const delivered = { state: "DELIVERED", deliveredAt: timestamp(finishedAt) } as const;
+      return [{ ...eventFields(head), ...delivered, address, attempts, lastError }];
+    }),
+  );
+  return { deliveries: found.flat(), nextPageToken: next };
 }
 
 async function pageOfAll(inbox: InboxStore, selected: Selected): Promise<Page<ListedEntry>> {

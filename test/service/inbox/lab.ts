@@ -102,11 +102,12 @@ export async function openLab(config: InboxConfig = {}, redis?: RedisServer) {
 async function startTargets() {
   const receiver = await openReceiver({ onTestFinished });
   const accepted: Received[] = [];
-  receiver.respond = async ({ url = "", headers, body }) => {
+  receiver.respond = async ({ url = "", headers, body }, response) => {
     const received = { target: /\w+/.exec(url)?.[0] ?? "", headers, body };
     const status = await targets.respond(received);
     if (status === 200) accepted.push(received);
-    return status;
+    response.writeHead(status).end(targets.responseBody(received));
+    return undefined;
   };
   const targets = {
     address: receiver.address,
@@ -114,6 +115,7 @@ async function startTargets() {
     accepted,
     bodies: (target = "a") => accepted.filter((one) => one.target === target).map(({ body }) => body.toString()),
     respond: (_received: Received): number | Promise<number> => 200,
+    responseBody: (_received: Received): string => "",
   };
   return targets;
 }

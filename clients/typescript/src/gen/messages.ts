@@ -294,13 +294,24 @@ export interface Messages {
     readonly address: Messages["RecordAddress"] | undefined;
     readonly attempts: number;
     readonly lastError: string;
-    readonly state: "STATE_UNSPECIFIED" | "WAITING" | "PARKED" | "DEAD";
+    readonly state: "STATE_UNSPECIFIED" | "WAITING" | "PARKED" | "DEAD" | "DELIVERED";
     readonly eventId: string;
     readonly acceptedAt: Instant | undefined;
     readonly run: string;
     readonly subscription: string;
+    readonly deliveredAt: Instant | undefined;
     readonly sequence?: Uint64;
     readonly _sequence?: "sequence";
+  };
+  DeliveryAttempt: {
+    readonly number: number;
+    readonly outcome: "OUTCOME_UNSPECIFIED" | "SENDING" | "DELIVERED" | "FAILED" | "UNKNOWN" | "NOT_SENT";
+    readonly startedAt: Instant | undefined;
+    readonly status: number;
+    readonly response: string;
+    readonly error: string;
+    readonly durationMs?: number;
+    readonly _durationMs?: "durationMs";
   };
   DiscardRequest: {
     readonly namespace: string;
@@ -315,7 +326,7 @@ export interface Messages {
     readonly reason: string;
     readonly actor: string;
     readonly dryRun: boolean;
-    readonly state: "STATE_UNSPECIFIED" | "WAITING" | "PARKED" | "DEAD";
+    readonly state: "STATE_UNSPECIFIED" | "WAITING" | "PARKED" | "DEAD" | "DELIVERED";
   };
   DiscardResponse: {
     readonly count: number;
@@ -656,7 +667,7 @@ export interface Messages {
     readonly toMs: Uint64;
     readonly pageSize: number;
     readonly pageToken: string;
-    readonly state: "STATE_UNSPECIFIED" | "WAITING" | "PARKED" | "DEAD";
+    readonly state: "STATE_UNSPECIFIED" | "WAITING" | "PARKED" | "DEAD" | "DELIVERED";
   };
   ListDeliveriesResponse: {
     readonly deliveries: readonly Messages["Delivery"][];
@@ -1028,8 +1039,10 @@ export interface Messages {
     readonly _last?: "last";
   };
   TargetRecord: {
+    readonly lastAttempts: readonly Messages["DeliveryAttempt"][];
     readonly target: string;
     readonly record: Messages["Record"] | undefined;
+    readonly retryAt: Instant | undefined;
   };
   Topology: {
     readonly shards: readonly Messages["Shard"][];
@@ -1097,8 +1110,9 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   CompleteRequest: [[1,"address","RecordAddress"], [2,"fencingToken","uint64"], [3,"kind",["KIND_UNSPECIFIED","SUCCEEDED","FAILED","RETRYABLE"]], [4,"result","Result"], [5,"error","string"], [6,"retryAfterMs","uint64"], [7,"retentionMs","uint64"], [8,"tombstoneRetentionMs","uint64"]],
   CompleteResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","STORED","ALREADY_STORED","FENCED","SUPERSEDED","NOT_FOUND"]], [2,"late","bool"], [3,"restored","bool"], [4,"resultDiffers","bool"], [5,"resultOmitted","bool"], [6,"retryAfterMs","uint64"], [7,"record","Record"]],
   Defaults: [[1,"leaseMs","uint64"], [2,"waitMs","uint64"], [3,"retentionMs","uint64"], [4,"tombstoneRetentionMs","uint64"], [5,"unfinishedRetentionMs","uint64"], [6,"maxAttempts","uint32"], [7,"backoffBaseMs","uint64"], [8,"backoffCapMs","uint64"], [9,"leaseTtlMs","uint64"]],
-  Delivery: [[1,"key","string"], [2,"stream","string"], [4,"address","RecordAddress"], [5,"attempts","uint32"], [6,"lastError","string"], [7,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]], [8,"eventId","string"], [9,"acceptedAt","instant"], [10,"run","string"], [11,"subscription","string"], [3,"sequence","uint64","optional","_sequence"]],
-  DiscardRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"], [13,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]]],
+  Delivery: [[1,"key","string"], [2,"stream","string"], [4,"address","RecordAddress"], [5,"attempts","uint32"], [6,"lastError","string"], [7,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]], [8,"eventId","string"], [9,"acceptedAt","instant"], [10,"run","string"], [11,"subscription","string"], [12,"deliveredAt","instant"], [3,"sequence","uint64","optional","_sequence"]],
+  DeliveryAttempt: [[1,"number","uint32"], [2,"outcome",["OUTCOME_UNSPECIFIED","SENDING","DELIVERED","FAILED","UNKNOWN","NOT_SENT"]], [3,"startedAt","instant"], [5,"status","uint32"], [6,"response","string"], [7,"error","string"], [4,"durationMs","uint32","optional","_durationMs"]],
+  DiscardRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"], [13,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]]],
   DiscardResponse: [[1,"count","uint32"], [2,"nextPageToken","string"], [3,"skipped","uint32"]],
   EndRunRequest: [[1,"namespace","string"], [2,"runId","string"], [3,"succeeded","uint32"], [4,"failed","uint32"], [5,"released","uint32"], [6,"forgotten","uint32"], [7,"skipped","uint32"], [8,"left","uint32"]],
   EndRunResponse: [],
@@ -1145,7 +1159,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   Limits: [[1,"leaseMinMs","uint64"], [2,"leaseMaxMs","uint64"], [3,"leaseTotalMaxMs","uint64"], [4,"waitMaxMs","uint64"], [5,"retentionMinMs","uint64"], [6,"retentionMaxMs","uint64"], [7,"tombstoneRetentionMaxMs","uint64"], [8,"namespaceMaxBytes","uint32"], [9,"operationMaxBytes","uint32"], [10,"streamMaxBytes","uint32"], [11,"keyMaxBytes","uint32"], [12,"attemptIdMaxBytes","uint32"], [13,"fingerprintMaxBytes","uint32"], [14,"ownerMaxBytes","uint32"], [15,"resultInlineMaxBytes","uint32"], [16,"contentTypeMaxBytes","uint32"], [17,"referenceMaxBytes","uint32"], [18,"metadataMaxBytes","uint32"], [19,"errorMaxBytes","uint32"], [20,"reasonMaxBytes","uint32"], [21,"checkpointNameMaxBytes","uint32"], [22,"checkpointMaxBytes","uint32"], [23,"batchItemsMax","uint32"], [24,"pageRecordsMax","uint32"], [25,"messageMaxBytes","uint32"], [26,"inFlightMax","uint32"], [27,"inFlightReserved","uint32"], [28,"waitersMax","uint32"], [29,"waitersPerRecordMax","uint32"], [30,"fingerprintJsonMaxBytes","uint32"], [31,"leaseTtlMinMs","uint64"], [32,"leaseTtlMaxMs","uint64"], [33,"resourceMaxBytes","uint32"]],
   ListAuditRequest: [[1,"namespace","string"], [2,"action","string"], [3,"actor","string"], [4,"subject","string"], [5,"newerThanMs","uint64"], [6,"pageSize","uint32"], [7,"pageToken","string"], [8,"runs",["RUNS_UNSPECIFIED","COLLAPSED","EXPANDED"]], [9,"runId","string"]],
   ListAuditResponse: [[1,"entries","AuditEntry","repeated"], [2,"nextPageToken","string"]],
-  ListDeliveriesRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD"]]],
+  ListDeliveriesRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]]],
   ListDeliveriesResponse: [[1,"deliveries","Delivery","repeated"], [2,"nextPageToken","string"]],
   ListGapsRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"]],
   ListGapsResponse: [[1,"gaps","StreamGap","repeated"], [2,"nextPageToken","string"]],
@@ -1199,7 +1213,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   StartRunResponse: [[1,"runId","string"]],
   StoredEvent: [[8,"headers","EventHeader","repeated"], [1,"eventId","string"], [2,"key","string"], [3,"stream","string"], [5,"subscription","string"], [6,"acceptedAt","instant"], [7,"method","string"], [9,"bodySize","uint64"], [10,"bodyChunks","uint32"], [11,"openDeliveries","uint32"], [12,"traceparent","string"], [13,"payloadError","string"], [14,"erased","bool"], [15,"address","RecordAddress"], [4,"sequence","uint64","optional","_sequence"]],
   StreamGap: [[2,"missing","SequenceRange","repeated"], [3,"dead","uint64","repeated"], [1,"stream","string"], [4,"recordStream","string"], [5,"last","uint64","optional","_last"]],
-  TargetRecord: [[1,"target","string"], [2,"record","Record"]],
+  TargetRecord: [[3,"lastAttempts","DeliveryAttempt","repeated"], [1,"target","string"], [2,"record","Record"], [4,"retryAt","instant"]],
   Topology: [[1,"shards","Shard","repeated"], [2,"slots","uint32"]],
   UnfinishedCount: [[1,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [2,"count","uint64"], [3,"oldestAgeMs","uint64"]],
   UpgradeRequest: [[1,"check","bool"], [2,"force","bool"], [3,"actor","string"]],

@@ -80,7 +80,7 @@ func (EnqueueResponse_Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{1, 0}
 }
 
-// Why the delivery is unfinished.
+// Why the delivery is unfinished, or that it is finished.
 type Delivery_State int32
 
 const (
@@ -92,6 +92,8 @@ const (
 	Delivery_PARKED Delivery_State = 2
 	// A dead letter: it reached the target's `max_attempts`. Waits for Redrive or Discard.
 	Delivery_DEAD Delivery_State = 3
+	// The target has received the event, which is still stored. Only ListDeliveries accepts this state.
+	Delivery_DELIVERED Delivery_State = 4
 )
 
 // Enum value maps for Delivery_State.
@@ -101,12 +103,14 @@ var (
 		1: "WAITING",
 		2: "PARKED",
 		3: "DEAD",
+		4: "DELIVERED",
 	}
 	Delivery_State_value = map[string]int32{
 		"STATE_UNSPECIFIED": 0,
 		"WAITING":           1,
 		"PARKED":            2,
 		"DEAD":              3,
+		"DELIVERED":         4,
 	}
 )
 
@@ -135,6 +139,72 @@ func (x Delivery_State) Number() protoreflect.EnumNumber {
 // Deprecated: Use Delivery_State.Descriptor instead.
 func (Delivery_State) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{6, 0}
+}
+
+// How the attempt ended.
+type DeliveryAttempt_Outcome int32
+
+const (
+	// Never in a response.
+	DeliveryAttempt_OUTCOME_UNSPECIFIED DeliveryAttempt_Outcome = 0
+	// The attempt is in progress.
+	DeliveryAttempt_SENDING DeliveryAttempt_Outcome = 1
+	// The target returned 2xx.
+	DeliveryAttempt_DELIVERED DeliveryAttempt_Outcome = 2
+	// The target returned another status or no response, or the stored event is corrupt.
+	DeliveryAttempt_FAILED DeliveryAttempt_Outcome = 3
+	// The sidecar stopped before it recorded a response. The target may have the event.
+	DeliveryAttempt_UNKNOWN DeliveryAttempt_Outcome = 4
+	// Nothing was sent, usually because the connection failed. It does not count toward `max_attempts`, and is listed
+	// only while it is the latest attempt.
+	DeliveryAttempt_NOT_SENT DeliveryAttempt_Outcome = 5
+)
+
+// Enum value maps for DeliveryAttempt_Outcome.
+var (
+	DeliveryAttempt_Outcome_name = map[int32]string{
+		0: "OUTCOME_UNSPECIFIED",
+		1: "SENDING",
+		2: "DELIVERED",
+		3: "FAILED",
+		4: "UNKNOWN",
+		5: "NOT_SENT",
+	}
+	DeliveryAttempt_Outcome_value = map[string]int32{
+		"OUTCOME_UNSPECIFIED": 0,
+		"SENDING":             1,
+		"DELIVERED":           2,
+		"FAILED":              3,
+		"UNKNOWN":             4,
+		"NOT_SENT":            5,
+	}
+)
+
+func (x DeliveryAttempt_Outcome) Enum() *DeliveryAttempt_Outcome {
+	p := new(DeliveryAttempt_Outcome)
+	*p = x
+	return p
+}
+
+func (x DeliveryAttempt_Outcome) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (DeliveryAttempt_Outcome) Descriptor() protoreflect.EnumDescriptor {
+	return file_onceward_v1_inbox_proto_enumTypes[2].Descriptor()
+}
+
+func (DeliveryAttempt_Outcome) Type() protoreflect.EnumType {
+	return &file_onceward_v1_inbox_proto_enumTypes[2]
+}
+
+func (x DeliveryAttempt_Outcome) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use DeliveryAttempt_Outcome.Descriptor instead.
+func (DeliveryAttempt_Outcome) EnumDescriptor() ([]byte, []int) {
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{14, 0}
 }
 
 // An event for a topic.
@@ -603,7 +673,7 @@ func (x *InboxQueue) GetBreakerOpen() bool {
 	return false
 }
 
-// An event that one target has yet to receive.
+// The delivery of an event to one target.
 type Delivery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The event's key: the sender's event id, or `EnqueueRequest.key`.
@@ -618,7 +688,7 @@ type Delivery struct {
 	Attempts uint32 `protobuf:"varint,5,opt,name=attempts,proto3" json:"attempts,omitempty"`
 	// Why the latest attempt failed, truncated to 1 KiB. Empty = none has failed.
 	LastError string `protobuf:"bytes,6,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
-	// Why the delivery is unfinished.
+	// Why the delivery is unfinished, or that it is finished.
 	State Delivery_State `protobuf:"varint,7,opt,name=state,proto3,enum=onceward.v1.Delivery_State" json:"state,omitempty"`
 	// Identifies the event, for GetEvent.
 	EventId string `protobuf:"bytes,8,opt,name=event_id,json=eventId,proto3" json:"event_id,omitempty"`
@@ -628,7 +698,9 @@ type Delivery struct {
 	Run string `protobuf:"bytes,10,opt,name=run,proto3" json:"run,omitempty"`
 	// Distinguishes the copies of an event that a sender delivers under one id to several subscriptions. Empty =
 	// none.
-	Subscription  string `protobuf:"bytes,11,opt,name=subscription,proto3" json:"subscription,omitempty"`
+	Subscription string `protobuf:"bytes,11,opt,name=subscription,proto3" json:"subscription,omitempty"`
+	// When the target's 2xx was recorded. Set only in the state `DELIVERED`.
+	DeliveredAt   *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=delivered_at,json=deliveredAt,proto3" json:"delivered_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -740,6 +812,13 @@ func (x *Delivery) GetSubscription() string {
 	return ""
 }
 
+func (x *Delivery) GetDeliveredAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.DeliveredAt
+	}
+	return nil
+}
+
 // Which deliveries to list. Fields 1 to 9 are the selection; the other requests have the same ones.
 type ListDeliveriesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -761,7 +840,7 @@ type ListDeliveriesRequest struct {
 	PageSize uint32 `protobuf:"varint,8,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// `next_page_token` of the previous page, whose request had the same selection. Empty = the first page.
 	PageToken string `protobuf:"bytes,9,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Only deliveries in this state. Unspecified = all, the dead letters first.
+	// Only deliveries in this state. Unspecified = all unfinished ones, the dead letters first.
 	State         Delivery_State `protobuf:"varint,10,opt,name=state,proto3,enum=onceward.v1.Delivery_State" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1355,7 +1434,12 @@ type TargetRecord struct {
 	// The target's name.
 	Target string `protobuf:"bytes,1,opt,name=target,proto3" json:"target,omitempty"`
 	// The record, without its result. Not set = there was no attempt yet, or the record has expired.
-	Record        *Record `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`
+	Record *Record `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`
+	// The latest attempt and up to 8 before it, oldest first. A store in format 1 has only the latest attempt and the
+	// last failure. Replay runs are not included.
+	LastAttempts []*DeliveryAttempt `protobuf:"bytes,3,rep,name=last_attempts,json=lastAttempts,proto3" json:"last_attempts,omitempty"`
+	// When the backoff after the latest attempt ends. Not set = the delivery is not backing off.
+	RetryAt       *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=retry_at,json=retryAt,proto3" json:"retry_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1404,6 +1488,121 @@ func (x *TargetRecord) GetRecord() *Record {
 	return nil
 }
 
+func (x *TargetRecord) GetLastAttempts() []*DeliveryAttempt {
+	if x != nil {
+		return x.LastAttempts
+	}
+	return nil
+}
+
+func (x *TargetRecord) GetRetryAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.RetryAt
+	}
+	return nil
+}
+
+// One attempt to send an event to a target.
+type DeliveryAttempt struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Counts from 1, and again after a Redrive. 0 = unknown, or `NOT_SENT`.
+	Number uint32 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	// How the attempt ended.
+	Outcome DeliveryAttempt_Outcome `protobuf:"varint,2,opt,name=outcome,proto3,enum=onceward.v1.DeliveryAttempt_Outcome" json:"outcome,omitempty"`
+	// When the attempt began. Not set = unknown.
+	StartedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
+	// The time until its outcome was recorded, in milliseconds. Not set = unknown, or the attempt has not ended.
+	DurationMs *uint32 `protobuf:"varint,4,opt,name=duration_ms,json=durationMs,proto3,oneof" json:"duration_ms,omitempty"`
+	// The response's HTTP status. 0 = there was no response, or the status is no longer stored.
+	Status uint32 `protobuf:"varint,5,opt,name=status,proto3" json:"status,omitempty"`
+	// The start of the response body as one line of text: 512 bytes for the last failure, 104 for earlier ones and 128
+	// for a 2xx. `(binary data)` or `(compressed data)` if it could not be decoded.
+	Response string `protobuf:"bytes,6,opt,name=response,proto3" json:"response,omitempty"`
+	// Why the attempt did not deliver the event. Empty = it did, it is in progress, or the error was erased.
+	Error         string `protobuf:"bytes,7,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeliveryAttempt) Reset() {
+	*x = DeliveryAttempt{}
+	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeliveryAttempt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeliveryAttempt) ProtoMessage() {}
+
+func (x *DeliveryAttempt) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeliveryAttempt.ProtoReflect.Descriptor instead.
+func (*DeliveryAttempt) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *DeliveryAttempt) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *DeliveryAttempt) GetOutcome() DeliveryAttempt_Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return DeliveryAttempt_OUTCOME_UNSPECIFIED
+}
+
+func (x *DeliveryAttempt) GetStartedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartedAt
+	}
+	return nil
+}
+
+func (x *DeliveryAttempt) GetDurationMs() uint32 {
+	if x != nil && x.DurationMs != nil {
+		return *x.DurationMs
+	}
+	return 0
+}
+
+func (x *DeliveryAttempt) GetStatus() uint32 {
+	if x != nil {
+		return x.Status
+	}
+	return 0
+}
+
+func (x *DeliveryAttempt) GetResponse() string {
+	if x != nil {
+		return x.Response
+	}
+	return ""
+}
+
+func (x *DeliveryAttempt) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 // Which streams to check.
 type ListGapsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1431,7 +1630,7 @@ type ListGapsRequest struct {
 
 func (x *ListGapsRequest) Reset() {
 	*x = ListGapsRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1443,7 +1642,7 @@ func (x *ListGapsRequest) String() string {
 func (*ListGapsRequest) ProtoMessage() {}
 
 func (x *ListGapsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[14]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1456,7 +1655,7 @@ func (x *ListGapsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGapsRequest.ProtoReflect.Descriptor instead.
 func (*ListGapsRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{14}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListGapsRequest) GetNamespace() string {
@@ -1535,7 +1734,7 @@ type ListGapsResponse struct {
 
 func (x *ListGapsResponse) Reset() {
 	*x = ListGapsResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1547,7 +1746,7 @@ func (x *ListGapsResponse) String() string {
 func (*ListGapsResponse) ProtoMessage() {}
 
 func (x *ListGapsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[15]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1560,7 +1759,7 @@ func (x *ListGapsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGapsResponse.ProtoReflect.Descriptor instead.
 func (*ListGapsResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{15}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListGapsResponse) GetGaps() []*StreamGap {
@@ -1597,7 +1796,7 @@ type StreamGap struct {
 
 func (x *StreamGap) Reset() {
 	*x = StreamGap{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1609,7 +1808,7 @@ func (x *StreamGap) String() string {
 func (*StreamGap) ProtoMessage() {}
 
 func (x *StreamGap) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[16]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1821,7 @@ func (x *StreamGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamGap.ProtoReflect.Descriptor instead.
 func (*StreamGap) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{16}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *StreamGap) GetStream() string {
@@ -1673,7 +1872,7 @@ type SequenceRange struct {
 
 func (x *SequenceRange) Reset() {
 	*x = SequenceRange{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1685,7 +1884,7 @@ func (x *SequenceRange) String() string {
 func (*SequenceRange) ProtoMessage() {}
 
 func (x *SequenceRange) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[17]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1698,7 +1897,7 @@ func (x *SequenceRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SequenceRange.ProtoReflect.Descriptor instead.
 func (*SequenceRange) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{17}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SequenceRange) GetFrom() uint64 {
@@ -1748,7 +1947,7 @@ type RedriveRequest struct {
 
 func (x *RedriveRequest) Reset() {
 	*x = RedriveRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1760,7 +1959,7 @@ func (x *RedriveRequest) String() string {
 func (*RedriveRequest) ProtoMessage() {}
 
 func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[18]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1773,7 +1972,7 @@ func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveRequest.ProtoReflect.Descriptor instead.
 func (*RedriveRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{18}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RedriveRequest) GetNamespace() string {
@@ -1873,7 +2072,7 @@ type RedriveResponse struct {
 
 func (x *RedriveResponse) Reset() {
 	*x = RedriveResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1885,7 +2084,7 @@ func (x *RedriveResponse) String() string {
 func (*RedriveResponse) ProtoMessage() {}
 
 func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[19]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1898,7 +2097,7 @@ func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveResponse.ProtoReflect.Descriptor instead.
 func (*RedriveResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{19}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RedriveResponse) GetCount() uint32 {
@@ -1950,7 +2149,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1962,7 +2161,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[20]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1975,7 +2174,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{20}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DiscardRequest) GetNamespace() string {
@@ -2084,7 +2283,7 @@ type DiscardResponse struct {
 
 func (x *DiscardResponse) Reset() {
 	*x = DiscardResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2096,7 +2295,7 @@ func (x *DiscardResponse) String() string {
 func (*DiscardResponse) ProtoMessage() {}
 
 func (x *DiscardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[21]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2109,7 +2308,7 @@ func (x *DiscardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardResponse.ProtoReflect.Descriptor instead.
 func (*DiscardResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{21}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DiscardResponse) GetCount() uint32 {
@@ -2170,7 +2369,7 @@ type ReplayRequest struct {
 
 func (x *ReplayRequest) Reset() {
 	*x = ReplayRequest{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2182,7 +2381,7 @@ func (x *ReplayRequest) String() string {
 func (*ReplayRequest) ProtoMessage() {}
 
 func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[22]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2195,7 +2394,7 @@ func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayRequest.ProtoReflect.Descriptor instead.
 func (*ReplayRequest) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{22}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ReplayRequest) GetNamespace() string {
@@ -2303,7 +2502,7 @@ type ReplayResponse struct {
 
 func (x *ReplayResponse) Reset() {
 	*x = ReplayResponse{}
-	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2514,7 @@ func (x *ReplayResponse) String() string {
 func (*ReplayResponse) ProtoMessage() {}
 
 func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_onceward_v1_inbox_proto_msgTypes[23]
+	mi := &file_onceward_v1_inbox_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2527,7 @@ func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayResponse.ProtoReflect.Descriptor instead.
 func (*ReplayResponse) Descriptor() ([]byte, []int) {
-	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{23}
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ReplayResponse) GetCount() uint32 {
@@ -2392,7 +2591,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\n" +
 	"configured\x18\x06 \x01(\bR\n" +
 	"configured\x12!\n" +
-	"\fbreaker_open\x18\a \x01(\bR\vbreakerOpen\"\xd7\x03\n" +
+	"\fbreaker_open\x18\a \x01(\bR\vbreakerOpen\"\xa5\x04\n" +
 	"\bDelivery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\tR\x06stream\x12\x1f\n" +
@@ -2407,13 +2606,15 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"acceptedAt\x12\x10\n" +
 	"\x03run\x18\n" +
 	" \x01(\tR\x03run\x12\"\n" +
-	"\fsubscription\x18\v \x01(\tR\fsubscription\"A\n" +
+	"\fsubscription\x18\v \x01(\tR\fsubscription\x12=\n" +
+	"\fdelivered_at\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\vdeliveredAt\"P\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aWAITING\x10\x01\x12\n" +
 	"\n" +
 	"\x06PARKED\x10\x02\x12\b\n" +
-	"\x04DEAD\x10\x03B\v\n" +
+	"\x04DEAD\x10\x03\x12\r\n" +
+	"\tDELIVERED\x10\x04B\v\n" +
 	"\t_sequence\"\xac\x02\n" +
 	"\x15ListDeliveriesRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
@@ -2473,10 +2674,31 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\t_sequence\"7\n" +
 	"\vEventHeader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"S\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xcd\x01\n" +
 	"\fTargetRecord\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12+\n" +
-	"\x06record\x18\x02 \x01(\v2\x13.onceward.v1.RecordR\x06record\"\xf3\x01\n" +
+	"\x06record\x18\x02 \x01(\v2\x13.onceward.v1.RecordR\x06record\x12A\n" +
+	"\rlast_attempts\x18\x03 \x03(\v2\x1c.onceward.v1.DeliveryAttemptR\flastAttempts\x125\n" +
+	"\bretry_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aretryAt\"\x8b\x03\n" +
+	"\x0fDeliveryAttempt\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\rR\x06number\x12>\n" +
+	"\aoutcome\x18\x02 \x01(\x0e2$.onceward.v1.DeliveryAttempt.OutcomeR\aoutcome\x129\n" +
+	"\n" +
+	"started_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12$\n" +
+	"\vduration_ms\x18\x04 \x01(\rH\x00R\n" +
+	"durationMs\x88\x01\x01\x12\x16\n" +
+	"\x06status\x18\x05 \x01(\rR\x06status\x12\x1a\n" +
+	"\bresponse\x18\x06 \x01(\tR\bresponse\x12\x14\n" +
+	"\x05error\x18\a \x01(\tR\x05error\"e\n" +
+	"\aOutcome\x12\x17\n" +
+	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\v\n" +
+	"\aSENDING\x10\x01\x12\r\n" +
+	"\tDELIVERED\x10\x02\x12\n" +
+	"\n" +
+	"\x06FAILED\x10\x03\x12\v\n" +
+	"\aUNKNOWN\x10\x04\x12\f\n" +
+	"\bNOT_SENT\x10\x05B\x0e\n" +
+	"\f_duration_ms\"\xf3\x01\n" +
 	"\x0fListGapsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
@@ -2582,79 +2804,86 @@ func file_onceward_v1_inbox_proto_rawDescGZIP() []byte {
 	return file_onceward_v1_inbox_proto_rawDescData
 }
 
-var file_onceward_v1_inbox_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_onceward_v1_inbox_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_onceward_v1_inbox_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_onceward_v1_inbox_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_onceward_v1_inbox_proto_goTypes = []any{
 	(EnqueueResponse_Outcome)(0),   // 0: onceward.v1.EnqueueResponse.Outcome
 	(Delivery_State)(0),            // 1: onceward.v1.Delivery.State
-	(*EnqueueRequest)(nil),         // 2: onceward.v1.EnqueueRequest
-	(*EnqueueResponse)(nil),        // 3: onceward.v1.EnqueueResponse
-	(*ListQueuesRequest)(nil),      // 4: onceward.v1.ListQueuesRequest
-	(*ListQueuesResponse)(nil),     // 5: onceward.v1.ListQueuesResponse
-	(*InboxSource)(nil),            // 6: onceward.v1.InboxSource
-	(*InboxQueue)(nil),             // 7: onceward.v1.InboxQueue
-	(*Delivery)(nil),               // 8: onceward.v1.Delivery
-	(*ListDeliveriesRequest)(nil),  // 9: onceward.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil), // 10: onceward.v1.ListDeliveriesResponse
-	(*GetEventRequest)(nil),        // 11: onceward.v1.GetEventRequest
-	(*GetEventResponse)(nil),       // 12: onceward.v1.GetEventResponse
-	(*StoredEvent)(nil),            // 13: onceward.v1.StoredEvent
-	(*EventHeader)(nil),            // 14: onceward.v1.EventHeader
-	(*TargetRecord)(nil),           // 15: onceward.v1.TargetRecord
-	(*ListGapsRequest)(nil),        // 16: onceward.v1.ListGapsRequest
-	(*ListGapsResponse)(nil),       // 17: onceward.v1.ListGapsResponse
-	(*StreamGap)(nil),              // 18: onceward.v1.StreamGap
-	(*SequenceRange)(nil),          // 19: onceward.v1.SequenceRange
-	(*RedriveRequest)(nil),         // 20: onceward.v1.RedriveRequest
-	(*RedriveResponse)(nil),        // 21: onceward.v1.RedriveResponse
-	(*DiscardRequest)(nil),         // 22: onceward.v1.DiscardRequest
-	(*DiscardResponse)(nil),        // 23: onceward.v1.DiscardResponse
-	(*ReplayRequest)(nil),          // 24: onceward.v1.ReplayRequest
-	(*ReplayResponse)(nil),         // 25: onceward.v1.ReplayResponse
-	(*timestamppb.Timestamp)(nil),  // 26: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 27: onceward.v1.RecordAddress
-	(*Record)(nil),                 // 28: onceward.v1.Record
+	(DeliveryAttempt_Outcome)(0),   // 2: onceward.v1.DeliveryAttempt.Outcome
+	(*EnqueueRequest)(nil),         // 3: onceward.v1.EnqueueRequest
+	(*EnqueueResponse)(nil),        // 4: onceward.v1.EnqueueResponse
+	(*ListQueuesRequest)(nil),      // 5: onceward.v1.ListQueuesRequest
+	(*ListQueuesResponse)(nil),     // 6: onceward.v1.ListQueuesResponse
+	(*InboxSource)(nil),            // 7: onceward.v1.InboxSource
+	(*InboxQueue)(nil),             // 8: onceward.v1.InboxQueue
+	(*Delivery)(nil),               // 9: onceward.v1.Delivery
+	(*ListDeliveriesRequest)(nil),  // 10: onceward.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil), // 11: onceward.v1.ListDeliveriesResponse
+	(*GetEventRequest)(nil),        // 12: onceward.v1.GetEventRequest
+	(*GetEventResponse)(nil),       // 13: onceward.v1.GetEventResponse
+	(*StoredEvent)(nil),            // 14: onceward.v1.StoredEvent
+	(*EventHeader)(nil),            // 15: onceward.v1.EventHeader
+	(*TargetRecord)(nil),           // 16: onceward.v1.TargetRecord
+	(*DeliveryAttempt)(nil),        // 17: onceward.v1.DeliveryAttempt
+	(*ListGapsRequest)(nil),        // 18: onceward.v1.ListGapsRequest
+	(*ListGapsResponse)(nil),       // 19: onceward.v1.ListGapsResponse
+	(*StreamGap)(nil),              // 20: onceward.v1.StreamGap
+	(*SequenceRange)(nil),          // 21: onceward.v1.SequenceRange
+	(*RedriveRequest)(nil),         // 22: onceward.v1.RedriveRequest
+	(*RedriveResponse)(nil),        // 23: onceward.v1.RedriveResponse
+	(*DiscardRequest)(nil),         // 24: onceward.v1.DiscardRequest
+	(*DiscardResponse)(nil),        // 25: onceward.v1.DiscardResponse
+	(*ReplayRequest)(nil),          // 26: onceward.v1.ReplayRequest
+	(*ReplayResponse)(nil),         // 27: onceward.v1.ReplayResponse
+	(*timestamppb.Timestamp)(nil),  // 28: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 29: onceward.v1.RecordAddress
+	(*Record)(nil),                 // 30: onceward.v1.Record
 }
 var file_onceward_v1_inbox_proto_depIdxs = []int32{
 	0,  // 0: onceward.v1.EnqueueResponse.outcome:type_name -> onceward.v1.EnqueueResponse.Outcome
-	7,  // 1: onceward.v1.ListQueuesResponse.queues:type_name -> onceward.v1.InboxQueue
-	6,  // 2: onceward.v1.ListQueuesResponse.sources:type_name -> onceward.v1.InboxSource
-	26, // 3: onceward.v1.InboxSource.oldest_kept_at:type_name -> google.protobuf.Timestamp
-	27, // 4: onceward.v1.Delivery.address:type_name -> onceward.v1.RecordAddress
+	8,  // 1: onceward.v1.ListQueuesResponse.queues:type_name -> onceward.v1.InboxQueue
+	7,  // 2: onceward.v1.ListQueuesResponse.sources:type_name -> onceward.v1.InboxSource
+	28, // 3: onceward.v1.InboxSource.oldest_kept_at:type_name -> google.protobuf.Timestamp
+	29, // 4: onceward.v1.Delivery.address:type_name -> onceward.v1.RecordAddress
 	1,  // 5: onceward.v1.Delivery.state:type_name -> onceward.v1.Delivery.State
-	26, // 6: onceward.v1.Delivery.accepted_at:type_name -> google.protobuf.Timestamp
-	1,  // 7: onceward.v1.ListDeliveriesRequest.state:type_name -> onceward.v1.Delivery.State
-	8,  // 8: onceward.v1.ListDeliveriesResponse.deliveries:type_name -> onceward.v1.Delivery
-	13, // 9: onceward.v1.GetEventResponse.event:type_name -> onceward.v1.StoredEvent
-	15, // 10: onceward.v1.GetEventResponse.targets:type_name -> onceward.v1.TargetRecord
-	26, // 11: onceward.v1.StoredEvent.accepted_at:type_name -> google.protobuf.Timestamp
-	14, // 12: onceward.v1.StoredEvent.headers:type_name -> onceward.v1.EventHeader
-	27, // 13: onceward.v1.StoredEvent.address:type_name -> onceward.v1.RecordAddress
-	28, // 14: onceward.v1.TargetRecord.record:type_name -> onceward.v1.Record
-	18, // 15: onceward.v1.ListGapsResponse.gaps:type_name -> onceward.v1.StreamGap
-	19, // 16: onceward.v1.StreamGap.missing:type_name -> onceward.v1.SequenceRange
-	1,  // 17: onceward.v1.DiscardRequest.state:type_name -> onceward.v1.Delivery.State
-	2,  // 18: onceward.v1.InboxService.Enqueue:input_type -> onceward.v1.EnqueueRequest
-	4,  // 19: onceward.v1.InboxService.ListQueues:input_type -> onceward.v1.ListQueuesRequest
-	9,  // 20: onceward.v1.InboxService.ListDeliveries:input_type -> onceward.v1.ListDeliveriesRequest
-	11, // 21: onceward.v1.InboxService.GetEvent:input_type -> onceward.v1.GetEventRequest
-	16, // 22: onceward.v1.InboxService.ListGaps:input_type -> onceward.v1.ListGapsRequest
-	20, // 23: onceward.v1.InboxService.Redrive:input_type -> onceward.v1.RedriveRequest
-	22, // 24: onceward.v1.InboxService.Discard:input_type -> onceward.v1.DiscardRequest
-	24, // 25: onceward.v1.InboxService.Replay:input_type -> onceward.v1.ReplayRequest
-	3,  // 26: onceward.v1.InboxService.Enqueue:output_type -> onceward.v1.EnqueueResponse
-	5,  // 27: onceward.v1.InboxService.ListQueues:output_type -> onceward.v1.ListQueuesResponse
-	10, // 28: onceward.v1.InboxService.ListDeliveries:output_type -> onceward.v1.ListDeliveriesResponse
-	12, // 29: onceward.v1.InboxService.GetEvent:output_type -> onceward.v1.GetEventResponse
-	17, // 30: onceward.v1.InboxService.ListGaps:output_type -> onceward.v1.ListGapsResponse
-	21, // 31: onceward.v1.InboxService.Redrive:output_type -> onceward.v1.RedriveResponse
-	23, // 32: onceward.v1.InboxService.Discard:output_type -> onceward.v1.DiscardResponse
-	25, // 33: onceward.v1.InboxService.Replay:output_type -> onceward.v1.ReplayResponse
-	26, // [26:34] is the sub-list for method output_type
-	18, // [18:26] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	28, // 6: onceward.v1.Delivery.accepted_at:type_name -> google.protobuf.Timestamp
+	28, // 7: onceward.v1.Delivery.delivered_at:type_name -> google.protobuf.Timestamp
+	1,  // 8: onceward.v1.ListDeliveriesRequest.state:type_name -> onceward.v1.Delivery.State
+	9,  // 9: onceward.v1.ListDeliveriesResponse.deliveries:type_name -> onceward.v1.Delivery
+	14, // 10: onceward.v1.GetEventResponse.event:type_name -> onceward.v1.StoredEvent
+	16, // 11: onceward.v1.GetEventResponse.targets:type_name -> onceward.v1.TargetRecord
+	28, // 12: onceward.v1.StoredEvent.accepted_at:type_name -> google.protobuf.Timestamp
+	15, // 13: onceward.v1.StoredEvent.headers:type_name -> onceward.v1.EventHeader
+	29, // 14: onceward.v1.StoredEvent.address:type_name -> onceward.v1.RecordAddress
+	30, // 15: onceward.v1.TargetRecord.record:type_name -> onceward.v1.Record
+	17, // 16: onceward.v1.TargetRecord.last_attempts:type_name -> onceward.v1.DeliveryAttempt
+	28, // 17: onceward.v1.TargetRecord.retry_at:type_name -> google.protobuf.Timestamp
+	2,  // 18: onceward.v1.DeliveryAttempt.outcome:type_name -> onceward.v1.DeliveryAttempt.Outcome
+	28, // 19: onceward.v1.DeliveryAttempt.started_at:type_name -> google.protobuf.Timestamp
+	20, // 20: onceward.v1.ListGapsResponse.gaps:type_name -> onceward.v1.StreamGap
+	21, // 21: onceward.v1.StreamGap.missing:type_name -> onceward.v1.SequenceRange
+	1,  // 22: onceward.v1.DiscardRequest.state:type_name -> onceward.v1.Delivery.State
+	3,  // 23: onceward.v1.InboxService.Enqueue:input_type -> onceward.v1.EnqueueRequest
+	5,  // 24: onceward.v1.InboxService.ListQueues:input_type -> onceward.v1.ListQueuesRequest
+	10, // 25: onceward.v1.InboxService.ListDeliveries:input_type -> onceward.v1.ListDeliveriesRequest
+	12, // 26: onceward.v1.InboxService.GetEvent:input_type -> onceward.v1.GetEventRequest
+	18, // 27: onceward.v1.InboxService.ListGaps:input_type -> onceward.v1.ListGapsRequest
+	22, // 28: onceward.v1.InboxService.Redrive:input_type -> onceward.v1.RedriveRequest
+	24, // 29: onceward.v1.InboxService.Discard:input_type -> onceward.v1.DiscardRequest
+	26, // 30: onceward.v1.InboxService.Replay:input_type -> onceward.v1.ReplayRequest
+	4,  // 31: onceward.v1.InboxService.Enqueue:output_type -> onceward.v1.EnqueueResponse
+	6,  // 32: onceward.v1.InboxService.ListQueues:output_type -> onceward.v1.ListQueuesResponse
+	11, // 33: onceward.v1.InboxService.ListDeliveries:output_type -> onceward.v1.ListDeliveriesResponse
+	13, // 34: onceward.v1.InboxService.GetEvent:output_type -> onceward.v1.GetEventResponse
+	19, // 35: onceward.v1.InboxService.ListGaps:output_type -> onceward.v1.ListGapsResponse
+	23, // 36: onceward.v1.InboxService.Redrive:output_type -> onceward.v1.RedriveResponse
+	25, // 37: onceward.v1.InboxService.Discard:output_type -> onceward.v1.DiscardResponse
+	27, // 38: onceward.v1.InboxService.Replay:output_type -> onceward.v1.ReplayResponse
+	31, // [31:39] is the sub-list for method output_type
+	23, // [23:31] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_inbox_proto_init() }
@@ -2666,14 +2895,15 @@ func file_onceward_v1_inbox_proto_init() {
 	file_onceward_v1_inbox_proto_msgTypes[0].OneofWrappers = []any{}
 	file_onceward_v1_inbox_proto_msgTypes[6].OneofWrappers = []any{}
 	file_onceward_v1_inbox_proto_msgTypes[11].OneofWrappers = []any{}
-	file_onceward_v1_inbox_proto_msgTypes[16].OneofWrappers = []any{}
+	file_onceward_v1_inbox_proto_msgTypes[14].OneofWrappers = []any{}
+	file_onceward_v1_inbox_proto_msgTypes[17].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_inbox_proto_rawDesc), len(file_onceward_v1_inbox_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   24,
+			NumEnums:      3,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -51,7 +51,7 @@ type InboxServiceClient interface {
 	// Lists the sources of a namespace and their queues, with counts. Includes queues that were removed from the
 	// settings and still hold deliveries.
 	ListQueues(ctx context.Context, in *ListQueuesRequest, opts ...grpc.CallOption) (*ListQueuesResponse, error)
-	// Lists the unfinished deliveries of a queue, by stream and then in delivery order.
+	// Lists the unfinished or the delivered events of a queue, by stream and then in delivery order.
 	ListDeliveries(ctx context.Context, in *ListDeliveriesRequest, opts ...grpc.CallOption) (*ListDeliveriesResponse, error)
 	// Returns a stored event, its record for each target, and one chunk of its body. Audited.
 	GetEvent(ctx context.Context, in *GetEventRequest, opts ...grpc.CallOption) (*GetEventResponse, error)
@@ -176,7 +176,7 @@ type InboxServiceServer interface {
 	// Lists the sources of a namespace and their queues, with counts. Includes queues that were removed from the
 	// settings and still hold deliveries.
 	ListQueues(context.Context, *ListQueuesRequest) (*ListQueuesResponse, error)
-	// Lists the unfinished deliveries of a queue, by stream and then in delivery order.
+	// Lists the unfinished or the delivered events of a queue, by stream and then in delivery order.
 	ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error)
 	// Returns a stored event, its record for each target, and one chunk of its body. Audited.
 	GetEvent(context.Context, *GetEventRequest) (*GetEventResponse, error)

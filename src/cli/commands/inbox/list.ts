@@ -3,7 +3,7 @@ import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../../base/clock.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
 import { PAGE_SIZE_MAX } from "../../../base/limits.ts";
-import { integer } from "../../../config/values.ts";
+import { integer, oneOf } from "../../../config/values.ts";
 import { cutToWidth } from "../../columns.ts";
 import { printError, withExitCode } from "../../exit.ts";
 import { printable, relative, timestampToMs } from "../../format.ts";
@@ -13,11 +13,9 @@ import { openProgressLine } from "../../progress.ts";
 import { type CallSidecar, withClient } from "../../sidecar.ts";
 import {
   counted,
-  type DeliveryState,
   findQueues,
   nonEmpty,
   pagesOf,
-  parseDeliveryState,
   type QueueName,
   type SelectionOptions,
   SOURCE_HELP,
@@ -27,7 +25,7 @@ import {
 } from "./selection.ts";
 
 interface ListOptions extends SelectionOptions {
-  readonly state?: DeliveryState;
+  readonly state?: keyof typeof STATES;
   readonly limit?: number;
 }
 
@@ -36,13 +34,23 @@ type Row = QueueName & Messages["Delivery"];
 const HEAD = ["KEY", "SOURCE", "TARGET", "STREAM", "SEQUENCE", "STATE", "ATTEMPTS", "ACCEPTED", "LAST ERROR"];
 /** Columns of an error in the table. `show` and `--json` print all of it. */
 const ERROR_COLUMNS_MAX = 60;
-const TONES: Readonly<Record<string, Tone>> = { WAITING: "waiting", PARKED: "doubtful", DEAD: "bad" };
+const STATES = { waiting: "WAITING", parked: "PARKED", dead: "DEAD", delivered: "DELIVERED" } as const;
+const TONES: Readonly<Record<string, Tone>> = {
+  WAITING: "waiting",
+  PARKED: "doubtful",
+  DEAD: "bad",
+  DELIVERED: "good",
+};
 
 export function inboxListCommand(): Command {
   const command = new Command("list")
-    .description("Lists unfinished deliveries, each queue's dead letters first.")
+    .description("Lists unfinished deliveries, each queue's dead letters first, or delivered events.")
     .argument("[source]", `${SOURCE_HELP} (default: all)`, nonEmpty)
-    .option("--state <state>", "only waiting, parked (behind a gap) or dead", parseDeliveryState)
+    .option(
+      "--state <state>",
+      "only waiting, parked (behind a gap), dead or delivered",
+      parseWith(oneOf(Object.keys(STATES))),
+    )
     .option("--limit <n>", "maximum number of deliveries", parseWith(integer({ min: 1, max: 2 ** 53 - 1 })));
   withSelection(command).addHelpText("after", "\nWith --json, prints one object per line for each delivery.");
   return withExample(command, "onceward inbox list /hooks/github --state dead --from 2h").action(withExitCode(list));
@@ -74,7 +82,7 @@ async function list(source: string | undefined, options: ListOptions) {
 async function* rowsOf(call: CallSidecar, source: string | undefined, options: ListOptions): AsyncGenerator<Row[]> {
   let left = options.limit ?? Number.POSITIVE_INFINITY;
   for (const queue of await findQueues(call, source, options)) {
-    const request = { ...selectionOf(options, queue), state: options.state };
+    const request = { ...selectionOf(options, queue), state: options.state && STATES[options.state] };
     const read = (pageToken: string) =>
       call("InboxService/ListDeliveries", { ...request, pageSize: Math.min(left, PAGE_SIZE_MAX), pageToken });
     for await (const { deliveries } of pagesOf(read)) {

@@ -33,10 +33,11 @@ type Response = Messages["GetEventResponse"];
 type Found = Response & { readonly event: Messages["StoredEvent"] };
 
 const HEAD = ["TARGET", "STATE", "ATTEMPTS", "UPDATED", "LAST ERROR"];
+const ATTEMPT_HEAD = ["TARGET", "ATTEMPT", "STARTED", "DURATION", "STATUS", "RESPONSE OR ERROR"];
 
 export function showCommand(): Command {
   const command = new Command("show")
-    .description("Shows a stored event, without its credential headers, and its delivery to each target. Audited.")
+    .description("Shows a stored event, without its credential headers, and its last attempts at each target. Audited.")
     .argument("<source>", SOURCE_HELP)
     .argument("[key]", "the event's key (the sender's event id)", nonEmpty)
     .option("-s, --stream <value>", "the event's stream; without it, all streams are searched", nonEmpty)
@@ -67,7 +68,7 @@ async function show(source: string, key: string | undefined, options: ShowOption
     const chunks = chunksOf(call, wanted, found);
     if (options.body) for await (const chunk of chunks) process.stdout.write(chunk);
     else if (options.json) printWhole(found, Buffer.concat(await Array.fromAsync(chunks)));
-    else print(`${formatFields(fieldsOf(found))}\n\n${table(HEAD, found.targets.map(cellsOf))}`);
+    else print(describe(found));
   };
   await withClient(options, run, { typed: { ...TYPED, key: "<key>" } });
   return EXIT_CODE.done;
@@ -114,6 +115,26 @@ function printWhole({ event, targets }: Found, body: Buffer): void {
     targets,
     ...(isUtf8(body) ? { body: body.toString() } : { bodyBase64: body.toString("base64") }),
   });
+}
+
+function describe(found: Found): string {
+  const { targets } = found;
+  const attempts = targets.flatMap(({ target, lastAttempts }) => lastAttempts.map((one) => attemptCells(target, one)));
+  const parts = [formatFields(fieldsOf(found)), table(HEAD, targets.map(cellsOf))];
+  if (attempts.length > 0) parts.push(table(ATTEMPT_HEAD, attempts));
+  return parts.join("\n\n");
+}
+
+function attemptCells(target: string, attempt: Messages["DeliveryAttempt"]): string[] {
+  const { number, outcome, startedAt, durationMs, status, response, error } = attempt;
+  return [
+    printable(target),
+    String(number || "-"),
+    startedAt === undefined ? "-" : localTime(timestampToMs(startedAt)),
+    durationMs === undefined ? "-" : `${durationMs}ms`,
+    String(status || outcome),
+    printable(status === 0 ? error : response),
+  ];
 }
 
 function fieldsOf(found: Found): OutputField[] {

@@ -253,7 +253,7 @@ global___InboxQueue = InboxQueue
 
 @typing_extensions.final
 class Delivery(google.protobuf.message.Message):
-    """An event that one target has yet to receive."""
+    """The delivery of an event to one target."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -271,9 +271,11 @@ class Delivery(google.protobuf.message.Message):
         """First in its stream, and waiting for an earlier sequence number. See ListGaps."""
         DEAD: Delivery._State.ValueType  # 3
         """A dead letter: it reached the target's `max_attempts`. Waits for Redrive or Discard."""
+        DELIVERED: Delivery._State.ValueType  # 4
+        """The target has received the event, which is still stored. Only ListDeliveries accepts this state."""
 
     class State(_State, metaclass=_StateEnumTypeWrapper):
-        """Why the delivery is unfinished."""
+        """Why the delivery is unfinished, or that it is finished."""
 
     STATE_UNSPECIFIED: Delivery.State.ValueType  # 0
     """Never in a response."""
@@ -283,6 +285,8 @@ class Delivery(google.protobuf.message.Message):
     """First in its stream, and waiting for an earlier sequence number. See ListGaps."""
     DEAD: Delivery.State.ValueType  # 3
     """A dead letter: it reached the target's `max_attempts`. Waits for Redrive or Discard."""
+    DELIVERED: Delivery.State.ValueType  # 4
+    """The target has received the event, which is still stored. Only ListDeliveries accepts this state."""
 
     KEY_FIELD_NUMBER: builtins.int
     STREAM_FIELD_NUMBER: builtins.int
@@ -295,6 +299,7 @@ class Delivery(google.protobuf.message.Message):
     ACCEPTED_AT_FIELD_NUMBER: builtins.int
     RUN_FIELD_NUMBER: builtins.int
     SUBSCRIPTION_FIELD_NUMBER: builtins.int
+    DELIVERED_AT_FIELD_NUMBER: builtins.int
     key: builtins.str
     """The event's key: the sender's event id, or `EnqueueRequest.key`."""
     stream: builtins.str
@@ -309,7 +314,7 @@ class Delivery(google.protobuf.message.Message):
     last_error: builtins.str
     """Why the latest attempt failed, truncated to 1 KiB. Empty = none has failed."""
     state: global___Delivery.State.ValueType
-    """Why the delivery is unfinished."""
+    """Why the delivery is unfinished, or that it is finished."""
     event_id: builtins.str
     """Identifies the event, for GetEvent."""
     @property
@@ -321,6 +326,9 @@ class Delivery(google.protobuf.message.Message):
     """Distinguishes the copies of an event that a sender delivers under one id to several subscriptions. Empty =
     none.
     """
+    @property
+    def delivered_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When the target's 2xx was recorded. Set only in the state `DELIVERED`."""
     def __init__(
         self,
         *,
@@ -335,9 +343,10 @@ class Delivery(google.protobuf.message.Message):
         accepted_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         run: builtins.str = ...,
         subscription: builtins.str = ...,
+        delivered_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "sequence", b"sequence"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "attempts", b"attempts", "event_id", b"event_id", "key", b"key", "last_error", b"last_error", "run", b"run", "sequence", b"sequence", "state", b"state", "stream", b"stream", "subscription", b"subscription"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "delivered_at", b"delivered_at", "sequence", b"sequence"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_sequence", b"_sequence", "accepted_at", b"accepted_at", "address", b"address", "attempts", b"attempts", "delivered_at", b"delivered_at", "event_id", b"event_id", "key", b"key", "last_error", b"last_error", "run", b"run", "sequence", b"sequence", "state", b"state", "stream", b"stream", "subscription", b"subscription"]) -> None: ...
     def WhichOneof(self, oneof_group: typing_extensions.Literal["_sequence", b"_sequence"]) -> typing_extensions.Literal["sequence"] | None: ...
 
 global___Delivery = Delivery
@@ -377,7 +386,7 @@ class ListDeliveriesRequest(google.protobuf.message.Message):
     page_token: builtins.str
     """`next_page_token` of the previous page, whose request had the same selection. Empty = the first page."""
     state: global___Delivery.State.ValueType
-    """Only deliveries in this state. Unspecified = all, the dead letters first."""
+    """Only deliveries in this state. Unspecified = all unfinished ones, the dead letters first."""
     def __init__(
         self,
         *,
@@ -615,21 +624,119 @@ class TargetRecord(google.protobuf.message.Message):
 
     TARGET_FIELD_NUMBER: builtins.int
     RECORD_FIELD_NUMBER: builtins.int
+    LAST_ATTEMPTS_FIELD_NUMBER: builtins.int
+    RETRY_AT_FIELD_NUMBER: builtins.int
     target: builtins.str
     """The target's name."""
     @property
     def record(self) -> onceward.v1.types_pb2.Record:
         """The record, without its result. Not set = there was no attempt yet, or the record has expired."""
+    @property
+    def last_attempts(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___DeliveryAttempt]:
+        """The latest attempt and up to 8 before it, oldest first. A store in format 1 has only the latest attempt and the
+        last failure. Replay runs are not included.
+        """
+    @property
+    def retry_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When the backoff after the latest attempt ends. Not set = the delivery is not backing off."""
     def __init__(
         self,
         *,
         target: builtins.str = ...,
         record: onceward.v1.types_pb2.Record | None = ...,
+        last_attempts: collections.abc.Iterable[global___DeliveryAttempt] | None = ...,
+        retry_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing_extensions.Literal["record", b"record"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["record", b"record", "target", b"target"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["record", b"record", "retry_at", b"retry_at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["last_attempts", b"last_attempts", "record", b"record", "retry_at", b"retry_at", "target", b"target"]) -> None: ...
 
 global___TargetRecord = TargetRecord
+
+@typing_extensions.final
+class DeliveryAttempt(google.protobuf.message.Message):
+    """One attempt to send an event to a target."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    class _Outcome:
+        ValueType = typing.NewType("ValueType", builtins.int)
+        V: typing_extensions.TypeAlias = ValueType
+
+    class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[DeliveryAttempt._Outcome.ValueType], builtins.type):  # noqa: F821
+        DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+        OUTCOME_UNSPECIFIED: DeliveryAttempt._Outcome.ValueType  # 0
+        """Never in a response."""
+        SENDING: DeliveryAttempt._Outcome.ValueType  # 1
+        """The attempt is in progress."""
+        DELIVERED: DeliveryAttempt._Outcome.ValueType  # 2
+        """The target returned 2xx."""
+        FAILED: DeliveryAttempt._Outcome.ValueType  # 3
+        """The target returned another status or no response, or the stored event is corrupt."""
+        UNKNOWN: DeliveryAttempt._Outcome.ValueType  # 4
+        """The sidecar stopped before it recorded a response. The target may have the event."""
+        NOT_SENT: DeliveryAttempt._Outcome.ValueType  # 5
+        """Nothing was sent, usually because the connection failed. It does not count toward `max_attempts`, and is listed
+        only while it is the latest attempt.
+        """
+
+    class Outcome(_Outcome, metaclass=_OutcomeEnumTypeWrapper):
+        """How the attempt ended."""
+
+    OUTCOME_UNSPECIFIED: DeliveryAttempt.Outcome.ValueType  # 0
+    """Never in a response."""
+    SENDING: DeliveryAttempt.Outcome.ValueType  # 1
+    """The attempt is in progress."""
+    DELIVERED: DeliveryAttempt.Outcome.ValueType  # 2
+    """The target returned 2xx."""
+    FAILED: DeliveryAttempt.Outcome.ValueType  # 3
+    """The target returned another status or no response, or the stored event is corrupt."""
+    UNKNOWN: DeliveryAttempt.Outcome.ValueType  # 4
+    """The sidecar stopped before it recorded a response. The target may have the event."""
+    NOT_SENT: DeliveryAttempt.Outcome.ValueType  # 5
+    """Nothing was sent, usually because the connection failed. It does not count toward `max_attempts`, and is listed
+    only while it is the latest attempt.
+    """
+
+    NUMBER_FIELD_NUMBER: builtins.int
+    OUTCOME_FIELD_NUMBER: builtins.int
+    STARTED_AT_FIELD_NUMBER: builtins.int
+    DURATION_MS_FIELD_NUMBER: builtins.int
+    STATUS_FIELD_NUMBER: builtins.int
+    RESPONSE_FIELD_NUMBER: builtins.int
+    ERROR_FIELD_NUMBER: builtins.int
+    number: builtins.int
+    """Counts from 1, and again after a Redrive. 0 = unknown, or `NOT_SENT`."""
+    outcome: global___DeliveryAttempt.Outcome.ValueType
+    """How the attempt ended."""
+    @property
+    def started_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """When the attempt began. Not set = unknown."""
+    duration_ms: builtins.int
+    """The time until its outcome was recorded, in milliseconds. Not set = unknown, or the attempt has not ended."""
+    status: builtins.int
+    """The response's HTTP status. 0 = there was no response, or the status is no longer stored."""
+    response: builtins.str
+    """The start of the response body as one line of text: 512 bytes for the last failure, 104 for earlier ones and 128
+    for a 2xx. `(binary data)` or `(compressed data)` if it could not be decoded.
+    """
+    error: builtins.str
+    """Why the attempt did not deliver the event. Empty = it did, it is in progress, or the error was erased."""
+    def __init__(
+        self,
+        *,
+        number: builtins.int = ...,
+        outcome: global___DeliveryAttempt.Outcome.ValueType = ...,
+        started_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        duration_ms: builtins.int | None = ...,
+        status: builtins.int = ...,
+        response: builtins.str = ...,
+        error: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["_duration_ms", b"_duration_ms", "duration_ms", b"duration_ms", "started_at", b"started_at"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_duration_ms", b"_duration_ms", "duration_ms", b"duration_ms", "error", b"error", "number", b"number", "outcome", b"outcome", "response", b"response", "started_at", b"started_at", "status", b"status"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing_extensions.Literal["_duration_ms", b"_duration_ms"]) -> typing_extensions.Literal["duration_ms"] | None: ...
+
+global___DeliveryAttempt = DeliveryAttempt
 
 @typing_extensions.final
 class ListGapsRequest(google.protobuf.message.Message):

@@ -97,7 +97,7 @@ class InboxServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def ListDeliveries(self, request, context):
-        """Lists the unfinished deliveries of a queue, by stream and then in delivery order.
+        """Lists the unfinished or the delivered events of a queue, by stream and then in delivery order.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

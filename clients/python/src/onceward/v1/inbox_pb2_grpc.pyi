@@ -39,7 +39,7 @@ class InboxServiceStub:
         onceward.v1.inbox_pb2.ListDeliveriesRequest,
         onceward.v1.inbox_pb2.ListDeliveriesResponse,
     ]
-    """Lists the unfinished deliveries of a queue, by stream and then in delivery order."""
+    """Lists the unfinished or the delivered events of a queue, by stream and then in delivery order."""
     GetEvent: grpc.UnaryUnaryMultiCallable[
         onceward.v1.inbox_pb2.GetEventRequest,
         onceward.v1.inbox_pb2.GetEventResponse,
@@ -106,7 +106,7 @@ class InboxServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.inbox_pb2.ListDeliveriesRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.inbox_pb2.ListDeliveriesResponse:
-        """Lists the unfinished deliveries of a queue, by stream and then in delivery order."""
+        """Lists the unfinished or the delivered events of a queue, by stream and then in delivery order."""
     @abc.abstractmethod
     def GetEvent(
         self,

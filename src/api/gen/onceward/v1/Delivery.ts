@@ -11,6 +11,7 @@ export const _onceward_v1_Delivery_State = {
   WAITING: 'WAITING',
   PARKED: 'PARKED',
   DEAD: 'DEAD',
+  DELIVERED: 'DELIVERED',
 } as const;
 
 export type _onceward_v1_Delivery_State =
@@ -22,6 +23,8 @@ export type _onceward_v1_Delivery_State =
   | 2
   | 'DEAD'
   | 3
+  | 'DELIVERED'
+  | 4
 
 export type _onceward_v1_Delivery_State__Output = typeof _onceward_v1_Delivery_State[keyof typeof _onceward_v1_Delivery_State]
 
@@ -37,6 +40,7 @@ export interface Delivery {
   'acceptedAt'?: (_google_protobuf_Timestamp | null);
   'run'?: (string);
   'subscription'?: (string);
+  'deliveredAt'?: (_google_protobuf_Timestamp | null);
   '_sequence'?: "sequence";
 }
 
@@ -52,5 +56,6 @@ export interface Delivery__Output {
   'acceptedAt': (_google_protobuf_Timestamp__Output | null);
   'run': (string);
   'subscription': (string);
+  'deliveredAt': (_google_protobuf_Timestamp__Output | null);
   '_sequence'?: "sequence";
 }

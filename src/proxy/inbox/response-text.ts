@@ -1,0 +1,48 @@
+/** Turns the first bytes of a target's response body into one line of text for an operator. */
+import type { IncomingHttpHeaders } from "node:http";
+import type { Transform } from "node:stream";
+import { constants, createBrotliDecompress, createUnzip, createZstdDecompress } from "node:zlib";
+
+/** Most bytes that are decoded. More than are stored, because indentation is removed first. */
+const TEXT_BYTES_MAX = 4096;
+/** Text has a smaller share of control characters and invalid bytes, even if its charset is not declared. */
+const BINARY_SHARE = 0.25;
+const NOT_TEXT = /[\p{Cc}\ufffd]/gu;
+
+const unzip = () => createUnzip({ finishFlush: constants.Z_SYNC_FLUSH });
+/** These accept truncated input. The window of zstd is limited to the 8 MiB of RFC 9659. */
+const DECOMPRESSORS: ReadonlyMap<string, () => Transform> = new Map<string, () => Transform>([
+  ["gzip", unzip],
+  ["x-gzip", unzip],
+  ["deflate", unzip],
+  ["br", () => createBrotliDecompress({ finishFlush: constants.BROTLI_OPERATION_FLUSH })],
+  ["zstd", () => createZstdDecompress({ params: { [constants.ZSTD_d_windowLogMax]: 23 } })],
+]);
+
+/** Never rejects. A body that is not text is described in parentheses. */
+export async function responseText(body: Buffer, headers: IncomingHttpHeaders): Promise<string> {
+  const encoding = headers["content-encoding"]?.toLowerCase() || "identity";
+  const bytes = encoding === "identity" ? body : await decompressStart(body, encoding);
+  if (bytes === undefined) return "(compressed data)";
+  const text = decode(bytes.subarray(0, TEXT_BYTES_MAX), headers["content-type"]).replace(/\s+/g, " ").trim();
+  return (text.match(NOT_TEXT)?.length ?? 0) > text.length * BINARY_SHARE ? "(binary data)" : text;
+}
+
+/** Stops after the first chunk of output, so that a small input cannot take much memory or time. */
+async function decompressStart(body: Buffer, encoding: string): Promise<Buffer | undefined> {
+  try {
+    for await (const chunk of DECOMPRESSORS.get(encoding)?.().end(body) ?? []) return chunk;
+  } catch {
+    // Corrupt data is reported like an unknown encoding.
+  }
+  return undefined;
+}
+
+function decode(bytes: Buffer, contentType = ""): string {
+  const charset = /charset="?(?!utf-?8)([\w-]+)/i.exec(contentType)?.[1];
+  try {
+    return charset === undefined ? bytes.toString() : new TextDecoder(charset).decode(bytes);
+  } catch {
+    return bytes.toString();
+  }
+}
