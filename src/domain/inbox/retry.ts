@@ -2,6 +2,8 @@
 import type { DurationMs } from "../../base/units.ts";
 import { fullJitter } from "../backoff.ts";
 
+const YEAR_MS = 365.2425 * 86_400_000;
+
 interface RetrySettings {
   /** 0 for no limit. */
   readonly max_attempts: number;
@@ -29,12 +31,22 @@ export function retryDelay(settings: RetrySettings, { number, retryAfter, now, j
   const { max_attempts: max, backoff_base: base, backoff_cap: cap } = settings;
   // The next Begin turns the record into a dead letter, which operators should see immediately.
   if (max > 0 && number >= max) return 1;
-  const requested = requestedDelay(retryAfter ?? "", now);
-  return requested > 0 ? Math.min(requested, cap) : Math.max(1, fullJitter({ base, cap }, number, jitter));
+  const requested = Math.min(requestedDelay(retryAfter ?? "", now) || 0, cap);
+  return Math.max(1, requested, fullJitter({ base, cap }, number, jitter));
 }
 
-/** Reads seconds or an HTTP date. The result is not positive if the header is invalid or asks for no delay. */
+/** Reads seconds or an HTTP date. The result is NaN if the header is invalid. */
 function requestedDelay(header: string, now: number): number {
   if (/^\d+(\.\d+)?$/.test(header)) return Math.ceil(Number(header) * 1000);
-  return header.endsWith(" GMT") ? Date.parse(header) - now : 0;
+  // The obsolete formats of RFC 9110. Date.parse would read asctime as local time, and the year 50 as 1950.
+  const date = header
+    .replace(/^\w{3} \w{3} [ \d]?\d \d\d:\d\d:\d\d \d{4}$/, "$& GMT")
+    .replace(/(?<=^\w+, \d\d-\w{3}-)\d\d(?= )/, (year) => String(fullYear(Number(year), now)));
+  return date.endsWith(" GMT") ? Date.parse(date) - now : Number.NaN;
+}
+
+/** The latest year with these last two digits that is at most 50 years ahead. */
+function fullYear(digits: number, now: number): number {
+  const latest = 1970 + Math.floor(now / YEAR_MS) + 50;
+  return latest - ((latest - digits) % 100);
 }

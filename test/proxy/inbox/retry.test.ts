@@ -49,14 +49,14 @@ onBothStores("a failed delivery", (store) => {
     expect(lab.metrics().deliveries).toMatchObject({ failed: 5, delivered: 1 });
   });
 
-  it("waits for its backoff, or for Retry-After up to the cap", async (context) => {
+  it("waits for the longer of its backoff and Retry-After, up to the cap", async (context) => {
     const targets = { upstream: { backoff_base: "20m", backoff_cap: "1h" } };
     const lab = await openLab(context, store(), { targets, override: () => ({ random: () => 0.25 }) });
     lab.upstream.respond = ({ id }, response) => void response.writeHead(429, { "retry-after": id }).end();
-    await lab.accept(event("120"), event("99999"), event("soon"));
-    const delays = await Promise.all(["120", "99999", "soon"].map((id) => backoffOf(lab, id)));
-    expect(delays).toEqual([120_000, 3_600_000, 300_000]);
-    expect(lab.upstream.received).toHaveLength(3);
+    await lab.accept(event("1"), event("600"), event("99999"), event("soon"));
+    const delays = await Promise.all(["1", "600", "99999", "soon"].map((id) => backoffOf(lab, id)));
+    expect(delays).toEqual([300_000, 600_000, 3_600_000, 300_000]);
+    expect(lab.upstream.received).toHaveLength(4);
   });
 
   it("is retried while new events are still waiting", async (context) => {
