@@ -38,6 +38,39 @@
             record: { state: SUCCEEDED, result: { metadata: { status: 200, streamed: "true" } } }
       result: { status: 409, retry_after: 0, handler_runs: 0 }
 
+- name: a result that an operator has stored is replayed with its content type, as 200 unless it has a status
+  cases:
+    - call: { http: { key: plain, handler: { status: 500 } } }
+      sidecar:
+        - expect: { begin: {} }
+          answer: { outcome: REPLAY, record: { state: SUCCEEDED, result: { body: '{"id":17}', content_type: application/json } } }
+      result: { status: 200, body: '{"id":17}', headers: { content-type: application/json }, replayed: true, handler_runs: 0 }
+    - call: { http: { key: created, handler: { status: 500 } } }
+      sidecar:
+        - expect: { begin: {} }
+          answer:
+            outcome: REPLAY
+            record: { state: SUCCEEDED, result: { body: "{}", content_type: application/json, metadata: { status: 201 } } }
+      result: { status: 201, headers: { content-type: application/json }, handler_runs: 0 }
+    - call: { http: { key: header, handler: { status: 500 } } }
+      sidecar:
+        - expect: { begin: {} }
+          answer:
+            outcome: REPLAY
+            record:
+              state: SUCCEEDED
+              result: { body: "{}", content_type: application/json, metadata: { "header:content-type": application/pdf } }
+      result: { status: 200, headers: { content-type: application/pdf }, handler_runs: 0 }
+    - call: { http: { key: no-result, handler: { status: 500 } } }
+      sidecar: [{ expect: { begin: {} }, answer: { outcome: REPLAY, record: { state: SUCCEEDED } } }]
+      result: { status: 409, handler_runs: 0 }
+    - call: { http: { key: failed, handler: { status: 500 } } }
+      sidecar: [{ expect: { begin: {} }, answer: { outcome: REPLAY, record: { state: FAILED, result: { body: "{}" } } } }]
+      result:
+        status: 409
+        detail: The first request with this key failed permanently. Use a new key to try again.
+        handler_runs: 0
+
 - name: an answer that says nothing has happened lets the next request run, and one after which nobody knows is held
   cases:
     - call: { http: { key: not-found, handler: { status: 404 } } }

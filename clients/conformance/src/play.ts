@@ -31,10 +31,16 @@ function differencesOf({ results }: Scenario, printed: string): string[] {
   } catch {
     return [`the driver printed no JSON: ${printed}`];
   }
-  const differences = results.map((expected, index) => differenceOf(expected, actual[index], new Map()));
+  const differences = results.map((expected, index) => differenceOf(expected, withDetail(actual[index]), new Map()));
   return differences.flatMap((difference, index) =>
     difference === undefined ? [] : [`result ${index + 1}: ${difference} in ${JSON.stringify(actual[index])}`],
   );
+}
+
+/** Adds the `detail` of a problem response, because the clients order the fields of its body differently. */
+function withDetail(result: Message | undefined): Message | undefined {
+  const [, detail] = /"detail": ?"([^"]*)"/.exec(String(result?.body)) ?? [];
+  return detail === undefined ? result : { ...result, detail };
 }
 
 /** Has a driver make calls, in JSON, to the sidecar at the address, and resolves to what it prints. */

@@ -78,9 +78,16 @@ func leaveOutLongest(metadata map[string]string) {
 // replay repeats a stored answer.
 func replay(w http.ResponseWriter, stored onceward.Result) {
 	status, err := strconv.Atoi(stored.Metadata[statusName])
+	if _, found := stored.Metadata[statusName]; !found && len(stored.Body) > 0 {
+		status, err = http.StatusOK, nil // An operator's result may have only a body.
+	}
 	if err != nil || stored.Metadata[streamName] != "" {
 		refuse(w, &onceward.NotRun{Outcome: onceward.ResultGone})
 		return
+	}
+	isUnprintable := func(r rune) bool { return r < ' ' || r > '~' }
+	if stored.ContentType != "" && !strings.ContainsFunc(stored.ContentType, isUnprintable) {
+		w.Header().Set("Content-Type", stored.ContentType) // A stored header replaces it.
 	}
 	for name, text := range stored.Metadata {
 		if name, found := strings.CutPrefix(name, headerPrefix); found {
@@ -106,6 +113,8 @@ func refuse(w http.ResponseWriter, notRun *onceward.NotRun) {
 		detail, retry = "The outcome of the first request with this key is unknown. Contact the service's operator.", 0
 	case onceward.ResultGone:
 		detail = "The request was already processed, but its response cannot be replayed."
+	case onceward.Failed:
+		detail = "The first request with this key failed permanently. Use a new key to try again."
 	case onceward.Mismatch:
 		status, detail = http.StatusUnprocessableEntity, "The key was already used for a different request."
 	case onceward.Refused:

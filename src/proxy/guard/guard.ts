@@ -17,7 +17,7 @@ import { beginRequest } from "./begin.ts";
 import { carryOut, type Exchange, type ServiceTools } from "./carry-out.ts";
 import { jsonFingerprint, RequestDigest } from "./fingerprint.ts";
 import { keyInBody, keyInHeader } from "./key.ts";
-import { NOT_KEPT, problemOf, problemOfError, refuse } from "./refusals.ts";
+import { FAILED, NOT_KEPT, problemOf, problemOfError, refuse } from "./refusals.ts";
 import { type RequestScope, type ScopeReader, scopeReader } from "./scope.ts";
 import { replayAnswer } from "./stored-answer.ts";
 
@@ -134,5 +134,5 @@ async function repeat(deps: ServiceDeps, exchange: Exchange, { route, begun }: R
     response.once("close", () => deps.answers.free(bytes));
   }
   if (await replayAnswer(request, response, begun.record, route)) answers.count("replayed");
-  else refuse(exchange, NOT_KEPT);
+  else refuse(exchange, begun.record.state === "FAILED" ? FAILED : NOT_KEPT);
 }

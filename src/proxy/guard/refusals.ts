@@ -39,6 +39,11 @@ export const NOT_KEPT: Problem = {
   detail: "The request was already executed and will not be executed again, but its response is not stored.",
 };
 
+export const FAILED: Problem = {
+  name: "request_failed",
+  detail: "The first request with this idempotency key failed permanently. Use a new key to try again.",
+};
+
 /** Why a request could not be guarded. It has not reached the service. */
 export function problemOfError({ reason, retryAfterMs }: ErrorStatus): Problem {
   if (retryAfterMs === undefined) {

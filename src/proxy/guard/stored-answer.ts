@@ -12,7 +12,7 @@ import { METADATA_BYTES_MAX } from "../../base/limits.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
 import { metadataBytes } from "../../domain/result.ts";
 import { corsHeadersForError, EXPOSED_HEADERS } from "../http/cors.ts";
-import { type RawHeaders, without } from "../http/headers.ts";
+import { type RawHeaders, valuesOf, without } from "../http/headers.ts";
 import { withoutRetry } from "../http/presets.ts";
 import { PROBLEM_TYPE, presetText } from "../http/problem.ts";
 import { brokenOff } from "./refusals.ts";
@@ -123,8 +123,10 @@ export async function replayAnswer(
   route: HttpRoute,
 ): Promise<boolean> {
   const result = isReleasedOwnError(record.result) ? brokenOffResult(request, route) : record.result;
-  const { metadata = {}, body = "" } = result ?? {};
-  const status = Number(metadata[STATUS]);
+  const { metadata = {}, body = "", contentType = "" } = result ?? {};
+  // An operator's result may have only a body.
+  const isPlain = record.state === "SUCCEEDED" && body.length > 0 && !record.result?.omitted?.includes("metadata");
+  const status = Number(metadata[STATUS] ?? (isPlain ? 200 : 0));
   if (!(status >= 200 && status <= 999) || metadata[STREAMED] !== undefined || record.resultOmitted) return false;
   const headers: string[] = [];
   for (const [name, text] of Object.entries(metadata)) {
@@ -132,6 +134,8 @@ export async function replayAnswer(
     else if (name.startsWith(HEADER_BASE64))
       addHeader(headers, name.slice(HEADER_BASE64.length), Buffer.from(text, "base64").toString("latin1"));
   }
+  const hasType = valuesOf(headers, "content-type").length > 0;
+  if (!hasType && /^[ -~]+$/.test(contentType)) headers.push("Content-Type", contentType);
   const readable = await readableBody(request, headers, Buffer.from(body as Uint8Array));
   if (response.closed) return true;
   const length = status === 204 || status === 304 ? [] : ["Content-Length", String(readable.body.length)];

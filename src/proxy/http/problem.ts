@@ -27,6 +27,7 @@ export const PROBLEMS = {
   in_progress: { status: 409, retry: true },
   outcome_unknown: { status: 409, retry: false },
   answer_not_kept: { status: 409, retry: false },
+  request_failed: { status: 409, retry: false },
   body_too_long: { status: 413, retry: false },
   key_reused: { status: 422, retry: false },
   head_too_long: { status: 431, retry: false },
@@ -53,6 +54,7 @@ const COUNTED: Partial<Readonly<Record<ProblemName, HttpAnswer>>> = {
   ...{ in_progress: "in_progress", outcome_unknown: "outcome_unknown", answer_not_kept: "answer_not_kept" },
   ...{ key_reused: "key_reused", service_unreachable: "service_unreachable", service_broke_off: "service_broke_off" },
   ...{ store_unavailable: "unavailable", busy: "unavailable", not_guarded: "unavailable" },
+  request_failed: "answer_not_kept",
 };
 
 /** The name under which a problem is counted. */

@@ -70,7 +70,8 @@ function leaveOutLongest(metadata: Record<string, string>): void {
 
 /** Undefined where the answer was not kept. */
 export function fromStored({ result, resultOmitted }: Pick<RunResult, "result" | "resultOmitted">): Answer | undefined {
-  const { status = "", streamed, ...metadata } = result.metadata;
+  // An operator's result may have only a body.
+  const { status = result.body.length > 0 ? "200" : "", streamed, ...metadata } = result.metadata;
   if (!/^[2-5]\d\d$/.test(status) || streamed !== undefined || resultOmitted) return undefined;
   const headers: Record<string, string | string[]> = {};
   for (const [name, text] of Object.entries(metadata)) {
@@ -79,6 +80,8 @@ export function fromStored({ result, resultOmitted }: Pick<RunResult, "result" |
       headers[name.slice(HEADER_BASE64.length)] = linesOf(Buffer.from(text, "base64"));
     }
   }
+  const hasType = Object.keys(headers).some((name) => name.toLowerCase() === "content-type");
+  if (!hasType && /^[ -~]+$/.test(result.contentType)) headers["content-type"] = result.contentType;
   return { status: Number(status), headers: { ...headers, "idempotent-replayed": "true" }, body: result.body };
 }
 
@@ -100,6 +103,8 @@ export function refusalOf({ outcome, retryAfterMs = 0 }: Pick<NotRun, "outcome" 
       return problem(409, UNRESOLVED);
     case "resultGone":
       return problem(409, "The request was already processed, but its response was not kept.");
+    case "failed":
+      return problem(409, "The first request with this key failed permanently. Use a new key to try again.");
     case "mismatch":
       return problem(422, "The key was already used for a different request.");
     case "denied":

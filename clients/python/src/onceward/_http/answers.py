@@ -138,7 +138,7 @@ class Held(Exception):
 
 def of_result(stored: Result) -> Answer:
     """A stored answer, to be sent again."""
-    status = stored.metadata.get("status", "")
+    status = stored.metadata.get("status", "200" if stored.body else "")  # An operator's result may have only a body.
     if not status.isdecimal() or "streamed" in stored.metadata:
         return refusal(NotRun(Outcome.RESULT_GONE))
     headers: Headers = []
@@ -147,6 +147,8 @@ def of_result(stored: Result) -> Answer:
             headers += _lines(name[len(_PREFIX) :], text.encode())
         elif name.startswith(_BASE64_PREFIX):
             headers += _lines(name[len(_BASE64_PREFIX) :], base64.b64decode(text))
+    if all(name.lower() != b"content-type" for name, _ in headers) and re.fullmatch("[ -~]+", stored.content_type):
+        headers.append((b"content-type", stored.content_type.encode()))
     return complete(Answer(int(status), [*headers, (b"idempotent-replayed", b"true")], stored.body))
 
 
@@ -172,6 +174,8 @@ def refusal(error: NotRun) -> Answer:
         retry = 0
     elif error.outcome == Outcome.RESULT_GONE:
         detail = "The request was already executed, but its response was not stored."
+    elif error.outcome == Outcome.FAILED:
+        detail = "The first request with this key failed permanently. Use a new key to try again."
     elif error.outcome == Outcome.MISMATCH:
         status, detail = HTTPStatus.UNPROCESSABLE_ENTITY, "The key was used for another request."
     elif error.outcome == Outcome.REFUSED:

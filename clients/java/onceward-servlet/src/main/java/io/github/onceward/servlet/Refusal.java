@@ -52,6 +52,10 @@ final class Refusal extends Exception {
           new Refusal(
               409,
               "The outcome of the first request with this key is unknown. Contact the service's operator.");
+      case FAILED ->
+          new Refusal(
+              409,
+              "The first request with this key failed permanently. Use a new key to try again.");
       case RESULT_GONE -> gone();
       case MISMATCH -> mismatch();
       case REFUSED ->

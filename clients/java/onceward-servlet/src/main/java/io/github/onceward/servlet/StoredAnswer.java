@@ -127,8 +127,13 @@ final class StoredAnswer {
   /** Sends a stored answer again. */
   static void send(Result stored, HttpServletResponse response) throws IOException, Refusal {
     Map<String, String> metadata = stored.metadata();
-    if (!metadata.getOrDefault(STATUS, "").matches("\\d{3}") || metadata.containsKey(STREAMED)) {
+    // An operator's result may have only a body.
+    String code = metadata.getOrDefault(STATUS, stored.body().length > 0 ? "200" : "");
+    if (!code.matches("\\d{3}") || metadata.containsKey(STREAMED)) {
       throw Refusal.gone();
+    }
+    if (!metadata.containsKey(HEADER + "content-type") && stored.contentType().matches("[ -~]+")) {
+      response.setContentType(stored.contentType());
     }
     metadata.forEach(
         (name, text) -> {
@@ -141,7 +146,7 @@ final class StoredAnswer {
           }
         });
     response.setHeader("Idempotent-Replayed", "true");
-    int status = Integer.parseInt(metadata.get(STATUS));
+    int status = Integer.parseInt(code);
     if (metadata.containsKey(ERROR)) {
       response.sendError(status, metadata.get(ERROR).isEmpty() ? null : metadata.get(ERROR));
       return;
