@@ -506,6 +506,19 @@ tests:
             exp_annotations:
               summary: More than 1% of calls fail with a server error
               description: "Console: Health. Command: `onceward info`. errors.md explains each `error_type` of onceward_errors_total. Clients start no effect after an error."
+  - name: "OncewardErrors: a full inbox has its own alert"
+    interval: 1m
+    input_series:
+      - series: onceward_errors_total{job="onceward",instance="a",error_type="INBOX_FULL"}
+        values: 0+900x30
+      - series: onceward_errors_total{job="onceward",instance="a",error_type="STORE_UNAVAILABLE"}
+        values: "0x30"
+      - series: onceward_calls_total{job="onceward",instance="a",onceward_namespace="pay",onceward_call="Begin",onceward_outcome="started"}
+        values: 0+900x30
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: OncewardErrors
+        exp_alerts: []
   - name: "OncewardErrors: callers send nonsense"
     interval: 1m
     input_series:
@@ -773,7 +786,7 @@ tests:
               onceward_inbox_source: orders
             exp_annotations:
               summary: The inbox rejected events for orders
-              description: "Console: Inbox. Command: `onceward inbox status`. The backlog, the disk or Redis is full, or the store is unavailable: see `onceward inbox status` and `onceward info`. Afterwards, redeliver the events of senders that do not retry, such as GitHub."
+              description: "Console: Inbox. Command: `onceward inbox status`. The backlog, the disk or Redis is full, the store is unavailable, or bodies exceed http.body_max or http.body_memory. The sidecar's log has the cause and id of each rejected webhook. Afterwards, redeliver the events of senders that do not retry, such as GitHub."
   - name: "OncewardInboxRejecting: a sender repeats its events"
     interval: 1m
     input_series:

@@ -158,6 +158,17 @@ const REST: readonly RuleCase[] = [
   },
   {
     rule: "OncewardErrors",
+    story: "a full inbox has its own alert",
+    series: {
+      [error("INBOX_FULL")]: "0+900x30",
+      [error("STORE_UNAVAILABLE")]: "0x30",
+      [begins("started")]: "0+900x30",
+    },
+    at: "15m",
+    fires: [],
+  },
+  {
+    rule: "OncewardErrors",
     story: "callers send nonsense",
     series: {
       [error("INVALID_ARGUMENT")]: "0+900x30",

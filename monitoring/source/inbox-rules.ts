@@ -21,15 +21,16 @@ function entries(state: "parked" | "dead"): string {
 export const INBOX: readonly Rule[] = [
   {
     name: "OncewardInboxRejecting",
-    measure: `sum ${BY_SOURCE} (${increase("inboxEvents", QUARTER, results("full", "unavailable"))})`,
+    measure: `sum ${BY_SOURCE} (${increase("inboxEvents", QUARTER, results("full", "unavailable", "too_long"))})`,
     comparison: ">",
     threshold: 0,
     lasts: "0m",
     severity: "critical",
     summary: `The inbox rejected events for ${SOURCE}`,
     remedy:
-      "The backlog, the disk or Redis is full, or the store is unavailable: see `onceward inbox status` and " +
-      "`onceward info`. Afterwards, redeliver the events of senders that do not retry, such as GitHub.",
+      "The backlog, the disk or Redis is full, the store is unavailable, or bodies exceed http.body_max or " +
+      "http.body_memory. The sidecar's log has the cause and id of each rejected webhook. " +
+      "Afterwards, redeliver the events of senders that do not retry, such as GitHub.",
   },
   {
     name: "OncewardInboxFilling",

@@ -22,9 +22,9 @@ import { RETRIES } from "./retry-rules.ts";
 import type { Rule } from "./rule.ts";
 import { withRunbook } from "./runbooks.ts";
 
-/** Errors that are not the caller's mistake. */
+/** Errors that are not the caller's mistake. OncewardInboxRejecting reports INBOX_FULL. */
 const OURS = Object.keys(ERRORS)
-  .filter((code) => !["INVALID_ARGUMENT", "UNAUTHENTICATED", "PERMISSION_DENIED"].includes(code))
+  .filter((code) => !["INVALID_ARGUMENT", "UNAUTHENTICATED", "PERMISSION_DENIED", "INBOX_FULL"].includes(code))
   .join("|");
 
 function looking(range: string): Scope {

@@ -7,7 +7,7 @@ export const HTTP_ANSWERS = {
   not_recorded: "the response was sent before it could be recorded",
   in_progress: "409: the first request is still in progress",
   outcome_unknown: "409: the outcome of the first request is unknown",
-  answer_not_kept: "409: the response was not stored",
+  answer_not_kept: "409: the response was not stored, or the key was resolved as failed",
   key_reused: "422: the key was used for a different request",
   refused: "any other 4xx from the proxy itself",
   service_unreachable: "503: the upstream is unreachable",

@@ -12,7 +12,9 @@ export const ACCEPT_RESULTS = {
   duplicate: "The event was already stored.",
   mismatch: "A different payload is stored under the same id. The event was rejected.",
   full: "The backlog, the disk or Redis is full. The sender must retry.",
-  unavailable: "The store did not respond. The sender must retry.",
+  unavailable: "The store did not respond, or `http.body_memory` stayed full for `wait`. The sender must retry.",
+  too_long: "A webhook's body exceeds `http.body_max` or `http.body_memory`. It was rejected with 413.",
+  invalid: "A webhook was rejected for its signature, id or sequence number, or its body could not be read.",
 } as const;
 
 export const DELIVERY_RESULTS = {

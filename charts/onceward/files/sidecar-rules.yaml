@@ -143,7 +143,7 @@ groups:
   - name: onceward process
     rules:
       - alert: OncewardErrors
-        expr: sum(rate(onceward_errors_total{error_type=~"STORE_UNAVAILABLE|SHARD_TABLE_CHANGED|RECORD_TOO_NEW|STORE_DAMAGED|OVERLOADED|INBOX_FULL|RESPONSE_TOO_LARGE|SHUTTING_DOWN|INTERNAL"}[5m])) / clamp_min(sum(rate(onceward_calls_total[5m])), 1) > 0.01
+        expr: sum(rate(onceward_errors_total{error_type=~"STORE_UNAVAILABLE|SHARD_TABLE_CHANGED|RECORD_TOO_NEW|STORE_DAMAGED|OVERLOADED|RESPONSE_TOO_LARGE|SHUTTING_DOWN|INTERNAL"}[5m])) / clamp_min(sum(rate(onceward_calls_total[5m])), 1) > 0.01
         for: 5m
         labels:
           severity: critical
@@ -245,13 +245,13 @@ groups:
   - name: onceward inbox
     rules:
       - alert: OncewardInboxRejecting
-        expr: sum by (job, namespace, onceward_inbox_source) (increase(onceward_inbox_events_total{onceward_inbox_result=~"full|unavailable"}[15m])) > 0
+        expr: sum by (job, namespace, onceward_inbox_source) (increase(onceward_inbox_events_total{onceward_inbox_result=~"full|unavailable|too_long"}[15m])) > 0
         for: 0m
         labels:
           severity: critical
         annotations:
           summary: The inbox rejected events for {{ $labels.onceward_inbox_source }}
-          description: "Console: Inbox. Command: `onceward inbox status`. The backlog, the disk or Redis is full, or the store is unavailable: see `onceward inbox status` and `onceward info`. Afterwards, redeliver the events of senders that do not retry, such as GitHub."
+          description: "Console: Inbox. Command: `onceward inbox status`. The backlog, the disk or Redis is full, the store is unavailable, or bodies exceed http.body_max or http.body_memory. The sidecar's log has the cause and id of each rejected webhook. Afterwards, redeliver the events of senders that do not retry, such as GitHub."
       - alert: OncewardInboxFilling
         expr: max by (job, namespace, onceward_inbox_source) (onceward_inbox_fill_ratio) > 0.8
         for: 2m

@@ -1,7 +1,8 @@
 /** Bodies of guarded requests, which are read before anything is asked of the store or the service. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { monotonicMs } from "../../base/clock.ts";
 import { freeIfUnshared } from "../../base/free-buffer.ts";
-import { runEvery } from "../../base/wait.ts";
+import { runAfter, runEvery } from "../../base/wait.ts";
 import { showSize } from "../../config/values.ts";
 import type { Problem } from "./problem.ts";
 
@@ -18,6 +19,8 @@ const JOINED_BYTES_MAX = 1024 * 1024;
 export class BodyMemory {
   readonly max: number;
   #used = 0;
+  /** In order of arrival. Each tries to take its bytes. */
+  readonly #waiting = new Set<() => void>();
 
   /** @param max bytes */
   constructor(max: number) {
@@ -31,6 +34,22 @@ export class BodyMemory {
     return true;
   }
 
+  /** Like {@link take}, but waits up to `ms` for other bodies to be freed. A smaller body may overtake. */
+  async takeWithin(bytes: number, ms: number): Promise<boolean> {
+    if (this.take(bytes)) return true;
+    if (ms <= 0) return false;
+    return new Promise((resolve) => {
+      const end = (isTaken: boolean) => {
+        this.#waiting.delete(retry);
+        cancelTimeout();
+        resolve(isTaken);
+      };
+      const retry = () => this.take(bytes) && end(true);
+      const cancelTimeout = runAfter(ms, () => end(false));
+      this.#waiting.add(retry);
+    });
+  }
+
   /** Takes what is there already, though it may be too much: the next body then waits. */
   hold(bytes: number): void {
     this.#used += bytes;
@@ -38,6 +57,7 @@ export class BodyMemory {
 
   free(bytes: number): void {
     this.#used -= bytes;
+    for (const retry of this.#waiting) retry();
   }
 }
 
@@ -45,6 +65,8 @@ interface BodyLimits {
   /** Longest body, bytes. */
   readonly max: number;
   readonly memory: BodyMemory;
+  /** Until when the body may wait for memory, on the monotonic clock. By default it does not wait. */
+  readonly waitUntil?: number;
   /** Called with each piece as it comes. It must not keep the piece. */
   readonly onPiece: (piece: Buffer) => void;
 }
@@ -56,7 +78,7 @@ interface BodyLimits {
 export async function readGuardedBody(
   request: IncomingMessage,
   response: ServerResponse,
-  { max, memory, onPiece }: BodyLimits,
+  { max, memory, waitUntil = 0, onPiece }: BodyLimits,
 ): Promise<Buffer | Problem | undefined> {
   if (request.destroyed) return undefined;
   if (!/^(chunked)?$/i.test(request.headers["transfer-encoding"]?.trim() ?? "")) return packed();
@@ -64,7 +86,14 @@ export async function readGuardedBody(
   const limit = Math.min(max, memory.max);
   const setting = max <= memory.max ? "http.body_max" : "http.body_memory";
   if (announced > limit) return tooLong(limit, setting);
-  if (!memory.take(announced)) return busy();
+  const waitFor = (bytes: number) => memory.takeWithin(bytes, waitUntil - monotonicMs());
+  if (!memory.take(announced)) {
+    if (!(await waitFor(announced))) return busy();
+    if (request.destroyed) {
+      memory.free(announced);
+      return busy();
+    }
+  }
   // The one thing that a caller may expect: to be told that it may go on.
   if (request.headers.expect !== undefined && request.httpVersionMinor > 0) response.writeContinue();
   const pieces: Buffer[] = [];
@@ -72,13 +101,27 @@ export async function readGuardedBody(
   const whole = announced > JOINED_BYTES_MAX ? Buffer.allocUnsafe(announced) : undefined;
   let [length, taken, lengthBefore] = [0, announced, -1];
   let stopLooking = () => {};
-  const refused = await new Promise<Problem | "gone" | undefined>((resolve) => {
+  let growing: Promise<boolean> | undefined;
+  /** A chunked body takes its memory piece by piece, and is paused while it waits. */
+  const grow = async (): Promise<boolean> => {
+    request.pause();
+    const bytes = length - taken;
+    if (!(await waitFor(bytes))) return false;
+    taken += bytes;
+    growing = undefined;
+    request.resume();
+    return true;
+  };
+  let refused = await new Promise<Problem | "gone" | undefined>((resolve) => {
     request.on("data", (piece: Buffer) => {
       length += piece.length;
       if (length > limit) return resolve(tooLong(limit, setting));
       if (length > taken) {
-        if (!memory.take(length - taken)) return resolve(busy());
-        taken = length;
+        if (memory.take(length - taken)) taken = length;
+        else {
+          growing = grow();
+          void growing.then((hasGrown) => hasGrown || resolve(busy()));
+        }
       }
       if (whole === undefined) pieces.push(piece);
       else piece.copy(whole, length - piece.length);
@@ -89,14 +132,15 @@ export async function readGuardedBody(
     request.once("close", () => resolve("gone"));
     request.once("error", () => resolve("gone"));
     stopLooking = runEvery(STILL_MS_MAX, () => {
-      if (length === lengthBefore) resolve(tooSlow());
+      if (length === lengthBefore && growing === undefined) resolve(tooSlow());
       lengthBefore = length;
     });
   });
   stopLooking();
+  request.removeAllListeners("data");
+  if (growing !== undefined && (!(await growing) || refused === "gone")) refused = busy();
   if (refused === undefined && whole !== undefined) return whole.subarray(0, length);
   if (refused === undefined) return pieces.length === 1 && pieces[0] !== undefined ? pieces[0] : Buffer.concat(pieces);
-  request.removeAllListeners("data");
   memory.free(taken);
   return refused === "gone" ? undefined : refused;
 }

@@ -6,7 +6,6 @@ import type { EventHead } from "../../domain/inbox/event.ts";
 import { NOT_SENT, recordPlaces, SENDING } from "../../domain/inbox/records.ts";
 import { responseMetadata, statusError, withoutResponse } from "../../domain/inbox/response.ts";
 import { isHealthyStatus, retryDelay } from "../../domain/inbox/retry.ts";
-import { UINT64_MAX } from "../../domain/stream.ts";
 import { INTERNAL } from "../../service/access/identity.ts";
 import type { BeginResult, GuardedAttempt } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
@@ -89,10 +88,7 @@ export class Delivery {
       return { next: Math.max(RETRY_MS, retryAfterMs), reason: `Begin failed: ${message}` };
     }
     if (begun.attempt === undefined) {
-      // `sequence reset` sets a position that no tie can pass, so waiting would block the stream forever.
-      const isTied = isTie({ order }, event, begun);
-      const mayPass = isTied && (await deps.store.sequences.read(places.address))?.tiebreak !== UINT64_MAX;
-      return this.#withoutAttempt(begun, mayPass);
+      return this.#withoutAttempt(begun, await isTie(deps, { order }, { ...event, address: places.address }, begun));
     }
     return this.#numberedAttempt(begun.attempt, begun.response);
   }

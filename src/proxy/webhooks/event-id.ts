@@ -13,7 +13,7 @@ const json = (...names: string[]): Field => ({ kind: "json", names });
 
 /** Shopify's `X-Shopify-Event-Id` is not an id: all deliveries that one change causes share it, across topics. */
 const IDS: Readonly<Record<Exclude<WebhookScheme, "hmac">, Field>> = {
-  standard: header("webhook-id"),
+  standard: header("webhook-id", "svix-id"),
   stripe: json("id"),
   github: header("X-GitHub-Delivery"),
   shopify: header("X-Shopify-Webhook-Id", "Shopify-Webhook-Id"),
@@ -40,6 +40,12 @@ export function eventIdOf(source: EventIdSource, delivery: Delivery, payload: Pa
   return source.kind === "body" ? `sha256:${sha256(delivery.body).toString("hex")}` : undefined;
 }
 
+/** The event's id, if the sender puts it in a header. */
+export function idInHeaders(webhook: SigningSettings, headers: Delivery["headers"]): string | undefined {
+  const source = idSourceOf(webhook);
+  return source.kind === "header" ? readField(source, { headers }, undefined) : undefined;
+}
+
 /** The name that the `events` setting is compared with. */
 export function eventTypeOf(
   scheme: WebhookScheme,
@@ -61,7 +67,11 @@ export function subscriptionOf(
   return isApp ? headerOf(delivery, "X-GitHub-Hook-Installation-Target-ID") : undefined;
 }
 
-function readField({ kind, names }: Field, delivery: Delivery, payload: Payload | undefined): string | undefined {
+function readField(
+  { kind, names }: Field,
+  delivery: Pick<Delivery, "headers">,
+  payload: Payload | undefined,
+): string | undefined {
   if (kind === "json") return textAt(payload, names);
   return names.map((name) => headerOf(delivery, name)).find((value) => value !== undefined);
 }

@@ -1,6 +1,9 @@
 /** The way of one delivery: read, verify, look up, hand to the service, answer. In this order, and never otherwise. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { monotonicMs } from "../../base/clock.ts";
+import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import { uniqueId } from "../../base/random.ts";
+import { truncateUtf8 } from "../../base/text.ts";
 import { type WebhookSettings, webhookBodyMax } from "../../config/webhooks.ts";
 import { httpCaller } from "../../server/http/rpc-caller.ts";
 import { INTERNAL } from "../../service/access/identity.ts";
@@ -8,6 +11,7 @@ import type { BeginResult, GuardedAttempt } from "../../service/attempt.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { describeFull, FULL_RETRY_MS } from "../../service/inbox/accept.ts";
 import type { SourceSettings } from "../../service/inbox/hub.ts";
+import type { AcceptResult } from "../../telemetry/inbox-metrics.ts";
 import type { ThrottledWarn } from "../../telemetry/throttled-warnings.ts";
 import type { WebhookResult } from "../../telemetry/webhook-counters.ts";
 import { type BodyMemory, readGuardedBody, releaseBody } from "../http/body.ts";
@@ -20,6 +24,7 @@ import type { Upstream } from "../http/upstream.ts";
 import { DIGEST_METADATA, deliver, digestOf, wasTaken } from "./deliver.ts";
 import { enqueueWebhook } from "./enqueue.ts";
 import { needsPayload, readEvent, type WebhookEvent } from "./event.ts";
+import { idInHeaders } from "./event-id.ts";
 import { queryOf } from "./paths.ts";
 import { type ParsedBody, parseBody } from "./payload.ts";
 import { refusalProblem, type WebhookRefusal } from "./refusals.ts";
@@ -48,6 +53,8 @@ interface Exchange {
 
 interface Read extends Exchange {
   readonly body: Buffer;
+  /** When the path's `wait` is used up, on the monotonic clock. */
+  readonly waitUntil: number;
 }
 
 /** When a sender may come again, ms, where nobody knows what it waits for. */
@@ -62,20 +69,18 @@ const OWN_LENGTH: ReadonlySet<string> = new Set(["content-length", "trailer"]);
 export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<void> {
   const { deps, memory } = intake;
   const { request, response, webhook } = exchange;
-  const limits = { max: webhookBodyMax(deps.settings.http, webhook), memory, onPiece: () => {} };
+  const waitUntil = monotonicMs() + webhook.wait;
+  const limits = { max: webhookBodyMax(deps.settings.http, webhook), memory, waitUntil, onPiece: () => {} };
   const body = await readGuardedBody(request, response, limits);
   if (body === undefined) return;
-  if ("name" in body) {
-    sendProblem(response, body);
-    deps.webhooks.count(webhook.path, body.name === "body_too_long" ? "too_long" : "unavailable");
-    return;
-  }
+  if ("name" in body) return deps.webhooks.count(webhook.path, rejectBody(deps, exchange, body));
   const { length } = body;
   try {
-    deps.webhooks.count(webhook.path, await answer(intake, { ...exchange, body }));
+    deps.webhooks.count(webhook.path, await answer(intake, { ...exchange, body, waitUntil }));
   } catch (error) {
-    deps.logger.error({ err: error, webhook: webhook.path }, "failed to process a webhook");
+    deps.logger.error({ err: error, ...logFields(exchange) }, "failed to process a webhook");
     deps.webhooks.count(webhook.path, "unavailable");
+    countForInbox(deps, exchange, "unavailable");
     postpone(response, { name: "busy", detail: "The webhook could not be processed. See the sidecar's log." });
   } finally {
     memory.free(length);
@@ -93,10 +98,7 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
     return "unrecorded";
   }
   const parsed = parse(intake, webhook, delivery);
-  if ("name" in parsed) {
-    sendProblem(response, parsed);
-    return "too_long";
-  }
+  if ("name" in parsed) return rejectBody(deps, read, parsed);
   const id = source !== undefined && webhook.hmac?.id.kind === "none" ? uniqueId() : verified.id;
   const event = readEvent(webhook, delivery, parsed, id);
   if (parsed.decoded !== undefined) releaseBody(parsed.decoded);
@@ -112,10 +114,10 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
     const stored = await enqueueWebhook(deps, source, { request, body, event, key: verified.key });
     // After a timeout, a write to the store may still be reading the body.
     if (stored.kind !== "unavailable") releaseBody(body);
-    return answerFromInbox(intake, { ...read, source }, stored);
+    return answerFromInbox(deps, { ...read, source }, event, stored);
   }
   const caller = httpCaller({ request, response }, { identity: INTERNAL, stopping: deps.stopping });
-  const begun = await beginInTurn(deps, { webhook, event, waiters }, caller);
+  const begun = await beginInTurn(deps, { webhook, event, waiters, until: read.waitUntil }, caller);
   if ("error" in begun) {
     const detail = "The store is unavailable, so the event was not delivered. Retry later.";
     postpone(response, { name: "store_unavailable", detail, retryAfterMs: begun.error.retryAfterMs });
@@ -174,11 +176,12 @@ function servicePath({ upstream }: WebhookSettings, url: string): string {
 }
 
 function answerFromInbox(
-  { deps, warn }: Intake,
+  deps: ServiceDeps,
   exchange: Exchange & { readonly source: SourceSettings },
+  { address }: WebhookEvent,
   stored: Awaited<ReturnType<typeof enqueueWebhook>>,
 ): WebhookResult {
-  const { response, webhook, source } = exchange;
+  const { response, source } = exchange;
   switch (stored.kind) {
     case "accepted":
       if (!response.closed) response.writeHead(200, { "content-length": "0" }).end();
@@ -190,12 +193,13 @@ function answerFromInbox(
       return refuse(deps, exchange, { kind: "id_reused" });
     case "full": {
       const detail = describeFull(stored, source);
-      warn(`${webhook.path} full`, { webhook: webhook.path, detail }, "rejected a webhook because the inbox is full");
+      deps.logger.warn({ ...logFields(exchange, address.key), detail }, "rejected a webhook because the inbox is full");
       postpone(response, { name: "webhook_inbox_full", detail, retryAfterMs: FULL_RETRY_MS });
       return "unavailable";
     }
     case "unavailable": {
       const detail = "The store is unavailable, so the event may not have been stored. Retry later.";
+      deps.logger.warn(logFields(exchange, address.key), "rejected a webhook because the store is unavailable");
       postpone(response, { name: "store_unavailable", detail, retryAfterMs: stored.error.retryAfterMs });
       return "unavailable";
     }
@@ -208,7 +212,11 @@ interface Unstarted {
 }
 
 /** The service has had the event, has a newer one, or gets it later. */
-function answerWithoutService(deps: ServiceDeps, read: Read, { event, begun }: Unstarted): WebhookResult {
+async function answerWithoutService(
+  deps: ServiceDeps,
+  read: Read,
+  { event, begun }: Unstarted,
+): Promise<WebhookResult> {
   const { response, webhook, body } = read;
   const { outcome, record, retryAfterMs = 0 } = begun.response;
   const { namespace, key } = record?.address ?? event.address;
@@ -218,7 +226,7 @@ function answerWithoutService(deps: ServiceDeps, read: Read, { event, begun }: U
     sendNote(response, "This event was already delivered.");
     return "duplicate";
   }
-  if (outcome === "STALE" && !isTie(webhook, event, begun)) {
+  if (outcome === "STALE" && !(await isTie(deps, webhook, event, begun))) {
     deps.logger.info({ webhook: webhook.path, id: key }, "dropped a stale webhook event: its stream has moved past it");
     sendNote(response, "This event was dropped because its stream has moved past it.");
     return "stale";
@@ -233,11 +241,32 @@ function answerWithoutService(deps: ServiceDeps, read: Read, { event, begun }: U
   return "postponed";
 }
 
-function refuse(deps: ServiceDeps, { response, webhook }: Exchange, refusal: WebhookRefusal): WebhookResult {
-  const problem = refusalProblem(refusal, webhook);
-  deps.logger.info({ webhook: webhook.path, result: refusal.kind, detail: problem.detail }, "rejected a webhook");
-  sendProblem(response, problem);
+function refuse(deps: ServiceDeps, exchange: Exchange, refusal: WebhookRefusal): WebhookResult {
+  const problem = refusalProblem(refusal, exchange.webhook);
+  deps.logger.info({ ...logFields(exchange), result: refusal.kind, detail: problem.detail }, "rejected a webhook");
+  // The store has already counted a reused id.
+  if (refusal.kind !== "id_reused") countForInbox(deps, exchange, "invalid");
+  sendProblem(exchange.response, problem);
   return refusal.kind;
+}
+
+/** A warning, because the event may be genuine and its sender may not retry. */
+function rejectBody(deps: ServiceDeps, exchange: Exchange, problem: Problem): WebhookResult {
+  const result = problem.name === "body_too_long" ? "too_long" : "unavailable";
+  deps.logger.warn({ ...logFields(exchange), result, detail: problem.detail }, "rejected a webhook");
+  countForInbox(deps, exchange, result === "too_long" || problem.name === "busy" ? result : "invalid");
+  sendProblem(exchange.response, problem);
+  return result;
+}
+
+/** Counts a rejection that did not reach the store. */
+function countForInbox({ inboxCounters }: ServiceDeps, { source }: Exchange, result: AcceptResult): void {
+  if (source !== undefined) inboxCounters.source(source.source).events[result]++;
+}
+
+/** The id lets an operator redeliver the event. It may be unverified, so its length is limited. */
+function logFields({ request, webhook }: Exchange, id = idInHeaders(webhook, request.headers)) {
+  return { webhook: webhook.path, id: id && truncateUtf8(id, KEY_BYTES_MAX) };
 }
 
 function postpone(response: ServerResponse, problem: Problem): void {

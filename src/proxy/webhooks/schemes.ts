@@ -84,7 +84,7 @@ export function readClaim(webhook: SigningSettings, delivery: Delivery): Claim |
 }
 
 /** The text of a header; undefined = it is missing or empty. */
-export function headerOf({ headers }: Delivery, name: string): string | undefined {
+export function headerOf({ headers }: Pick<Delivery, "headers">, name: string): string | undefined {
   const value = headers[name.toLowerCase()];
   return (typeof value === "string" ? value : value?.join(",")) || undefined;
 }

@@ -4,6 +4,7 @@ import { monotonicMs } from "../../base/clock.ts";
 import { sleep } from "../../base/wait.ts";
 import { policiesOf } from "../../config/settings.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
+import { UINT64_MAX } from "../../domain/stream.ts";
 import type { BeginResult } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
 import type { ServiceDeps } from "../../service/context.ts";
@@ -44,6 +45,8 @@ interface Turn {
   readonly webhook: WebhookSettings;
   readonly event: WebhookEvent;
   readonly waiters: StreamWaiters;
+  /** When to stop waiting, on the monotonic clock. */
+  readonly until: number;
 }
 
 /**
@@ -52,12 +55,11 @@ interface Turn {
  */
 export async function beginInTurn(
   deps: ServiceDeps,
-  { webhook, event, waiters }: Turn,
+  { webhook, event, waiters, until }: Turn,
   caller: Caller,
 ): Promise<BeginResult> {
   const { namespace, stream } = event.address;
   const leaseMs = Math.min(policiesOf(deps.settings, namespace).lease, LEASE_MS_MAX);
-  const until = monotonicMs() + webhook.wait;
   let isOfRecord = true;
   for (let pauseMs = ASK_AGAIN_MS; ; pauseMs = Math.min(2 * pauseMs, ASK_AGAIN_MS_MAX)) {
     const leftMs = Math.max(0, Math.floor(until - monotonicMs()));
@@ -65,7 +67,7 @@ export async function beginInTurn(
     const waitMs = isOfRecord ? leftMs : 0;
     const result = await beginForSubscription(deps, { event, order: webhook.order, waitMs, leaseMs, ordering }, caller);
     const mayChange =
-      "response" in result && (MAY_CHANGE.has(result.response.outcome) || isTie(webhook, event, result));
+      "response" in result && (MAY_CHANGE.has(result.response.outcome) || (await isTie(deps, webhook, event, result)));
     if (!mayChange || leftMs === 0 || caller.signal().aborted) return result;
     // A Begin waits for another attempt of its record, and not for a place in a stream.
     isOfRecord = result.response.record !== null && result.response.record !== undefined;
@@ -94,11 +96,19 @@ export function orderingOf({ order }: Ordered, { sequence }: Sequenced, nowUs: n
 }
 
 /**
- * Whether an event is refused though its instant is the last one that was taken: the clock of the sidecar that took the
- * other event is ahead, and it is this one's turn a little later.
+ * Whether a stale event has the stream's current sequence number and will pass a little later. That happens if the
+ * sidecar that delivered the previous event has a clock that is ahead.
  */
-export function isTie({ order }: Ordered, { sequence }: Sequenced, result: BeginResult): boolean {
+export async function isTie(
+  { store }: ServiceDeps,
+  { order }: Ordered,
+  { sequence, address }: Pick<WebhookEvent, "sequence" | "address">,
+  result: BeginResult,
+): Promise<boolean> {
   if (order === "next" || sequence === undefined || !("response" in result)) return false;
   const { outcome, expectedSequence = 0 } = result.response;
-  return outcome === "STALE" && BigInt(String(expectedSequence)) === sequence + 1n;
+  if (outcome !== "STALE" || BigInt(String(expectedSequence)) !== sequence + 1n) return false;
+  // `sequence reset` sets a position that no tie can pass. If the read fails, the event is retried.
+  const position = await store.sequences.read(address).catch(() => undefined);
+  return position?.tiebreak !== UINT64_MAX;
 }

@@ -167,6 +167,9 @@ export async function openLab(context: Cleanup, store: string | undefined, optio
     get deps() {
       return sidecar.deps;
     },
+    get url() {
+      return `http://${sidecar.address}${PATH}`;
+    },
     dispatch: () => sidecar.dispatch(),
     stop: () => sidecar.stop(),
     post: (sent: Sent, path?: string) => post(sidecar.address, sent, path),

@@ -113,6 +113,14 @@ onBothStores("ordered delivery", (store) => {
     expect(lab.metrics().deliveries).toMatchObject({ stale: 1 });
   });
 
+  it("drops such an event on a synchronous path too", async (context) => {
+    const lab = await openLab(context, store(), { webhook: { ...ORDERED, targets: undefined } });
+    const reset = { expectedLast: undefined, to: 5n, epoch: 0n, onlyKnown: false };
+    await lab.deps.store.sequences.reset(lab.address("", "a"), reset);
+    await lab.accept(at("a", 5), at("a", 6));
+    expect(lab.upstream.ids()).toEqual(["a6"]);
+  });
+
   it("orders large payloads", async (context) => {
     const lab = await openLab(context, store(), { webhook: { ...ORDERED, order: "next" } });
     await lab.accept(...[2, 1].map((n) => event(`a${n}`, { text: "x".repeat(1_100_000), s: "a", n })));
