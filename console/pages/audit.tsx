@@ -102,6 +102,11 @@ function Subject({ of: entry }: { readonly of: Entry }): VNode {
       <>
         <a href={runUrl}>{counted(details.total ?? 0, "record")}</a>
         <small class="muted">{runResult(entry)}</small>
+        {details.files && (
+          <small class="muted">
+            <Text of={details.files} short />
+          </small>
+        )}
       </>
     );
   }

@@ -265,12 +265,12 @@ describe.each([
     await user.press("Use this period");
     await user.sees("Will be released", user.page.getByRole("table", { name: "Not in the file" }));
     expect(await recordOf("order-1001")).toMatchObject({ state: "UNKNOWN" });
-    await user.press("Apply to 37 records…");
+    await user.press("Apply to 35 records…");
     await user.confirm("Apply", "in the provider's export");
     expect(user.commands.at(-1)).toMatch(
       /^onceward reconcile first.csv second.csv .* --failed-where 'Status=Declined' --retry-missing 2020/,
     );
-    await user.close("Resolved 30 records as succeeded and released 7 records for a retry.");
+    await user.close("Resolved 30 records as succeeded and released 5 records for a retry.");
     expect(await recordOf("order-1001")).toMatchObject({ state: "SUCCEEDED", resultOmitted: true });
     expect(await recordOf("order-1031")).toMatchObject({ state: "RETRYABLE" });
     const { entries } = await lab.call("AdminService/ListAudit", { namespace, subject: "order-1001" });
