@@ -214,9 +214,11 @@ export function describeShop(serving: Serving): Promise<object> {
       Object.fromEntries(await Promise.all(keys.map(async (key) => [key, await read(key)])));
     const withoutBody = <Response extends object>({ body: _, ...rest }: Response & { body?: unknown }) => rest;
     const { namespaces } = await call("AdminService/ListNamespaces", {});
+    const audit = await call("AdminService/ListAudit", { namespace });
     return {
       records: await each(["history", "compact"], (key) => call("IdempotencyService/Get", { address: addressOf(key) })),
-      audit: await call("AdminService/ListAudit", { namespace }),
+      // Reading the events below adds entries.
+      audit: { ...audit, entries: audit.entries.filter(({ action }) => action !== "read_event") },
       blocked: await call("SequenceService/ListStreams", { namespace }),
       isListed: namespaces.some((one) => one.namespace === namespace),
       found: await call("AdminService/FindRecords", { namespace, key: "history" }),
