@@ -60,9 +60,9 @@ export function DeliveredPage({ params }: { readonly params: Params }): VNode {
     ["Delivered", "fit", ({ deliveredAt }) => <Time at={deliveredAt} ago />],
   ];
   const heading = (
-    <>
+    <span>
       <Text of={source} code /> to <Text of={target} code />
-    </>
+    </span>
   );
   const empty = (
     <Empty icon="search" title="No delivered event matches">

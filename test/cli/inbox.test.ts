@@ -35,7 +35,7 @@ describe("onceward inbox", { timeout: 180_000 }, () => {
     await lab.enqueue("e1");
     await lab.settle();
     const [shown, listed] = await Promise.all([inbox("show", "orders", "e1"), inbox("list", "--state", "delivered")]);
-    expect(shown.stdout).toMatch(/^a +1 +\d{4}-\S+ +\d+ms +422 +no such customer .*\na +2 +\S+ +\d+ms +200 +thanks$/m);
+    expect(shown.stdout).toMatch(/^1 +a +\d{4}-\S+ +\d+ms +422 +no such customer .*\n2 +a +\S+ +\d+ms +200 +thanks$/m);
     expect(shown.stdout).not.toMatch(CONTROL);
     expect(listed.stdout).toMatch(/^e1 +orders +a +DELIVERED +2 /m);
   });

@@ -33,7 +33,7 @@ type Response = Messages["GetEventResponse"];
 type Found = Response & { readonly event: Messages["StoredEvent"] };
 
 const HEAD = ["TARGET", "STATE", "ATTEMPTS", "UPDATED", "LAST ERROR"];
-const ATTEMPT_HEAD = ["TARGET", "ATTEMPT", "STARTED", "DURATION", "STATUS", "RESPONSE OR ERROR"];
+const ATTEMPT_HEAD = ["ATTEMPT", "TARGET", "STARTED", "DURATION", "STATUS", "RESPONSE OR ERROR"];
 
 export function showCommand(): Command {
   const command = new Command("show")
@@ -128,8 +128,8 @@ function describe(found: Found): string {
 function attemptCells(target: string, attempt: Messages["DeliveryAttempt"]): string[] {
   const { number, outcome, startedAt, durationMs, status, response, error } = attempt;
   return [
-    printable(target),
     String(number || "-"),
+    printable(target),
     startedAt === undefined ? "-" : localTime(timestampToMs(startedAt)),
     durationMs === undefined ? "-" : `${durationMs}ms`,
     String(status || outcome),
