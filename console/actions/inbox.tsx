@@ -1,10 +1,10 @@
-/** Redrive, discard and replay. Each is previewed by a dry run. */
+/** Redrive, discard and replay, each previewed by a dry run; and pause and resume. */
 import { allPages, call } from "../lib/api.ts";
 import { counted, formatCount } from "../lib/format.ts";
 import { AGES, ageMs } from "../lib/record-filter.ts";
 import type { Action, RunContext } from "../ui/action.tsx";
 import type { Input, Values } from "../ui/form.tsx";
-import { Loading, Notice } from "../ui/layout.tsx";
+import { type Fact, Loading, Notice } from "../ui/layout.tsx";
 import { Text } from "../ui/text.tsx";
 
 export interface Selection {
@@ -13,6 +13,8 @@ export interface Selection {
   readonly target: string;
   readonly stream?: string | undefined;
   readonly key?: string | undefined;
+  /** Narrows Redrive to one event. The equivalent command uses `key` and `stream`. */
+  readonly eventId?: string | undefined;
 }
 
 const KINDS = {
@@ -36,6 +38,21 @@ const KINDS = {
   },
 } as const;
 
+const RETRY_NOW = {
+  title: "Retry now",
+  effect: "Each delivery that has failed and is backing off is sent now, with a new attempt count.",
+  noun: "waiting delivery",
+  done: "retried",
+} as const;
+
+const PAUSES = {
+  Pause: {
+    effect: "No sidecar starts a delivery until the queue is resumed. Events are accepted until the backlog is full.",
+    unchanged: "The queue was already paused.",
+  },
+  Resume: { effect: "The waiting events are delivered.", unchanged: "The queue was not paused." },
+} as const;
+
 const REPLAY_INPUTS: readonly Input[] = [
   {
     name: "from",
@@ -53,16 +70,42 @@ const REPLAY_INPUTS: readonly Input[] = [
 /** Each item costs a write, so a call has to stay short. */
 const PAGE_SIZE = 250;
 
-/** @param state which deliveries Discard selects */
+function queueFact({ source, target }: Selection): Fact {
+  return [
+    "Queue",
+    <>
+      <Text of={source} code /> to <Text of={target} code />
+    </>,
+  ];
+}
+
+export function pauseAction(kind: keyof typeof PAUSES, selection: Selection): Action {
+  const { namespace, source, target } = selection;
+  const { effect, unchanged } = PAUSES[kind];
+  return {
+    title: `${kind} this queue`,
+    subject: [queueFact(selection)],
+    effect,
+    confirm: kind,
+    command: () => ({ name: `inbox ${kind.toLowerCase()}`, argument: source, options: { namespace, target } }),
+    async run({ audit }) {
+      const { changed } = await call(`InboxService/${kind}Queue`, { namespace, source, target, ...audit });
+      return { tone: "good", text: changed ? `The queue is ${kind.toLowerCase()}d.` : unchanged };
+    },
+  };
+}
+
+/** @param state which deliveries Discard or Redrive selects */
 export function inboxAction(
   kind: keyof typeof KINDS,
   selection: Selection,
   state: "DEAD" | "WAITING" | "PARKED" = "DEAD",
 ): Action {
-  const { title, effect, noun, done } = KINDS[kind];
-  const { source, ...options } = selection;
+  const isRetryNow = kind === "Redrive" && state === "WAITING";
+  const { title, effect, noun, done } = isRetryNow ? RETRY_NOW : KINDS[kind];
+  const { source, eventId: _, ...options } = selection;
   const things = (count: number) =>
-    kind === "Discard"
+    kind === "Discard" || isRetryNow
       ? counted(count, `${state.toLowerCase()} delivery`, `${state.toLowerCase()} deliveries`)
       : counted(count, noun);
   const requestOf = ({ from, run }: Values) => ({
@@ -79,23 +122,18 @@ export function inboxAction(
   return {
     title,
     subject: [
-      [
-        "Queue",
-        <>
-          <Text of={source} code /> to <Text of={selection.target} code />
-        </>,
-      ],
+      queueFact(selection),
       !!selection.stream && ["Stream", <Text of={selection.stream} code short />],
       !!selection.key && ["Key", <Text of={selection.key} code short />],
     ],
     effect,
-    confirm: kind,
+    confirm: isRetryNow ? title : kind,
     danger: kind === "Discard",
     inputs: kind === "Replay" ? REPLAY_INPUTS : [],
     command: (values) => ({
       name: `inbox ${kind.toLowerCase()}`,
       argument: source,
-      options: { ...options, ...values, state: kind === "Discard" && state.toLowerCase() },
+      options: { ...options, ...values, state: (kind === "Discard" || isRetryNow) && state.toLowerCase() },
     }),
     async preview(values, { signal, partial }) {
       const request = requestOf(values);

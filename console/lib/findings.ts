@@ -31,7 +31,9 @@ export function storeFindings({ topology, gapWindows, leases }: Messages["GetSer
   return findings.flatMap((finding) => (finding ? [{ ...finding, tone: "bad", url }] : []));
 }
 
-export function warningFindings({ warnings }: Messages["GetServerInfoResponse"]): Finding[] {
+export function warningFindings(info: Messages["GetServerInfoResponse"]): Finding[] {
+  // Queues have findings of their own.
+  const warnings = info.warnings.filter(({ code }) => !code.startsWith("INBOX_QUEUE_"));
   if (warnings.length === 0) return [];
   const detail = warnings.map(({ code }) => code.toLowerCase().replaceAll("_", " ")).join(", ");
   return [
@@ -70,6 +72,11 @@ export function recordFindings(summary: Messages["NamespaceSummary"]): Finding[]
   return findings.flatMap((finding) => (finding ? [{ ...finding, tone: "warn", namespace: ns }] : []));
 }
 
+/** The sidecar warns about a queue from the same lag on. */
+export function isLagging({ lagMs }: Messages["InboxQueue"]): boolean {
+  return Number(lagMs) >= 60_000;
+}
+
 export function inboxFindings(ns: string, { queues, sources }: Messages["ListQueuesResponse"]): Finding[] {
   const full = sources.filter(({ shortage, backlogBytes, backlogBytesMax, backlogEntries, backlogEntriesMax }) => {
     const share = Math.max(
@@ -84,15 +91,20 @@ export function inboxFindings(ns: string, { queues, sources }: Messages["ListQue
     detail: source,
     url: href("inbox", { ns }),
   }));
-  for (const { source, target, breakerOpen, dead, parked } of queues) {
+  for (const queue of queues) {
+    const { source, target, paused, configured, breakerOpen, waiting, dead, parked, lastError } = queue;
     const add = (tone: Finding["tone"], title: string, state?: string) =>
       findings.push({
         tone,
         title,
-        detail: `${source} to ${target}`,
+        detail: `${source} to ${target}${lastError && `: ${lastError}`}`,
         url: href("queue", { ns, source, target, state }),
       });
-    if (breakerOpen) add("bad", "A target's circuit breaker is open");
+    if (paused) add("warn", "A queue is paused");
+    else if (!configured) add("bad", "A queue is not in this sidecar's settings");
+    else if (breakerOpen) add("bad", "A target's circuit breaker is open");
+    else if (waiting !== "0" && (isLagging(queue) || (lastError !== "" && dead === "0")))
+      add("warn", `${counted(waiting, "delivery is", "deliveries are")} delayed`, "waiting");
     if (dead !== "0") add("warn", `${counted(dead, "dead letter")} in the inbox`, "dead");
     if (parked !== "0")
       add("warn", `${counted(parked, "delivery waits", "deliveries wait")} for a missing event`, "parked");

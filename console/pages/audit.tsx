@@ -27,6 +27,8 @@ const ACTIONS: Readonly<Record<string, string>> = {
   redrive: "Redrive",
   discard: "Discard",
   replay: "Replay",
+  pause: "Pause",
+  resume: "Resume",
   upgrade: "Upgrade",
   accept_loss: "Accept loss",
 };

@@ -1,7 +1,8 @@
 /** The backlog of each target. */
 import type { VNode } from "preact";
 import { call, type Messages } from "../lib/api.ts";
-import { formatBytes, formatCount } from "../lib/format.ts";
+import { isLagging } from "../lib/findings.ts";
+import { formatBytes, formatCount, formatDuration } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
 import { href } from "../lib/route.ts";
 import { useSession } from "../lib/session.ts";
@@ -12,7 +13,14 @@ import { Text, Time } from "../ui/text.tsx";
 
 type Queue = Messages["InboxQueue"];
 
-export function QueueStatus({ of: { configured, breakerOpen, dead, parked } }: { readonly of: Queue }): VNode {
+export function QueueStatus({ of: queue }: { readonly of: Queue }): VNode {
+  const { paused, configured, breakerOpen, dead, parked, lastError } = queue;
+  if (paused)
+    return (
+      <Badge tone="warn" icon="pause">
+        Paused
+      </Badge>
+    );
   if (!configured) return <Badge tone="warn">Not configured here</Badge>;
   if (breakerOpen) return <Badge tone="bad">Breaker open</Badge>;
   if (dead !== "0")
@@ -21,6 +29,8 @@ export function QueueStatus({ of: { configured, breakerOpen, dead, parked } }: {
         Has dead letters
       </Badge>
     );
+  if (lastError !== "") return <Badge tone="warn">Retrying</Badge>;
+  if (isLagging(queue)) return <Badge tone="warn">Behind</Badge>;
   return parked === "0" ? (
     <Badge tone="good">Delivering</Badge>
   ) : (
@@ -41,6 +51,8 @@ const QUEUE_COLUMNS: readonly Column<Queue>[] = [
     ),
   ],
   ["Status", "wide", (queue) => <QueueStatus of={queue} />],
+  ["Last error", "wide", ({ lastError }) => <Text of={lastError} short />],
+  ["Lag", "number", ({ lagMs = "0" }) => (Number(lagMs) < 1000 ? "" : formatDuration(Number(lagMs)))],
   ["Waiting", "number", ({ waiting }) => formatCount(waiting)],
   ["Parked", "number", ({ parked }) => formatCount(parked)],
   ["Dead letters", "number", ({ dead }) => formatCount(dead)],

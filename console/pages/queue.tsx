@@ -1,6 +1,6 @@
 /** The unfinished deliveries of one source to one target. */
 import type { VNode } from "preact";
-import { inboxAction, type Selection } from "../actions/inbox.tsx";
+import { inboxAction, pauseAction, type Selection } from "../actions/inbox.tsx";
 import { moveAction } from "../actions/stream.tsx";
 import { call, type Messages, readPage } from "../lib/api.ts";
 import { formatCount } from "../lib/format.ts";
@@ -78,18 +78,6 @@ export function QueuePage({ params }: { readonly params: Params }): VNode {
       ),
     "scan",
   );
-  const actions = (
-    <>
-      <ActionButton
-        action={() => inboxAction("Redrive", selection)}
-        primary={queue !== undefined && queue.dead !== "0"}
-      >
-        Redrive…
-      </ActionButton>
-      <ActionButton action={() => inboxAction("Replay", selection)}>Replay…</ActionButton>
-      <ActionButton action={() => inboxAction("Discard", selection, state)}>Discard…</ActionButton>
-    </>
-  );
   const empty = (
     <Empty title={state || key || stream ? "No unfinished delivery matches" : "Everything has been delivered"}>
       {key && isOperator ? (
@@ -108,12 +96,13 @@ export function QueuePage({ params }: { readonly params: Params }): VNode {
     </>
   );
   return (
-    <Page title="Queue" heading={heading} parent={["Inbox", href("inbox")]} actions={queue && actions}>
-      {queue?.breakerOpen && (
-        <Notice tone="bad">
-          The target keeps failing, so deliveries are paused. They resume automatically when it responds again.
-        </Notice>
-      )}
+    <Page
+      title="Queue"
+      heading={heading}
+      parent={["Inbox", href("inbox")]}
+      actions={queue && <Actions queue={queue} selection={selection} state={state} />}
+    >
+      {queue && <Notices queue={queue} />}
       {queue && (
         <div class="tiles three">
           {STATES.map(([name, field, note]) => {
@@ -148,6 +137,57 @@ export function QueuePage({ params }: { readonly params: Params }): VNode {
         </Loaded>
       </Card>
     </Page>
+  );
+}
+
+interface ActionsProps {
+  readonly queue: Messages["InboxQueue"];
+  readonly selection: Selection;
+  /** The state that the list is filtered by. */
+  readonly state: (typeof STATES)[number][0] | undefined;
+}
+
+function Actions({ queue, selection, state }: ActionsProps): VNode {
+  return (
+    <>
+      <ActionButton action={() => inboxAction("Redrive", selection)} primary={queue.dead !== "0"}>
+        Redrive…
+      </ActionButton>
+      {queue.waiting !== "0" && (
+        <ActionButton action={() => inboxAction("Redrive", selection, "WAITING")}>Retry now…</ActionButton>
+      )}
+      <ActionButton action={() => pauseAction(queue.paused ? "Resume" : "Pause", selection)} primary={queue.paused}>
+        {queue.paused ? "Resume…" : "Pause…"}
+      </ActionButton>
+      <ActionButton action={() => inboxAction("Replay", selection)}>Replay…</ActionButton>
+      <ActionButton action={() => inboxAction("Discard", selection, state)}>Discard…</ActionButton>
+    </>
+  );
+}
+
+function Notices({ queue }: { readonly queue: Messages["InboxQueue"] }): VNode {
+  return (
+    <>
+      {queue.paused && (
+        <Notice tone="warn">An operator has paused this queue. Its events are stored until it is resumed.</Notice>
+      )}
+      {!queue.configured && (
+        <Notice tone="bad">
+          This sidecar does not deliver this queue. If its source or target was renamed, restore the name until the
+          queue is empty (see docs/inbox.md).
+        </Notice>
+      )}
+      {queue.breakerOpen && !queue.paused && (
+        <Notice tone="bad">
+          The target keeps failing, so it gets only probes. Deliveries continue automatically when one succeeds.
+        </Notice>
+      )}
+      {queue.lastError && (
+        <Notice tone="warn">
+          Last error: <Text of={queue.lastError} />
+        </Notice>
+      )}
+    </>
   );
 }
 

@@ -82,7 +82,7 @@ export const INBOX_CASES: readonly RuleCase[] = [
   },
   {
     rule: "OncewardInboxLagging",
-    story: "an old event is due for a retry during one scrape",
+    story: "an old event is replayed during one scrape",
     series: { [lag]: "0x9 3600 0x10" },
     at: "10m",
     fires: [],
@@ -94,8 +94,8 @@ export const INBOX_CASES: readonly RuleCase[] = [
     at: "20m",
     fires: [
       {
-        labels: { instance: "a", onceward_inbox_target: "audit" },
-        summary: "Deliveries from a to audit have been failing for 15 minutes",
+        labels: { ...queue, instance: "a" },
+        summary: "Deliveries of orders from a to audit have been failing for 15 minutes",
       },
     ],
   },

@@ -899,8 +899,8 @@ tests:
               onceward_inbox_target: audit
             exp_annotations:
               summary: Deliveries of orders to audit are more than 15 minutes behind
-              description: "Console: Inbox. Command: `onceward inbox status`. Events arrive faster than the target accepts them. If `onceward inbox status` shows an open breaker, fix the target. Otherwise raise its `concurrency` or `rate`."
-  - name: "OncewardInboxLagging: an old event is due for a retry during one scrape"
+              description: "Console: Inbox. Command: `onceward inbox status`. If the queue has a last error, fix the target and run `onceward inbox redrive --state waiting`. If it is paused, run `onceward inbox resume`. If it is not in the settings, restore its names. Otherwise raise the target's `concurrency` or `rate`."
+  - name: "OncewardInboxLagging: an old event is replayed during one scrape"
     interval: 1m
     input_series:
       - series: onceward_inbox_lag_seconds{instance="a",job="onceward",onceward_inbox_source="orders",onceward_inbox_target="audit"}
@@ -920,11 +920,13 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
-              instance: a
+              job: onceward
+              onceward_inbox_source: orders
               onceward_inbox_target: audit
+              instance: a
             exp_annotations:
-              summary: Deliveries from a to audit have been failing for 15 minutes
-              description: "Console: Inbox. Command: `onceward inbox status`. Events are kept, and delivery resumes automatically when a probe succeeds. The sidecar's log has the cause. Check the target, its `url` and `ca`, and any NetworkPolicy."
+              summary: Deliveries of orders from a to audit have been failing for 15 minutes
+              description: "Console: Inbox. Command: `onceward inbox status`. Events are kept, and delivery resumes automatically when a probe succeeds. Check the target, its `url` and `ca`, and any NetworkPolicy."
   - name: "OncewardInboxBreakerOpen: the target recovers in between"
     interval: 1m
     input_series:

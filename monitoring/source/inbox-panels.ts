@@ -39,7 +39,7 @@ export const INBOX: readonly Panel[] = [
   },
   {
     title: "Lag and delivery delay",
-    meaning: "Age of the first event that is due, and the time from accepting an event to the target's 2xx.",
+    meaning: "Age of the oldest waiting event, and the time from accepting an event to the target's 2xx.",
     unit: "s",
     queries: [
       query(`max by (${TARGET}) (${select("inboxLag", HERE)})`, `{{${TARGET}}} lag`),
@@ -58,5 +58,12 @@ export const INBOX: readonly Panel[] = [
     meaning: "Undelivered events (`backlog`), and delivered events that can be replayed (`kept`).",
     unit: "bytes",
     queries: [highest(`${SOURCE}, ${STATE}`, "inboxBytes", HERE)],
+  },
+  {
+    title: "Held queues",
+    meaning: "1 while a queue is paused, is not in the settings or has a failed delivery.",
+    unit: "short",
+    width: 24,
+    queries: [highest(`${SOURCE}, ${TARGET}, onceward_inbox_cause`, "inboxHeld", HERE)],
   },
 ];

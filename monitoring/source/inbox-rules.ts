@@ -6,8 +6,16 @@ const QUARTER: Scope = { all: "", namespaced: "", range: "15m" };
 /** Services can have the same path. `namespace` is the Kubernetes namespace, if Prometheus adds it. */
 const BY_SOURCE = "by (job, namespace, onceward_inbox_source)";
 const BY_QUEUE = "by (job, namespace, onceward_inbox_source, onceward_inbox_target)";
+const BY_SIDECAR = "by (job, namespace, instance, onceward_inbox_source, onceward_inbox_target)";
 const SOURCE = "{{ $labels.onceward_inbox_source }}";
 const TARGET = "{{ $labels.onceward_inbox_target }}";
+
+/** Looks up why the queue is held. As a label of the alert, each change of the cause would restart its timer. */
+const CAUSE =
+  `{{ range printf "topk(1, ${select("inboxHeld", QUARTER)}` +
+  '{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" ' +
+  "$labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }}" +
+  " ({{ .Labels.onceward_inbox_cause }}){{ end }}";
 
 function results(...names: readonly (AcceptResult | DeliveryResult)[]) {
   return { "onceward.inbox.result": names.join("|") };
@@ -51,7 +59,7 @@ export const INBOX: readonly Rule[] = [
     threshold: 0,
     lasts: "0m",
     severity: "warning",
-    summary: `Events of ${SOURCE} have no attempts left for ${TARGET}`,
+    summary: `Events of ${SOURCE} have no attempts left for ${TARGET}${CAUSE}`,
     remedy:
       "See their errors with `onceward inbox list --state dead`. Fix the target and run `onceward inbox redrive`, or " +
       "run `onceward inbox discard`. Dead letters expire with `unfinished_retention`.",
@@ -73,21 +81,23 @@ export const INBOX: readonly Rule[] = [
     threshold: 900,
     lasts: "2m",
     severity: "warning",
-    summary: `Deliveries of ${SOURCE} to ${TARGET} are more than 15 minutes behind`,
+    summary: `Deliveries of ${SOURCE} to ${TARGET} are more than 15 minutes behind${CAUSE}`,
     remedy:
-      "Events arrive faster than the target accepts them. If `onceward inbox status` shows an open breaker, fix the " +
-      "target. Otherwise raise its `concurrency` or `rate`.",
+      "If the queue has a last error, fix the target and run `onceward inbox redrive --state waiting`. If it is " +
+      "paused, run `onceward inbox resume`. If it is not in the settings, restore its names. Otherwise raise the " +
+      "target's `concurrency` or `rate`.",
   },
   {
     name: "OncewardInboxBreakerOpen",
-    measure: `max by (instance, onceward_inbox_target) (${select("inboxBreaker", QUARTER)})`,
+    measure: `max ${BY_SIDECAR} (${select("inboxBreaker", QUARTER)})`,
     comparison: ">",
     threshold: 0,
     lasts: "15m",
     severity: "warning",
-    summary: `Deliveries from {{ $labels.instance }} to ${TARGET} have been failing for 15 minutes`,
+    summary:
+      `Deliveries of ${SOURCE} from {{ $labels.instance }} to ${TARGET} ` + `have been failing for 15 minutes${CAUSE}`,
     remedy:
-      "Events are kept, and delivery resumes automatically when a probe succeeds. The sidecar's log has the cause. " +
+      "Events are kept, and delivery resumes automatically when a probe succeeds. " +
       "Check the target, its `url` and `ca`, and any NetworkPolicy.",
   },
   {
@@ -97,7 +107,7 @@ export const INBOX: readonly Rule[] = [
     threshold: 0,
     lasts: "15m",
     severity: "warning",
-    summary: `Events of ${SOURCE} for ${TARGET} have been waiting for earlier events for 15 minutes`,
+    summary: `Events of ${SOURCE} for ${TARGET} have been waiting for earlier events for 15 minutes${CAUSE}`,
     remedy:
       "`onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the " +
       "`onceward sequence skip` command that it prints.",

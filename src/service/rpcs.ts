@@ -33,8 +33,10 @@ import { getEvent } from "./inbox/get-event.ts";
 import { listDeliveries } from "./inbox/list-deliveries.ts";
 import { listGaps } from "./inbox/list-gaps.ts";
 import { listQueues } from "./inbox/list-queues.ts";
+import { pauseQueue } from "./inbox/pause-queue.ts";
 import { redrive } from "./inbox/redrive.ts";
 import { replay } from "./inbox/replay.ts";
+import { resumeQueue } from "./inbox/resume-queue.ts";
 import { acquireLease } from "./lease/acquire.ts";
 import { checkFence } from "./lease/check-fence.ts";
 import { forceReleaseLease } from "./lease/force-release.ts";
@@ -92,6 +94,8 @@ export const RPCS = {
     Redrive: { priority: "normal", role: "operator", scope: byNamespace, run: redrive },
     Discard: { priority: "normal", role: "operator", scope: byNamespace, run: discard },
     Replay: { priority: "normal", role: "operator", scope: byNamespace, run: replay },
+    PauseQueue: { priority: "normal", role: "operator", scope: byNamespace, run: pauseQueue },
+    ResumeQueue: { priority: "normal", role: "operator", scope: byNamespace, run: resumeQueue },
   },
   AdminService: {
     ListRecords: { priority: "normal", role: "observer", scope: byNamespace, run: listRecords },

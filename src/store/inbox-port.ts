@@ -20,6 +20,8 @@ export const RATE_BURST_MS = 100;
 export const GAP_ENTRIES = 1000;
 /** Most index entries that one list call reads. */
 export const LIST_SCAN_MAX = 1000;
+/** Most retries that are read to find a queue's oldest entry. Those that are due last have failed most often. */
+export const LAG_SCAN_MAX = 1000;
 /** Most events that one trim call deletes per source. */
 export const TRIM_EVENTS_MAX = 256;
 
@@ -55,6 +57,8 @@ export interface InboxStore {
   replay(source: InboxSource, eventId: string, options: AddOptions & { readonly run: string }): Promise<ReplayOutcome>;
   /** Applies results in their order, then claims due entries. Untried and woken entries go first, by arrival. */
   step(queue: InboxQueue, request: StepRequest): Promise<StepOutcome>;
+  /** While a queue is paused, `step` claims nothing from it. Returns false if the queue was already in that state. */
+  setPaused(queue: InboxQueue, isPaused: boolean): Promise<boolean>;
   /** One page of a queue's entries, in delivery order. */
   list(queue: InboxQueue, set: EntrySet, selection: Selection): Promise<Page<ListedEntry>>;
   /** One page of a source's stored events, delivered or not, in position order. Unreadable heads are skipped. */
@@ -71,7 +75,7 @@ export interface InboxStore {
    * again: `add` reports a duplicate, and `replay` reports it as missing.
    */
   erase(source: InboxSource, eventId: string): Promise<EraseEventOutcome>;
-  /** Every source of the namespace that ever stored an event, sorted by name, whether it is configured or not. */
+  /** Every source of the namespace that ever stored an event or was paused, configured or not, sorted by name. */
   sources(namespace: string): Promise<readonly SourceStatus[]>;
   /**
    * Deletes the oldest delivered events of each source that exceed its retention, or regardless of it while the store
@@ -101,6 +105,8 @@ export interface AddOptions {
   /** At least one. */
   readonly targets: readonly string[];
   readonly limits: SourceLimits;
+  /** Under `newer`, an entry hurries the first entry of its stream if that has a lower sequence number. */
+  readonly order?: "arrival" | "next" | "newer" | undefined;
 }
 
 /** `memory`: Redis uses over 80% of `maxmemory`. `disk`: the embedded store has under 256 MiB of free disk space. */
@@ -122,14 +128,15 @@ export type EraseEventOutcome = "erased" | "open" | "missing";
 
 /**
  * `done` removes an entry in any state. `wake` makes a parked entry due now, and returns a dead one to the line, where
- * it waits for earlier entries of its stream. The others apply only while `claim` is the entry's latest claim; `dead`
- * without a claim applies to any entry in line.
+ * it waits for earlier entries of its stream. `hurry` makes an entry due now if it is backing off, and leaves a claimed
+ * one alone. The others apply only while `claim` is the entry's latest claim; `dead` without a claim applies to any
+ * entry in line. A claim is an odd time in µs and a retry's due time is even, which is how they are told apart.
  *
  * `done` and `dead` make the first entry of the stream due now, even if it is claimed. A dispatcher can therefore
  * claim an entry that it is still delivering, and should then report the result with the newer claim.
  */
 export type EntryResult =
-  | { readonly kind: "done" | "wake"; readonly entry: Entry }
+  | { readonly kind: "done" | "wake" | "hurry"; readonly entry: Entry }
   | { readonly kind: "later"; readonly entry: Entry; readonly claim: number; readonly delayMs: number }
   | { readonly kind: "parked"; readonly entry: Entry; readonly claim: number }
   | { readonly kind: "dead"; readonly entry: Entry; readonly claim?: number };
@@ -207,14 +214,17 @@ export interface SourceStatus {
   readonly oldestKeptAt: EpochMs | undefined;
   /** Set while the store rejects new events for lack of space. */
   readonly shortage: Shortage | undefined;
-  /** The queues that have entries, sorted by target. */
+  /** The queues that have entries or are paused, sorted by target. */
   readonly queues: readonly QueueStatus[];
 }
 
 export interface QueueStatus extends Readonly<Record<EntryState, number>> {
   readonly target: string;
-  /** How long the first due entry has been due, ms; 0 if none is. An untried entry is due from its accept time. */
+  readonly paused: boolean;
+  /** The age of the oldest event that is due, being sent or backing off, ms; 0 if there is none. */
   readonly lagMs: number;
+  /** That event's entry and one dead letter, as far as they exist. Their records say why the queue is stuck. */
+  readonly samples: readonly Omit<ListedEntry, "state">[];
 }
 
 export interface TrimOutcome {

@@ -17,6 +17,8 @@ export class QueueMetrics {
   entries = { waiting: 0, parked: 0, dead: 0 };
   lagMs = 0;
   isBreakerOpen = false;
+  /** What holds the queue up; empty if nothing does. */
+  cause = "";
 }
 
 export class SourceMetrics {
@@ -42,7 +44,7 @@ export class InboxCounters {
     return source;
   }
 
-  /** Removes the series that are no longer configured, whose gauges would otherwise keep their last values. */
+  /** Removes the series that are neither configured nor stored, whose gauges would otherwise keep their last values. */
   retain(targetsBySource: ReadonlyMap<string, readonly string[]>): void {
     for (const [name, { queues }] of this.#sources) {
       const targets = targetsBySource.get(name);
@@ -54,7 +56,7 @@ export class InboxCounters {
   points(): InboxPoints {
     const all: InboxPoints = {
       ...{ inboxEvents: [], inboxBytes: [], inboxFill: [], inboxDeliveries: [] },
-      ...{ inboxEntries: [], inboxLag: [], inboxDelay: [], inboxBreaker: [] },
+      ...{ inboxEntries: [], inboxLag: [], inboxDelay: [], inboxBreaker: [], inboxHeld: [] },
     };
     for (const [name, { events, bytes, fill, queues }] of this.#sources) {
       const source = { "onceward.inbox.source": name };
@@ -68,6 +70,8 @@ export class InboxCounters {
         all.inboxLag.push({ attributes, value: queue.lagMs / 1000 });
         all.inboxDelay.push({ attributes, value: queue.delay.read() });
         all.inboxBreaker.push({ attributes, value: queue.isBreakerOpen ? 1 : 0 });
+        const cause = { "onceward.inbox.cause": queue.cause || "none" };
+        all.inboxHeld.push({ attributes: { ...attributes, ...cause }, value: queue.cause === "" ? 0 : 1 });
       }
     }
     return all;

@@ -5,6 +5,8 @@ export const INBOX_ATTRIBUTES = {
   "onceward.inbox.target": "The target's name.",
   "onceward.inbox.result": "Result of accepting or of delivering an event, see below.",
   "onceward.inbox.state": "For entries: `waiting`, `parked` or `dead`. For bytes: `backlog` or `kept`.",
+  "onceward.inbox.cause":
+    "`paused`, `not in the settings` and the kind of the last error, as far as they apply; otherwise `none`.",
 } as const;
 
 export const ACCEPT_RESULTS = {
@@ -23,7 +25,7 @@ export const DELIVERY_RESULTS = {
   unreachable: "No connection could be established. This does not count as an attempt.",
   corrupt: "The stored payload is corrupt and was not sent. This counts as a failed attempt.",
   skipped: "The target already had the event, or an operator had resolved it.",
-  stale: "The event was dropped because its stream had moved past it.",
+  stale: "The event was dropped because its stream had moved past it, or because it failed and a newer one was queued.",
   parked: "The event has to wait for an earlier event of its stream.",
   dead: "The event has no attempts left and became a dead letter.",
   expired: "A dead letter was discarded because its record was about to expire.",
@@ -75,7 +77,7 @@ export const INBOX_METRICS = {
     name: "onceward.inbox.lag",
     kind: "gauge",
     unit: "s",
-    meaning: `Age of the first event that is due for delivery; 0 if none is due. ${SHARED}`,
+    meaning: `Age of the oldest event that is due, being sent or backing off; 0 if there is none. ${SHARED}`,
     attributes: [SOURCE, TARGET],
   },
   inboxDelay: {
@@ -92,5 +94,12 @@ export const INBOX_METRICS = {
     unit: "{breaker}",
     meaning: "1 while this sidecar's circuit breaker for the queue is open, else 0.",
     attributes: [SOURCE, TARGET],
+  },
+  inboxHeld: {
+    name: "onceward.inbox.held",
+    kind: "gauge",
+    unit: "{queue}",
+    meaning: "1 while the queue is paused, is not in the settings or has a failed delivery, else 0.",
+    attributes: [SOURCE, TARGET, "onceward.inbox.cause"],
   },
 } as const;

@@ -58,7 +58,7 @@ const SPECIFIED: Readonly<Record<Role, Readonly<Record<string, readonly string[]
       "Upgrade",
       "AcceptLoss",
     ],
-    InboxService: ["GetEvent", "Redrive", "Discard", "Replay"],
+    InboxService: ["GetEvent", "Redrive", "Discard", "Replay", "PauseQueue", "ResumeQueue"],
   },
 };
 /** RPCs whose requests name no namespace. */

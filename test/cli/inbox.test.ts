@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { run } from "../docs/followed.ts";
-import { type InboxLab, keys, openLab } from "../service/inbox/lab.ts";
+import { type InboxLab, keys, openLab, POLL } from "../service/inbox/lab.ts";
 import { labels, MAIN, onceward } from "./process.ts";
 
 const HOSTILE = "o'1 $(echo x) `y` \\ \u001b[2J\u202e\n#é";
@@ -38,6 +38,26 @@ describe("onceward inbox", { timeout: 180_000 }, () => {
     expect(shown.stdout).toMatch(/^1 +a +\d{4}-\S+ +\d+ms +422 +no such customer .*\n2 +a +\S+ +\d+ms +200 +thanks$/m);
     expect(shown.stdout).not.toMatch(CONTROL);
     expect(listed.stdout).toMatch(/^e1 +orders +a +DELIVERED +2 /m);
+  });
+
+  it("pauses a target, shows why it waits, retries now and resumes", async () => {
+    const lab = await openLab({ target: { backoff_base: "1d", backoff_cap: "1d" } });
+    const { inbox } = commandsOf(lab);
+    lab.respond = () => 503;
+    await lab.enqueue("e1");
+    await expect
+      .poll(() => lab.call("ListQueues", {}), POLL)
+      .toMatchObject({ queues: [{ lastError: expect.stringMatching(/503/) }] });
+    lab.respond = () => 200;
+    expect((await inbox("pause", "--target", "a", "--reason", "why")).stdout).toBe("orders to a: paused\n");
+    const [status, redrive] = await Promise.all([
+      inbox("status"),
+      inbox("redrive", "orders", "--state", "waiting", "--reason", "why"),
+    ]);
+    expect(status.stdout).toContain("paused; the target returned 503");
+    expect(redrive.stdout).toBe("orders to a: redrove 1 waiting delivery\n");
+    expect((await inbox("resume", "orders", "--reason", "why")).stdout).toBe("orders to a: resumed\n");
+    await lab.settle();
   });
 
   it("enqueues from an argument or stdin, and shows the event as text, JSON or raw bytes", async () => {

@@ -25,6 +25,8 @@ const WRITES = [
     "Redrive",
     "Discard",
     "Replay",
+    "PauseQueue",
+    "ResumeQueue",
     "Resolve",
     "Forget",
     "StartRun",

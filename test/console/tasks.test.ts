@@ -322,12 +322,27 @@ describe.each([
     await user.sees(/^200$/, attempts);
 
     await user.open("Inbox");
+    await user.follow("orders to analytics");
+    await user.sees("Last error:");
+    await user.press("Retry now…");
+    await user.sees("will be retried");
+    await user.confirm("Retry now", "the URL is correct now");
+    await user.close("retried.");
+
+    await user.open("Inbox");
     await user.follow("orders to ledger");
+    await user.press("Pause…");
+    await user.confirm("Pause", "a migration");
+    await user.close("The queue is paused.");
     await user.press("Replay…");
     await user.type("Run name (optional)", "rebuild-1");
     await user.sees("12 events will be queued");
     await user.confirm("Replay", "a new index");
     await user.close("12 events queued.");
+    await user.sees("An operator has paused this queue.");
+    await user.press("Resume…");
+    await user.confirm("Resume", "the migration is done");
+    await user.close("The queue is resumed.");
     await expect.poll(count("ledger", "order."), POLL).toBe(24);
 
     await user.open("Inbox");

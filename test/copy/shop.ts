@@ -116,6 +116,7 @@ async function fillInbox(sidecar: Sidecar): Promise<void> {
   for (const sequence of [1, 3, 4]) {
     await client.enqueue("orders", `o${sequence}`, `o${sequence}`, { namespace, stream: "order-17", sequence });
   }
+  await sidecar.call("InboxService/PauseQueue", { namespace, source: "files", target: "b" });
   await client.enqueue("files", "large", LARGE_EVENT, { namespace });
   await client.enqueue("files", "poison", "poison", { namespace });
   await client.enqueue("mail", "letter", "letter", { namespace });
@@ -148,6 +149,7 @@ async function snapshot(sidecar: Sidecar) {
     leases: (await call("LeaseService/List", { namespace })).leases.map(({ fencingToken }) => fencingToken),
     sources: (await call("InboxService/ListQueues", { namespace })).sources,
     queues: await queues(sidecar),
+    paused: (await call("InboxService/ListQueues", { namespace })).queues.map(({ paused }) => paused),
   };
 }
 
@@ -179,6 +181,9 @@ async function continueInbox(sidecar: Sidecar): Promise<void> {
   expect(await call("InboxService/Enqueue", enqueue)).toMatchObject({ outcome: "MISMATCH" });
   await client.enqueue("orders", "o2", "o2", { namespace, stream: "order-17", sequence: 2 });
   const audited = { namespace, reason: "repaired", actor: "operator" };
+  expect(await call("InboxService/ResumeQueue", { ...audited, source: "files", target: "b" })).toEqual({
+    changed: true,
+  });
   await call("InboxService/Redrive", { ...audited, source: "files", target: "a" });
   await call("InboxService/Replay", { ...audited, source: "mail", target: "a", run: "again" });
   await expect.poll(() => queues(sidecar), POLL).toEqual([]);

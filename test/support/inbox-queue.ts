@@ -32,6 +32,7 @@ export interface EventOptions {
   readonly digest?: string;
   readonly targets?: readonly string[];
   readonly limits?: Partial<SourceLimits>;
+  readonly order?: "next" | "newer";
 }
 
 /** The event's key, followed by the replay run if there is one. */
@@ -104,7 +105,7 @@ export class TestQueue implements InboxQueue {
     const found = this.#claims.get(name);
     if (found === undefined) throw new Error(`${name} was never claimed`);
     const { entry, claim } = found;
-    return kind === "done" || kind === "wake" ? { kind, entry } : { kind, entry, claim, delayMs };
+    return kind === "done" || kind === "wake" || kind === "hurry" ? { kind, entry } : { kind, entry, claim, delayMs };
   }
 
   /** Applies one result, and returns whether it changed anything. */
@@ -154,8 +155,8 @@ export class TestQueue implements InboxQueue {
     return this.inbox.trim(this.namespace, new Map(retention && [[this.source, { ...ROOMY, ...retention }]]));
   }
 
-  #addOptions({ targets = [this.target], limits }: EventOptions) {
-    return { targets, limits: { ...ROOMY, ...limits } };
+  #addOptions({ targets = [this.target], limits, order }: EventOptions) {
+    return { targets, order, limits: { ...ROOMY, ...limits } };
   }
 }
 

@@ -266,7 +266,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Events of {{ $labels.onceward_inbox_source }} have no attempts left for {{ $labels.onceward_inbox_target }}
+          summary: Events of {{ $labels.onceward_inbox_source }} have no attempts left for {{ $labels.onceward_inbox_target }}{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
           description: "Console: Inbox. Command: `onceward inbox redrive`. See their errors with `onceward inbox list --state dead`. Fix the target and run `onceward inbox redrive`, or run `onceward inbox discard`. Dead letters expire with `unfinished_retention`."
       - alert: OncewardInboxExpired
         expr: sum by (job, namespace, onceward_inbox_source, onceward_inbox_target) (increase(onceward_inbox_deliveries_total{onceward_inbox_result=~"expired"}[15m])) > 0
@@ -282,23 +282,23 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Deliveries of {{ $labels.onceward_inbox_source }} to {{ $labels.onceward_inbox_target }} are more than 15 minutes behind
-          description: "Console: Inbox. Command: `onceward inbox status`. Events arrive faster than the target accepts them. If `onceward inbox status` shows an open breaker, fix the target. Otherwise raise its `concurrency` or `rate`."
+          summary: Deliveries of {{ $labels.onceward_inbox_source }} to {{ $labels.onceward_inbox_target }} are more than 15 minutes behind{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
+          description: "Console: Inbox. Command: `onceward inbox status`. If the queue has a last error, fix the target and run `onceward inbox redrive --state waiting`. If it is paused, run `onceward inbox resume`. If it is not in the settings, restore its names. Otherwise raise the target's `concurrency` or `rate`."
       - alert: OncewardInboxBreakerOpen
-        expr: max by (instance, onceward_inbox_target) (onceward_inbox_breaker_open) > 0
+        expr: max by (job, namespace, instance, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_breaker_open) > 0
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: Deliveries from {{ $labels.instance }} to {{ $labels.onceward_inbox_target }} have been failing for 15 minutes
-          description: "Console: Inbox. Command: `onceward inbox status`. Events are kept, and delivery resumes automatically when a probe succeeds. The sidecar's log has the cause. Check the target, its `url` and `ca`, and any NetworkPolicy."
+          summary: Deliveries of {{ $labels.onceward_inbox_source }} from {{ $labels.instance }} to {{ $labels.onceward_inbox_target }} have been failing for 15 minutes{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
+          description: "Console: Inbox. Command: `onceward inbox status`. Events are kept, and delivery resumes automatically when a probe succeeds. Check the target, its `url` and `ca`, and any NetworkPolicy."
       - alert: OncewardInboxParked
         expr: max by (job, namespace, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_entries{onceward_inbox_state=~"parked"}) > 0
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: Events of {{ $labels.onceward_inbox_source }} for {{ $labels.onceward_inbox_target }} have been waiting for earlier events for 15 minutes
+          summary: Events of {{ $labels.onceward_inbox_source }} for {{ $labels.onceward_inbox_target }} have been waiting for earlier events for 15 minutes{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
           description: "Console: Inbox. Command: `onceward inbox gaps`. `onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the `onceward sequence skip` command that it prints."
   - name: onceward access
     rules:

@@ -25,6 +25,8 @@ import type { ListGapsResponse as _onceward_v1_ListGapsResponse, ListGapsRespons
 import type { ListQueuesRequest as _onceward_v1_ListQueuesRequest, ListQueuesRequest__Output as _onceward_v1_ListQueuesRequest__Output } from './onceward/v1/ListQueuesRequest.ts';
 import type { ListQueuesResponse as _onceward_v1_ListQueuesResponse, ListQueuesResponse__Output as _onceward_v1_ListQueuesResponse__Output } from './onceward/v1/ListQueuesResponse.ts';
 import type { Ordering as _onceward_v1_Ordering, Ordering__Output as _onceward_v1_Ordering__Output } from './onceward/v1/Ordering.ts';
+import type { PauseQueueRequest as _onceward_v1_PauseQueueRequest, PauseQueueRequest__Output as _onceward_v1_PauseQueueRequest__Output } from './onceward/v1/PauseQueueRequest.ts';
+import type { PauseQueueResponse as _onceward_v1_PauseQueueResponse, PauseQueueResponse__Output as _onceward_v1_PauseQueueResponse__Output } from './onceward/v1/PauseQueueResponse.ts';
 import type { Record as _onceward_v1_Record, Record__Output as _onceward_v1_Record__Output } from './onceward/v1/Record.ts';
 import type { RecordAddress as _onceward_v1_RecordAddress, RecordAddress__Output as _onceward_v1_RecordAddress__Output } from './onceward/v1/RecordAddress.ts';
 import type { RedriveRequest as _onceward_v1_RedriveRequest, RedriveRequest__Output as _onceward_v1_RedriveRequest__Output } from './onceward/v1/RedriveRequest.ts';
@@ -32,6 +34,8 @@ import type { RedriveResponse as _onceward_v1_RedriveResponse, RedriveResponse__
 import type { ReplayRequest as _onceward_v1_ReplayRequest, ReplayRequest__Output as _onceward_v1_ReplayRequest__Output } from './onceward/v1/ReplayRequest.ts';
 import type { ReplayResponse as _onceward_v1_ReplayResponse, ReplayResponse__Output as _onceward_v1_ReplayResponse__Output } from './onceward/v1/ReplayResponse.ts';
 import type { Result as _onceward_v1_Result, Result__Output as _onceward_v1_Result__Output } from './onceward/v1/Result.ts';
+import type { ResumeQueueRequest as _onceward_v1_ResumeQueueRequest, ResumeQueueRequest__Output as _onceward_v1_ResumeQueueRequest__Output } from './onceward/v1/ResumeQueueRequest.ts';
+import type { ResumeQueueResponse as _onceward_v1_ResumeQueueResponse, ResumeQueueResponse__Output as _onceward_v1_ResumeQueueResponse__Output } from './onceward/v1/ResumeQueueResponse.ts';
 import type { SequenceRange as _onceward_v1_SequenceRange, SequenceRange__Output as _onceward_v1_SequenceRange__Output } from './onceward/v1/SequenceRange.ts';
 import type { StoredEvent as _onceward_v1_StoredEvent, StoredEvent__Output as _onceward_v1_StoredEvent__Output } from './onceward/v1/StoredEvent.ts';
 import type { StreamGap as _onceward_v1_StreamGap, StreamGap__Output as _onceward_v1_StreamGap__Output } from './onceward/v1/StreamGap.ts';
@@ -72,6 +76,8 @@ export interface ProtoGrpcType {
       ListQueuesRequest: MessageTypeDefinition<_onceward_v1_ListQueuesRequest, _onceward_v1_ListQueuesRequest__Output>
       ListQueuesResponse: MessageTypeDefinition<_onceward_v1_ListQueuesResponse, _onceward_v1_ListQueuesResponse__Output>
       Ordering: MessageTypeDefinition<_onceward_v1_Ordering, _onceward_v1_Ordering__Output>
+      PauseQueueRequest: MessageTypeDefinition<_onceward_v1_PauseQueueRequest, _onceward_v1_PauseQueueRequest__Output>
+      PauseQueueResponse: MessageTypeDefinition<_onceward_v1_PauseQueueResponse, _onceward_v1_PauseQueueResponse__Output>
       Record: MessageTypeDefinition<_onceward_v1_Record, _onceward_v1_Record__Output>
       RecordAddress: MessageTypeDefinition<_onceward_v1_RecordAddress, _onceward_v1_RecordAddress__Output>
       RedriveRequest: MessageTypeDefinition<_onceward_v1_RedriveRequest, _onceward_v1_RedriveRequest__Output>
@@ -79,6 +85,8 @@ export interface ProtoGrpcType {
       ReplayRequest: MessageTypeDefinition<_onceward_v1_ReplayRequest, _onceward_v1_ReplayRequest__Output>
       ReplayResponse: MessageTypeDefinition<_onceward_v1_ReplayResponse, _onceward_v1_ReplayResponse__Output>
       Result: MessageTypeDefinition<_onceward_v1_Result, _onceward_v1_Result__Output>
+      ResumeQueueRequest: MessageTypeDefinition<_onceward_v1_ResumeQueueRequest, _onceward_v1_ResumeQueueRequest__Output>
+      ResumeQueueResponse: MessageTypeDefinition<_onceward_v1_ResumeQueueResponse, _onceward_v1_ResumeQueueResponse__Output>
       SequenceRange: MessageTypeDefinition<_onceward_v1_SequenceRange, _onceward_v1_SequenceRange__Output>
       StoredEvent: MessageTypeDefinition<_onceward_v1_StoredEvent, _onceward_v1_StoredEvent__Output>
       StreamGap: MessageTypeDefinition<_onceward_v1_StreamGap, _onceward_v1_StreamGap__Output>

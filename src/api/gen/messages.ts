@@ -39,6 +39,8 @@ export const METHODS: Readonly<Record<string, Method>> = {
   "onceward.v1.InboxService/Redrive": {"request":"onceward.v1.RedriveRequest","response":"onceward.v1.RedriveResponse","requestStream":false,"responseStream":false},
   "onceward.v1.InboxService/Discard": {"request":"onceward.v1.DiscardRequest","response":"onceward.v1.DiscardResponse","requestStream":false,"responseStream":false},
   "onceward.v1.InboxService/Replay": {"request":"onceward.v1.ReplayRequest","response":"onceward.v1.ReplayResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.InboxService/PauseQueue": {"request":"onceward.v1.PauseQueueRequest","response":"onceward.v1.PauseQueueResponse","requestStream":false,"responseStream":false},
+  "onceward.v1.InboxService/ResumeQueue": {"request":"onceward.v1.ResumeQueueRequest","response":"onceward.v1.ResumeQueueResponse","requestStream":false,"responseStream":false},
   "onceward.v1.LeaseService/Acquire": {"request":"onceward.v1.AcquireRequest","response":"onceward.v1.AcquireResponse","requestStream":false,"responseStream":false},
   "onceward.v1.LeaseService/Renew": {"request":"onceward.v1.LeaseServiceRenewRequest","response":"onceward.v1.LeaseServiceRenewResponse","requestStream":false,"responseStream":false},
   "onceward.v1.LeaseService/Release": {"request":"onceward.v1.LeaseServiceReleaseRequest","response":"onceward.v1.LeaseServiceReleaseResponse","requestStream":false,"responseStream":false},
@@ -553,6 +555,9 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":5,"name":"dead","type":"uint64"},
     {"number":6,"name":"configured","type":"bool"},
     {"number":7,"name":"breakerOpen","type":"bool"},
+    {"number":8,"name":"paused","type":"bool"},
+    {"number":9,"name":"lagMs","type":"uint64","oneof":"_lagMs"},
+    {"number":10,"name":"lastError","type":"string"},
   ],
   "onceward.v1.InboxSource": [
     {"number":1,"name":"source","type":"string"},
@@ -802,6 +807,16 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":2,"name":"outcome","type":"string"},
     {"number":3,"name":"count","type":"uint64"},
   ],
+  "onceward.v1.PauseQueueRequest": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"source","type":"string"},
+    {"number":3,"name":"target","type":"string"},
+    {"number":4,"name":"reason","type":"string"},
+    {"number":5,"name":"actor","type":"string"},
+  ],
+  "onceward.v1.PauseQueueResponse": [
+    {"number":1,"name":"changed","type":"bool"},
+  ],
   "onceward.v1.ReadResultRequest": [
     {"number":1,"name":"address","type":"onceward.v1.RecordAddress"},
     {"number":2,"name":"reason","type":"string"},
@@ -860,6 +875,8 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":10,"name":"reason","type":"string"},
     {"number":11,"name":"actor","type":"string"},
     {"number":12,"name":"dryRun","type":"bool"},
+    {"number":13,"name":"state","type":["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]},
+    {"number":14,"name":"eventId","type":"string"},
   ],
   "onceward.v1.RedriveResponse": [
     {"number":1,"name":"count","type":"uint32"},
@@ -941,6 +958,16 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":5,"name":"bodySize","type":"uint64"},
     {"number":6,"name":"bodySha256","type":"bytes"},
     {"number":7,"name":"omitted","type":"string","is":"repeated"},
+  ],
+  "onceward.v1.ResumeQueueRequest": [
+    {"number":1,"name":"namespace","type":"string"},
+    {"number":2,"name":"source","type":"string"},
+    {"number":3,"name":"target","type":"string"},
+    {"number":4,"name":"reason","type":"string"},
+    {"number":5,"name":"actor","type":"string"},
+  ],
+  "onceward.v1.ResumeQueueResponse": [
+    {"number":1,"name":"changed","type":"bool"},
   ],
   "onceward.v1.RetriedOperation": [
     {"number":1,"name":"namespace","type":"string"},

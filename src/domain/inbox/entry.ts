@@ -35,7 +35,7 @@ export interface Position {
  */
 export type Entry = string;
 
-const NO_STREAM = "0".repeat(ID_LENGTH);
+export const NO_STREAM = "0".repeat(ID_LENGTH);
 const SEQUENCE_DIGITS = 16;
 const ARRIVAL_DIGITS = 12;
 const ARRIVAL_OFFSET = ID_LENGTH + SEQUENCE_DIGITS;
@@ -63,6 +63,11 @@ export function positionOf(entry: Entry): Position {
 /** Empty if the entry is unordered. */
 export function streamIdOf(entry: Entry): string {
   return entry.startsWith(NO_STREAM) ? "" : entry.slice(0, ID_LENGTH);
+}
+
+/** Sorts after the entries of the same stream and sequence number, and before those with a higher one. */
+export function endOfSequence(entry: Entry): string {
+  return `${entry.slice(0, ARRIVAL_OFFSET)}~`;
 }
 
 export function arrivalOf(entry: Entry): number {

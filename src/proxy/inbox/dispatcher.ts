@@ -1,11 +1,10 @@
 /** Delivers the stored events of the configured sources: one worker per target, and the upkeep of each namespace. */
 import { isDeepStrictEqual } from "node:util";
-import { UPSTREAM } from "../../base/limits.ts";
 import { within } from "../../base/wait.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
 import type { InboxQueue, InboxSource } from "../../domain/inbox/entry.ts";
 import type { ServiceDeps } from "../../service/context.ts";
-import type { SourceSettings } from "../../service/inbox/hub.ts";
+import { deliveredTargets, type QueueHealth, type QueueWarning, type SourceSettings } from "../../service/inbox/hub.ts";
 import type { InboxStore } from "../../store/inbox-port.ts";
 import { throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 import { WORK_MS_MAX } from "../http/upstream.ts";
@@ -13,7 +12,8 @@ import { SecretFiles } from "../webhooks/secrets.ts";
 import { Endpoint } from "./endpoint.ts";
 import { type DispatchContext, type Route, routeOf } from "./request.ts";
 import { keepUp } from "./upkeep.ts";
-import { type QueueHealth, TargetWorker } from "./worker.ts";
+import { QueueWatch } from "./watch.ts";
+import { TargetWorker } from "./worker.ts";
 
 /** How long a stopping sidecar waits for the results of aborted requests to be stored, ms. */
 const RECORDING_MS_MAX = 1000;
@@ -28,20 +28,24 @@ export class Dispatcher {
   readonly #context: DispatchContext;
   /** A target that was removed from the settings stays, without queues, so that its deliveries can end. */
   readonly #targets = new Map<string, Target>();
+  readonly #watch: QueueWatch;
   #upkeep = { stop: new AbortController(), ended: Promise.resolve<unknown>(undefined) };
 
   constructor(deps: ServiceDeps, inbox: InboxStore) {
     const { logger } = deps;
     this.#context = { deps, inbox, secrets: new SecretFiles(logger), warn: throttledWarnings(logger) };
+    this.#watch = new QueueWatch(deps);
+  }
+
+  get warnings(): readonly QueueWarning[] {
+    return this.#watch.warnings;
   }
 
   /** Sets the sources to deliver from. A synchronous path among them drains its `upstream` queue. */
   configure(sources: readonly SourceSettings[]): void {
-    const { inbox: hub, inboxCounters } = this.#context.deps;
-    const targetsOf = ({ targets }: SourceSettings) => (targets.length > 0 ? targets : [UPSTREAM]);
-    inboxCounters.retain(new Map(sources.map((source) => [source.source, targetsOf(source)])));
+    const { inbox: hub } = this.#context.deps;
     const routes = sources.flatMap((source) =>
-      targetsOf(source).flatMap((name): Route[] => {
+      deliveredTargets(source).flatMap((name): Route[] => {
         const settings = hub.target(name);
         return settings === undefined ? [] : [routeOf(source, settings, this.#endpointFor(settings))];
       }),
@@ -50,9 +54,10 @@ export class Dispatcher {
       worker.configure(routes.filter(({ queue }) => queue.target === name));
     const [previous, stop] = [this.#upkeep, new AbortController()];
     previous.stop.abort();
-    const loops = [...Map.groupBy(routes, ({ queue }) => queue.namespace)].map(([namespace, own]) =>
-      keepUp(this.#context, namespace, own, stop.signal),
-    );
+    const loops = this.#watch.configure().map((namespace) => {
+      const own = routes.filter(({ queue }) => queue.namespace === namespace);
+      return keepUp(this.#context, { namespace, routes: own, watch: this.#watch }, stop.signal);
+    });
     this.#upkeep = { stop, ended: Promise.all([previous.ended, ...loops]) };
   }
 

@@ -1,18 +1,18 @@
 /**
- * Wakes parked and dead entries whose stream or record was changed from outside, such as by `resolve`, `forget` or
- * `sequence skip`, and discards dead letters whose records are about to expire.
+ * Wakes entries whose stream or record was changed from outside, such as by `resolve`, `forget` or `sequence skip`,
+ * and discards dead letters whose records are about to expire.
  */
 
 import { durationMs } from "../../base/units.ts";
-import { type Entry, runOf } from "../../domain/inbox/entry.ts";
-import type { EventHead } from "../../domain/inbox/event.ts";
+import { runOf } from "../../domain/inbox/entry.ts";
 import { withoutResponse } from "../../domain/inbox/response.ts";
 import { isLive, type RecordAsOf } from "../../domain/record.ts";
 import { policies, retentionOf } from "../../service/context.ts";
 import { findRecord } from "../../service/inbox/find-record.ts";
-import { type EntryResult, LIST_SCAN_MAX } from "../../store/inbox-port.ts";
+import { type EntryResult, type EntryState, LIST_SCAN_MAX } from "../../store/inbox-port.ts";
 import { logFieldsOf } from "./delivery.ts";
 import type { DispatchContext, Route } from "./request.ts";
+import { dropIfSuperseded, maySupersede, type Queued } from "./superseded.ts";
 
 const PAGE_SIZE = 100;
 /** Pages grow so that a pass over a large set takes at most this many rechecks, well within the expiry margin. */
@@ -20,24 +20,18 @@ const PAGES_MAX = 300;
 /** How long before its record expires a dead letter is discarded, ms. */
 const EXPIRY_MARGIN_MS = 3_600_000;
 
-interface Checked {
-  readonly route: Route;
-  readonly entry: Entry;
-  readonly head: EventHead;
-}
+type Verdict = Promise<"wake" | "hurry" | "done" | undefined>;
 
-type Verdict = Promise<"wake" | "done" | undefined>;
-
-/** Checks one page of a queue's parked or dead entries. Returns the next cursor, which is empty after the last page. */
+/** Checks one page of a queue's entries. Returns the next cursor, which is empty after the last page. */
 export async function recheck(
   context: DispatchContext,
   route: Route,
-  { set, size, cursor }: { readonly set: "parked" | "dead"; readonly size: number; readonly cursor: string },
+  { set, size, cursor }: { readonly set: EntryState; readonly size: number; readonly cursor: string },
 ): Promise<string> {
   const { inbox, deps } = context;
   const limit = Math.min(Math.max(PAGE_SIZE, Math.ceil(size / PAGES_MAX)), LIST_SCAN_MAX);
   const page = await inbox.list(route.queue, set, { limit, cursor });
-  const check = set === "parked" ? checkParked : checkDead;
+  const check = { waiting: checkWaiting, parked: checkParked, dead: checkDead }[set];
   // One unavailable shard must not stop the entries whose records are on the others.
   const settled = await Promise.allSettled(
     page.items.map(async ({ entry, head }): Promise<EntryResult[]> => {
@@ -53,7 +47,18 @@ export async function recheck(
   return page.next;
 }
 
-async function checkParked({ deps: { store } }: DispatchContext, { route, entry, head }: Checked): Verdict {
+async function checkWaiting(context: DispatchContext, queued: Queued): Verdict {
+  const { route, entry, head } = queued;
+  const { outcome } = await findRecord(context.deps.store, route.queue, head.details, runOf(entry));
+  if (outcome.kind !== "found") return "hurry";
+  const { record } = outcome;
+  if (record.state === "in_progress") return undefined;
+  if (record.state !== "retryable" || record.endedBy === "resolved") return "hurry";
+  // The newer event may have arrived just as the attempt ended, or through a sidecar of version 0.1.0.
+  return maySupersede(entry, head) && (await dropIfSuperseded(context, queued)) ? "done" : undefined;
+}
+
+async function checkParked({ deps: { store } }: DispatchContext, { route, entry, head }: Queued): Verdict {
   const { address, outcome } = await findRecord(store, route.queue, head.details, runOf(entry));
   if (outcome.kind === "found" && outcome.record.state !== "retryable") return "wake";
   const stream = await store.sequences.read(address);
@@ -61,7 +66,7 @@ async function checkParked({ deps: { store } }: DispatchContext, { route, entry,
   return head.position.sequence <= (stream?.last ?? 0n) + 1n ? "wake" : undefined;
 }
 
-async function checkDead({ deps }: DispatchContext, { route, entry, head }: Checked): Verdict {
+async function checkDead({ deps }: DispatchContext, { route, entry, head }: Queued): Verdict {
   const { address, outcome } = await findRecord(deps.store, route.queue, head.details, runOf(entry));
   if (outcome.kind !== "found" || !needsOperator(outcome)) return "wake";
   const { record, now } = outcome;

@@ -1,36 +1,45 @@
-/** The periodic work for one namespace: trimming delivered events, updating the gauges, and the recheck. */
+/** The periodic work for one namespace: reporting on its queues, the recheck, and trimming delivered events. */
 import { sleep } from "../../base/wait.ts";
+import { type QueueReport, reportOn } from "../../service/inbox/queue-report.ts";
 import type { SourceStatus } from "../../store/inbox-port.ts";
 import { recheck } from "./recheck.ts";
 import type { DispatchContext, Route } from "./request.ts";
+import type { QueueWatch } from "./watch.ts";
 
 const ROUND_MS = 1000;
 const ROUNDS_PER_RECHECK = 5;
 
-/** Runs until `signal` is aborted. Never rejects. All routes must be of one namespace. */
-export async function keepUp(
-  context: DispatchContext,
-  namespace: string,
-  routes: readonly Route[],
-  signal: AbortSignal,
-): Promise<void> {
+interface Upkeep {
+  readonly namespace: string;
+  /** All routes of the namespace. There may be none. */
+  readonly routes: readonly Route[];
+  readonly watch: QueueWatch;
+}
+
+/** Runs until `signal` is aborted. Never rejects. */
+export async function keepUp(context: DispatchContext, upkeep: Upkeep, signal: AbortSignal): Promise<void> {
   const { inbox, warn } = context;
+  const { namespace, routes, watch } = upkeep;
   const retention = new Map(routes.map(({ source }) => [source.source, source.limits]));
   const cursors = new Map<string, string>();
   for (let round = 0; !signal.aborted; round++) {
     try {
-      const statuses = await inbox.sources(namespace);
-      for (const route of routes) {
-        if (signal.aborted) return;
-        const status = statuses.find(({ source }) => source === route.queue.source);
-        const entries = updateGauges(context, route, status);
-        for (const set of round % ROUNDS_PER_RECHECK === 0 ? (["parked", "dead"] as const) : []) {
+      const sources = await inbox.sources(namespace);
+      const queues = await reportOnAll(context, upkeep, sources);
+      if (signal.aborted) return;
+      watch.update(namespace, { sources, queues });
+      for (const [n, route] of round % ROUNDS_PER_RECHECK === 0 ? routes.entries() : []) {
+        const { waiting = 0, parked = 0, dead = 0, lastError = "", paused = false } = queues[n] ?? {};
+        // A backlog in which nothing has failed has no due times to correct.
+        const sizes = { waiting: lastError === "" || paused ? 0 : waiting, parked, dead };
+        for (const set of ["waiting", "parked", "dead"] as const) {
+          if (signal.aborted) return;
           const key = `${set} ${route.queue.target} ${route.queue.source}`;
-          const page = { set, size: entries[set], cursor: cursors.get(key) ?? "" };
+          const page = { set, size: sizes[set], cursor: cursors.get(key) ?? "" };
           cursors.set(key, page.size === 0 ? "" : await recheck(context, route, page));
         }
       }
-      while (!signal.aborted && (await inbox.trim(namespace, retention)).more);
+      while (routes.length > 0 && !signal.aborted && (await inbox.trim(namespace, retention)).more);
     } catch (error) {
       warn("upkeep", { namespace, err: error }, "cannot trim or recheck the inbox");
     }
@@ -38,18 +47,15 @@ export async function keepUp(
   }
 }
 
-function updateGauges(
+/** The queues of the routes in their order, then those that are only stored. */
+function reportOnAll(
   { deps }: DispatchContext,
-  { queue: { source, target }, source: { limits } }: Route,
-  status: SourceStatus | undefined,
-): { readonly parked: number; readonly dead: number } {
-  const { backlogBytes = 0, backlogEntries = 0, keptBytes = 0, queues = [] } = status ?? {};
-  const metrics = deps.inboxCounters.source(source);
-  metrics.bytes = { backlog: backlogBytes, kept: keptBytes };
-  metrics.fill = Math.max(backlogBytes / limits.backlogBytes, backlogEntries / limits.backlogEntries);
-  const { waiting = 0, parked = 0, dead = 0, lagMs = 0 } = queues.find((one) => one.target === target) ?? {};
-  const queue = metrics.queue(target);
-  queue.entries = { waiting, parked, dead };
-  queue.lagMs = lagMs;
-  return queue.entries;
+  { namespace, routes }: Upkeep,
+  sources: readonly SourceStatus[],
+): Promise<QueueReport[]> {
+  const stored = sources.flatMap(({ source, queues }) => queues.map(({ target }) => ({ namespace, source, target })));
+  const all = [...routes.map(({ queue }) => queue), ...stored];
+  const unique = new Map(all.map((queue) => [`${queue.target} ${queue.source}`, queue]));
+  const statuses = new Map(sources.map((status) => [status.source, status]));
+  return Promise.all(unique.values().map((queue) => reportOn(deps, queue, statuses.get(queue.source))));
 }

@@ -4,10 +4,12 @@ import { HighChurnMap } from "../../base/high-churn-map.ts";
 import { runAfter } from "../../base/wait.ts";
 import { Breaker } from "../../domain/inbox/breaker.ts";
 import { type Entry, eventIdIn, runOf } from "../../domain/inbox/entry.ts";
+import type { QueueHealth } from "../../service/inbox/hub.ts";
 import type { Claim, EntryResult, StepOutcome } from "../../store/inbox-port.ts";
 import type { QueueMetrics } from "../../telemetry/inbox-counters.ts";
 import { Delivery, type DeliveryOutcome } from "./delivery.ts";
 import type { DispatchContext, Route } from "./request.ts";
+import { dropIfSuperseded, maySupersede } from "./superseded.ts";
 
 /** How often an idle queue is polled for entries that other sidecars added, ms. */
 const POLL_MS = 250;
@@ -19,13 +21,6 @@ const RETRIES_FIRST_EVERY = 4;
 
 /** Of the slots that a target's other queues leave free, one queue may fill this much. A hanging handler keeps them. */
 const SLOT_SHARE = 3 / 4;
-
-/** What this sidecar has seen of a queue's handler. */
-export interface QueueHealth {
-  readonly breaker: Breaker;
-  /** Why the latest delivery failed; empty once one has succeeded. */
-  lastError: string;
-}
 
 interface QueueState extends QueueHealth {
   route: Route;
@@ -223,7 +218,10 @@ export class TargetWorker {
       const started = { delivery: new Delivery(this.#context, route, entry, head), claim };
       state.running.set(entry, started);
       this.#running++;
-      void started.delivery.run().then((outcome) => {
+      void started.delivery.run().then(async (outcome) => {
+        const isRetried = typeof outcome.next === "number" && outcome.result !== "unreachable";
+        const isDropped =
+          isRetried && maySupersede(entry, head) && (await dropIfSuperseded(this.#context, { route, entry, head }));
         state.running.delete(entry);
         this.#running--;
         if (isProbe) state.isProbing = false;
@@ -232,7 +230,9 @@ export class TargetWorker {
           metrics.delay.observe(Math.max(0, clock.now() - head.acceptedAt));
         }
         this.#observe(state, entry, outcome, isProbe);
-        state.results.push(resultOf(entry, outcome, { first: claim, latest: started.claim }));
+        state.results.push(
+          resultOf(entry, isDropped ? { next: "done" } : outcome, { first: claim, latest: started.claim }),
+        );
         state.dueAt = 0;
         this.#pumpSoon();
       });

@@ -9,7 +9,7 @@ import * as limits from "../../base/limits.ts";
 import { SLOT_COUNT } from "../../base/units.ts";
 import { LATEST_FORMAT } from "../../domain/store-format.ts";
 import type { LeaseNodeStatus, LeaseStoreStatus, ShardStatus } from "../../store/port.ts";
-import type { Identity } from "../access/identity.ts";
+import { type Identity, isGranted } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { timestamp } from "../record-message.ts";
@@ -23,6 +23,8 @@ export async function getServerInfo(
 ): Promise<GetServerInfoResponse> {
   const status = deps.store.status();
   const leases = deps.leases.status();
+  const warnings = [...status.warnings, ...formatWarnings(deps), ...leases.warnings, ...deps.access.warnings(identity)];
+  const stuck = deps.inbox.dispatcher?.warnings.filter(({ namespace }) => isGranted(identity, namespace)) ?? [];
   return {
     version: deps.version,
     storeKind: status.kind,
@@ -32,12 +34,7 @@ export async function getServerInfo(
     limits: limitsMessage(deps),
     defaults: defaultsMessage(deps),
     durability: status.durability,
-    warnings: [...status.warnings, ...formatWarnings(deps), ...leases.warnings, ...deps.access.warnings(identity)].map(
-      (warning) => ({
-        ...warning,
-        since: timestamp(warning.since),
-      }),
-    ),
+    warnings: [...warnings, ...stuck].map(({ code, message, since }) => ({ code, message, since: timestamp(since) })),
     gapWindows: status.gaps.map(({ shard, from, to }) => ({
       shard,
       beganAt: from === 0 ? null : timestamp(from),

@@ -32,16 +32,30 @@ interface About {
   readonly selected: number;
   readonly state?: string;
   readonly run?: string;
+  readonly event?: string;
 }
 
-export function readAction(fields: FieldChecks, request: RedriveRequest__Output, { identity }: Caller): Action {
+type ActionRequest = Omit<RedriveRequest__Output, "state" | "eventId">;
+
+export function readAction(fields: FieldChecks, request: ActionRequest, caller: Caller): Action {
   return {
     ...readSelection(fields, request),
     stream: truncateUtf8(request.stream, STREAM_BYTES_MAX),
+    ...readOperator(fields, request, caller),
+    dryRun: request.dryRun,
+  };
+}
+
+/** Who acts, and why. */
+export function readOperator(
+  fields: FieldChecks,
+  request: Pick<ActionRequest, "reason" | "actor">,
+  { identity }: Caller,
+): Pick<Action, "reason" | "actor" | "credential"> {
+  return {
     reason: fields.text("reason", request.reason, { min: 0, max: ERROR_BYTES_MAX }),
     actor: fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX }),
     credential: auditedCredential(identity),
-    dryRun: request.dryRun,
   };
 }
 
@@ -74,7 +88,8 @@ export async function audited(
   } finally {
     const events = dryRun ? undefined : changed.map(eventIdIn);
     const result = { outcome, count: changed.length, events, actor, credential, reason };
-    const message = dryRun ? `an operator made a dry run of ${name}` : MESSAGES[name];
+    const done = name === "redrive" && about.state ? "an operator retried waiting deliveries" : MESSAGES[name];
+    const message = dryRun ? `an operator made a dry run of ${name}` : done;
     deps.logger.info({ audit: `inbox_${name}`, ...queue, stream, fromMs, toMs, ...about, ...result }, message);
     if (!dryRun) deps.inbox.nudge(queue);
   }

@@ -1,5 +1,5 @@
 /** Connects the RPCs and the webhook receiver to the inbox's current settings and to this process's dispatcher. */
-import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
+import { MESSAGE_BYTES_MAX, UPSTREAM } from "../../base/limits.ts";
 import type { DurationMs } from "../../base/units.ts";
 import type { InboxLimits, TargetSettings } from "../../config/inbox.ts";
 import type { Settings } from "../../config/settings.ts";
@@ -7,6 +7,7 @@ import { type WebhookSettings, webhookBodyMax } from "../../config/webhooks.ts";
 import type { Breaker } from "../../domain/inbox/breaker.ts";
 import type { InboxQueue, InboxSource } from "../../domain/inbox/entry.ts";
 import type { SourceLimits } from "../../store/inbox-port.ts";
+import type { Warning } from "../../store/port.ts";
 
 /** A configured webhook path or topic. */
 export interface SourceSettings extends InboxSource {
@@ -22,10 +23,27 @@ export interface SourceSettings extends InboxSource {
 /** The settings that can change while the sidecar runs. */
 export type ReloadedInbox = Pick<Settings, "webhooks" | "topics" | "targets">;
 
+/** What this sidecar has seen of a queue's handler. */
+export interface QueueHealth {
+  readonly breaker: Breaker;
+  /** Why the latest delivery failed; empty once one has succeeded. */
+  lastError: string;
+}
+
+export interface QueueWarning extends Warning {
+  readonly namespace: string;
+}
+
 interface LocalDispatcher {
+  /** One for each queue whose events are not moving. Reads no store. */
+  readonly warnings: readonly QueueWarning[];
   nudge(source: InboxSource): void;
-  /** Undefined if the queue is not configured. Like `source`, it does not compare the namespace. */
-  healthOf(queue: InboxQueue): { readonly breaker: Breaker; readonly lastError: string } | undefined;
+  healthOf(queue: InboxQueue): QueueHealth | undefined;
+}
+
+/** The targets whose queues are delivered. A synchronous path still drains its `upstream` queue. */
+export function deliveredTargets({ targets }: SourceSettings): readonly string[] {
+  return targets.length > 0 ? targets : [UPSTREAM];
 }
 
 export class InboxHub {
@@ -59,9 +77,15 @@ export class InboxHub {
     this.dispatcher?.nudge(source);
   }
 
-  /** The state of this sidecar's breaker. */
-  isBreakerOpen(queue: InboxQueue): boolean {
-    return this.dispatcher?.healthOf(queue)?.breaker.isOpen ?? false;
+  /** Whether this sidecar's settings deliver from the queue. */
+  isConfigured({ namespace, source, target }: InboxQueue): boolean {
+    const settings = this.source(source);
+    return settings?.namespace === namespace && deliveredTargets(settings).includes(target);
+  }
+
+  /** Undefined unless this sidecar delivers from the queue. */
+  healthOf(queue: InboxQueue): QueueHealth | undefined {
+    return this.isConfigured(queue) ? this.dispatcher?.healthOf(queue) : undefined;
   }
 
   replace({ webhooks, topics, targets }: ReloadedInbox): void {

@@ -2,13 +2,13 @@ import type { InboxQueue } from "../../api/gen/onceward/v1/InboxQueue.ts";
 import type { InboxSource } from "../../api/gen/onceward/v1/InboxSource.ts";
 import type { ListQueuesRequest__Output } from "../../api/gen/onceward/v1/ListQueuesRequest.ts";
 import type { ListQueuesResponse } from "../../api/gen/onceward/v1/ListQueuesResponse.ts";
-import { UPSTREAM } from "../../base/limits.ts";
 import type { QueueName } from "../../domain/inbox/operations.ts";
 import type { SourceStatus } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { timestamp } from "../record-message.ts";
 import type { SourceSettings } from "./hub.ts";
+import { reportOn } from "./queue-report.ts";
 
 type Deps = Pick<ServiceDeps, "store" | "inbox">;
 
@@ -25,7 +25,8 @@ export async function listQueues(deps: ServiceDeps, request: ListQueuesRequest__
   const namespace = fields.namespace("namespace", request.namespace);
   fields.check();
   const known = await knownSources(deps, namespace);
-  return { sources: known.map(sourceMessage), queues: known.flatMap((source) => queueMessages(deps, source)) };
+  const queues = known.flatMap((one) => targetsOf(one).map((target) => queueMessage(deps, namespace, one, target)));
+  return { sources: known.map(sourceMessage), queues: await Promise.all(queues) };
 }
 
 /** The names of the queues that ListQueues returns. */
@@ -63,22 +64,7 @@ function sourceMessage({ source, settings, status }: Known): InboxSource {
   };
 }
 
-function queueMessages({ inbox }: ServiceDeps, known: Known): InboxQueue[] {
-  const { source, settings, status } = known;
-  const [listed, stored] = [settings?.targets ?? [], status?.queues ?? []];
-  // A synchronous path still drains its `upstream` queue.
-  const delivered = settings !== undefined && listed.length === 0 ? [UPSTREAM] : listed;
-  return targetsOf(known).map((target) => {
-    const { waiting = 0, parked = 0, dead = 0 } = stored.find((queue) => queue.target === target) ?? {};
-    const configured = delivered.includes(target);
-    return {
-      source,
-      target,
-      waiting,
-      parked,
-      dead,
-      configured,
-      breakerOpen: configured && settings !== undefined && inbox.isBreakerOpen({ ...settings, target }),
-    };
-  });
+async function queueMessage(deps: Deps, namespace: string, { source, status }: Known, target: string) {
+  const { namespace: _, ...report } = await reportOn(deps, { namespace, source, target }, status);
+  return report satisfies InboxQueue;
 }

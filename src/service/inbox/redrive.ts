@@ -1,16 +1,19 @@
 import type { RedriveRequest__Output } from "../../api/gen/onceward/v1/RedriveRequest.ts";
 import type { RedriveResponse } from "../../api/gen/onceward/v1/RedriveResponse.ts";
+import type { RecordAddress } from "../../domain/address.ts";
 import { runOf } from "../../domain/inbox/entry.ts";
-import { isFinished } from "../../domain/record.ts";
+import { isFinished, type StoredRecord } from "../../domain/record.ts";
 import type { ListedEntry } from "../../store/inbox-port.ts";
 import type { Caller } from "../caller.ts";
 import { policies, retentionOf, type ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { type Action, audited, forAll, readAction } from "./action.ts";
 import { deliveryRecord } from "./delivery-record.ts";
-import { inboxOf, selectEntries } from "./selection.ts";
+import { inboxOf, selectEntries, selectEntriesOf } from "./selection.ts";
 
-/** Retries one page of dead letters. Records change first: after a crash, the recheck wakes their entries. */
+const STATES = { WAITING: "waiting", DEAD: "dead" } as const;
+
+/** Retries one page of deliveries now. Records change first: after a crash, the recheck makes their entries due. */
 export async function redrive(
   deps: ServiceDeps,
   request: RedriveRequest__Output,
@@ -18,16 +21,26 @@ export async function redrive(
 ): Promise<RedriveResponse> {
   const fields = new FieldChecks();
   const action = readAction(fields, request, caller);
+  const state = fields.choice("state", request.state, STATES, "dead");
+  if (request.state === "PARKED" || request.state === "DELIVERED") fields.reject("state", "must be WAITING or DEAD");
+  const { eventId } = request;
+  if (!/^([\w-]{32})?$/.test(eventId)) fields.reject("event_id", "must be the 32 characters of an event id");
   fields.check();
   const inbox = await inboxOf(deps, action);
   if (inbox === undefined) return {};
-  const { items, next } = await selectEntries(inbox, "dead", action);
-  const count = await audited(deps, action, { name: "redrive", selected: items.length }, async (changed) => {
+  const { items, next } = await (eventId === ""
+    ? selectEntries(inbox, state, action)
+    : selectEntriesOf(inbox, state, { ...action, eventId }));
+  const [prepare, kind] = state === "dead" ? ([resetRecord, "wake"] as const) : ([endBackoff, "hurry"] as const);
+  const about = { selected: items.length, ...(state === "waiting" && { state }), ...(eventId && { event: eventId }) };
+  const count = await audited(deps, action, { name: "redrive", ...about }, async (changed) => {
     await forAll(items, async (item) => {
-      if (await resetRecord(deps, action, item)) changed.push(item.entry);
+      if (await prepare(deps, action, item)) changed.push(item.entry);
     });
     if (action.dryRun || changed.length === 0) return;
-    await inbox.step(action.queue, { results: changed.sort().map((entry) => ({ kind: "wake", entry })), count: 0 });
+    await inbox.step(action.queue, { results: changed.sort().map((entry) => ({ kind, entry })), count: 0 });
+    // Otherwise only one of them would be sent, as the next probe.
+    if (state === "waiting") deps.inbox.healthOf(action.queue)?.breaker.close();
   });
   return { count, nextPageToken: next };
 }
@@ -38,9 +51,18 @@ async function resetRecord(deps: ServiceDeps, action: Action, { entry, head }: L
   const { address, outcome } = await deliveryRecord(deps, action.queue, head, runOf(entry));
   if (outcome.kind !== "found") return outcome.kind === "not_found";
   if (isFinished(outcome.record)) return false;
-  if (action.dryRun) return true;
+  return action.dryRun || (await resolveRetry(deps, address, outcome.record)) !== "finished";
+}
+
+/** False unless the delivery has failed and waits for its retry. */
+async function endBackoff(deps: ServiceDeps, action: Action, { entry, head }: ListedEntry): Promise<boolean> {
+  if (head === undefined) return false;
+  const { address, outcome } = await deliveryRecord(deps, action.queue, head, runOf(entry));
+  if (outcome.kind !== "found" || outcome.record.state !== "retryable") return false;
+  return action.dryRun || (await resolveRetry(deps, address, outcome.record)) === "resolved";
+}
+
+async function resolveRetry(deps: ServiceDeps, address: RecordAddress, { token }: StoredRecord) {
   const retention = retentionOf(policies(deps, address));
-  const { token } = outcome.record;
-  const { kind } = await deps.store.resolve(address, { resolution: "retry", result: undefined, token, retention });
-  return kind !== "finished";
+  return (await deps.store.resolve(address, { resolution: "retry", result: undefined, token, retention })).kind;
 }

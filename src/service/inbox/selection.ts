@@ -15,7 +15,7 @@ import {
 } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import type { FieldChecks } from "../field-checks.ts";
-import { listQueues } from "./list-queues.ts";
+import { queueNames } from "./list-queues.ts";
 
 export type SelectionRequest = ListGapsRequest__Output;
 
@@ -31,11 +31,7 @@ const CURSOR = new RegExp(`^[\\w-]{32}[0-9a-f]{28}[\\w-]{32}[a-z0-9._-]{0,${NAME
 
 /** @param cursor the part of `page_token` that is an entry */
 export function readSelection(fields: FieldChecks, request: SelectionRequest, cursor = request.pageToken): Selected {
-  const queue = {
-    namespace: fields.namespace("namespace", request.namespace),
-    source: fields.text("source", request.source, { min: 1, max: OPERATION_BYTES_MAX }),
-    target: fields.text("target", request.target, { min: 1, max: NAMESPACE_BYTES_MAX }),
-  };
+  const queue = readQueue(fields, request);
   const [fromMs, toMs] = [Number(request.fromMs) || undefined, Number(request.toMs) || undefined];
   if (fromMs !== undefined && toMs !== undefined && toMs <= fromMs) fields.reject("to_ms", "must be after from_ms");
   return {
@@ -44,6 +40,14 @@ export function readSelection(fields: FieldChecks, request: SelectionRequest, cu
     fromMs,
     toMs,
     limit: fields.pageSize(request.pageSize),
+  };
+}
+
+export function readQueue(fields: FieldChecks, request: InboxQueue): InboxQueue {
+  return {
+    namespace: fields.namespace("namespace", request.namespace),
+    source: fields.text("source", request.source, { min: 1, max: OPERATION_BYTES_MAX }),
+    target: fields.text("target", request.target, { min: 1, max: NAMESPACE_BYTES_MAX }),
   };
 }
 
@@ -68,12 +72,15 @@ export function readCursor(fields: FieldChecks, cursor: string): string {
  * @returns undefined if nothing was ever stored
  * @throws {OncewardError} INVALID_ARGUMENT for an unknown queue, because an empty result would hide a typo.
  */
-export async function inboxOf(deps: ServiceDeps, { queue, cursor }: Selected): Promise<InboxStore | undefined> {
+export async function inboxOf(
+  deps: ServiceDeps,
+  { queue, cursor }: Pick<Selected, "queue" | "cursor">,
+): Promise<InboxStore | undefined> {
   const configured = deps.inbox.source(queue.source);
   const isConfigured = configured?.namespace === queue.namespace && configured.targets.includes(queue.target);
   // A queue that was removed from the settings disappears with its last entry, which may be between two pages.
   if (!isConfigured && cursor === "") {
-    const { queues = [] } = await listQueues(deps, queue);
+    const queues = await queueNames(deps, queue.namespace);
     const targets = queues.filter(({ source }) => source === queue.source).map(({ target }) => target);
     if (targets.length === 0) throw unknownSource(queue.namespace);
     if (!targets.includes(queue.target)) throw unknownTarget(targets);
@@ -103,6 +110,20 @@ export function selectEntries(inbox: InboxStore, set: EntrySet, selected: Select
     (range) => inbox.list(selected.queue, set, range),
     (item) => item,
   );
+}
+
+/** The entries of one event: its delivery and those of its replay runs. They are adjacent in the queue. */
+export async function selectEntriesOf(
+  inbox: InboxStore,
+  set: EntrySet,
+  selected: Selected & { readonly eventId: string },
+): Promise<Page<ListedEntry>> {
+  const head = await inbox.head(selected.queue, selected.eventId);
+  if (head === undefined || !isSelected(head, selected)) return { items: [], next: "" };
+  const position = entryOf(head.position);
+  const range = { streamId: selected.streamId, cursor: position.slice(0, -1), limit: selected.limit };
+  const { items } = await inbox.list(selected.queue, set, range);
+  return { items: items.filter(({ entry }) => entry.startsWith(position)), next: "" };
 }
 
 export function selectEvents(

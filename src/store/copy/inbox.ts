@@ -19,6 +19,8 @@ interface EntryRange {
 }
 
 export interface StoredSource extends InboxSource, Pick<SourceItem, "targets" | "arrival" | "keepMs" | "keepBytes"> {
+  /** The targets whose queues are paused. */
+  readonly paused: readonly string[];
   /** The positions of the first events from `from` on. */
   positions(from: string, limit: number): Promise<readonly Entry[]>;
   entries(target: string, set: "line" | "dead", range: EntryRange): Promise<readonly Entry[]>;
@@ -50,7 +52,8 @@ export async function* readInboxSource(stored: StoredSource): AsyncGenerator<Pag
     }
     from = before;
   }
-  yield { items: [builder.counts] };
+  const [{ counts }, { paused }] = [builder, stored];
+  yield { items: paused.length === 0 ? [counts] : [counts, { ...counts, kind: "pause", paused }] };
 }
 
 /** @throws {CopyError} if the head is corrupt, which only a file from elsewhere can cause. */

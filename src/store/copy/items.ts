@@ -40,6 +40,13 @@ export interface SourceItem extends InboxSource {
   readonly keepBytes: number;
 }
 
+/** Follows the item of a source that has paused queues. It repeats that item, because a store may write both as one. */
+interface PauseItem extends Omit<SourceItem, "kind"> {
+  readonly kind: "pause";
+  /** The targets whose queues are paused. */
+  readonly paused: readonly string[];
+}
+
 export interface EventItem extends InboxSource {
   readonly kind: "event";
   /** The packed head. Its number of open entries is that of the entry items. */
@@ -69,7 +76,7 @@ export interface RowItem {
   readonly row: string;
 }
 
-export type InboxItem = SourceItem | EventItem | ChunkItem | EntryItem;
+export type InboxItem = SourceItem | PauseItem | EventItem | ChunkItem | EntryItem;
 export type Item = RecordItem | RemovalItem | StreamItem | RowItem | InboxItem;
 
 export const NO_BYTES: Buffer = Buffer.alloc(0);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { LIST_SCAN_MAX } from "../../../src/store/inbox-port.ts";
+import { LAG_SCAN_MAX, LIST_SCAN_MAX } from "../../../src/store/inbox-port.ts";
 import type { SetUp } from "../../support/inbox-harness.ts";
 import { nameOf, numbered } from "../../support/inbox-queue.ts";
 
@@ -77,18 +77,33 @@ function statusCases(setUp: SetUp): void {
     });
   });
 
-  it("reports how long the first entry has been due, and omits empty queues", async () => {
+  it("reports the age of the oldest waiting event, also while it is sent or backs off", async () => {
     const { queue, advance } = setUp();
-    const lag = async () => (await queue.status())?.queues.map(({ lagMs }) => lagMs);
-    await queue.add("a");
-    await advance(700);
-    expect(await lag()).toEqual([700]);
-    await queue.claim();
-    await queue.report("later", "a", 100);
-    expect(await lag()).toEqual([0]);
-    await advance(130);
-    expect(await lag()).toEqual([30]);
+    const lag = async () => (await queue.status())?.queues.map(({ lagMs, samples }) => [lagMs, ...samples.map(nameOf)]);
+    for (const [key, stream] of Object.entries({ a: "s", b: "", c: "t", d: "u" })) {
+      await queue.add(key, { stream });
+      await advance(100);
+    }
+    expect(await lag()).toEqual([[400, "a"]]);
+    await queue.claim({ count: 3 });
+    expect(await lag()).toEqual([[400, "a"]]);
+    await queue.step({ results: ["a", "b", "c"].map((key, n) => queue.result("later", key, 900 - n)), count: 0 });
+    await advance(50);
+    expect(await lag()).toEqual([[450, "a"]]);
+    await queue.step({ results: [{ kind: "dead", entry: queue.result("done", "a").entry }], count: 0 });
+    expect(await lag()).toEqual([[350, "b", "a"]]);
+    await queue.report("done", "a");
+    await advance(1000);
     await queue.drain();
     expect(await lag()).toEqual([]);
+  });
+
+  it("finds the oldest unordered event among more retries than it reads", async () => {
+    const { queue } = setUp();
+    const keys = numbered(LAG_SCAN_MAX + 2);
+    await queue.addAll(keys);
+    await Promise.all([queue.claim(), queue.claim()]);
+    for (const key of keys.slice(0, 2)) await queue.report("later", key, key === keys[0] ? 20 : 10);
+    expect((await queue.status())?.queues[0]?.samples.map(nameOf)).toEqual([keys[0]]);
   });
 }

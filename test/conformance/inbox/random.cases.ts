@@ -8,7 +8,7 @@ import { nameOf, TestQueue } from "../../support/inbox-queue.ts";
 
 export const SEED = Number(process.env.ONCEWARD_SEED ?? 1);
 const TARGETS = ["main", "audit"];
-const KINDS = ["done", "done", "done", "later", "parked", "dead", "wake"] as const;
+const KINDS = ["done", "done", "done", "later", "parked", "dead", "wake", "hurry"] as const;
 const CALLS = 600;
 const CHECK_EVERY = 20;
 
@@ -49,7 +49,7 @@ export async function playRandomCalls(harness: InboxHarness, seed: number): Prom
 async function randomCall(queue: TestQueue, claimed: string[], below: (end: number) => number): Promise<unknown> {
   const n = below(80);
   const limits = { backlogEntries: 50, backlogBytes: 40_000, bodyBytesMax: 2000 };
-  const options = { targets: below(2) === 0 ? TARGETS : [queue.target], limits };
+  const options = { targets: below(2) === 0 ? TARGETS : [queue.target], limits, order: "newer" } as const;
   const choice = below(20);
   if (choice < 8) {
     const place = [{}, { stream: "by arrival" }, { stream: "s", sequence: n }, { stream: "t", sequence: n % 3 }][n % 4];

@@ -8,6 +8,8 @@ export function stepCases(setUp: SetUp): void {
   describe("results", () => resultCases(setUp));
   describe("streams", () => streamCases(setUp));
   describe("rate", () => rateCases(setUp));
+  describe("hurry", () => hurryCases(setUp));
+  describe("pause", () => pauseCases(setUp));
 }
 
 function claimCases(setUp: SetUp): void {
@@ -188,6 +190,19 @@ function rateCases(setUp: SetUp): void {
     expect(await queue.claim({ ratePerSecond: 20 })).toHaveLength(3);
   });
 
+  it("waits at most one interval after the rate is raised or the clock steps back", async () => {
+    const { queue, advance } = setUp();
+    await queue.addAll(numbered(5));
+    expect(await queue.claim({ ratePerSecond: 1 / 60 })).toHaveLength(1);
+    for (const stepMs of [0, -3_600_000]) {
+      await advance(stepMs);
+      expect(await queue.step({ ratePerSecond: 1 })).toMatchObject({ claims: [], nextInMs: 1000 });
+      await advance(1000);
+      expect(await queue.claim({ ratePerSecond: 1 })).toHaveLength(1);
+    }
+    await advance(3_600_000);
+  });
+
   it("shares a target's rate among its sources, but not with other targets", async () => {
     const { queue, advance } = setUp();
     const [otherSource, otherTarget] = [queue.with({ source: "orders" }), queue.with({ target: "audit" })];
@@ -202,5 +217,55 @@ function rateCases(setUp: SetUp): void {
     expect(await counts()).toEqual([0, 0, 0]);
     await advance(1000);
     expect(await counts()).toEqual([1, 0, 1]);
+  });
+}
+
+function hurryCases(setUp: SetUp): void {
+  it("makes a retry due now, and leaves claimed and parked entries alone", async () => {
+    const { queue } = setUp();
+    const keys = ["retry", "claimed", "parked"];
+    await queue.addAll(keys);
+    await queue.claim();
+    await queue.step({ results: [queue.result("later", "retry", 5000), queue.result("parked", "parked")] });
+    const { applied, claims } = await queue.step({ results: keys.map((key) => queue.result("hurry", key)) });
+    expect([applied, claims.map(({ head }) => head?.details.key)]).toEqual([[true, false, false], ["retry"]]);
+  });
+
+  it("happens under newer when a higher sequence number is added", async () => {
+    const { queue } = setUp();
+    await queue.add("a", { stream: "s", sequence: 1, order: "newer" });
+    await queue.claim();
+    await queue.add("while claimed", { stream: "s", sequence: 2, order: "newer" });
+    expect(await queue.claim()).toEqual([]);
+    await queue.report("later", "a", 5000);
+    await queue.add("tie", { stream: "s", sequence: 1, order: "newer" });
+    await queue.add("next", { stream: "s", sequence: 3, order: "next" });
+    await queue.add("other", { stream: "t", sequence: 3, order: "newer" });
+    expect(await queue.claim()).toEqual(["other"]);
+    await queue.add("newer", { stream: "s", sequence: 4, order: "newer" });
+    expect(await queue.claim()).toEqual(["a"]);
+  });
+}
+
+function pauseCases(setUp: SetUp): void {
+  it("stops the claims of one queue, but not its events and results", async () => {
+    const { queue, inbox } = setUp();
+    const [otherSource, otherTarget] = [queue.with({ source: "orders" }), queue.with({ target: "audit" })];
+    await queue.add("a");
+    await queue.claim();
+    expect([await inbox.setPaused(queue, true), await inbox.setPaused(queue, true)]).toEqual([true, false]);
+    for (const one of [queue, otherSource, otherTarget]) await one.add(`${one.target} b`);
+    expect(await queue.step({ results: [queue.result("done", "a")] })).toMatchObject({ claims: [], applied: [true] });
+    expect([await otherSource.drain(), await otherTarget.drain()]).toEqual([["main b"], ["audit b"]]);
+    expect([await inbox.setPaused(queue, false), await inbox.setPaused(queue, false)]).toEqual([true, false]);
+    expect(await queue.drain()).toEqual(["main b"]);
+  });
+
+  it("is reported for a queue that never had an event", async () => {
+    const { queue, inbox } = setUp();
+    await inbox.setPaused(queue, true);
+    expect((await queue.status())?.queues).toMatchObject([{ target: "main", waiting: 0, paused: true }]);
+    await inbox.setPaused(queue, false);
+    expect((await queue.status())?.queues).toEqual([]);
   });
 }

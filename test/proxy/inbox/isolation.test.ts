@@ -1,4 +1,4 @@
-/** One failure must not delay the deliveries that it does not concern. Long pauses and timeouts make a delay endless. */
+/** One failure must not delay other deliveries. Long pauses and timeouts make a delay endless. */
 import { expect, it, type TestContext } from "vitest";
 import { sleep } from "../../../src/base/wait.ts";
 import { inboxSlot } from "../../../src/store/redis/inbox/keys.ts";
@@ -27,7 +27,7 @@ onBothStores("the queues of one target", (store) => {
     await eventually(() => expect(lab.metrics().isBreakerOpen).toBe(true));
     await postAll("/healthy", 3);
     await eventually(() => expect(requestsTo("/healthy")).toBe(3));
-    expect(lab.deps.inbox.isBreakerOpen({ ...lab.queue(), source: "/healthy" })).toBe(false);
+    expect(lab.deps.inbox.healthOf({ ...lab.queue(), source: "/healthy" })?.breaker.isOpen).toBe(false);
     expect(requestsTo(PATH)).toBeLessThan(30);
   });
 

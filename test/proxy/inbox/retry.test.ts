@@ -203,7 +203,7 @@ onBothStores("the limits of a target", (store) => {
     const lab = await openLab(context, store(), { targets: { upstream: { ...QUICK, ...breaker } } });
     lab.upstream.respond = ({ id }) => (id === "good" ? 200 : 500);
     await lab.accept(event("a"), event("b"));
-    await eventually(() => expect(lab.deps.inbox.isBreakerOpen(lab.queue())).toBe(true));
+    await eventually(() => expect(lab.deps.inbox.healthOf(lab.queue())?.breaker.isOpen).toBe(true));
     await lab.accept(event("good"));
     await eventually(() => expect(lab.messages()).toContain("the circuit breaker closed"));
   });

@@ -19,6 +19,8 @@ type Method<Name> = Name extends `InboxService/${infer Short}` ? Short : never;
 export interface InboxConfig {
   /** The topic `orders`, with the target `a` unless it says otherwise. Null leaves it out. */
   readonly topic?: Fields | null;
+  /** The names of further topics, each with the target `a`. */
+  readonly otherTopics?: readonly string[];
   /** The webhook at `/hook`. */
   readonly webhook?: Fields;
   /** Settings of the targets `a`, `b` and `upstream`. */
@@ -128,12 +130,14 @@ interface Place {
   readonly logged: Fields[];
 }
 
-async function start({ topic, webhook, target }: InboxConfig, { namespace, folder, store, service, logged }: Place) {
+async function start(config: InboxConfig, { namespace, folder, store, service, logged }: Place) {
+  const { topic, otherTopics = [], webhook, target } = config;
+  const others = otherTopics.map((name) => ({ name, namespace, targets: ["a"] }));
   const url = (name: string) => ({ url: `http://${service}/${name}`, sign: "none", ...TARGET, ...target });
   const secrets = "env:SENDER_SECRET";
   const file = join(folder, "onceward.yaml");
   const settings = {
-    topics: topic === null ? [] : [{ name: "orders", namespace, targets: ["a"], ...topic }],
+    topics: topic === null ? [] : [{ name: "orders", namespace, targets: ["a"], ...topic }, ...others],
     ...(webhook && { webhooks: [{ path: "/hook", namespace, secrets, targets: ["upstream"], ...webhook }] }),
     targets: { a: url("a"), b: url("b"), ...(webhook && { upstream: { ...TARGET, ...target } }) },
   };

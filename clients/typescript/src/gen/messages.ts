@@ -54,6 +54,8 @@ export const RPCS = {
   "InboxService/Redrive": ["/onceward.v1.InboxService/Redrive", "RedriveRequest", "RedriveResponse"],
   "InboxService/Discard": ["/onceward.v1.InboxService/Discard", "DiscardRequest", "DiscardResponse"],
   "InboxService/Replay": ["/onceward.v1.InboxService/Replay", "ReplayRequest", "ReplayResponse"],
+  "InboxService/PauseQueue": ["/onceward.v1.InboxService/PauseQueue", "PauseQueueRequest", "PauseQueueResponse"],
+  "InboxService/ResumeQueue": ["/onceward.v1.InboxService/ResumeQueue", "ResumeQueueRequest", "ResumeQueueResponse"],
   "LeaseService/Acquire": ["/onceward.v1.LeaseService/Acquire", "AcquireRequest", "AcquireResponse"],
   "LeaseService/Renew": ["/onceward.v1.LeaseService/Renew", "LeaseServiceRenewRequest", "LeaseServiceRenewResponse"],
   "LeaseService/Release": ["/onceward.v1.LeaseService/Release", "LeaseServiceReleaseRequest", "LeaseServiceReleaseResponse"],
@@ -548,6 +550,10 @@ export interface Messages {
     readonly dead: Uint64;
     readonly configured: boolean;
     readonly breakerOpen: boolean;
+    readonly paused: boolean;
+    readonly lastError: string;
+    readonly lagMs?: Uint64;
+    readonly _lagMs?: "lagMs";
   };
   InboxSource: {
     readonly source: string;
@@ -785,6 +791,16 @@ export interface Messages {
     readonly outcome: string;
     readonly count: Uint64;
   };
+  PauseQueueRequest: {
+    readonly namespace: string;
+    readonly source: string;
+    readonly target: string;
+    readonly reason: string;
+    readonly actor: string;
+  };
+  PauseQueueResponse: {
+    readonly changed: boolean;
+  };
   ReadResultRequest: {
     readonly address: Messages["RecordAddress"] | undefined;
     readonly reason: string;
@@ -843,6 +859,8 @@ export interface Messages {
     readonly reason: string;
     readonly actor: string;
     readonly dryRun: boolean;
+    readonly state: "STATE_UNSPECIFIED" | "WAITING" | "PARKED" | "DEAD" | "DELIVERED";
+    readonly eventId: string;
   };
   RedriveResponse: {
     readonly count: number;
@@ -928,6 +946,16 @@ export interface Messages {
     readonly reference: string;
     readonly bodySize: Uint64;
     readonly bodySha256: string;
+  };
+  ResumeQueueRequest: {
+    readonly namespace: string;
+    readonly source: string;
+    readonly target: string;
+    readonly reason: string;
+    readonly actor: string;
+  };
+  ResumeQueueResponse: {
+    readonly changed: boolean;
   };
   RetriedOperation: {
     readonly namespace: string;
@@ -1145,7 +1173,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   GetStatsResponse: [[1,"namespaces","NamespaceStats","repeated"], [5,"retriedOperations","RetriedOperation","repeated"], [6,"retriedRecords","RetriedRecord","repeated"], [2,"uptimeMs","uint64"], [3,"inFlight","uint32"], [4,"waiters","uint32"]],
   GroupRecordsRequest: [[2,"states",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"],"repeated"], [1,"namespace","string"], [3,"olderThanMs","uint64"], [5,"errorContains","string"], [6,"pageToken","string"], [7,"keyContains","string"], [8,"startedAfterMs","uint64"], [9,"startedBeforeMs","uint64"], [10,"excludeInbox","bool"], [4,"operation","string","optional","_operation"]],
   GroupRecordsResponse: [[1,"groups","RecordGroup","repeated"], [2,"nextPageToken","string"], [3,"supportsSearch","bool"]],
-  InboxQueue: [[1,"source","string"], [2,"target","string"], [3,"waiting","uint64"], [4,"parked","uint64"], [5,"dead","uint64"], [6,"configured","bool"], [7,"breakerOpen","bool"]],
+  InboxQueue: [[1,"source","string"], [2,"target","string"], [3,"waiting","uint64"], [4,"parked","uint64"], [5,"dead","uint64"], [6,"configured","bool"], [7,"breakerOpen","bool"], [8,"paused","bool"], [10,"lastError","string"], [9,"lagMs","uint64","optional","_lagMs"]],
   InboxSource: [[1,"source","string"], [2,"backlogBytes","uint64"], [3,"backlogBytesMax","uint64"], [4,"backlogEntries","uint64"], [5,"backlogEntriesMax","uint64"], [6,"keptBytes","uint64"], [7,"oldestKeptAt","instant"], [8,"shortage","string"]],
   InspectRequest: [[1,"namespace","string"], [2,"resource","string"]],
   InspectResponse: [[1,"held","bool"], [2,"lease","Lease"]],
@@ -1179,12 +1207,14 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   OperationRetries: [[9,"delayCounts","uint64","repeated"], [1,"namespace","string"], [2,"operation","string"], [3,"begins","uint64"], [4,"starts","uint64"], [5,"replays","uint64"], [6,"duplicates","uint64"], [7,"retriesSucceeded","uint64"], [8,"retriesFailed","uint64"], [10,"warning","string"], [11,"learned","bool"]],
   Ordering: [[1,"sequence","uint64"], [2,"mode",["MODE_UNSPECIFIED","STRICT_NEXT","MONOTONIC","LAST_WRITE_WINS","EXACT"]], [3,"epoch","uint64"], [4,"tiebreak","uint64"], [6,"onUnknownStream",["UNKNOWN_STREAM_UNSPECIFIED","REQUIRE_INITIAL","ADOPT"]], [7,"onTerminalFailure",["TERMINAL_FAILURE_UNSPECIFIED","BLOCK","SKIP"]], [5,"initial","uint64","optional","_initial"]],
   OutcomeCount: [[1,"rpc","string"], [2,"outcome","string"], [3,"count","uint64"]],
+  PauseQueueRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"reason","string"], [5,"actor","string"]],
+  PauseQueueResponse: [[1,"changed","bool"]],
   ReadResultRequest: [[1,"address","RecordAddress"], [2,"reason","string"], [3,"actor","string"]],
   ReadResultResponse: [[1,"record","Record"]],
   Record: [[17,"history","EndedAttempt","repeated"], [1,"address","RecordAddress"], [2,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [3,"attempts","uint32"], [4,"result","Result"], [5,"createdAt","instant"], [6,"updatedAt","instant"], [7,"finishedAt","instant"], [8,"expiresAt","instant"], [9,"owner","string"], [10,"checkpoint","Checkpoint"], [11,"lastError","string"], [12,"duplicates","uint64"], [13,"traceparent","string"], [14,"resultOmitted","bool"], [15,"leaseUntil","instant"], [16,"fencingToken","uint64"], [18,"attemptTraceparent","string"], [19,"startedAt","instant"]],
   RecordAddress: [[1,"namespace","string"], [2,"operation","string"], [3,"stream","string"], [4,"key","string"]],
   RecordGroup: [[5,"states","UnfinishedCount","repeated"], [8,"examples","RecordAddress","repeated"], [1,"id","string"], [2,"operation","string"], [3,"errorPattern","string"], [4,"count","uint64"], [6,"firstAt","instant"], [7,"lastAt","instant"]],
-  RedriveRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"]],
+  RedriveRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"stream","string"], [5,"key","string"], [6,"fromMs","uint64"], [7,"toMs","uint64"], [8,"pageSize","uint32"], [9,"pageToken","string"], [10,"reason","string"], [11,"actor","string"], [12,"dryRun","bool"], [13,"state",["STATE_UNSPECIFIED","WAITING","PARKED","DEAD","DELIVERED"]], [14,"eventId","string"]],
   RedriveResponse: [[1,"count","uint32"], [2,"nextPageToken","string"]],
   ReleaseRequest: [[1,"address","RecordAddress"], [2,"fencingToken","uint64"]],
   ReleaseResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RELEASED","FENCED","FINISHED","NOT_FOUND"]]],
@@ -1198,6 +1228,8 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   ResolveRequest: [[1,"address","RecordAddress"], [2,"resolution",["RESOLUTION_UNSPECIFIED","SUCCEEDED","FAILED","RETRY"]], [3,"result","Result"], [4,"reason","string"], [5,"actor","string"], [6,"fencingToken","uint64"], [7,"tombstoneRetentionMs","uint64"], [8,"seenUpdatedAtMs","uint64"], [9,"tombstoneAtLeast","bool"]],
   ResolveResponse: [[1,"outcome",["OUTCOME_UNSPECIFIED","RESOLVED","IN_PROGRESS","FINISHED","FENCED","NOT_FOUND"]]],
   Result: [[7,"omitted","string","repeated"], [3,"metadata","string","map"], [1,"body","bytes"], [2,"contentType","string"], [4,"reference","string"], [5,"bodySize","uint64"], [6,"bodySha256","digest"]],
+  ResumeQueueRequest: [[1,"namespace","string"], [2,"source","string"], [3,"target","string"], [4,"reason","string"], [5,"actor","string"]],
+  ResumeQueueResponse: [[1,"changed","bool"]],
   RetriedOperation: [[1,"namespace","string"], [2,"operation","string"], [3,"duplicates","uint64"], [4,"duplicatesAtLeast","uint64"]],
   RetriedRecord: [[1,"address","RecordAddress"], [2,"duplicates","uint64"], [3,"duplicatesAtLeast","uint64"]],
   RetryAnomaly: [[1,"namespace","string"], [2,"operation","string"], [3,"caller","string"], [4,"callers","uint32"], [5,"feature","string"], [6,"explanation","string"], [7,"active","bool"], [8,"firstSeenAt","instant"], [9,"lastSeenAt","instant"]],

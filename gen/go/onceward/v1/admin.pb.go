@@ -1973,7 +1973,7 @@ type AuditEntry struct {
 	// The namespace, or `*` for an action that affects the whole store.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// `resolve`, `forget`, `run`, `erase`, `read_result`, `read_event`, `skip`, `reset`, `force_release`, `redrive`,
-	// `discard`, `replay`, `upgrade` or `accept_loss`. Later versions may add others.
+	// `discard`, `replay`, `pause`, `resume`, `upgrade` or `accept_loss`. Later versions may add others.
 	Action string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
 	// `done` if the entry was written together with the action. An action that takes several steps has two entries:
 	// `requested` before it starts, then its outcome, such as `done` or `not_held`. After `failed`, a part of it may

@@ -588,8 +588,16 @@ type InboxQueue struct {
 	Dead uint64 `protobuf:"varint,5,opt,name=dead,proto3" json:"dead,omitempty"`
 	// False = the queue is not in this sidecar's settings, so this sidecar does not deliver from it.
 	Configured bool `protobuf:"varint,6,opt,name=configured,proto3" json:"configured,omitempty"`
-	// The target's circuit breaker is open in this sidecar. Each sidecar has its own.
-	BreakerOpen   bool `protobuf:"varint,7,opt,name=breaker_open,json=breakerOpen,proto3" json:"breaker_open,omitempty"`
+	// The queue's circuit breaker is open in this sidecar. Each sidecar has its own.
+	BreakerOpen bool `protobuf:"varint,7,opt,name=breaker_open,json=breakerOpen,proto3" json:"breaker_open,omitempty"`
+	// An operator has paused the queue.
+	Paused bool `protobuf:"varint,8,opt,name=paused,proto3" json:"paused,omitempty"`
+	// Age of the oldest event that is due, being sent or backing off, in milliseconds; 0 = there is none. Not set = the
+	// sidecar has version 0.1.0.
+	LagMs *uint64 `protobuf:"varint,9,opt,name=lag_ms,json=lagMs,proto3,oneof" json:"lag_ms,omitempty"`
+	// This sidecar's latest failure in the queue, or else that of the oldest waiting delivery or of a dead letter,
+	// truncated to 1 KiB. Empty = none.
+	LastError     string `protobuf:"bytes,10,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -673,6 +681,27 @@ func (x *InboxQueue) GetBreakerOpen() bool {
 	return false
 }
 
+func (x *InboxQueue) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
+func (x *InboxQueue) GetLagMs() uint64 {
+	if x != nil && x.LagMs != nil {
+		return *x.LagMs
+	}
+	return 0
+}
+
+func (x *InboxQueue) GetLastError() string {
+	if x != nil {
+		return x.LastError
+	}
+	return ""
+}
+
 // The delivery of an event to one target.
 type Delivery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -686,7 +715,7 @@ type Delivery struct {
 	Address *RecordAddress `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
 	// Attempts since the event was accepted or last redriven. A failure to connect is not an attempt.
 	Attempts uint32 `protobuf:"varint,5,opt,name=attempts,proto3" json:"attempts,omitempty"`
-	// Why the latest attempt failed, truncated to 1 KiB. Empty = none has failed.
+	// Why the latest attempt or connection failed, truncated to 1 KiB. Empty = none has failed.
 	LastError string `protobuf:"bytes,6,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
 	// Why the delivery is unfinished, or that it is finished.
 	State Delivery_State `protobuf:"varint,7,opt,name=state,proto3,enum=onceward.v1.Delivery_State" json:"state,omitempty"`
@@ -1914,7 +1943,7 @@ func (x *SequenceRange) GetTo() uint64 {
 	return 0
 }
 
-// Which dead letters to retry.
+// Which deliveries to retry.
 type RedriveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in ListDeliveries.
@@ -1940,7 +1969,12 @@ type RedriveRequest struct {
 	// The person or tool that acts, for the audit log. 0..256 bytes. It is not verified.
 	Actor string `protobuf:"bytes,11,opt,name=actor,proto3" json:"actor,omitempty"`
 	// Count the deliveries and change nothing.
-	DryRun        bool `protobuf:"varint,12,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	DryRun bool `protobuf:"varint,12,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// `DEAD`, or `WAITING` for deliveries that have failed and wait for their retry. Unspecified = `DEAD`. A sidecar of
+	// version 0.1.0 ignores this field and `event_id`.
+	State Delivery_State `protobuf:"varint,13,opt,name=state,proto3,enum=onceward.v1.Delivery_State" json:"state,omitempty"`
+	// Only the deliveries of this event, which take one page. Empty = all.
+	EventId       string `protobuf:"bytes,14,opt,name=event_id,json=eventId,proto3" json:"event_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2059,10 +2093,24 @@ func (x *RedriveRequest) GetDryRun() bool {
 	return false
 }
 
+func (x *RedriveRequest) GetState() Delivery_State {
+	if x != nil {
+		return x.State
+	}
+	return Delivery_STATE_UNSPECIFIED
+}
+
+func (x *RedriveRequest) GetEventId() string {
+	if x != nil {
+		return x.EventId
+	}
+	return ""
+}
+
 // What one Redrive call did.
 type RedriveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Dead letters that were queued again, or would be in a dry run.
+	// Deliveries that were queued again, or would be in a dry run.
 	Count uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
 	// Continues with the rest of the selection. Opaque. Empty = finished.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
@@ -2544,6 +2592,262 @@ func (x *ReplayResponse) GetNextPageToken() string {
 	return ""
 }
 
+// Which queue to pause.
+type PauseQueueRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in ListDeliveries.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// As in ListDeliveries.
+	Source string `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
+	// As in ListDeliveries.
+	Target string `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"`
+	// As in Redrive.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// As in Redrive.
+	Actor         string `protobuf:"bytes,5,opt,name=actor,proto3" json:"actor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseQueueRequest) Reset() {
+	*x = PauseQueueRequest{}
+	mi := &file_onceward_v1_inbox_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseQueueRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseQueueRequest) ProtoMessage() {}
+
+func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_inbox_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseQueueRequest.ProtoReflect.Descriptor instead.
+func (*PauseQueueRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *PauseQueueRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *PauseQueueRequest) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *PauseQueueRequest) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
+func (x *PauseQueueRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *PauseQueueRequest) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+// What PauseQueue did.
+type PauseQueueResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False = the queue was already paused.
+	Changed       bool `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseQueueResponse) Reset() {
+	*x = PauseQueueResponse{}
+	mi := &file_onceward_v1_inbox_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseQueueResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseQueueResponse) ProtoMessage() {}
+
+func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_inbox_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseQueueResponse.ProtoReflect.Descriptor instead.
+func (*PauseQueueResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *PauseQueueResponse) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
+}
+
+// Which queue to resume.
+type ResumeQueueRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in ListDeliveries.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// As in ListDeliveries.
+	Source string `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
+	// As in ListDeliveries.
+	Target string `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"`
+	// As in Redrive.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// As in Redrive.
+	Actor         string `protobuf:"bytes,5,opt,name=actor,proto3" json:"actor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeQueueRequest) Reset() {
+	*x = ResumeQueueRequest{}
+	mi := &file_onceward_v1_inbox_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeQueueRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeQueueRequest) ProtoMessage() {}
+
+func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_inbox_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeQueueRequest.ProtoReflect.Descriptor instead.
+func (*ResumeQueueRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *ResumeQueueRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *ResumeQueueRequest) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *ResumeQueueRequest) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
+func (x *ResumeQueueRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ResumeQueueRequest) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+// What ResumeQueue did.
+type ResumeQueueResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False = the queue was not paused.
+	Changed       bool `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeQueueResponse) Reset() {
+	*x = ResumeQueueResponse{}
+	mi := &file_onceward_v1_inbox_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeQueueResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeQueueResponse) ProtoMessage() {}
+
+func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_inbox_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeQueueResponse.ProtoReflect.Descriptor instead.
+func (*ResumeQueueResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_inbox_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *ResumeQueueResponse) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
+}
+
 var File_onceward_v1_inbox_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_inbox_proto_rawDesc = "" +
@@ -2580,7 +2884,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\n" +
 	"kept_bytes\x18\x06 \x01(\x04R\tkeptBytes\x12@\n" +
 	"\x0eoldest_kept_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\foldestKeptAt\x12\x1a\n" +
-	"\bshortage\x18\b \x01(\tR\bshortage\"\xc5\x01\n" +
+	"\bshortage\x18\b \x01(\tR\bshortage\"\xa3\x02\n" +
 	"\n" +
 	"InboxQueue\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x16\n" +
@@ -2591,7 +2895,13 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\n" +
 	"configured\x18\x06 \x01(\bR\n" +
 	"configured\x12!\n" +
-	"\fbreaker_open\x18\a \x01(\bR\vbreakerOpen\"\xa5\x04\n" +
+	"\fbreaker_open\x18\a \x01(\bR\vbreakerOpen\x12\x16\n" +
+	"\x06paused\x18\b \x01(\bR\x06paused\x12\x1a\n" +
+	"\x06lag_ms\x18\t \x01(\x04H\x00R\x05lagMs\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"last_error\x18\n" +
+	" \x01(\tR\tlastErrorB\t\n" +
+	"\a_lag_ms\"\xa5\x04\n" +
 	"\bDelivery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\tR\x06stream\x12\x1f\n" +
@@ -2722,7 +3032,7 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\x05_last\"3\n" +
 	"\rSequenceRange\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\x04R\x02to\"\xb9\x02\n" +
+	"\x02to\x18\x02 \x01(\x04R\x02to\"\x87\x03\n" +
 	"\x0eRedriveRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
@@ -2737,7 +3047,9 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\x06reason\x18\n" +
 	" \x01(\tR\x06reason\x12\x14\n" +
 	"\x05actor\x18\v \x01(\tR\x05actor\x12\x17\n" +
-	"\adry_run\x18\f \x01(\bR\x06dryRun\"O\n" +
+	"\adry_run\x18\f \x01(\bR\x06dryRun\x121\n" +
+	"\x05state\x18\r \x01(\x0e2\x1b.onceward.v1.Delivery.StateR\x05state\x12\x19\n" +
+	"\bevent_id\x18\x0e \x01(\tR\aeventId\"O\n" +
 	"\x0fRedriveResponse\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xec\x02\n" +
@@ -2779,7 +3091,23 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\x03run\x18\r \x01(\tR\x03run\"N\n" +
 	"\x0eReplayResponse\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken2\xdf\x04\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8f\x01\n" +
+	"\x11PauseQueueRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
+	"\x06target\x18\x03 \x01(\tR\x06target\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05actor\x18\x05 \x01(\tR\x05actor\".\n" +
+	"\x12PauseQueueResponse\x12\x18\n" +
+	"\achanged\x18\x01 \x01(\bR\achanged\"\x90\x01\n" +
+	"\x12ResumeQueueRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
+	"\x06target\x18\x03 \x01(\tR\x06target\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05actor\x18\x05 \x01(\tR\x05actor\"/\n" +
+	"\x13ResumeQueueResponse\x12\x18\n" +
+	"\achanged\x18\x01 \x01(\bR\achanged2\x80\x06\n" +
 	"\fInboxService\x12D\n" +
 	"\aEnqueue\x12\x1b.onceward.v1.EnqueueRequest\x1a\x1c.onceward.v1.EnqueueResponse\x12M\n" +
 	"\n" +
@@ -2789,7 +3117,10 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\bListGaps\x12\x1c.onceward.v1.ListGapsRequest\x1a\x1d.onceward.v1.ListGapsResponse\x12D\n" +
 	"\aRedrive\x12\x1b.onceward.v1.RedriveRequest\x1a\x1c.onceward.v1.RedriveResponse\x12D\n" +
 	"\aDiscard\x12\x1b.onceward.v1.DiscardRequest\x1a\x1c.onceward.v1.DiscardResponse\x12A\n" +
-	"\x06Replay\x12\x1a.onceward.v1.ReplayRequest\x1a\x1b.onceward.v1.ReplayResponseBO\n" +
+	"\x06Replay\x12\x1a.onceward.v1.ReplayRequest\x1a\x1b.onceward.v1.ReplayResponse\x12M\n" +
+	"\n" +
+	"PauseQueue\x12\x1e.onceward.v1.PauseQueueRequest\x1a\x1f.onceward.v1.PauseQueueResponse\x12P\n" +
+	"\vResumeQueue\x12\x1f.onceward.v1.ResumeQueueRequest\x1a .onceward.v1.ResumeQueueResponseBO\n" +
 	"\x0fcom.onceward.v1P\x01Z:github.com/onceward/onceward/gen/go/onceward/v1;oncewardv1b\x06proto3"
 
 var (
@@ -2805,7 +3136,7 @@ func file_onceward_v1_inbox_proto_rawDescGZIP() []byte {
 }
 
 var file_onceward_v1_inbox_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_onceward_v1_inbox_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_onceward_v1_inbox_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_onceward_v1_inbox_proto_goTypes = []any{
 	(EnqueueResponse_Outcome)(0),   // 0: onceward.v1.EnqueueResponse.Outcome
 	(Delivery_State)(0),            // 1: onceward.v1.Delivery.State
@@ -2835,55 +3166,64 @@ var file_onceward_v1_inbox_proto_goTypes = []any{
 	(*DiscardResponse)(nil),        // 25: onceward.v1.DiscardResponse
 	(*ReplayRequest)(nil),          // 26: onceward.v1.ReplayRequest
 	(*ReplayResponse)(nil),         // 27: onceward.v1.ReplayResponse
-	(*timestamppb.Timestamp)(nil),  // 28: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 29: onceward.v1.RecordAddress
-	(*Record)(nil),                 // 30: onceward.v1.Record
+	(*PauseQueueRequest)(nil),      // 28: onceward.v1.PauseQueueRequest
+	(*PauseQueueResponse)(nil),     // 29: onceward.v1.PauseQueueResponse
+	(*ResumeQueueRequest)(nil),     // 30: onceward.v1.ResumeQueueRequest
+	(*ResumeQueueResponse)(nil),    // 31: onceward.v1.ResumeQueueResponse
+	(*timestamppb.Timestamp)(nil),  // 32: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 33: onceward.v1.RecordAddress
+	(*Record)(nil),                 // 34: onceward.v1.Record
 }
 var file_onceward_v1_inbox_proto_depIdxs = []int32{
 	0,  // 0: onceward.v1.EnqueueResponse.outcome:type_name -> onceward.v1.EnqueueResponse.Outcome
 	8,  // 1: onceward.v1.ListQueuesResponse.queues:type_name -> onceward.v1.InboxQueue
 	7,  // 2: onceward.v1.ListQueuesResponse.sources:type_name -> onceward.v1.InboxSource
-	28, // 3: onceward.v1.InboxSource.oldest_kept_at:type_name -> google.protobuf.Timestamp
-	29, // 4: onceward.v1.Delivery.address:type_name -> onceward.v1.RecordAddress
+	32, // 3: onceward.v1.InboxSource.oldest_kept_at:type_name -> google.protobuf.Timestamp
+	33, // 4: onceward.v1.Delivery.address:type_name -> onceward.v1.RecordAddress
 	1,  // 5: onceward.v1.Delivery.state:type_name -> onceward.v1.Delivery.State
-	28, // 6: onceward.v1.Delivery.accepted_at:type_name -> google.protobuf.Timestamp
-	28, // 7: onceward.v1.Delivery.delivered_at:type_name -> google.protobuf.Timestamp
+	32, // 6: onceward.v1.Delivery.accepted_at:type_name -> google.protobuf.Timestamp
+	32, // 7: onceward.v1.Delivery.delivered_at:type_name -> google.protobuf.Timestamp
 	1,  // 8: onceward.v1.ListDeliveriesRequest.state:type_name -> onceward.v1.Delivery.State
 	9,  // 9: onceward.v1.ListDeliveriesResponse.deliveries:type_name -> onceward.v1.Delivery
 	14, // 10: onceward.v1.GetEventResponse.event:type_name -> onceward.v1.StoredEvent
 	16, // 11: onceward.v1.GetEventResponse.targets:type_name -> onceward.v1.TargetRecord
-	28, // 12: onceward.v1.StoredEvent.accepted_at:type_name -> google.protobuf.Timestamp
+	32, // 12: onceward.v1.StoredEvent.accepted_at:type_name -> google.protobuf.Timestamp
 	15, // 13: onceward.v1.StoredEvent.headers:type_name -> onceward.v1.EventHeader
-	29, // 14: onceward.v1.StoredEvent.address:type_name -> onceward.v1.RecordAddress
-	30, // 15: onceward.v1.TargetRecord.record:type_name -> onceward.v1.Record
+	33, // 14: onceward.v1.StoredEvent.address:type_name -> onceward.v1.RecordAddress
+	34, // 15: onceward.v1.TargetRecord.record:type_name -> onceward.v1.Record
 	17, // 16: onceward.v1.TargetRecord.last_attempts:type_name -> onceward.v1.DeliveryAttempt
-	28, // 17: onceward.v1.TargetRecord.retry_at:type_name -> google.protobuf.Timestamp
+	32, // 17: onceward.v1.TargetRecord.retry_at:type_name -> google.protobuf.Timestamp
 	2,  // 18: onceward.v1.DeliveryAttempt.outcome:type_name -> onceward.v1.DeliveryAttempt.Outcome
-	28, // 19: onceward.v1.DeliveryAttempt.started_at:type_name -> google.protobuf.Timestamp
+	32, // 19: onceward.v1.DeliveryAttempt.started_at:type_name -> google.protobuf.Timestamp
 	20, // 20: onceward.v1.ListGapsResponse.gaps:type_name -> onceward.v1.StreamGap
 	21, // 21: onceward.v1.StreamGap.missing:type_name -> onceward.v1.SequenceRange
-	1,  // 22: onceward.v1.DiscardRequest.state:type_name -> onceward.v1.Delivery.State
-	3,  // 23: onceward.v1.InboxService.Enqueue:input_type -> onceward.v1.EnqueueRequest
-	5,  // 24: onceward.v1.InboxService.ListQueues:input_type -> onceward.v1.ListQueuesRequest
-	10, // 25: onceward.v1.InboxService.ListDeliveries:input_type -> onceward.v1.ListDeliveriesRequest
-	12, // 26: onceward.v1.InboxService.GetEvent:input_type -> onceward.v1.GetEventRequest
-	18, // 27: onceward.v1.InboxService.ListGaps:input_type -> onceward.v1.ListGapsRequest
-	22, // 28: onceward.v1.InboxService.Redrive:input_type -> onceward.v1.RedriveRequest
-	24, // 29: onceward.v1.InboxService.Discard:input_type -> onceward.v1.DiscardRequest
-	26, // 30: onceward.v1.InboxService.Replay:input_type -> onceward.v1.ReplayRequest
-	4,  // 31: onceward.v1.InboxService.Enqueue:output_type -> onceward.v1.EnqueueResponse
-	6,  // 32: onceward.v1.InboxService.ListQueues:output_type -> onceward.v1.ListQueuesResponse
-	11, // 33: onceward.v1.InboxService.ListDeliveries:output_type -> onceward.v1.ListDeliveriesResponse
-	13, // 34: onceward.v1.InboxService.GetEvent:output_type -> onceward.v1.GetEventResponse
-	19, // 35: onceward.v1.InboxService.ListGaps:output_type -> onceward.v1.ListGapsResponse
-	23, // 36: onceward.v1.InboxService.Redrive:output_type -> onceward.v1.RedriveResponse
-	25, // 37: onceward.v1.InboxService.Discard:output_type -> onceward.v1.DiscardResponse
-	27, // 38: onceward.v1.InboxService.Replay:output_type -> onceward.v1.ReplayResponse
-	31, // [31:39] is the sub-list for method output_type
-	23, // [23:31] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	1,  // 22: onceward.v1.RedriveRequest.state:type_name -> onceward.v1.Delivery.State
+	1,  // 23: onceward.v1.DiscardRequest.state:type_name -> onceward.v1.Delivery.State
+	3,  // 24: onceward.v1.InboxService.Enqueue:input_type -> onceward.v1.EnqueueRequest
+	5,  // 25: onceward.v1.InboxService.ListQueues:input_type -> onceward.v1.ListQueuesRequest
+	10, // 26: onceward.v1.InboxService.ListDeliveries:input_type -> onceward.v1.ListDeliveriesRequest
+	12, // 27: onceward.v1.InboxService.GetEvent:input_type -> onceward.v1.GetEventRequest
+	18, // 28: onceward.v1.InboxService.ListGaps:input_type -> onceward.v1.ListGapsRequest
+	22, // 29: onceward.v1.InboxService.Redrive:input_type -> onceward.v1.RedriveRequest
+	24, // 30: onceward.v1.InboxService.Discard:input_type -> onceward.v1.DiscardRequest
+	26, // 31: onceward.v1.InboxService.Replay:input_type -> onceward.v1.ReplayRequest
+	28, // 32: onceward.v1.InboxService.PauseQueue:input_type -> onceward.v1.PauseQueueRequest
+	30, // 33: onceward.v1.InboxService.ResumeQueue:input_type -> onceward.v1.ResumeQueueRequest
+	4,  // 34: onceward.v1.InboxService.Enqueue:output_type -> onceward.v1.EnqueueResponse
+	6,  // 35: onceward.v1.InboxService.ListQueues:output_type -> onceward.v1.ListQueuesResponse
+	11, // 36: onceward.v1.InboxService.ListDeliveries:output_type -> onceward.v1.ListDeliveriesResponse
+	13, // 37: onceward.v1.InboxService.GetEvent:output_type -> onceward.v1.GetEventResponse
+	19, // 38: onceward.v1.InboxService.ListGaps:output_type -> onceward.v1.ListGapsResponse
+	23, // 39: onceward.v1.InboxService.Redrive:output_type -> onceward.v1.RedriveResponse
+	25, // 40: onceward.v1.InboxService.Discard:output_type -> onceward.v1.DiscardResponse
+	27, // 41: onceward.v1.InboxService.Replay:output_type -> onceward.v1.ReplayResponse
+	29, // 42: onceward.v1.InboxService.PauseQueue:output_type -> onceward.v1.PauseQueueResponse
+	31, // 43: onceward.v1.InboxService.ResumeQueue:output_type -> onceward.v1.ResumeQueueResponse
+	34, // [34:44] is the sub-list for method output_type
+	24, // [24:34] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_inbox_proto_init() }
@@ -2893,6 +3233,7 @@ func file_onceward_v1_inbox_proto_init() {
 	}
 	file_onceward_v1_types_proto_init()
 	file_onceward_v1_inbox_proto_msgTypes[0].OneofWrappers = []any{}
+	file_onceward_v1_inbox_proto_msgTypes[5].OneofWrappers = []any{}
 	file_onceward_v1_inbox_proto_msgTypes[6].OneofWrappers = []any{}
 	file_onceward_v1_inbox_proto_msgTypes[11].OneofWrappers = []any{}
 	file_onceward_v1_inbox_proto_msgTypes[14].OneofWrappers = []any{}
@@ -2903,7 +3244,7 @@ func file_onceward_v1_inbox_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_inbox_proto_rawDesc), len(file_onceward_v1_inbox_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   25,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -27,6 +27,8 @@ const (
 	InboxService_Redrive_FullMethodName        = "/onceward.v1.InboxService/Redrive"
 	InboxService_Discard_FullMethodName        = "/onceward.v1.InboxService/Discard"
 	InboxService_Replay_FullMethodName         = "/onceward.v1.InboxService/Replay"
+	InboxService_PauseQueue_FullMethodName     = "/onceward.v1.InboxService/PauseQueue"
+	InboxService_ResumeQueue_FullMethodName    = "/onceward.v1.InboxService/ResumeQueue"
 )
 
 // InboxServiceClient is the client API for InboxService service.
@@ -57,13 +59,18 @@ type InboxServiceClient interface {
 	GetEvent(ctx context.Context, in *GetEventRequest, opts ...grpc.CallOption) (*GetEventResponse, error)
 	// Lists the `order: next` streams of a queue that are blocked by a missing event or a dead letter.
 	ListGaps(ctx context.Context, in *ListGapsRequest, opts ...grpc.CallOption) (*ListGapsResponse, error)
-	// Retries dead letters, each with a new attempt count. Audited.
+	// Retries dead letters, or deliveries that are backing off, now. Each gets a new attempt count. Audited.
 	Redrive(ctx context.Context, in *RedriveRequest, opts ...grpc.CallOption) (*RedriveResponse, error)
 	// Discards deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
 	// delivery with an attempt in progress is skipped. In an `order: next` stream this leaves a gap. Audited.
 	Discard(ctx context.Context, in *DiscardRequest, opts ...grpc.CallOption) (*DiscardResponse, error)
 	// Queues stored events for a target again, by stream and then in delivery order. Safe to repeat. Audited.
 	Replay(ctx context.Context, in *ReplayRequest, opts ...grpc.CallOption) (*ReplayResponse, error)
+	// Stops all sidecars from starting deliveries of a queue until ResumeQueue. The pause is stored. Events are still
+	// accepted, and requests in flight end normally. Sidecars of version 0.1.0 ignore it. Safe to repeat. Audited.
+	PauseQueue(ctx context.Context, in *PauseQueueRequest, opts ...grpc.CallOption) (*PauseQueueResponse, error)
+	// Ends a queue's pause. Safe to repeat. Audited.
+	ResumeQueue(ctx context.Context, in *ResumeQueueRequest, opts ...grpc.CallOption) (*ResumeQueueResponse, error)
 }
 
 type inboxServiceClient struct {
@@ -154,6 +161,26 @@ func (c *inboxServiceClient) Replay(ctx context.Context, in *ReplayRequest, opts
 	return out, nil
 }
 
+func (c *inboxServiceClient) PauseQueue(ctx context.Context, in *PauseQueueRequest, opts ...grpc.CallOption) (*PauseQueueResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PauseQueueResponse)
+	err := c.cc.Invoke(ctx, InboxService_PauseQueue_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *inboxServiceClient) ResumeQueue(ctx context.Context, in *ResumeQueueRequest, opts ...grpc.CallOption) (*ResumeQueueResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResumeQueueResponse)
+	err := c.cc.Invoke(ctx, InboxService_ResumeQueue_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // InboxServiceServer is the server API for InboxService service.
 // All implementations must embed UnimplementedInboxServiceServer
 // for forward compatibility.
@@ -182,13 +209,18 @@ type InboxServiceServer interface {
 	GetEvent(context.Context, *GetEventRequest) (*GetEventResponse, error)
 	// Lists the `order: next` streams of a queue that are blocked by a missing event or a dead letter.
 	ListGaps(context.Context, *ListGapsRequest) (*ListGapsResponse, error)
-	// Retries dead letters, each with a new attempt count. Audited.
+	// Retries dead letters, or deliveries that are backing off, now. Each gets a new attempt count. Audited.
 	Redrive(context.Context, *RedriveRequest) (*RedriveResponse, error)
 	// Discards deliveries: each is removed from its queue, and its record, if it has one, is resolved as `FAILED`. A
 	// delivery with an attempt in progress is skipped. In an `order: next` stream this leaves a gap. Audited.
 	Discard(context.Context, *DiscardRequest) (*DiscardResponse, error)
 	// Queues stored events for a target again, by stream and then in delivery order. Safe to repeat. Audited.
 	Replay(context.Context, *ReplayRequest) (*ReplayResponse, error)
+	// Stops all sidecars from starting deliveries of a queue until ResumeQueue. The pause is stored. Events are still
+	// accepted, and requests in flight end normally. Sidecars of version 0.1.0 ignore it. Safe to repeat. Audited.
+	PauseQueue(context.Context, *PauseQueueRequest) (*PauseQueueResponse, error)
+	// Ends a queue's pause. Safe to repeat. Audited.
+	ResumeQueue(context.Context, *ResumeQueueRequest) (*ResumeQueueResponse, error)
 	mustEmbedUnimplementedInboxServiceServer()
 }
 
@@ -222,6 +254,12 @@ func (UnimplementedInboxServiceServer) Discard(context.Context, *DiscardRequest)
 }
 func (UnimplementedInboxServiceServer) Replay(context.Context, *ReplayRequest) (*ReplayResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Replay not implemented")
+}
+func (UnimplementedInboxServiceServer) PauseQueue(context.Context, *PauseQueueRequest) (*PauseQueueResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PauseQueue not implemented")
+}
+func (UnimplementedInboxServiceServer) ResumeQueue(context.Context, *ResumeQueueRequest) (*ResumeQueueResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResumeQueue not implemented")
 }
 func (UnimplementedInboxServiceServer) mustEmbedUnimplementedInboxServiceServer() {}
 func (UnimplementedInboxServiceServer) testEmbeddedByValue()                      {}
@@ -388,6 +426,42 @@ func _InboxService_Replay_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _InboxService_PauseQueue_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PauseQueueRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(InboxServiceServer).PauseQueue(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: InboxService_PauseQueue_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(InboxServiceServer).PauseQueue(ctx, req.(*PauseQueueRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _InboxService_ResumeQueue_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResumeQueueRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(InboxServiceServer).ResumeQueue(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: InboxService_ResumeQueue_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(InboxServiceServer).ResumeQueue(ctx, req.(*ResumeQueueRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // InboxService_ServiceDesc is the grpc.ServiceDesc for InboxService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -426,6 +500,14 @@ var InboxService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Replay",
 			Handler:    _InboxService_Replay_Handler,
+		},
+		{
+			MethodName: "PauseQueue",
+			Handler:    _InboxService_PauseQueue_Handler,
+		},
+		{
+			MethodName: "ResumeQueue",
+			Handler:    _InboxService_ResumeQueue_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -1,8 +1,10 @@
 /** `redrive`, `discard` and `replay`, which differ only in their call and their words. */
 import { Command } from "commander";
+import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
+import { oneOf } from "../../../config/values.ts";
 import { CommandFailed, usageError, withExitCode } from "../../exit.ts";
-import { withExample } from "../../options.ts";
+import { parseWith, withExample } from "../../options.ts";
 import { printAnswer } from "../../output.ts";
 import { openProgressLine } from "../../progress.ts";
 import { type CallSidecar, withClient } from "../../sidecar.ts";
@@ -32,6 +34,7 @@ interface ActionOptions extends SelectionOptions {
 interface Action {
   readonly rpc: `InboxService/${"Redrive" | "Discard" | "Replay"}`;
   readonly fields: object;
+  readonly checkQueue?: (queue: Messages["InboxQueue"]) => void;
   readonly verb: string;
   readonly past: string;
   readonly things: (count: number) => string;
@@ -46,11 +49,21 @@ interface Tally extends QueueName {
 const PAGE_SIZE = 250;
 
 export function redriveCommand(): Command {
-  const command = actionCommand("redrive").description("Retries dead letters, each with a new attempt count.");
-  const things = (count: number) => counted(count, "dead letter");
-  const action = { rpc: "InboxService/Redrive", fields: {}, verb: "redrive", past: "redrove", things } as const;
+  const command = actionCommand("redrive")
+    .description("Retries dead letters, or deliveries that are backing off, now. Each gets a new attempt count.")
+    .option("--state <state>", "waiting or dead (default: dead)", parseWith(oneOf(["waiting", "dead"])));
+  const redrive = (source: string, options: ActionOptions & { readonly state?: string }) => {
+    const state = parseDeliveryState(options.state ?? "dead");
+    const words = { verb: "redrive", past: "redrove", things: (count: number) => counted(count, ...nounsOf(state)) };
+    const checkQueue = ({ lagMs }: Messages["InboxQueue"]) => {
+      // Such a sidecar would ignore the state, and redrive the dead letters.
+      if (state === "WAITING" && lagMs === undefined)
+        throw usageError("--state waiting needs a sidecar of 0.2.0 or later");
+    };
+    return act(source, options, { rpc: "InboxService/Redrive", fields: { state }, checkQueue, ...words });
+  };
   return withExample(command, 'onceward inbox redrive /hooks/github --target audit --reason "audit is fixed"').action(
-    withExitCode((source: string, options: ActionOptions) => act(source, options, action)),
+    withExitCode(redrive),
   );
 }
 
@@ -106,6 +119,7 @@ async function act(source: string, options: ActionOptions, action: Action) {
   const done = (count: number) => `${dryRun ? `would ${action.verb}` : action.past} ${action.things(count)}`;
   const run = async (call: CallSidecar) => {
     for (const queue of await findQueues(call, source, options)) {
+      action.checkQueue?.(queue);
       const tally = { source: queue.source, target: queue.target, count: 0, skipped: 0 };
       queues.push(tally);
       const request = { ...selectionOf(options, queue), ...action.fields, pageSize: PAGE_SIZE, reason, actor, dryRun };

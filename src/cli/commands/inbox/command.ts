@@ -4,6 +4,7 @@ import { discardCommand, redriveCommand, replayCommand } from "./actions.ts";
 import { enqueueCommand } from "./enqueue.ts";
 import { gapsCommand } from "./gaps.ts";
 import { inboxListCommand } from "./list.ts";
+import { pauseCommand } from "./pause.ts";
 import { showCommand } from "./show.ts";
 import { statusCommand } from "./status.ts";
 
@@ -15,7 +16,9 @@ export function inboxCommand(): Command {
     .addCommand(inboxListCommand().summary("list unfinished deliveries"))
     .addCommand(showCommand().summary("show a stored event and its deliveries"))
     .addCommand(gapsCommand().summary("show the missing events and dead letters that block streams"))
-    .addCommand(redriveCommand().summary("retry dead letters"))
+    .addCommand(pauseCommand("pause").summary("hold a queue while its events keep arriving"))
+    .addCommand(pauseCommand("resume").summary("continue a paused queue"))
+    .addCommand(redriveCommand().summary("retry dead letters or waiting deliveries now"))
     .addCommand(discardCommand().summary("permanently discard deliveries"))
     .addCommand(replayCommand().summary("send stored events to a target"));
   return withExample(

@@ -1,5 +1,6 @@
 /** The options that select deliveries, and the loop over their queues and pages. */
 import { type Command, InvalidArgumentError } from "commander";
+import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../../base/clock.ts";
 import { PAGE_SIZE_MAX } from "../../../base/limits.ts";
 import { oneOf } from "../../../config/values.ts";
@@ -65,7 +66,7 @@ export async function findQueues(
   call: CallSidecar,
   source: string | undefined,
   { namespace, target }: SelectionOptions,
-): Promise<readonly QueueName[]> {
+): Promise<readonly Messages["InboxQueue"][]> {
   const { queues } = await call("InboxService/ListQueues", { namespace });
   const found = queues.filter(
     (queue) => queue.source === (source ?? queue.source) && queue.target === (target ?? queue.target),

@@ -2,6 +2,7 @@ import { Command } from "commander";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../../base/clock.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
+import { showDuration } from "../../../config/values.ts";
 import { printError, withExitCode } from "../../exit.ts";
 import { formatBytes, printable, relative, timestampToMs } from "../../format.ts";
 import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../../options.ts";
@@ -9,12 +10,12 @@ import { paint, printAnswer, table } from "../../output.ts";
 import { withClient } from "../../sidecar.ts";
 import { noInbox } from "./selection.ts";
 
-const QUEUE_HEAD = ["SOURCE", "TARGET", "WAITING", "PARKED", "DEAD", "NOTE"];
+const QUEUE_HEAD = ["SOURCE", "TARGET", "WAITING", "PARKED", "DEAD", "LAG", "NOTE"];
 const SOURCE_HEAD = ["SOURCE", "BACKLOG", "ENTRIES", "KEPT", "OLDEST KEPT", "NOTE"];
 
 export function statusCommand(): Command {
   const command = withConnection(withNamespace(new Command("status"))).description(
-    "Shows each queue's deliveries by state, and how much of its limits each source uses.",
+    "Shows each queue's deliveries by state, its lag and last error, and how much of its limits each source uses.",
   );
   return withExample(command, "onceward inbox status --namespace shop").action(withExitCode(status));
 }
@@ -32,9 +33,16 @@ async function status(options: ConnectionOptions & { readonly namespace: string 
 }
 
 function queueCells({ source, target, waiting, parked, dead, ...queue }: Messages["InboxQueue"]): string[] {
-  const breaker = queue.breakerOpen ? paint("bad", "circuit breaker open") : "";
-  const note = queue.configured ? breaker : paint("doubtful", "not in this sidecar's settings");
-  return [printable(source), printable(target), waiting, parked, dead === "0" ? dead : paint("bad", dead), note];
+  const notes = [
+    queue.paused && paint("doubtful", "paused"),
+    !queue.configured && paint("doubtful", "not in this sidecar's settings"),
+    queue.breakerOpen && paint("bad", "circuit breaker open"),
+    printable(queue.lastError),
+  ];
+  const lagSeconds = Math.floor(Number(queue.lagMs ?? 0) / 1000);
+  const counts = [waiting, parked, dead === "0" ? dead : paint("bad", dead)];
+  const lag = lagSeconds === 0 ? "" : showDuration(lagSeconds * 1000);
+  return [printable(source), printable(target), ...counts, lag, notes.filter(Boolean).join("; ")];
 }
 
 function sourceCells(source: Messages["InboxSource"]): string[] {

@@ -64,6 +64,10 @@ const ID = matching(/^[\w-]{32}$/);
 const SLOT = checked<number, Of<"record">["slot"]>(SHORT, (value) => value < SLOT_COUNT);
 const AMOUNT = checked(NUMBER, Number.isSafeInteger);
 const SOURCE = { namespace: matching(NAMESPACE_PATTERN), source: TEXT };
+const SOURCE_COUNTS = {
+  ...{ ...SOURCE, targets: WORDS, arrival: AMOUNT, backlogBytes: AMOUNT, backlogEntries: AMOUNT },
+  ...{ keptBytes: AMOUNT, keptEvents: AMOUNT, keepMs: AMOUNT, keepBytes: AMOUNT },
+};
 
 /** A backup is a full copy, so it has no removals. */
 export type BackupItem = Exclude<Item, { kind: "removal" }>;
@@ -74,13 +78,7 @@ type Fields<Kind> = { readonly [Name in Exclude<keyof Of<Kind>, "kind">]: Field<
 const LAYOUTS: { readonly [Kind in BackupItem["kind"]]: readonly [code: number, fields: Fields<Kind>] } = {
   record: [1, { slot: SLOT, id: ID, bytes: BYTES, body: BYTES }],
   stream: [2, { id: ID, bytes: BYTES }],
-  source: [
-    3,
-    {
-      ...{ ...SOURCE, targets: WORDS, arrival: AMOUNT, backlogBytes: AMOUNT, backlogEntries: AMOUNT },
-      ...{ keptBytes: AMOUNT, keptEvents: AMOUNT, keepMs: AMOUNT, keepBytes: AMOUNT },
-    },
-  ],
+  source: [3, SOURCE_COUNTS],
   event: [4, { ...SOURCE, head: checked(BYTES, (head) => unpackHead(head) !== undefined) }],
   // The upload id becomes a file name.
   chunk: [5, { ...SOURCE, uploadId: matching(/^[\w-]{22}$/), index: SHORT, bytes: BYTES }],
@@ -92,6 +90,7 @@ const LAYOUTS: { readonly [Kind in BackupItem["kind"]]: readonly [code: number, 
     },
   ],
   row: [7, { index: matching<Of<"row">["index"]>(/^[a-z]+:[\w.*-]*$/), row: TEXT }],
+  pause: [8, { ...SOURCE_COUNTS, paused: WORDS }],
 };
 
 const CODECS = Object.entries(LAYOUTS).map(([kind, [code, fields]]) => {

@@ -15,13 +15,13 @@ export async function storedSource(
   record: SourceRecord,
   { database, files }: { readonly database: Database; readonly files: PayloadFiles },
 ): Promise<StoredSource> {
-  const { namespace, source, arrival, retention } = record;
+  const { namespace, source, arrival, retention, paused = [] } = record;
   const sourceId = sourceIdOf(record);
   const read = (key: string) => database.read(keys.toKey(key));
   const eventPrefix = keys.eventKey(sourceId, "");
   return {
-    ...{ namespace, source, arrival, ...retention },
-    targets: await targetsOf(database, sourceId),
+    ...{ namespace, source, arrival, paused, ...retention },
+    targets: [...new Set([...(await targetsOf(database, sourceId)), ...paused])],
     async positions(from, limit) {
       const found = await database.keys(keys.rangeOf(eventPrefix, eventPrefix + from), limit);
       return found.map((key) => key.toString("latin1", eventPrefix.length));

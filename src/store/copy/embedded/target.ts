@@ -170,7 +170,8 @@ function inboxWritesOf(item: InboxItem): Write[] {
   const sourceId = sourceIdOf(item);
   const put = (key: string, value: Buffer = NO_BYTES): Write => ({ key: inboxKeys.toKey(key), value });
   switch (item.kind) {
-    case "source": {
+    case "source":
+    case "pause": {
       const { kind: _kind, targets: _targets, keepMs, keepBytes, ...counts } = item;
       const record: SourceRecord = { ...counts, retention: { keepMs, keepBytes } };
       return [put(inboxKeys.sourceKey(sourceId), Buffer.from(JSON.stringify(record)))];

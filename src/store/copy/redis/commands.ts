@@ -101,8 +101,14 @@ function inboxCommands(item: InboxItem, keys: SourceKeys): Command[] {
       for (const [n, number] of numbers.entries()) counts.writeBigUInt64BE(BigInt(number), 8 * n);
       const targets = item.targets.length > 0 ? item.targets : [ANY_TARGET];
       const queues = targets.map((target): Command => ["ZADD", keys.queues, 0, `${target} ${item.source}`]);
-      return [["SET", keys.counts, counts], ...queues];
+      return [
+        ["SET", keys.counts, counts],
+        ...queues,
+        ...targets.map((target): Command => ["DEL", keys.pause(target)]),
+      ];
     }
+    case "pause":
+      return item.paused.map((target) => ["SET", keys.pause(target), 1]);
     case "event": {
       const { position, entry, openEntries, acceptedAt } = headIn(item);
       const kept: Command[] = openEntries === 0 ? [["ZADD", keys.kept, acceptedAt, entry]] : [];

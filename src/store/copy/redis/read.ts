@@ -97,8 +97,10 @@ export function unpackCounts(bytes: unknown) {
 
 async function storedSource(shard: CopyShard, keys: SourceKeys, targets: readonly string[]): Promise<StoredSource> {
   const { server } = shard;
+  const pauses = await Promise.all(targets.map((target) => server.send("get", keys.pause(target))));
   return {
     ...keys.at,
+    paused: targets.filter((_, n) => pauses[n] !== null),
     ...unpackCounts(await server.send("get", keys.counts)),
     targets,
     positions: (from, limit) => range(shard, keys.events, `[${from}`, "+", "BYLEX", "LIMIT", 0, limit),

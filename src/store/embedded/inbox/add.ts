@@ -87,18 +87,19 @@ function decide(
   }
   const position = { ...template.position, arrival: source.record.arrival + 1 };
   const head = { ...template, position, acceptedAt: clock.now() };
-  const plan = source.plan(head, { ...options, run: "", shortage: space.shortage(head.payloadBytes) });
+  const shortage = space.shortage(head.payloadBytes);
+  const plan = source.plan(head, { ...options, run: "", shortage, nowUs: clock.nowUs() });
   invariant(plan.kind !== "present", "a new event has a target");
   return plan.kind === "room" ? { kind: "new", head, addition: plan } : plan;
 }
 
 function addEntries(
-  { source, space }: AddContext,
+  { source, space, clock }: AddContext,
   writes: Writes,
   { head, options }: { readonly head: EventHead; readonly options: AddOptions & { readonly run: string } },
 ): ReplayOutcome {
   if (isErased(head)) return { kind: "missing" };
-  const plan = source.plan(head, { ...options, shortage: space.shortage() });
+  const plan = source.plan(head, { ...options, shortage: space.shortage(), nowUs: clock.nowUs() });
   if (plan.kind !== "room") return plan;
   source.reopenEvent(writes, head, plan);
   return { kind: "added" };

@@ -1,9 +1,11 @@
-import { arrivalOf, type Entry, streamIdOf } from "../../../domain/inbox/entry.ts";
+import { arrivalOf, type Entry, endOfSequence, NO_STREAM, streamIdOf } from "../../../domain/inbox/entry.ts";
 import type { IndexRange, IndexRow } from "../../inbox-page.ts";
 import {
+  CLAIM_MS,
   type EntryResult,
   type EntrySet,
   type EntryState,
+  LAG_SCAN_MAX,
   type StepRequest,
   UNTRIED_SCORE_MAX,
 } from "../../inbox-port.ts";
@@ -47,6 +49,22 @@ export class Queue {
     return this.#scheduled.first;
   }
 
+  /** The scheduled entry that arrived first. `redis/scripts/inbox/status.lua` reads the same candidates. */
+  get oldest(): Entry | undefined {
+    let oldest = this.#scheduled.first?.entry;
+    if (oldest === undefined) return undefined;
+    const unordered = this.#line.firstFrom(itemOf(NO_STREAM));
+    for (const item of [unordered, ...this.#scheduled.tail(LAG_SCAN_MAX)]) {
+      const isRetry = item !== undefined && item.score >= UNTRIED_SCORE_MAX;
+      if (isRetry && arrivalOf(item.entry) < arrivalOf(oldest)) oldest = item.entry;
+    }
+    return oldest;
+  }
+
+  get firstDead(): Entry | undefined {
+    return this.#dead.first?.entry;
+  }
+
   has(entry: Entry): boolean {
     return find(this.#line, entry) !== undefined || find(this.#dead, entry) !== undefined;
   }
@@ -64,6 +82,13 @@ export class Queue {
     if (streamId === "" || this.#line.firstFrom(itemOf(streamId)) === item) this.#schedule(item, arrivalOf(entry));
   }
 
+  /** Hurries the first entry of the stream if `entry` has a higher sequence number. */
+  hurryOlder(entry: Entry, nowUs: number): void {
+    const streamId = streamIdOf(entry);
+    const first = streamId === "" ? undefined : this.#line.firstFrom(itemOf(streamId));
+    if (first !== undefined && endOfSequence(first.entry) < entry) this.#hurry(first, nowUs);
+  }
+
   addDead(entry: Entry): void {
     this.#dead.add(itemOf(entry));
   }
@@ -75,8 +100,10 @@ export class Queue {
     if ("claim" in result && result.claim !== undefined && result.claim !== item.score) return "none";
     switch (result.kind) {
       case "later":
-        this.#schedule(item, nowUs + Math.ceil(result.delayMs * 1000));
+        this.#schedule(item, 2 * Math.floor((nowUs + Math.ceil(result.delayMs * 1000)) / 2));
         return "scheduled";
+      case "hurry":
+        return this.#hurry(item, nowUs) ? "scheduled" : "none";
       case "parked":
         this.#unschedule(item);
         this.#parked.add(item);
@@ -121,6 +148,14 @@ export class Queue {
     }
     this.add(entry);
     return "revived";
+  }
+
+  #hurry(item: Item, nowUs: number): boolean {
+    // A claim that ends later than any new one would is from before the clock stepped back.
+    const isClaimed = item.score % 2 === 1 && item.score <= nowUs + (CLAIM_MS + 1) * 1000;
+    if (item.score <= nowUs || isClaimed) return false;
+    this.#schedule(item, arrivalOf(item.entry));
+    return true;
   }
 
   #wakeFirstOfStream(entry: Entry): void {

@@ -60,6 +60,15 @@ export class SortedList<Item> {
     return found;
   }
 
+  /** The last `limit` items, in order. */
+  tail(limit: number): Item[] {
+    const found: Item[] = [];
+    for (let block = this.#blocks.length - 1; block >= 0 && found.length < limit; block--) {
+      found.unshift(...(this.#blocks[block]?.slice(found.length - limit) ?? []));
+    }
+    return found;
+  }
+
   /** Where the item is or belongs. */
   #locate(item: Item): { readonly block: number; readonly index: number; readonly items: Item[] } {
     const blocks = this.#blocks;

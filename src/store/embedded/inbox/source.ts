@@ -29,12 +29,21 @@ export interface SourceRecord extends InboxSource {
   keptEvents: number;
   /** From the last `add`. */
   retention: Retention;
+  /** The targets whose queues are paused. Version 0.1.0 ignores this field and preserves it. */
+  paused?: readonly string[];
 }
 
 /** The entries that an event lacks. */
 export interface Addition extends AddOptions {
   readonly kind: "room";
   readonly entry: Entry;
+  readonly nowUs: number;
+}
+
+interface PlanContext {
+  readonly run: string;
+  readonly shortage: Shortage | undefined;
+  readonly nowUs: number;
 }
 
 /** A source's counts and queues. Its methods change memory at once, and add the same change to `writes`. */
@@ -63,6 +72,19 @@ export class Source {
     return queue;
   }
 
+  isPaused(target: string): boolean {
+    return this.record.paused?.includes(target) ?? false;
+  }
+
+  /** Returns whether it changed anything. */
+  setPaused(writes: Writes, target: string, isPaused: boolean): boolean {
+    if (this.isPaused(target) === isPaused) return false;
+    const others = this.record.paused?.filter((one) => one !== target) ?? [];
+    this.record.paused = isPaused ? [...others, target] : others;
+    this.#write(writes);
+    return true;
+  }
+
   headOf(disk: InboxDisk, entry: Entry): EventHead | undefined {
     return unpackHead(disk.readHead(headKey(this.id, eventIdIn(entry))), entry);
   }
@@ -70,7 +92,7 @@ export class Source {
   /** Decides whether the event's missing entries fit. `redis/scripts/inbox/add.lua` implements the same rules. */
   plan(
     head: EventHead,
-    { targets, limits, run, shortage }: AddOptions & { run: string; shortage: Shortage | undefined },
+    { targets, limits, order, run, shortage, nowUs }: AddOptions & PlanContext,
   ): Addition | Full | { readonly kind: "present" } {
     const entry = entryOf(head.position, run);
     const missing = [...new Set(targets)].filter((target) => !this.queues.get(target)?.has(entry));
@@ -86,7 +108,7 @@ export class Source {
     if (head.openEntries === 0 && backlogBytes + countedBytes(head) > bytesMax) {
       return { kind: "full", limit: "backlog_bytes" };
     }
-    return { kind: "room", entry, targets: missing, limits };
+    return { kind: "room", entry, targets: missing, limits, order, nowUs };
   }
 
   /** Stores a new event's head and entries. */
@@ -131,16 +153,21 @@ export class Source {
 
   /** Must be the last part of every change. */
   save(writes: Writes): void {
-    if (writes.list.length > 0) writes.set(sourceKey(this.id), Buffer.from(JSON.stringify(this.record)));
+    if (writes.list.length > 0) this.#write(writes);
   }
 
-  #addEntries(writes: Writes, head: EventHead, { entry, targets, limits }: Addition): void {
+  #write(writes: Writes): void {
+    writes.set(sourceKey(this.id), Buffer.from(JSON.stringify(this.record)));
+  }
+
+  #addEntries(writes: Writes, head: EventHead, { entry, targets, limits, order, nowUs }: Addition): void {
     if (head.openEntries === 0) this.record.backlogBytes += countedBytes(head);
     this.record.backlogEntries += targets.length;
     this.record.retention = { keepMs: limits.keepMs, keepBytes: limits.keepBytes };
     this.#setOpenEntries(writes, head, head.openEntries + targets.length);
     for (const target of targets) {
       this.queue(target).add(entry);
+      if (order === "newer") this.queue(target).hurryOlder(entry, nowUs);
       writes.set(entryKey("line", { sourceId: this.id, target, entry }), EMPTY);
     }
   }

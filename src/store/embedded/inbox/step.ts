@@ -45,11 +45,13 @@ function claim({ source, target, pace, nowUs }: StepContext, request: StepReques
   const { count, probe = false, ratePerSecond } = request;
   const queue = source.queues.get(target);
   const claimed: Omit<Claim, "head">[] = [];
-  if (count === 0 || queue?.next === undefined) return { claimed, nextInMs: undefined };
+  if (count === 0 || queue?.next === undefined || source.isPaused(target)) return { claimed, nextInMs: undefined };
   const intervalUs = ratePerSecond === undefined ? 0 : 1e6 / ratePerSecond;
+  // The rate may have been raised, or the clock may have stepped back.
+  if (intervalUs > 0) pace.nextUs = Math.min(pace.nextUs, nowUs + intervalUs);
   let nextUs = intervalUs === 0 ? 0 : Math.max(pace.nextUs, nowUs - RATE_BURST_MS * 1000);
   // The clock moves in whole ms, but an entry that is woken and claimed again within one needs another claim.
-  const untilUs = nowUs + CLAIM_MS * 1000 + (queue.steps++ % 1000);
+  const untilUs = nowUs + CLAIM_MS * 1000 + 2 * (queue.steps++ % 500) + 1 - (nowUs % 2);
   while (claimed.length < (probe ? 1 : count) && nextUs <= nowUs) {
     const entry = queue.claim(nowUs, untilUs, request);
     if (entry === undefined) break;

@@ -17,7 +17,7 @@ import type {
   TrimOutcome,
 } from "../../inbox-port.ts";
 import { trimRule } from "../../inbox-retention.ts";
-import { lagOf, queuesWithEntries } from "../../inbox-status.ts";
+import { lagOf, queuesInUse } from "../../inbox-status.ts";
 import type { OwnDirectory } from "../directory.ts";
 import { EVERY_KEY } from "../keys.ts";
 import { ReopeningDatabase } from "../leveldb/reopening-database.ts";
@@ -95,6 +95,14 @@ export class EmbeddedInbox implements LoadedInbox {
     const pace = this.#paces.get(`${namespace} ${target}`) ?? { nextUs: 0 };
     if (request.ratePerSecond !== undefined) this.#paces.set(`${namespace} ${target}`, pace);
     return step({ disk: this.#disk, source, target, pace, nowUs: this.#deps.clock.nowUs() }, request);
+  }
+
+  async setPaused(queue: InboxQueue, isPaused: boolean) {
+    const [source, writes] = [this.#sourceAt(queue), new Writes()];
+    this.#sources.set(source.id, source);
+    const hasChanged = source.setPaused(writes, queue.target, isPaused);
+    await this.#disk.commit(writes);
+    return hasChanged;
   }
 
   async list(queue: InboxQueue, set: EntrySet, selection: Selection) {
@@ -177,7 +185,7 @@ export class EmbeddedInbox implements LoadedInbox {
 
   #sourcesIn(namespace: string): Source[] {
     const all = [...this.#openSources().values()];
-    const stored = all.filter(({ record }) => record.namespace === namespace && record.arrival > 0);
+    const stored = all.filter(({ record }) => record.namespace === namespace && (record.arrival > 0 || record.paused));
     return stored.sort((a, b) => (a.record.source < b.record.source ? -1 : 1));
   }
 
@@ -202,9 +210,12 @@ export class EmbeddedInbox implements LoadedInbox {
   async #statusOf(source: Source): Promise<SourceStatus> {
     const { clock, space } = this.#deps;
     const [oldest] = await oldestKept(this.#disk, source, 1);
-    const queues = [...source.queues].map(([target, { counts, next }]) => {
-      const head = next && source.headOf(this.#disk, next.entry);
-      return { target, ...counts, lagMs: lagOf(next?.score, head, clock.now()) };
+    const sampleOf = (entry: Entry | undefined) => (entry ? [{ entry, head: source.headOf(this.#disk, entry) }] : []);
+    const queues = [...new Set([...source.queues.keys(), ...(source.record.paused ?? [])])].map((target) => {
+      const queue = source.queue(target);
+      const waiting = sampleOf(queue.oldest);
+      const [lagMs, samples] = [lagOf(waiting[0]?.head, clock.now()), [...waiting, ...sampleOf(queue.firstDead)]];
+      return { target, ...queue.counts, paused: source.isPaused(target), lagMs, samples };
     });
     const { backlogBytes, backlogEntries, keptBytes } = source.record;
     return {
@@ -214,7 +225,7 @@ export class EmbeddedInbox implements LoadedInbox {
       keptBytes,
       oldestKeptAt: oldest && epochMs(oldest.acceptedAt),
       shortage: space.shortage(),
-      queues: queuesWithEntries(queues),
+      queues: queuesInUse(queues),
     };
   }
 

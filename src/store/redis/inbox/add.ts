@@ -94,10 +94,10 @@ function setChunk({ shard }: InboxShard, key = "", chunk: Argument = ""): Promis
   return shard.send("set", key, chunk, "PX", UPLOAD_MS);
 }
 
-function sharedArguments({ keys, targets, limits, run }: Destination): Argument[] {
+function sharedArguments({ keys, targets, limits, run, order = "arrival" }: Destination): Argument[] {
   const { backlogEntries, backlogBytes, bodyBytesMax, keepMs, keepBytes } = limits;
   const queues = targets.map((target) => `${target} ${keys.at.source}`);
-  return [backlogEntries, backlogBytes, bodyBytesMax, keepMs, keepBytes, run, targets.length, ...queues];
+  return [backlogEntries, backlogBytes, bodyBytesMax, keepMs, keepBytes, run, order, targets.length, ...queues];
 }
 
 async function sendBatch(calls: readonly [AddCall, ...AddCall[]]): Promise<ReadonlyArray<Reply | Error>> {

@@ -5,6 +5,7 @@
  * |---|---|
  * | `{owNNNN}q<namespace>` | the namespace's queues, as `<target> <source>`: a sorted set |
  * | `{owNNNN}t<namespace>:<target>` | the earliest time of the target's next claim, if it has a rate |
+ * | `{owNNNN}t<namespace>:<target>:paused:<source id>` | exists while the queue is paused |
  * | `{owNNNN}i<source id>:` and: | |
  * | `n` | the source's counts: see `scripts/inbox/lib/counts.lua` |
  * | `e<event id>` | a head |
@@ -37,6 +38,7 @@ export class SourceKeys {
   readonly events: string;
   readonly kept: string;
   readonly #tag: string;
+  readonly #id: string;
   readonly #prefix: string;
 
   /** @param keys those of the shard that holds the namespace's slot */
@@ -44,7 +46,8 @@ export class SourceKeys {
     this.at = at;
     this.#tag = keys.tag(inboxSlot(at.namespace));
     this.queues = `${this.#tag}q${at.namespace}`;
-    this.#prefix = `${this.#tag}i${sourceIdOf(at)}:`;
+    this.#id = sourceIdOf(at);
+    this.#prefix = `${this.#tag}i${this.#id}:`;
     this.counts = `${this.#prefix}n`;
     this.events = `${this.#prefix}events`;
     this.kept = `${this.#prefix}kept`;
@@ -70,5 +73,10 @@ export class SourceKeys {
 
   rate(target: string): string {
     return `${this.#tag}t${this.at.namespace}:${target}`;
+  }
+
+  /** It extends the rate's key, because `onceward copy` of version 0.1.0 rejects a store with a new kind of key. */
+  pause(target: string): string {
+    return `${this.rate(target)}:paused:${this.#id}`;
   }
 }

@@ -22,7 +22,7 @@ function permissions(keys: ShardKeys): readonly Permission[] {
   return [{ pattern: "~{ow*", key: keys.unusedRecord, commands: ["get", "persist", "zcard", "zscore"] }];
 }
 
-export type InboxScripts = Readonly<Record<"add" | "step" | "status" | "trim" | "erase", Script>>;
+export type InboxScripts = Readonly<Record<"add" | "step" | "status" | "trim" | "erase" | "pause", Script>>;
 
 /** What the inbox knows about a server. The lanes of a cluster node share it. */
 interface ServerState {

@@ -4,7 +4,7 @@ import { eventIdIn } from "../../../domain/inbox/entry.ts";
 import { countedBytes } from "../../../domain/inbox/event.ts";
 import { type Retention, type SourceStatus, TRIM_EVENTS_MAX, type TrimOutcome } from "../../inbox-port.ts";
 import { isTrimmable, type TrimRule, trimRule } from "../../inbox-retention.ts";
-import { lagOf, queuesWithEntries } from "../../inbox-status.ts";
+import { lagOf, queuesInUse } from "../../inbox-status.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
 import { queuesKey, SourceKeys } from "./keys.ts";
 import type { InboxShard } from "./shard.ts";
@@ -15,15 +15,25 @@ const TRIM_KEYS_MAX = 1024;
 /** What `status.lua` says under Returns. */
 type StatusReply = readonly [now: number, sources: readonly SourceRow[], queues: readonly QueueRow[]];
 type SourceRow = readonly [bytes: number, entries: number, kept: number, keepMs: number, keepBytes: number, at: number];
-type QueueRow = readonly [line: number, dead: number, parked: number, score?: number, entry?: Buffer];
+type QueueRow = readonly [
+  line: number,
+  dead: number,
+  parked: number,
+  paused: number,
+  oldest: Buffer,
+  firstDead: Buffer,
+];
 
 export async function readSources(shard: InboxShard, namespace: string): Promise<readonly SourceStatus[]> {
   const { now, sources, shortage } = await readStatus(shard, namespace, { withQueues: true });
   const statuses = sources.map(async ({ keys, row, queues }): Promise<SourceStatus> => {
     const [backlogBytes, backlogEntries, keptBytes, , , oldestAt] = row;
-    const counted = queues.map(async ({ target, row: [line, dead, parked, score, entry] }) => {
-      const [head] = await shard.heads(keys, entry === undefined ? [] : [String(entry)]);
-      return { target, waiting: line - parked, parked, dead, lagMs: lagOf(score, head, now) };
+    const counted = queues.map(async ({ target, row: [line, dead, parked, paused, oldest, firstDead] }) => {
+      const entries = [String(oldest), String(firstDead)].filter(Boolean);
+      const heads = await shard.heads(keys, entries);
+      const samples = entries.map((entry, n) => ({ entry, head: heads[n] }));
+      const lagMs = lagOf(oldest.length > 0 ? heads[0] : undefined, now);
+      return { target, waiting: line - parked, parked, dead, paused: paused === 1, lagMs, samples };
     });
     return {
       source: keys.at.source,
@@ -32,7 +42,7 @@ export async function readSources(shard: InboxShard, namespace: string): Promise
       keptBytes,
       oldestKeptAt: oldestAt < 0 ? undefined : epochMs(oldestAt),
       shortage,
-      queues: queuesWithEntries(await Promise.all(counted)),
+      queues: queuesInUse(await Promise.all(counted)),
     };
   });
   return Promise.all(statuses);
@@ -92,7 +102,7 @@ async function readStatus(shard: InboxShard, namespace: string, { withQueues }: 
   });
   const scriptKeys = [
     ...sources.flatMap(({ keys }) => [keys.counts, keys.kept]),
-    ...sources.flatMap(({ keys, targets }) => targets.flatMap((target) => keys.queue(target))),
+    ...sources.flatMap(({ keys, targets }) => targets.flatMap((target) => [...keys.queue(target), keys.pause(target)])),
   ];
   const [reply, memory] = await Promise.all([shard.run("status", scriptKeys, [sources.length]), shard.memory()]);
   const [now, sourceRows, queueRows] = reply as StatusReply;

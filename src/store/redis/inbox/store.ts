@@ -59,6 +59,7 @@ export class RedisInbox implements LoadedInbox {
     const order = probe ? "probe" : retriesFirst ? "retries" : "";
     const { shard, keys } = this.#locate(queue);
     const scriptKeys = [keys.counts, keys.events, keys.kept, ...keys.queue(queue.target), keys.rate(queue.target)];
+    scriptKeys.push(keys.pause(queue.target));
     const args: Argument[] = [count, order, ratePerSecond === undefined ? 0 : 1e6 / ratePerSecond];
     for (const result of results) {
       if (result.kind === "done") scriptKeys.push(keys.head(eventIdIn(result.entry)));
@@ -74,6 +75,12 @@ export class RedisInbox implements LoadedInbox {
       nextInMs: nextInMs < 0 ? undefined : nextInMs,
       now: epochMs(now),
     };
+  }
+
+  async setPaused(queue: InboxQueue, isPaused: boolean) {
+    const { shard, keys } = this.#locate(queue);
+    const scriptKeys = [keys.queues, keys.pause(queue.target), shard.shard.keys.copying, shard.shard.keys.changed];
+    return (await shard.run("pause", scriptKeys, [`${queue.target} ${queue.source}`, Number(isPaused)])) === 1;
   }
 
   async list(queue: InboxQueue, set: EntrySet, selection: Selection) {
@@ -152,8 +159,8 @@ export class RedisInbox implements LoadedInbox {
     return { shard, keys: new SourceKeys(at, shard.shard.keys) };
   }
 
-  #destination(at: InboxSource, { targets, limits }: AddOptions, run: string): Destination {
-    return { ...this.#locate(at), targets: [...new Set(targets)], limits, run };
+  #destination(at: InboxSource, { targets, limits, order }: AddOptions, run: string): Destination {
+    return { ...this.#locate(at), targets: [...new Set(targets)], limits, order, run };
   }
 }
 
@@ -164,5 +171,12 @@ function members(shard: InboxShard, key: string, { after, before, limit }: Index
 function readScripts(clockSnippet: string | undefined): InboxScripts {
   const lua = new ScriptLoader(new URL("../scripts/", import.meta.url), clockSnippet);
   const read = (name: keyof InboxScripts) => scriptOf(lua.composed(`inbox/${name}.lua`));
-  return { add: read("add"), step: read("step"), status: read("status"), trim: read("trim"), erase: read("erase") };
+  return {
+    add: read("add"),
+    step: read("step"),
+    status: read("status"),
+    trim: read("trim"),
+    erase: read("erase"),
+    pause: read("pause"),
+  };
 }

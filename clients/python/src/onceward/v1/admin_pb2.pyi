@@ -816,7 +816,7 @@ class AuditEntry(google.protobuf.message.Message):
     """The namespace, or `*` for an action that affects the whole store."""
     action: builtins.str
     """`resolve`, `forget`, `run`, `erase`, `read_result`, `read_event`, `skip`, `reset`, `force_release`, `redrive`,
-    `discard`, `replay`, `upgrade` or `accept_loss`. Later versions may add others.
+    `discard`, `replay`, `pause`, `resume`, `upgrade` or `accept_loss`. Later versions may add others.
     """
     outcome: builtins.str
     """`done` if the entry was written together with the action. An action that takes several steps has two entries:

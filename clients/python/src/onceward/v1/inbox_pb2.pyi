@@ -222,6 +222,9 @@ class InboxQueue(google.protobuf.message.Message):
     DEAD_FIELD_NUMBER: builtins.int
     CONFIGURED_FIELD_NUMBER: builtins.int
     BREAKER_OPEN_FIELD_NUMBER: builtins.int
+    PAUSED_FIELD_NUMBER: builtins.int
+    LAG_MS_FIELD_NUMBER: builtins.int
+    LAST_ERROR_FIELD_NUMBER: builtins.int
     source: builtins.str
     """The path or the topic's name."""
     target: builtins.str
@@ -235,7 +238,17 @@ class InboxQueue(google.protobuf.message.Message):
     configured: builtins.bool
     """False = the queue is not in this sidecar's settings, so this sidecar does not deliver from it."""
     breaker_open: builtins.bool
-    """The target's circuit breaker is open in this sidecar. Each sidecar has its own."""
+    """The queue's circuit breaker is open in this sidecar. Each sidecar has its own."""
+    paused: builtins.bool
+    """An operator has paused the queue."""
+    lag_ms: builtins.int
+    """Age of the oldest event that is due, being sent or backing off, in milliseconds; 0 = there is none. Not set = the
+    sidecar has version 0.1.0.
+    """
+    last_error: builtins.str
+    """This sidecar's latest failure in the queue, or else that of the oldest waiting delivery or of a dead letter,
+    truncated to 1 KiB. Empty = none.
+    """
     def __init__(
         self,
         *,
@@ -246,8 +259,13 @@ class InboxQueue(google.protobuf.message.Message):
         dead: builtins.int = ...,
         configured: builtins.bool = ...,
         breaker_open: builtins.bool = ...,
+        paused: builtins.bool = ...,
+        lag_ms: builtins.int | None = ...,
+        last_error: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["breaker_open", b"breaker_open", "configured", b"configured", "dead", b"dead", "parked", b"parked", "source", b"source", "target", b"target", "waiting", b"waiting"]) -> None: ...
+    def HasField(self, field_name: typing_extensions.Literal["_lag_ms", b"_lag_ms", "lag_ms", b"lag_ms"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing_extensions.Literal["_lag_ms", b"_lag_ms", "breaker_open", b"breaker_open", "configured", b"configured", "dead", b"dead", "lag_ms", b"lag_ms", "last_error", b"last_error", "parked", b"parked", "paused", b"paused", "source", b"source", "target", b"target", "waiting", b"waiting"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing_extensions.Literal["_lag_ms", b"_lag_ms"]) -> typing_extensions.Literal["lag_ms"] | None: ...
 
 global___InboxQueue = InboxQueue
 
@@ -312,7 +330,7 @@ class Delivery(google.protobuf.message.Message):
     attempts: builtins.int
     """Attempts since the event was accepted or last redriven. A failure to connect is not an attempt."""
     last_error: builtins.str
-    """Why the latest attempt failed, truncated to 1 KiB. Empty = none has failed."""
+    """Why the latest attempt or connection failed, truncated to 1 KiB. Empty = none has failed."""
     state: global___Delivery.State.ValueType
     """Why the delivery is unfinished, or that it is finished."""
     event_id: builtins.str
@@ -872,7 +890,7 @@ global___SequenceRange = SequenceRange
 
 @typing_extensions.final
 class RedriveRequest(google.protobuf.message.Message):
-    """Which dead letters to retry."""
+    """Which deliveries to retry."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -888,6 +906,8 @@ class RedriveRequest(google.protobuf.message.Message):
     REASON_FIELD_NUMBER: builtins.int
     ACTOR_FIELD_NUMBER: builtins.int
     DRY_RUN_FIELD_NUMBER: builtins.int
+    STATE_FIELD_NUMBER: builtins.int
+    EVENT_ID_FIELD_NUMBER: builtins.int
     namespace: builtins.str
     """As in ListDeliveries."""
     source: builtins.str
@@ -912,6 +932,12 @@ class RedriveRequest(google.protobuf.message.Message):
     """The person or tool that acts, for the audit log. 0..256 bytes. It is not verified."""
     dry_run: builtins.bool
     """Count the deliveries and change nothing."""
+    state: global___Delivery.State.ValueType
+    """`DEAD`, or `WAITING` for deliveries that have failed and wait for their retry. Unspecified = `DEAD`. A sidecar of
+    version 0.1.0 ignores this field and `event_id`.
+    """
+    event_id: builtins.str
+    """Only the deliveries of this event, which take one page. Empty = all."""
     def __init__(
         self,
         *,
@@ -927,8 +953,10 @@ class RedriveRequest(google.protobuf.message.Message):
         reason: builtins.str = ...,
         actor: builtins.str = ...,
         dry_run: builtins.bool = ...,
+        state: global___Delivery.State.ValueType = ...,
+        event_id: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "dry_run", b"dry_run", "from_ms", b"from_ms", "key", b"key", "namespace", b"namespace", "page_size", b"page_size", "page_token", b"page_token", "reason", b"reason", "source", b"source", "stream", b"stream", "target", b"target", "to_ms", b"to_ms"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "dry_run", b"dry_run", "event_id", b"event_id", "from_ms", b"from_ms", "key", b"key", "namespace", b"namespace", "page_size", b"page_size", "page_token", b"page_token", "reason", b"reason", "source", b"source", "state", b"state", "stream", b"stream", "target", b"target", "to_ms", b"to_ms"]) -> None: ...
 
 global___RedriveRequest = RedriveRequest
 
@@ -941,7 +969,7 @@ class RedriveResponse(google.protobuf.message.Message):
     COUNT_FIELD_NUMBER: builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
     count: builtins.int
-    """Dead letters that were queued again, or would be in a dry run."""
+    """Deliveries that were queued again, or would be in a dry run."""
     next_page_token: builtins.str
     """Continues with the rest of the selection. Opaque. Empty = finished."""
     def __init__(
@@ -1138,3 +1166,107 @@ class ReplayResponse(google.protobuf.message.Message):
     def ClearField(self, field_name: typing_extensions.Literal["count", b"count", "next_page_token", b"next_page_token"]) -> None: ...
 
 global___ReplayResponse = ReplayResponse
+
+@typing_extensions.final
+class PauseQueueRequest(google.protobuf.message.Message):
+    """Which queue to pause."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    SOURCE_FIELD_NUMBER: builtins.int
+    TARGET_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    ACTOR_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """As in ListDeliveries."""
+    source: builtins.str
+    """As in ListDeliveries."""
+    target: builtins.str
+    """As in ListDeliveries."""
+    reason: builtins.str
+    """As in Redrive."""
+    actor: builtins.str
+    """As in Redrive."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        source: builtins.str = ...,
+        target: builtins.str = ...,
+        reason: builtins.str = ...,
+        actor: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "namespace", b"namespace", "reason", b"reason", "source", b"source", "target", b"target"]) -> None: ...
+
+global___PauseQueueRequest = PauseQueueRequest
+
+@typing_extensions.final
+class PauseQueueResponse(google.protobuf.message.Message):
+    """What PauseQueue did."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    CHANGED_FIELD_NUMBER: builtins.int
+    changed: builtins.bool
+    """False = the queue was already paused."""
+    def __init__(
+        self,
+        *,
+        changed: builtins.bool = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["changed", b"changed"]) -> None: ...
+
+global___PauseQueueResponse = PauseQueueResponse
+
+@typing_extensions.final
+class ResumeQueueRequest(google.protobuf.message.Message):
+    """Which queue to resume."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: builtins.int
+    SOURCE_FIELD_NUMBER: builtins.int
+    TARGET_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    ACTOR_FIELD_NUMBER: builtins.int
+    namespace: builtins.str
+    """As in ListDeliveries."""
+    source: builtins.str
+    """As in ListDeliveries."""
+    target: builtins.str
+    """As in ListDeliveries."""
+    reason: builtins.str
+    """As in Redrive."""
+    actor: builtins.str
+    """As in Redrive."""
+    def __init__(
+        self,
+        *,
+        namespace: builtins.str = ...,
+        source: builtins.str = ...,
+        target: builtins.str = ...,
+        reason: builtins.str = ...,
+        actor: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["actor", b"actor", "namespace", b"namespace", "reason", b"reason", "source", b"source", "target", b"target"]) -> None: ...
+
+global___ResumeQueueRequest = ResumeQueueRequest
+
+@typing_extensions.final
+class ResumeQueueResponse(google.protobuf.message.Message):
+    """What ResumeQueue did."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    CHANGED_FIELD_NUMBER: builtins.int
+    changed: builtins.bool
+    """False = the queue was not paused."""
+    def __init__(
+        self,
+        *,
+        changed: builtins.bool = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["changed", b"changed"]) -> None: ...
+
+global___ResumeQueueResponse = ResumeQueueResponse

@@ -64,6 +64,16 @@ class InboxServiceStub(object):
                 request_serializer=onceward_dot_v1_dot_inbox__pb2.ReplayRequest.SerializeToString,
                 response_deserializer=onceward_dot_v1_dot_inbox__pb2.ReplayResponse.FromString,
                 )
+        self.PauseQueue = channel.unary_unary(
+                '/onceward.v1.InboxService/PauseQueue',
+                request_serializer=onceward_dot_v1_dot_inbox__pb2.PauseQueueRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_inbox__pb2.PauseQueueResponse.FromString,
+                )
+        self.ResumeQueue = channel.unary_unary(
+                '/onceward.v1.InboxService/ResumeQueue',
+                request_serializer=onceward_dot_v1_dot_inbox__pb2.ResumeQueueRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_inbox__pb2.ResumeQueueResponse.FromString,
+                )
 
 
 class InboxServiceServicer(object):
@@ -118,7 +128,7 @@ class InboxServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def Redrive(self, request, context):
-        """Retries dead letters, each with a new attempt count. Audited.
+        """Retries dead letters, or deliveries that are backing off, now. Each gets a new attempt count. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -134,6 +144,21 @@ class InboxServiceServicer(object):
 
     def Replay(self, request, context):
         """Queues stored events for a target again, by stream and then in delivery order. Safe to repeat. Audited.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def PauseQueue(self, request, context):
+        """Stops all sidecars from starting deliveries of a queue until ResumeQueue. The pause is stored. Events are still
+        accepted, and requests in flight end normally. Sidecars of version 0.1.0 ignore it. Safe to repeat. Audited.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ResumeQueue(self, request, context):
+        """Ends a queue's pause. Safe to repeat. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -181,6 +206,16 @@ def add_InboxServiceServicer_to_server(servicer, server):
                     servicer.Replay,
                     request_deserializer=onceward_dot_v1_dot_inbox__pb2.ReplayRequest.FromString,
                     response_serializer=onceward_dot_v1_dot_inbox__pb2.ReplayResponse.SerializeToString,
+            ),
+            'PauseQueue': grpc.unary_unary_rpc_method_handler(
+                    servicer.PauseQueue,
+                    request_deserializer=onceward_dot_v1_dot_inbox__pb2.PauseQueueRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_inbox__pb2.PauseQueueResponse.SerializeToString,
+            ),
+            'ResumeQueue': grpc.unary_unary_rpc_method_handler(
+                    servicer.ResumeQueue,
+                    request_deserializer=onceward_dot_v1_dot_inbox__pb2.ResumeQueueRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_inbox__pb2.ResumeQueueResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -335,5 +370,39 @@ class InboxService(object):
         return grpc.experimental.unary_unary(request, target, '/onceward.v1.InboxService/Replay',
             onceward_dot_v1_dot_inbox__pb2.ReplayRequest.SerializeToString,
             onceward_dot_v1_dot_inbox__pb2.ReplayResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def PauseQueue(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.InboxService/PauseQueue',
+            onceward_dot_v1_dot_inbox__pb2.PauseQueueRequest.SerializeToString,
+            onceward_dot_v1_dot_inbox__pb2.PauseQueueResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def ResumeQueue(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/onceward.v1.InboxService/ResumeQueue',
+            onceward_dot_v1_dot_inbox__pb2.ResumeQueueRequest.SerializeToString,
+            onceward_dot_v1_dot_inbox__pb2.ResumeQueueResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)

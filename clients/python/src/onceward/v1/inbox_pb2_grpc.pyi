@@ -54,7 +54,7 @@ class InboxServiceStub:
         onceward.v1.inbox_pb2.RedriveRequest,
         onceward.v1.inbox_pb2.RedriveResponse,
     ]
-    """Retries dead letters, each with a new attempt count. Audited."""
+    """Retries dead letters, or deliveries that are backing off, now. Each gets a new attempt count. Audited."""
     Discard: grpc.UnaryUnaryMultiCallable[
         onceward.v1.inbox_pb2.DiscardRequest,
         onceward.v1.inbox_pb2.DiscardResponse,
@@ -67,6 +67,18 @@ class InboxServiceStub:
         onceward.v1.inbox_pb2.ReplayResponse,
     ]
     """Queues stored events for a target again, by stream and then in delivery order. Safe to repeat. Audited."""
+    PauseQueue: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.inbox_pb2.PauseQueueRequest,
+        onceward.v1.inbox_pb2.PauseQueueResponse,
+    ]
+    """Stops all sidecars from starting deliveries of a queue until ResumeQueue. The pause is stored. Events are still
+    accepted, and requests in flight end normally. Sidecars of version 0.1.0 ignore it. Safe to repeat. Audited.
+    """
+    ResumeQueue: grpc.UnaryUnaryMultiCallable[
+        onceward.v1.inbox_pb2.ResumeQueueRequest,
+        onceward.v1.inbox_pb2.ResumeQueueResponse,
+    ]
+    """Ends a queue's pause. Safe to repeat. Audited."""
 
 class InboxServiceServicer(metaclass=abc.ABCMeta):
     """The inbox stores events and delivers them over HTTP, at least once, with retries and in order.
@@ -127,7 +139,7 @@ class InboxServiceServicer(metaclass=abc.ABCMeta):
         request: onceward.v1.inbox_pb2.RedriveRequest,
         context: grpc.ServicerContext,
     ) -> onceward.v1.inbox_pb2.RedriveResponse:
-        """Retries dead letters, each with a new attempt count. Audited."""
+        """Retries dead letters, or deliveries that are backing off, now. Each gets a new attempt count. Audited."""
     @abc.abstractmethod
     def Discard(
         self,
@@ -144,5 +156,21 @@ class InboxServiceServicer(metaclass=abc.ABCMeta):
         context: grpc.ServicerContext,
     ) -> onceward.v1.inbox_pb2.ReplayResponse:
         """Queues stored events for a target again, by stream and then in delivery order. Safe to repeat. Audited."""
+    @abc.abstractmethod
+    def PauseQueue(
+        self,
+        request: onceward.v1.inbox_pb2.PauseQueueRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.inbox_pb2.PauseQueueResponse:
+        """Stops all sidecars from starting deliveries of a queue until ResumeQueue. The pause is stored. Events are still
+        accepted, and requests in flight end normally. Sidecars of version 0.1.0 ignore it. Safe to repeat. Audited.
+        """
+    @abc.abstractmethod
+    def ResumeQueue(
+        self,
+        request: onceward.v1.inbox_pb2.ResumeQueueRequest,
+        context: grpc.ServicerContext,
+    ) -> onceward.v1.inbox_pb2.ResumeQueueResponse:
+        """Ends a queue's pause. Safe to repeat. Audited."""
 
 def add_InboxServiceServicer_to_server(servicer: InboxServiceServicer, server: grpc.Server) -> None: ...

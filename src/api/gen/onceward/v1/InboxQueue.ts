@@ -10,6 +10,10 @@ export interface InboxQueue {
   'dead'?: (number | string | Long);
   'configured'?: (boolean);
   'breakerOpen'?: (boolean);
+  'paused'?: (boolean);
+  'lagMs'?: (number | string | Long);
+  'lastError'?: (string);
+  '_lagMs'?: "lagMs";
 }
 
 export interface InboxQueue__Output {
@@ -20,4 +24,8 @@ export interface InboxQueue__Output {
   'dead': (string);
   'configured': (boolean);
   'breakerOpen': (boolean);
+  'paused': (boolean);
+  'lagMs'?: (string);
+  'lastError': (string);
+  '_lagMs'?: "lagMs";
 }

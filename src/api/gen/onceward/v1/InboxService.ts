@@ -14,10 +14,14 @@ import type { ListGapsRequest as _onceward_v1_ListGapsRequest, ListGapsRequest__
 import type { ListGapsResponse as _onceward_v1_ListGapsResponse, ListGapsResponse__Output as _onceward_v1_ListGapsResponse__Output } from '../../onceward/v1/ListGapsResponse.ts';
 import type { ListQueuesRequest as _onceward_v1_ListQueuesRequest, ListQueuesRequest__Output as _onceward_v1_ListQueuesRequest__Output } from '../../onceward/v1/ListQueuesRequest.ts';
 import type { ListQueuesResponse as _onceward_v1_ListQueuesResponse, ListQueuesResponse__Output as _onceward_v1_ListQueuesResponse__Output } from '../../onceward/v1/ListQueuesResponse.ts';
+import type { PauseQueueRequest as _onceward_v1_PauseQueueRequest, PauseQueueRequest__Output as _onceward_v1_PauseQueueRequest__Output } from '../../onceward/v1/PauseQueueRequest.ts';
+import type { PauseQueueResponse as _onceward_v1_PauseQueueResponse, PauseQueueResponse__Output as _onceward_v1_PauseQueueResponse__Output } from '../../onceward/v1/PauseQueueResponse.ts';
 import type { RedriveRequest as _onceward_v1_RedriveRequest, RedriveRequest__Output as _onceward_v1_RedriveRequest__Output } from '../../onceward/v1/RedriveRequest.ts';
 import type { RedriveResponse as _onceward_v1_RedriveResponse, RedriveResponse__Output as _onceward_v1_RedriveResponse__Output } from '../../onceward/v1/RedriveResponse.ts';
 import type { ReplayRequest as _onceward_v1_ReplayRequest, ReplayRequest__Output as _onceward_v1_ReplayRequest__Output } from '../../onceward/v1/ReplayRequest.ts';
 import type { ReplayResponse as _onceward_v1_ReplayResponse, ReplayResponse__Output as _onceward_v1_ReplayResponse__Output } from '../../onceward/v1/ReplayResponse.ts';
+import type { ResumeQueueRequest as _onceward_v1_ResumeQueueRequest, ResumeQueueRequest__Output as _onceward_v1_ResumeQueueRequest__Output } from '../../onceward/v1/ResumeQueueRequest.ts';
+import type { ResumeQueueResponse as _onceward_v1_ResumeQueueResponse, ResumeQueueResponse__Output as _onceward_v1_ResumeQueueResponse__Output } from '../../onceward/v1/ResumeQueueResponse.ts';
 
 export interface InboxServiceClient extends grpc.Client {
   Discard(argument: _onceward_v1_DiscardRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_DiscardResponse__Output>): grpc.ClientUnaryCall;
@@ -74,6 +78,15 @@ export interface InboxServiceClient extends grpc.Client {
   listQueues(argument: _onceward_v1_ListQueuesRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ListQueuesResponse__Output>): grpc.ClientUnaryCall;
   listQueues(argument: _onceward_v1_ListQueuesRequest, callback: grpc.requestCallback<_onceward_v1_ListQueuesResponse__Output>): grpc.ClientUnaryCall;
   
+  PauseQueue(argument: _onceward_v1_PauseQueueRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_PauseQueueResponse__Output>): grpc.ClientUnaryCall;
+  PauseQueue(argument: _onceward_v1_PauseQueueRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_PauseQueueResponse__Output>): grpc.ClientUnaryCall;
+  PauseQueue(argument: _onceward_v1_PauseQueueRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_PauseQueueResponse__Output>): grpc.ClientUnaryCall;
+  PauseQueue(argument: _onceward_v1_PauseQueueRequest, callback: grpc.requestCallback<_onceward_v1_PauseQueueResponse__Output>): grpc.ClientUnaryCall;
+  pauseQueue(argument: _onceward_v1_PauseQueueRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_PauseQueueResponse__Output>): grpc.ClientUnaryCall;
+  pauseQueue(argument: _onceward_v1_PauseQueueRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_PauseQueueResponse__Output>): grpc.ClientUnaryCall;
+  pauseQueue(argument: _onceward_v1_PauseQueueRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_PauseQueueResponse__Output>): grpc.ClientUnaryCall;
+  pauseQueue(argument: _onceward_v1_PauseQueueRequest, callback: grpc.requestCallback<_onceward_v1_PauseQueueResponse__Output>): grpc.ClientUnaryCall;
+  
   Redrive(argument: _onceward_v1_RedriveRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_RedriveResponse__Output>): grpc.ClientUnaryCall;
   Redrive(argument: _onceward_v1_RedriveRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_RedriveResponse__Output>): grpc.ClientUnaryCall;
   Redrive(argument: _onceward_v1_RedriveRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_RedriveResponse__Output>): grpc.ClientUnaryCall;
@@ -92,6 +105,15 @@ export interface InboxServiceClient extends grpc.Client {
   replay(argument: _onceward_v1_ReplayRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ReplayResponse__Output>): grpc.ClientUnaryCall;
   replay(argument: _onceward_v1_ReplayRequest, callback: grpc.requestCallback<_onceward_v1_ReplayResponse__Output>): grpc.ClientUnaryCall;
   
+  ResumeQueue(argument: _onceward_v1_ResumeQueueRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ResumeQueueResponse__Output>): grpc.ClientUnaryCall;
+  ResumeQueue(argument: _onceward_v1_ResumeQueueRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ResumeQueueResponse__Output>): grpc.ClientUnaryCall;
+  ResumeQueue(argument: _onceward_v1_ResumeQueueRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ResumeQueueResponse__Output>): grpc.ClientUnaryCall;
+  ResumeQueue(argument: _onceward_v1_ResumeQueueRequest, callback: grpc.requestCallback<_onceward_v1_ResumeQueueResponse__Output>): grpc.ClientUnaryCall;
+  resumeQueue(argument: _onceward_v1_ResumeQueueRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ResumeQueueResponse__Output>): grpc.ClientUnaryCall;
+  resumeQueue(argument: _onceward_v1_ResumeQueueRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_onceward_v1_ResumeQueueResponse__Output>): grpc.ClientUnaryCall;
+  resumeQueue(argument: _onceward_v1_ResumeQueueRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_onceward_v1_ResumeQueueResponse__Output>): grpc.ClientUnaryCall;
+  resumeQueue(argument: _onceward_v1_ResumeQueueRequest, callback: grpc.requestCallback<_onceward_v1_ResumeQueueResponse__Output>): grpc.ClientUnaryCall;
+  
 }
 
 export interface InboxServiceHandlers extends grpc.UntypedServiceImplementation {
@@ -107,9 +129,13 @@ export interface InboxServiceHandlers extends grpc.UntypedServiceImplementation 
   
   ListQueues: grpc.handleUnaryCall<_onceward_v1_ListQueuesRequest__Output, _onceward_v1_ListQueuesResponse>;
   
+  PauseQueue: grpc.handleUnaryCall<_onceward_v1_PauseQueueRequest__Output, _onceward_v1_PauseQueueResponse>;
+  
   Redrive: grpc.handleUnaryCall<_onceward_v1_RedriveRequest__Output, _onceward_v1_RedriveResponse>;
   
   Replay: grpc.handleUnaryCall<_onceward_v1_ReplayRequest__Output, _onceward_v1_ReplayResponse>;
+  
+  ResumeQueue: grpc.handleUnaryCall<_onceward_v1_ResumeQueueRequest__Output, _onceward_v1_ResumeQueueResponse>;
   
 }
 
@@ -120,6 +146,8 @@ export interface InboxServiceDefinition extends grpc.ServiceDefinition {
   ListDeliveries: MethodDefinition<_onceward_v1_ListDeliveriesRequest, _onceward_v1_ListDeliveriesResponse, _onceward_v1_ListDeliveriesRequest__Output, _onceward_v1_ListDeliveriesResponse__Output>
   ListGaps: MethodDefinition<_onceward_v1_ListGapsRequest, _onceward_v1_ListGapsResponse, _onceward_v1_ListGapsRequest__Output, _onceward_v1_ListGapsResponse__Output>
   ListQueues: MethodDefinition<_onceward_v1_ListQueuesRequest, _onceward_v1_ListQueuesResponse, _onceward_v1_ListQueuesRequest__Output, _onceward_v1_ListQueuesResponse__Output>
+  PauseQueue: MethodDefinition<_onceward_v1_PauseQueueRequest, _onceward_v1_PauseQueueResponse, _onceward_v1_PauseQueueRequest__Output, _onceward_v1_PauseQueueResponse__Output>
   Redrive: MethodDefinition<_onceward_v1_RedriveRequest, _onceward_v1_RedriveResponse, _onceward_v1_RedriveRequest__Output, _onceward_v1_RedriveResponse__Output>
   Replay: MethodDefinition<_onceward_v1_ReplayRequest, _onceward_v1_ReplayResponse, _onceward_v1_ReplayRequest__Output, _onceward_v1_ReplayResponse__Output>
+  ResumeQueue: MethodDefinition<_onceward_v1_ResumeQueueRequest, _onceward_v1_ResumeQueueResponse, _onceward_v1_ResumeQueueRequest__Output, _onceward_v1_ResumeQueueResponse__Output>
 }

@@ -1,5 +1,6 @@
 // Original file: proto/onceward/v1/inbox.proto
 
+import type { _onceward_v1_Delivery_State, _onceward_v1_Delivery_State__Output } from '../../onceward/v1/Delivery.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface RedriveRequest {
@@ -15,6 +16,8 @@ export interface RedriveRequest {
   'reason'?: (string);
   'actor'?: (string);
   'dryRun'?: (boolean);
+  'state'?: (_onceward_v1_Delivery_State);
+  'eventId'?: (string);
 }
 
 export interface RedriveRequest__Output {
@@ -30,4 +33,6 @@ export interface RedriveRequest__Output {
   'reason': (string);
   'actor': (string);
   'dryRun': (boolean);
+  'state': (_onceward_v1_Delivery_State__Output);
+  'eventId': (string);
 }

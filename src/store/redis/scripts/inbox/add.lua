@@ -4,8 +4,8 @@ rules.
 KEYS     two for start.lua; the namespace's queues; the source's counts, events and kept; for each target its line,
          dead, due and parked; for each event its head, then its uploaded chunks; a copy's mark and changed keys
 ARGV     two for start.lua; the limits backlog_entries, backlog_bytes, body bytes, keep ms and keep_bytes; the run; the
-         number of targets; for each target its name in the namespace's queues; for each event its head (empty for a
-         replay), its number of uploaded chunks, and "1" if memory is short
+         source's order; the number of targets; for each target its name in the namespace's queues; for each event its
+         head (empty for a replay), its number of uploaded chunks, and "1" if memory is short
 Returns  for each event: accepted, duplicate, mismatch; the exceeded limit (backlog_entries, backlog_bytes, memory);
          upload (it is new and fits, but has no chunks yet); expired (a chunk is gone); for a replay added, present or
          missing
@@ -14,11 +14,12 @@ Writes   heads, entries and counts. The chunks of an accepted event lose their e
 -- @include inbox/lib/start.lua
 -- @include inbox/lib/counts.lua
 -- @include inbox/lib/head.lua
+-- @include inbox/lib/hurry.lua
 local GAP_ENTRIES = 1000
 local LINE, DEAD, DUE, PARKED = 0, 1, 2, 3
 local queues_key, counts_key, events_key, kept_key = KEYS[3], KEYS[4], KEYS[5], KEYS[6]
 local entries_max, bytes_max, body_max = tonumber(ARGV[3]), tonumber(ARGV[4]), tonumber(ARGV[5])
-local run, target_count = ARGV[8], tonumber(ARGV[9])
+local run, order, target_count = ARGV[8], ARGV[9], tonumber(ARGV[10])
 -- Redis does not roll back a script, so a missing permission must fail it before it changes anything.
 call('ZSCORE', kept_key, '')
 call('PERSIST', counts_key)
@@ -50,8 +51,11 @@ local function add_entries(head, entry, queues)
   local stream = stream_of(entry)
   for _, queue in ipairs(queues) do
     call('ZADD', KEYS[queue + LINE], '0', entry)
-    if not stream or next_in_stream(KEYS[queue + LINE], stream, stream) == entry then
+    local first = stream and next_in_stream(KEYS[queue + LINE], stream, stream) or entry
+    if first == entry then
       call('ZADD', KEYS[queue + DUE], untried_score(entry), entry)
+    elseif order == 'newer' and sub(first, 33, 48) ~= sub(entry, 33, 48) then
+      hurry(KEYS[queue + DUE], first)
     end
   end
   wrote = true
@@ -106,7 +110,7 @@ local function decide(head_at, head, chunks, is_short)
 end
 
 local outcomes, head_at = {}, 7 + 4 * target_count
-for at = 10 + target_count, #ARGV, 3 do
+for at = 11 + target_count, #ARGV, 3 do
   local chunks = tonumber(ARGV[at + 1])
   local outcome = decide(head_at, ARGV[at], chunks, ARGV[at + 2] == '1')
   if outcome ~= 'accepted' then
@@ -118,7 +122,7 @@ end
 if wrote then
   counts.keep_ms, counts.keep_bytes = tonumber(ARGV[6]), tonumber(ARGV[7])
   write_counts(counts_key, counts)
-  for n = 1, target_count do call('ZADD', queues_key, '0', ARGV[9 + n]) end
+  for n = 1, target_count do call('ZADD', queues_key, '0', ARGV[10 + n]) end
   local key_prefix, changed_key = sub(KEYS[1], 1, -7), queues_key
   if call('GET', key_prefix .. 'copying') then
     -- @include copy/note-change.lua

@@ -1,7 +1,7 @@
 --[[
 step: applies delivery results to one queue, then claims due entries. embedded/inbox/queue.ts has the same rules.
 KEYS     two for start.lua; the source's counts, events and kept; the queue's line, dead, due and parked; the target's
-         rate; for each "done" result its event's head
+         rate; the queue's pause; for each "done" result its event's head
 ARGV     two for start.lua; the number of entries to claim; "probe", "retries" (first) or empty; the time between two
          claims in µs, or 0; for each result its kind, entry, claim (or empty) and delay in µs
 Returns  {now in ms, the claim, ms until the next claim is possible or -1, "1" or "0" for each result, claimed entries}
@@ -11,9 +11,10 @@ Writes   entries, open entries in heads, counts, and the time of the target's ne
 -- @include inbox/lib/start.lua
 -- @include inbox/lib/counts.lua
 -- @include inbox/lib/head.lua
-local CLAIM_US, RATE_BURST_US, UNTRIED_SCORE_MAX = 10000000, 100000, '(281474976710656'
+-- @include inbox/lib/hurry.lua
+local RATE_BURST_US, UNTRIED_SCORE_MAX = 100000, '(281474976710656'
 local counts_key, events_key, kept_key = KEYS[3], KEYS[4], KEYS[5]
-local line, dead, due, parked, rate_key = KEYS[6], KEYS[7], KEYS[8], KEYS[9], KEYS[10]
+local line, dead, due, parked, rate_key, pause_key = KEYS[6], KEYS[7], KEYS[8], KEYS[9], KEYS[10], KEYS[11]
 local counts
 
 local function wake_first_of_stream(entry)
@@ -53,7 +54,10 @@ local function apply(kind, entry, claim, delay_us, head_key)
     call('ZADD', dead, '0', entry)
     wake_first_of_stream(entry)
   elseif kind == 'later' then
-    call('ZADD', due, format('%d', now_us + delay_us), entry)
+    local due_us = now_us + delay_us
+    call('ZADD', due, format('%d', due_us - due_us % 2), entry)
+  elseif kind == 'hurry' then
+    return hurry(due, entry)
   elseif kind == 'parked' then
     call('ZREM', due, entry)
     call('ZADD', parked, '0', entry)
@@ -69,7 +73,7 @@ local function apply(kind, entry, claim, delay_us, head_key)
   return true
 end
 
-local applied, head_at, wrote = {}, 10, false
+local applied, head_at, wrote = {}, 11, false
 if #ARGV > 5 then
   -- A missing permission fails the script before it changes anything. A full Redis lets a script continue once it has
   -- run a write command, so the backlog can still be drained.
@@ -84,17 +88,21 @@ end
 if counts then write_counts(counts_key, counts) end
 
 local count, is_probe, interval_us = tonumber(ARGV[3]), ARGV[4] == 'probe', tonumber(ARGV[5])
-local claimed, next_in_ms, claim = {}, -1, now_us + CLAIM_US
+local claimed, next_in_ms, claim = {}, -1, now_us + CLAIM_US - (now_us + 1) % 2
 local function first_score() return tonumber(call('ZRANGE', due, '0', '0', 'WITHSCORES')[2]) end
 local function between(from, to, most)
   return call('ZRANGE', due, from, to, 'BYSCORE', 'LIMIT', '0', format('%d', most))
 end
 local score = count > 0 and first_score()
-if score then
+if score and not call('GET', pause_key) then
   local next_us = 0
   if is_probe then count = 1 end
   if interval_us > 0 then
     next_us = math.max(tonumber(call('GET', rate_key)) or 0, now_us - RATE_BURST_US)
+    if next_us > now_us + interval_us then -- the rate was raised, or the clock stepped back
+      next_us = now_us + interval_us
+      redis.pcall('SET', rate_key, format('%.1f', next_us))
+    end
     count = math.min(count, math.floor((now_us - next_us) / interval_us) + 1)
   end
   if count > 0 and score <= now_us then

@@ -1,0 +1,10 @@
+// Original file: proto/onceward/v1/inbox.proto
+
+
+export interface PauseQueueResponse {
+  'changed'?: (boolean);
+}
+
+export interface PauseQueueResponse__Output {
+  'changed': (boolean);
+}
