@@ -3,10 +3,12 @@ import { afterAll, it } from "vitest";
 import { AOF_ALWAYS, RedisServer } from "../../support/redis-server.ts";
 import { freshFolder, killAll } from "../../support/sidecar.ts";
 import { hasTool } from "../../support/tools.ts";
-import { CONCURRENCY, Drill } from "./drill.ts";
+import { Drill } from "./drill.ts";
+import { CONCURRENCY, ROUND_STEPS } from "./operator.ts";
 
 const EVENTS = Number(process.env.INBOX_DRILL_EVENTS ?? 1000);
-const KILLS = Math.max(5, Math.round(EVENTS / 1000));
+const ROUNDS = Math.max(1, Math.round(EVENTS / 1000 / ROUND_STEPS));
+const KILLS = ROUNDS * ROUND_STEPS;
 const SEED = Number(process.env.ONCEWARD_SEED ?? Math.floor(Math.random() * 2 ** 31));
 const SHOWN_MAX = 20;
 
@@ -16,7 +18,7 @@ it.concurrent.for([
   { setup: "one embedded sidecar", sidecars: 1 },
   { setup: "two sidecars on Redis", sidecars: 2 },
 ])(
-  "the inbox delivers every acknowledged event to every target, in order, despite kills: $setup",
+  "the inbox delivers every acknowledged event to every target, signed and in order, despite kills and changes: $setup",
   // The drill detects a stall itself.
   { timeout: 600_000 + EVENTS * 200 },
   async ({ setup, sidecars }, { expect, skip, onTestFinished }) => {
@@ -42,6 +44,11 @@ it.concurrent.for([
       expect.soft(counts.repeats, `repeats at ${name}`).toBeLessThanOrEqual(KILLS * CONCURRENCY);
     }
     expect(drill.problems.slice(0, SHOWN_MAX)).toEqual([]);
+    expect(drill.operator.counts).toEqual({ rotations: ROUNDS, moves: ROUNDS });
+    expect(drill.resigned, "events that waited during a rotation").toBeGreaterThan(0);
+    expect(drill.targets[1].counts.misdirected, "requests to an old URL").toBeGreaterThan(0);
+    // Only deliveries that were claimed before a pause may arrive during it.
+    expect(drill.operator.pausedRequestsMax).toBeLessThanOrEqual(sidecars * CONCURRENCY);
     expect({ acknowledged: drill.acknowledged.size, kills: drill.kills }).toEqual({
       acknowledged: EVENTS,
       kills: KILLS,

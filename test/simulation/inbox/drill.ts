@@ -1,13 +1,16 @@
-/** Sends GitHub webhooks through the inbox to two failing targets, while sidecars are killed with SIGKILL. */
+/**
+ * Sends GitHub webhooks through the inbox to two failing targets, while sidecars are killed with SIGKILL and an
+ * operator pauses a queue, rotates the secrets and changes a URL.
+ */
 import { createHmac } from "node:crypto";
-import { writeFileSync } from "node:fs";
 import { Agent, request } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { seeded } from "../../../examples/webhooks/webhooks.ts";
 import { type RunningSidecar, startProcess } from "../../support/sidecar.ts";
+import { Operator } from "./operator.ts";
 import { bodyOf, type DrillEvent, makePlan, type Send } from "./plan.ts";
-import { Target } from "./target.ts";
+import { secretOf, Target } from "./target.ts";
 
 export interface DrillOptions {
   readonly seed: number;
@@ -20,31 +23,18 @@ export interface DrillOptions {
   readonly onProgress: (line: string) => void;
 }
 
-/** Requests in flight per sidecar and target. A kill can repeat at most these. */
-export const CONCURRENCY = 16;
 const SENDERS = 32;
 const RESEND_MS = 200;
 const PROGRESS_MS = 15_000;
 /** A drill without a new acknowledgement or delivery for this long has lost an event. Recovery takes about 10 s. */
 const STALL_MS = 120_000;
-const GITHUB_SECRET = "the secret of the inbox drill";
-
-function settingsFile(auditAddress: string): string {
-  const retries = { backoff_base: "20ms", backoff_cap: "500ms", breaker_pause: "50ms", breaker_pause_max: "500ms" };
-  const common = { concurrency: CONCURRENCY, ...retries };
-  const webhook = { path: "/hooks/github", scheme: "github", secrets: "env:GITHUB_SECRET" };
-  const order = { stream: "json:/drill/stream", sequence: "json:/drill/sequence", order: "next" };
-  return JSON.stringify({
-    // On a busy machine, a Complete that times out would cause a repeat without a kill.
-    redis_command_timeout: "30s",
-    webhooks: [{ ...webhook, ...order, targets: ["upstream", "audit"] }],
-    targets: { upstream: common, audit: { url: `http://${auditAddress}/in`, secrets: "env:AUDIT_SECRET", ...common } },
-  });
-}
 
 export class Drill {
   readonly acknowledged = new Set<number>();
   readonly targets: readonly [upstream: Target, audit: Target];
+  readonly operator: Operator;
+  /** Events that were acknowledged with a secret that was then removed, and reached the upstream after that. */
+  resigned = 0;
   /** Unexpected responses and exits. */
   readonly problems: string[] = [];
   kills = 0;
@@ -55,6 +45,8 @@ export class Drill {
   readonly #agent = new Agent({ keepAlive: true });
   /** An entry is undefined while its sidecar restarts. */
   readonly #sidecars: (RunningSidecar | undefined)[] = [];
+  /** The generation of the secret with which each event was first acknowledged. */
+  readonly #secrets = new Map<number, number>();
   #environment: Readonly<Record<string, string>> = {};
   #isOver = false;
 
@@ -67,17 +59,21 @@ export class Drill {
       new Target("upstream", events, seeded(options.seed + 2)),
       new Target("audit", events, seeded(options.seed + 3)),
     ];
+    this.operator = new Operator(options.folder, this.targets);
+    const [upstream] = this.targets;
+    upstream.onDelivered = (id) => {
+      if ((this.#secrets.get(id) ?? upstream.secret) < upstream.secret) this.resigned++;
+    };
   }
 
   /** Resolves when the inbox is empty, or when the drill has stalled. */
   async run(): Promise<void> {
-    const { folder, store, sidecars } = this.#options;
-    const config = join(folder, "onceward.yaml");
-    writeFileSync(config, settingsFile(await this.targets[1].listen()));
+    const { folder, store, sidecars, kills } = this.#options;
+    const [upstream, audit] = this.targets;
+    await Promise.all([upstream.listen(join(folder, "upstream.sock")), audit.listen()]);
     this.#environment = {
-      ...{ ONCEWARD_STORE: store, ONCEWARD_CONFIG: config, ONCEWARD_HTTP_LISTEN: "127.0.0.1:0" },
-      ONCEWARD_HTTP_UPSTREAM: await this.targets[0].listen(join(folder, "upstream.sock")),
-      ...{ GITHUB_SECRET, AUDIT_SECRET: `whsec_${Buffer.from(GITHUB_SECRET).toString("base64")}` },
+      ...{ ONCEWARD_STORE: store, ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream.address },
+      ...this.operator.prepare(kills),
     };
     try {
       for (let index = 0; index < sidecars; index++) await this.#start(index);
@@ -125,10 +121,15 @@ export class Drill {
     await faults;
   }
 
-  /** Kills a sidecar while a delivery is in flight, restarts it, and sometimes takes a target down. */
+  /** After a step of the operator, kills a sidecar during a delivery, restarts it, and may take a target down. */
   async #injectFaults(): Promise<void> {
     const index = Math.floor(this.#random() * this.#sidecars.length);
-    const [watched, failing] = this.#random() < 0.5 ? this.targets : [this.targets[1], this.targets[0]];
+    await this.operator.step(
+      this.kills,
+      this.#sidecars.filter((sidecar) => sidecar !== undefined),
+    );
+    const watchesUpstream = this.#random() < 0.5 && !this.operator.isPaused;
+    const [watched, failing] = watchesUpstream ? this.targets : [this.targets[1], this.targets[0]];
     const hasOutage = this.#random() < 0.5;
     await Promise.race([new Promise<void>((resolve) => (watched.onRequest = resolve)), sleep(2000)]);
     await this.#kill(index);
@@ -142,7 +143,9 @@ export class Drill {
   async #send({ event, isLastCopy }: Send): Promise<void> {
     do {
       const sidecar = this.#sidecars[Math.floor(Math.random() * this.#sidecars.length)];
-      const status = sidecar === undefined ? undefined : await this.#post(sidecar, event);
+      const secret = this.operator.senderSecret;
+      const status = sidecar === undefined ? undefined : await this.#post(sidecar, event, secret);
+      if (status === 200 && !this.#secrets.has(event.id)) this.#secrets.set(event.id, secret);
       if (status === 200) this.acknowledged.add(event.id);
       else await sleep(RESEND_MS);
       if (![undefined, 200, 503].includes(status)) this.problems.push(`event ${event.id} got status ${status}`);
@@ -150,13 +153,14 @@ export class Drill {
   }
 
   /** Resolves with the status, or with undefined if there is no response. */
-  #post({ ready }: RunningSidecar, event: DrillEvent): Promise<number | undefined> {
+  #post({ ready }: RunningSidecar, event: DrillEvent, generation: number): Promise<number | undefined> {
     const body = bodyOf(event);
+    const secret = secretOf("upstream", generation);
     const headers = {
       "content-type": "application/json",
       "x-github-event": event.type,
       "x-github-delivery": `delivery-${event.id}`,
-      "x-hub-signature-256": `sha256=${createHmac("sha256", GITHUB_SECRET).update(body).digest("hex")}`,
+      "x-hub-signature-256": `sha256=${createHmac("sha256", secret).update(body).digest("hex")}`,
     };
     return new Promise((resolve) => {
       request(`http://${ready.http}/hooks/github`, { method: "POST", headers, agent: this.#agent })
@@ -197,6 +201,8 @@ export class Drill {
         `${name} has ${delivered.size} (${counts.failures} failed requests, ${counts.repeats} repeats, ` +
         `${violations.length} violations)`,
     );
-    return [`${this.acknowledged.size} events acknowledged`, `${this.kills} kills`, ...targets].join(", ");
+    const { rotations, moves } = this.operator.counts;
+    const changes = `${rotations} pauses and rotations (${this.resigned} events re-signed), ${moves} new URLs`;
+    return [`${this.acknowledged.size} events acknowledged`, `${this.kills} kills`, changes, ...targets].join(", ");
   }
 }
