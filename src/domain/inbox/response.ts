@@ -9,12 +9,15 @@ export const RESPONSE_METADATA = "response";
 const ERROR_BODY_BYTES_MAX = 512;
 /** Shorter, because every delivered event has one for as long as `remember`. */
 const SUCCESS_BODY_BYTES_MAX = 128;
-/** Stored in records, so it must never change. A synchronous webhook path writes `upstream`. */
-const STATUS_LINE = /^the (?:target|upstream) returned (\d{3})(?:\n|$)/;
+/**
+ * Stored in records, so it must never change. A synchronous webhook path writes `upstream`. The label keeps a caller's
+ * own error of several lines from matching.
+ */
+const STATUS_LINE = /^the (?:target|upstream) returned (\d{3})(?:\nbody: |$)/;
 
 export function statusError(status: number, body = ""): string {
   const line = `the target returned ${status}`;
-  return body === "" ? line : `${line}\n${truncateUtf8(body, ERROR_BODY_BYTES_MAX)}`;
+  return body === "" ? line : `${line}\nbody: ${truncateUtf8(body, ERROR_BODY_BYTES_MAX)}`;
 }
 
 export function responseMetadata(body: string): Record<string, string> | undefined {
@@ -25,7 +28,7 @@ export function responseMetadata(body: string): Record<string, string> | undefin
 export function parseError(stored: string): { error: string; status: number; response: string } {
   const [line, status] = STATUS_LINE.exec(stored) ?? [];
   if (line === undefined) return { error: stored, status: 0, response: "" };
-  return { error: line.trimEnd(), status: Number(status), response: stored.slice(line.length) };
+  return { error: line.replace(/\n.*/, ""), status: Number(status), response: stored.slice(line.length) };
 }
 
 export function withoutResponse(error: string): string {

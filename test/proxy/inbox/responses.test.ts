@@ -73,7 +73,7 @@ onBothStores("a target's response", (store) => {
     await lab.settled({ dead: 1 });
     const failures = [3, 4, 5, 6, 7, 8, 9, 10].map((number) => ({
       ...{ ...timed, number, outcome: "FAILED", status: 422, error: "the target returned 422" },
-      response: reason.slice(0, number === 10 ? 512 : 104),
+      response: reason.slice(0, number === 10 ? 512 : 98),
     }));
     expect(await attemptsOf(lab, "a")).toEqual(failures);
     const redrivenAt = Date.now();

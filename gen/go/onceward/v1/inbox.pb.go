@@ -1544,7 +1544,7 @@ type DeliveryAttempt struct {
 	DurationMs *uint32 `protobuf:"varint,4,opt,name=duration_ms,json=durationMs,proto3,oneof" json:"duration_ms,omitempty"`
 	// The response's HTTP status. 0 = there was no response, or the status is no longer stored.
 	Status uint32 `protobuf:"varint,5,opt,name=status,proto3" json:"status,omitempty"`
-	// The start of the response body as one line of text: 512 bytes for the last failure, 104 for earlier ones and 128
+	// The start of the response body as one line of text: 512 bytes for the last failure, 98 for earlier ones and 128
 	// for a 2xx. `(binary data)` or `(compressed data)` if it could not be decoded.
 	Response string `protobuf:"bytes,6,opt,name=response,proto3" json:"response,omitempty"`
 	// Why the attempt did not deliver the event. Empty = it did, it is in progress, or the error was erased.

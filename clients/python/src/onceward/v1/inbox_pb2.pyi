@@ -734,7 +734,7 @@ class DeliveryAttempt(google.protobuf.message.Message):
     status: builtins.int
     """The response's HTTP status. 0 = there was no response, or the status is no longer stored."""
     response: builtins.str
-    """The start of the response body as one line of text: 512 bytes for the last failure, 104 for earlier ones and 128
+    """The start of the response body as one line of text: 512 bytes for the last failure, 98 for earlier ones and 128
     for a 2xx. `(binary data)` or `(compressed data)` if it could not be decoded.
     """
     error: builtins.str
