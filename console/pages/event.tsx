@@ -76,6 +76,10 @@ function Targets({
   const key = event.subscription === "" ? event.key : `${event.key} ${event.subscription}`;
   const actions = ({ target, record }: Messages["TargetRecord"]) => {
     const selection = { namespace, source, target, stream: event.stream, key };
+    if (record?.state === "RETRYABLE") {
+      const retry = () => inboxAction("Redrive", { ...selection, eventId: event.eventId }, "WAITING");
+      return <ActionButton action={retry}>Retry now…</ActionButton>;
+    }
     const kinds = record?.state === "DEAD_LETTERED" ? (["Redrive", "Discard"] as const) : (["Replay"] as const);
     return (
       <div class="buttons">

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { run } from "../docs/followed.ts";
-import { type InboxLab, keys, openLab, POLL } from "../service/inbox/lab.ts";
+import { type InboxLab, keys, ORDERS, openLab, POLL } from "../service/inbox/lab.ts";
 import { labels, MAIN, onceward } from "./process.ts";
 
 const HOSTILE = "o'1 $(echo x) `y` \\ \u001b[2J\u202e\n#é";
@@ -58,6 +58,21 @@ describe("onceward inbox", { timeout: 180_000 }, () => {
     expect(redrive.stdout).toBe("orders to a: redrove 1 waiting delivery\n");
     expect((await inbox("resume", "orders", "--reason", "why")).stdout).toBe("orders to a: resumed\n");
     await lab.settle();
+  });
+
+  it("prints a command that retries only the event that it shows", async () => {
+    const lab = await openLab({ target: { backoff_base: "24h", backoff_cap: "24h" } });
+    const { inbox, shell } = commandsOf(lab);
+    lab.respond = () => 503;
+    await Promise.all([lab.enqueue(HOSTILE, `-${HOSTILE}`), lab.enqueue("other")]);
+    const errors = async () => (await lab.call("ListDeliveries", ORDERS)).deliveries.filter((one) => one.lastError);
+    await expect.poll(errors, POLL).toHaveLength(2);
+    lab.respond = () => 200;
+    const { stdout } = await inbox("show", "orders", HOSTILE);
+    const [, command = ""] = /^To retry a now \(its backoff ends in .*\):\n(.*)$/m.exec(stdout) ?? [];
+    expect(await shell(command)).toContain("redrove 1 waiting delivery");
+    await lab.settle({ waiting: 1 });
+    expect(lab.bodies()).toEqual([HOSTILE]);
   });
 
   it("enqueues from an argument or stdin, and shows the event as text, JSON or raw bytes", async () => {

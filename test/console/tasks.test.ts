@@ -306,6 +306,9 @@ describe.each([
     const attempts = user.page.getByRole("table", { name: "Attempts at crm" });
     await user.sees("unknown event type", attempts);
     await user.sees(/^\d+ (ms|s)$/, attempts);
+    await user.press("Retry now…", user.row("analytics"));
+    await user.confirm("Retry now", "the maintenance is over");
+    await user.close("1 waiting delivery retried.");
     await user.press("Show request");
     await user.sees('"type": "order.refunded"');
     await user.follow("2 (timeline)");

@@ -9,6 +9,7 @@ import { type ConnectionOptions, withConnection, withExample, withNamespace } fr
 import { formatFields, type OutputField, print, printJson, table } from "../../output.ts";
 import { openProgressLine } from "../../progress.ts";
 import { bodyField, stateOf, textField } from "../../record.ts";
+import { shellWord } from "../../shell-word.ts";
 import { type CallSidecar, withClient } from "../../sidecar.ts";
 import { whoAmI } from "../../whoami.ts";
 import { nonEmpty, pagesOf, SOURCE_HELP, TYPED } from "./selection.ts";
@@ -68,7 +69,7 @@ async function show(source: string, key: string | undefined, options: ShowOption
     const chunks = chunksOf(call, wanted, found);
     if (options.body) for await (const chunk of chunks) process.stdout.write(chunk);
     else if (options.json) printWhole(found, Buffer.concat(await Array.fromAsync(chunks)));
-    else print(describe(found));
+    else print(describe(found, wanted));
   };
   await withClient(options, run, { typed: { ...TYPED, key: "<key>" } });
   return EXIT_CODE.done;
@@ -117,12 +118,29 @@ function printWhole({ event, targets }: Found, body: Buffer): void {
   });
 }
 
-function describe(found: Found): string {
+function describe(found: Found, wanted: Wanted): string {
   const { targets } = found;
   const attempts = targets.flatMap(({ target, lastAttempts }) => lastAttempts.map((one) => attemptCells(target, one)));
   const parts = [formatFields(fieldsOf(found)), table(HEAD, targets.map(cellsOf))];
   if (attempts.length > 0) parts.push(table(ATTEMPT_HEAD, attempts));
-  return parts.join("\n\n");
+  return [...parts, ...targets.flatMap((one) => retryHint(wanted, found.event, one) ?? [])].join("\n\n");
+}
+
+/** The command that retries a delivery now, if it is a dead letter or waits for a retry. */
+function retryHint(
+  { namespace, source }: Wanted,
+  { key, subscription, stream }: Found["event"],
+  { target, record, retryAt }: Messages["TargetRecord"],
+): string | undefined {
+  const isDead = record?.state === "DEAD_LETTERED";
+  if (!isDead && record?.state !== "RETRYABLE") return undefined;
+  const selection = { namespace, target, stream, key: subscription === "" ? key : `${key} ${subscription}` };
+  const options = Object.entries({ ...selection, state: isDead ? "" : "waiting" }).filter(([, value]) => value !== "");
+  // No argument can contain NUL.
+  if (options.some(([, value]) => value.includes("\0"))) return undefined;
+  const words = options.map(([name, value]) => `--${name}=${shellWord(value)}`).join(" ");
+  const due = retryAt === undefined ? "" : ` (its backoff ends ${relative(timestampToMs(retryAt), systemClock.now())})`;
+  return `To retry ${printable(target)} now${due}:\n  onceward inbox redrive ${shellWord(source)} ${words} --reason="retry now"`;
 }
 
 function attemptCells(target: string, attempt: Messages["DeliveryAttempt"]): string[] {
