@@ -104,7 +104,12 @@ function Targets({
     [
       "State",
       "fit",
-      ({ record }) => (record ? <State of={record.state} /> : <span class="muted">No attempt yet</span>),
+      ({ record, filtered }) =>
+        record && !filtered ? (
+          <State of={record.state} />
+        ) : (
+          <span class="muted">{filtered ? "Filtered out" : "No attempt yet"}</span>
+        ),
     ],
     ["Last error", "wide", ({ record }) => <Text of={record?.lastError} short />],
     [

@@ -43,7 +43,7 @@ function limitsSection({ backlog_bytes, backlog_entries, keep, keep_bytes }: Inb
 }
 
 function targetSection(target: TargetSettings): Section {
-  const { url, ca, sign, secret_places: places, rate } = target;
+  const { url, ca, sign, secret_places: places, headers, events, rate } = target;
   const durations = ["timeout", "backoff_base", "backoff_cap", "breaker_pause", "breaker_pause_max"] as const;
   return {
     // Many receivers put a token in the path or query.
@@ -51,6 +51,10 @@ function targetSection(target: TargetSettings): Section {
     ...(ca !== "" && { ca }),
     sign,
     ...(places.length > 0 && { secrets: places.map(({ kind, name }) => `${kind}:${name}`) }),
+    ...(headers.length > 0 && {
+      headers: Object.fromEntries(headers.map(({ name, place }) => [name, `${place.kind}:${place.name}`])),
+    }),
+    ...(events && { events }),
     concurrency: target.concurrency,
     ...(rate > 0 && { rate: Number.isInteger(rate) ? `${rate}/s` : `${Math.round(rate * 60)}/m` }),
     max_attempts: target.max_attempts,

@@ -17,7 +17,8 @@ export const HTTP_SETTINGS = {
   http_upstream: setting(
     upstreamAddress,
     "",
-    "Address of your service behind the proxy: host:port, such as 127.0.0.1:3000, or unix:/path.",
+    "Address of your service behind the proxy: host:port, such as 127.0.0.1:3000, or unix:/path. Optional " +
+      "if every webhook has only `url` targets.",
   ),
   http_scope: setting(
     inputSchema(parseScope, { list: true }),

@@ -11,11 +11,14 @@ import {
 } from "../base/limits.ts";
 import { type DurationMs, durationMs } from "../base/units.ts";
 import { optional } from "./http-routes.ts";
-import { inputSchema, plainInputSchema } from "./input-schema.ts";
+import { inputSchema, plainInputSchema, rawSchema } from "./input-schema.ts";
 import { type FieldValues, readFields, readList, readMapping, setting } from "./setting.ts";
 import { didYouMean, suggestSetting } from "./suggest-setting.ts";
+import { parseFixedHeaders, readHeaderValue } from "./target-headers.ts";
 import { duration, integer, oneOf, path, showDuration, size } from "./values.ts";
+import { senderHeaders } from "./webhook-headers.ts";
 import { parseSecretPlaces, readSecret, type SecretPlace, type WebhookSecret } from "./webhook-secret.ts";
+import type { WebhookSettings } from "./webhooks.ts";
 
 const [KIB, HOUR] = [1024, 3_600_000];
 const NAME_RULE = "up to 63 lowercase letters, digits and . _ -";
@@ -59,6 +62,12 @@ export function targetFields() {
       "`standard` (default with `url`), `sender` (default for `upstream`) or `none`.",
     ),
     secrets: setting(secrets, "", "`env:NAME` or `file:PATH` of each `whsec_…` secret. Required by `standard`."),
+    headers: setting(rawSchema(parseFixedHeaders), "", "Fixed request headers, each `NAME: env:NAME` or `file:PATH`."),
+    events: setting(
+      inputSchema(parseEventFilter, { list: true }),
+      "",
+      "Event types to send, such as `[invoice.paid, charge.*]`; all by default.",
+    ),
     timeout: setting(time(HOUR), "30s", "Time limit for one request."),
     concurrency: setting(integer({ min: 1, max: 1000 }), "16", "Concurrent requests per sidecar."),
     rate: setting(plainInputSchema(parseRate), "", "Limit for all sidecars together, such as `20/s` or `100/m`."),
@@ -89,6 +98,8 @@ export interface TargetSettings extends Omit<FieldValues<ReturnType<typeof targe
   readonly sign: "standard" | "sender" | "none";
   readonly secrets: readonly WebhookSecret[];
   readonly secret_places: readonly SecretPlace[];
+  /** The value of each of `headers` when the settings were read. */
+  readonly header_values: readonly string[];
   /** Contents of the `ca` file. */
   readonly certificates: string | undefined;
 }
@@ -110,7 +121,7 @@ export function readLimits(content: unknown, remember: DurationMs, label: string
 /** Reads `topics` and `targets`. If it adds to `problems`, the result must not be used. */
 export function readInbox(
   file: Readonly<Record<string, unknown>>,
-  webhooks: readonly { readonly path: string; readonly targets: readonly string[] }[],
+  webhooks: readonly WebhookSettings[],
   environment: Environment,
   problems: string[],
 ): InboxSettings {
@@ -124,6 +135,14 @@ export function readInbox(
   for (const webhook of webhooks) {
     for (const problem of targetProblems(webhook.path, webhook.targets, known)) {
       problems.push(`webhooks: targets of ${webhook.path}: ${problem}`);
+    }
+    for (const target of webhook.targets) {
+      for (const { name } of targets.get(target)?.headers ?? []) {
+        if (!senderHeaders(webhook).includes(name.toLowerCase())) continue;
+        problems.push(
+          `targets.${target}.headers: ${name} signs or identifies the events of ${webhook.path}. Remove it`,
+        );
+      }
     }
   }
   const topics = readList(file.topics, "topics", problems).flatMap((content, index) => {
@@ -193,6 +212,9 @@ function readTarget(
     sign: fields.sign ?? (name === UPSTREAM ? "sender" : "standard"),
     secrets: fields.secrets.flatMap((place) => read("secrets", () => readSigningSecret(place, environment))),
     secret_places: fields.secrets,
+    header_values: fields.headers.flatMap((one) =>
+      read(`headers.${one.name}`, () => readHeaderValue(one.place, environment)),
+    ),
     certificates: fields.ca === "" ? undefined : read("ca", () => readCertificates(fields.ca))[0],
   };
   for (const conflict of conflictsIn(target)) problems.push(`${label}.${conflict}`);
@@ -251,13 +273,20 @@ function parseNames(text: string): readonly string[] {
   throw new Error("must list names, such as [upstream, audit]. Define each url in the top-level targets section");
 }
 
+function parseEventFilter(text: string, given: unknown): readonly string[] | undefined {
+  if (given === "") return undefined;
+  const types = text.split(",").map((type) => type.trim());
+  if (types.every((type) => /^([^*=]{1,128}\*?|\*)$/.test(type))) return types;
+  throw new Error("must list event types, with * only at the end, such as [invoice.paid, charge.*]. Omit it for all");
+}
+
 /** Errors do not quote the URL, because it may contain a token. */
 function parseUrl(text: string): string {
   if (text === "") return "";
   const url = /^https?:\/\//i.test(text) ? URL.parse(text) : null;
   if (url === null) throw new Error("must be an http or https URL, such as https://audit.example/events");
   if (url.username !== "" || url.password !== "") {
-    throw new Error("must not contain a user name or password: authenticate deliveries with sign: standard");
+    throw new Error("must not contain a user name or password: authenticate deliveries with sign: standard or headers");
   }
   return url.origin + url.pathname + url.search;
 }

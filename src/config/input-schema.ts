@@ -31,9 +31,14 @@ export function inputSchema<T>(
   parse: (text: string, given: unknown) => T,
   { list = false }: InputOptions = {},
 ): z.ZodType<T> {
+  return rawSchema((raw) => parse(list ? joinList(raw) : textOf(raw), raw));
+}
+
+/** Like {@link inputSchema}, for a value of the settings file that `parse` gets unchanged, such as a mapping. */
+export function rawSchema<T>(parse: (given: unknown) => T): z.ZodType<T> {
   return z.unknown().transform((raw, context) => {
     try {
-      return parse(list ? joinList(raw) : textOf(raw), raw);
+      return parse(raw);
     } catch (error) {
       context.addIssue(error instanceof Error ? error.message : "cannot be read");
       return z.NEVER;

@@ -1,6 +1,8 @@
 import { readFileSync } from "node:fs";
 import { invariant } from "../base/assert.ts";
 import { decodeText, readErrorReason } from "../base/file-text.ts";
+import { valueAtPointer } from "../base/json-pointer.ts";
+import { UPSTREAM } from "../base/limits.ts";
 import { isFileContents, NOT_A_PATH, showUnknownKey } from "../base/pasted-secret.ts";
 import { CLIENT_VARIABLES, checkAccessSettings } from "./access/settings.ts";
 import { type HttpRoute, readHttp } from "./http-routes.ts";
@@ -92,7 +94,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   checkReplicas(values, problems);
   checkAccessSettings(values, problems);
   checkDurable({ ...values, webhooks, ...inbox }, problems);
-  checkGuard({ ...values, http }, file, problems);
+  checkGuard({ ...values, http, webhooks }, file, problems);
   checkObserved(values, http.routes, problems);
   for (const name of Object.keys(file).filter((one) => !Object.hasOwn(SETTINGS, one) && !FILE_PARTS.includes(one))) {
     const meant = suggestSetting(name, [...Object.keys(SETTINGS), ...FILE_PARTS]);
@@ -171,7 +173,9 @@ function checkGuard(values: Partial<Settings>, file: object, problems: string[])
   const [listenName, upstreamName] = [variableName("http_listen"), variableName("http_upstream")];
   if (listen === undefined || upstream === undefined) return;
   if (listen !== "" && upstream === "") {
-    problems.push(`${upstreamName}: is empty: set the address of your service, such as 127.0.0.1:3000`);
+    const user = upstreamUser(values.webhooks ?? [], file);
+    const fix = "set the address of your service, such as 127.0.0.1:3000";
+    if (user !== undefined) problems.push(`${upstreamName}: is empty: ${fix}${user && `, which ${user} needs`}`);
   } else if (listen !== "" && listen === upstream) {
     problems.push(`${upstreamName}: is ${listenName} itself: set the address of your service`);
   }
@@ -186,6 +190,14 @@ function checkGuard(values: Partial<Settings>, file: object, problems: string[])
   if (upstream !== "") needing.unshift(upstreamName);
   for (const name of needing)
     problems.push(`${name}: needs ${listenName}: set the address of the proxy, such as 0.0.0.0:8080`);
+}
+
+/** Names what needs the upstream; empty for the default guard. Undefined if every webhook has only `url` targets. */
+function upstreamUser(webhooks: Settings["webhooks"], file: object): string | undefined {
+  if (valueAtPointer(file, ["http", "routes"]) !== undefined) return "http.routes";
+  // An invalid entry is missing from `webhooks`, and is reported itself.
+  if (valueAtPointer(file, ["webhooks", "0"]) === undefined) return "";
+  return webhooks.find(({ targets }) => targets.length === 0 || targets.includes(UPSTREAM))?.path;
 }
 
 function readFile(path: string, parseYaml: ParseYaml | undefined, problems: string[]): Record<string, unknown> {

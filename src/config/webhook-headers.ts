@@ -1,5 +1,37 @@
-/** The request headers that belong to each webhook scheme. */
+/** Where each sender puts an event's signature, id and type. */
+import type { EventField, EventIdSource } from "./webhook-hmac.ts";
+import type { WebhookScheme } from "./webhook-secret.ts";
 import type { SigningSettings } from "./webhooks.ts";
+
+const header = (...names: string[]): EventField => ({ kind: "header", names });
+const json = (...names: string[]): EventField => ({ kind: "json", names });
+
+/** Shopify's `X-Shopify-Event-Id` is not an id: all deliveries that one change causes share it, across topics. */
+const IDS: Readonly<Record<Exclude<WebhookScheme, "hmac">, EventField>> = {
+  standard: header("webhook-id", "svix-id"),
+  stripe: json("id"),
+  github: header("X-GitHub-Delivery"),
+  shopify: header("X-Shopify-Webhook-Id", "Shopify-Webhook-Id"),
+  slack: json("event_id"),
+  paddle: json("event_id"),
+};
+
+const TYPES: Readonly<Record<Exclude<WebhookScheme, "hmac">, EventField>> = {
+  standard: json("type"),
+  stripe: json("type"),
+  github: header("X-GitHub-Event"),
+  shopify: header("X-Shopify-Topic", "Shopify-Topic"),
+  slack: json("event", "type"),
+  paddle: json("event_type"),
+};
+
+export function idSourceOf(webhook: SigningSettings): EventIdSource {
+  return webhook.scheme === "hmac" ? webhook.hmac.id : IDS[webhook.scheme];
+}
+
+export function typeSourceOf(webhook: SigningSettings): EventField {
+  return webhook.scheme === "hmac" ? webhook.hmac.type : TYPES[webhook.scheme];
+}
 
 /** Lowercase names of the headers that carry a sender's signature or signed timestamp. */
 export function signatureHeaders(webhook: SigningSettings): readonly string[] {
@@ -19,10 +51,10 @@ export function signatureHeaders(webhook: SigningSettings): readonly string[] {
   }
 }
 
-/** Lowercase names of the headers that an `hmac` path reads, except for the signature. */
-export function hmacHeaders({ hmac }: SigningSettings): readonly string[] {
-  const names = hmac === undefined ? [] : [hmac.timestamp ?? [], hmac.id.kind === "header" ? hmac.id.names : []];
-  return names.flat().map((name) => name.toLowerCase());
+/** Lowercase names of the headers that carry an event's signature, timestamp, id or type. */
+export function senderHeaders(webhook: SigningSettings): readonly string[] {
+  const names = [idSourceOf(webhook), typeSourceOf(webhook)].flatMap((one) => (one.kind === "header" ? one.names : []));
+  return [...signatureHeaders(webhook), ...names.map((name) => name.toLowerCase())];
 }
 
 /** Whether a lowercase name has a prefix that this scheme's sender uses. `hmac` has none. */

@@ -6,12 +6,13 @@ import { setting } from "./setting.ts";
 import { oneOf } from "./values.ts";
 import { parseHeaderField, parsePayloadField } from "./webhook-fields.ts";
 
-/** Where an event's id comes from. `body` is the body's digest; `none` turns deduplication off. */
-export type EventIdSource =
+export type EventField =
   /** The first of these headers that is present. */
   | { readonly kind: "header"; readonly names: readonly string[] }
-  | { readonly kind: "json"; readonly names: JsonPointer }
-  | { readonly kind: "body" | "none" };
+  | { readonly kind: "json"; readonly names: JsonPointer };
+
+/** Where an event's id comes from. `body` is the body's digest; `none` turns deduplication off. */
+export type EventIdSource = EventField | { readonly kind: "body" | "none" };
 
 export interface HmacSettings {
   /** Name of the signature header. */
@@ -24,6 +25,7 @@ export interface HmacSettings {
   /** Name of the timestamp header, if the sender has one. */
   readonly timestamp: string | undefined;
   readonly id: EventIdSource;
+  readonly type: EventField;
 }
 
 export function hmacFields() {
@@ -35,6 +37,7 @@ export function hmacFields() {
     signed: setting(inputSchema(parseTemplate), "{body}", "Template of the signed bytes."),
     timestamp: setting(optional(inputSchema(parseHeaderField)), "", "Header that carries the signed timestamp."),
     id: setting(inputSchema(parseIdSource), "", "Source of the event id."),
+    type: setting(inputSchema(parseEventField), "json:/type", "Source of the event type."),
   };
 }
 
@@ -56,7 +59,11 @@ function parseTemplate(_trimmed: string, given: unknown): string {
 function parseIdSource(text: string): EventIdSource {
   const kind = text.toLowerCase();
   if (kind === "body" || kind === "none") return { kind };
-  if (kind.startsWith("header:")) return { kind: "header", names: [parseHeaderField(text)] };
-  if (kind.startsWith("json:")) return { kind: "json", names: parsePayloadField(text) };
+  if (/^(header|json):/.test(kind)) return parseEventField(text);
   throw new Error("must be header:NAME, json:/POINTER, body (deduplicate by content) or none (only verify)");
+}
+
+function parseEventField(text: string): EventField {
+  if (/^header:/i.test(text)) return { kind: "header", names: [parseHeaderField(text)] };
+  return { kind: "json", names: parsePayloadField(text) };
 }

@@ -66,21 +66,31 @@ export function parseSecretPlaces(text: string): readonly SecretPlace[] {
  * @throws {Error} that names the place and what mends it.
  */
 export function readSecret(
-  { kind, name }: SecretPlace,
+  place: SecretPlace,
   scheme: WebhookScheme,
   environment: Readonly<Record<string, string | undefined>>,
 ): WebhookSecret {
-  const place = `${kind}:${name}`;
-  const text = trimInput((kind === "env" ? environment[name] : readSecretFile(name)) ?? "");
-  if (text === "") {
-    const problem = kind === "env" ? `env:${showVariableName(name)} is not set` : `${place} is empty`;
-    throw new Error(`${problem}: set it to ${CALLED[scheme]}`);
-  }
+  const text = readSecretText(place, environment, CALLED[scheme]);
   try {
     return parseSecret(text, scheme);
   } catch (error) {
-    throw new Error(`${place} ${error instanceof Error ? error.message : "cannot be read"}`);
+    throw new Error(`${place.kind}:${place.name} ${error instanceof Error ? error.message : "cannot be read"}`);
   }
+}
+
+/**
+ * @param expected what the error for a missing value asks for
+ * @throws {Error} if the file is unreadable, or the value is empty.
+ */
+export function readSecretText(
+  { kind, name }: SecretPlace,
+  environment: Readonly<Record<string, string | undefined>>,
+  expected: string,
+): string {
+  const text = trimInput((kind === "env" ? environment[name] : readSecretFile(name)) ?? "");
+  if (text !== "") return text;
+  const problem = kind === "env" ? `env:${showVariableName(name)} is not set` : `file:${name} is empty`;
+  throw new Error(`${problem}: set it to ${expected}`);
 }
 
 function readSecretFile(path: string): string {

@@ -52,6 +52,8 @@ interface DeliverySettings {
   readonly sequence: JsonPointer | undefined;
   /** The event types that are ordered; undefined for all. */
   readonly events: readonly string[] | undefined;
+  /** The event types that are forwarded like requests without an id. */
+  readonly handshakes: readonly string[] | undefined;
   /** `newer`: what is older than the last one is left out; `next`: each number has its turn. */
   readonly order: "newer" | "next";
   /** How far the time that the sender signs may lie from now, either way. */
@@ -91,6 +93,7 @@ export function fieldsOfWebhook() {
     stream: setting(optional(inputSchema(parsePayloadField)), "", "Field that identifies the event's subject."),
     sequence: setting(optional(inputSchema(parsePayloadField)), "", "Field with the sequence number or timestamp."),
     events: setting(inputSchema(parseEvents, { list: true }), "", "Event types that are ordered; all by default."),
+    handshakes: setting(inputSchema(parseEvents, { list: true }), "", "Event types that check the endpoint."),
     order: setting(oneOf(["newer", "next"]), "newer", "`newer` drops older events; `next` waits for each number."),
     tolerance: setting(duration({ min: SECOND, max: HOUR }), "5m", "Maximum skew of the signed timestamp."),
     wait: setting(optional(duration({ min: 0, max: WAIT_MS_MAX })), "", "How long a blocked delivery waits."),

@@ -9,7 +9,7 @@ import { findRoute, findRouteForErrors, isGuarded, preflightKeyHeader } from "./
 import { allowKeyHeader } from "./http/cors.ts";
 import { forward } from "./http/forward.ts";
 import { hasUnknownEnd, refuseMalformed } from "./http/malformed.ts";
-import { formatProblemsByRoute } from "./http/problem.ts";
+import { formatProblemsByRoute, sendProblem } from "./http/problem.ts";
 import { mayUpgrade, passUpgrade } from "./http/upgrade.ts";
 import { Upstream, WORK_MS_MAX } from "./http/upstream.ts";
 import { openObserver } from "./observe/observer.ts";
@@ -41,12 +41,17 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
   const { settings, stopping } = deps;
   let { routes } = settings.http;
   const upstream = new Upstream(settings.http_upstream);
+  const hasUpstream = settings.http_upstream !== "";
   const webhooks = openWebhooks(deps, upstream);
   const guard = openGuard(deps, upstream);
   const observer = openObserver(deps, upstream);
   const serve = (request: IncomingMessage, response: ServerResponse) => {
     if (stopping.aborted) response.shouldKeepAlive = false;
     if (hasUnknownEnd(request) || webhooks.serve(request, response)) return;
+    if (!hasUpstream) {
+      const detail = "No webhook is configured for this method and path, and the sidecar has no upstream.";
+      return sendProblem(response, { name: "webhook_no_upstream", detail });
+    }
     const route = findRoute(routes, request);
     if (route !== undefined && isGuarded(route, request)) guard(request, response, route);
     else {
@@ -58,7 +63,7 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
     }
   };
   const mayChange = (request: IncomingMessage) =>
-    mayUpgrade(request) && !webhooks.handles(request) && !isGuarded(findRoute(routes, request), request);
+    hasUpstream && mayUpgrade(request) && !webhooks.handles(request) && !isGuarded(findRoute(routes, request), request);
   const server = createServer({ ...OPTIONS, shouldUpgradeCallback: mayChange }, serve);
   server.maxHeadersCount = 0;
   server.on("upgrade", (request, socket, first) => {
@@ -67,7 +72,7 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
   });
   refuseMalformed(server, deps.http);
   formatProblemsByRoute(server, (request) =>
-    webhooks.handles(request) ? undefined : findRouteForErrors(routes, request),
+    !hasUpstream || webhooks.handles(request) ? undefined : findRouteForErrors(routes, request),
   );
   server.on("checkContinue", serve);
   server.on("checkExpectation", serve);

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { watchFiles } from "../base/watched-files.ts";
 import { trimInput } from "../config/input-schema.ts";
-import { type Environment, readSettings } from "../config/load.ts";
+import { ConfigError, type Environment, readSettings } from "../config/load.ts";
 import type { Settings } from "../config/settings.ts";
 import type { ReloadedInbox } from "../service/inbox/hub.ts";
 import type { Logger } from "../telemetry/logger.ts";
@@ -36,6 +36,9 @@ export function watchSettingsFile(watched: Watched, apply: Apply): () => void {
 
 async function reload({ environment, settings: running, logger }: Watched, path: string, apply: Apply): Promise<void> {
   const { settings, hints } = await readSettings(environment);
+  if (running.http_listen !== "" && running.http_upstream === "" && settings.http_upstream !== "") {
+    throw new ConfigError(["http_upstream: the sidecar started without an upstream: restart it to add one"]);
+  }
   apply({ ...settings, routes: settings.http.routes });
   for (const { name, text } of hints) logger.warn({ name }, text);
   const [before, after] = [startupSettings(running), startupSettings(settings)];

@@ -107,6 +107,8 @@ export interface AddOptions {
   readonly limits: SourceLimits;
   /** Under `newer`, an entry hurries the first entry of its stream if that has a lower sequence number. */
   readonly order?: "arrival" | "next" | "newer" | undefined;
+  /** Adds no entries. A new event is kept like a delivered one, and does not count toward the backlog. */
+  readonly withoutEntries?: boolean | undefined;
 }
 
 /** `memory`: Redis uses over 80% of `maxmemory`. `disk`: the embedded store has under 256 MiB of free disk space. */

@@ -25,6 +25,7 @@ export const DELIVERY_RESULTS = {
   unreachable: "No connection could be established. This does not count as an attempt.",
   corrupt: "The stored payload is corrupt and was not sent. This counts as a failed attempt.",
   skipped: "The target already had the event, or an operator had resolved it.",
+  filtered: "The event was not sent because its type is not in the target's `events`.",
   stale: "The event was dropped because its stream had moved past it, or because it failed and a newer one was queued.",
   parked: "The event has to wait for an earlier event of its stream.",
   dead: "The event has no attempts left and became a dead letter.",

@@ -160,6 +160,19 @@ export const CASES: Readonly<Record<string, Cases>> = {
   "webhooks.secrets": (place) =>
     signingSecretCases(place, (secrets) => ({ webhooks: [{ path: "/in", scheme: "standard", secrets }] })),
   "targets.secrets": (place) => signingSecretCases(place, (secrets) => target({ sign: "standard", secrets })),
+  "targets.headers": ({ file }) => {
+    const headers = {
+      "the value itself": { Authorization: `Bearer ${PASSWORD}` },
+      "a prefix before its variable": { Authorization: `${PASSWORD} env:TOKEN` },
+      "the value as a variable's name": { "X-Api-Key": `env:${PASSWORD}` },
+      "the value as a path": { "X-Api-Key": `file:${PASSWORD}` },
+      "a file with two lines": { "X-Api-Key": `file:${file(`${PASSWORD}\n${PASSWORD}`)}` },
+      "YAML without a space": { [`X-Api-Key:${PASSWORD}`]: null },
+      "no colon": { [`Bearer ${PASSWORD}`]: null },
+      "a list": [`X-Api-Key: ${PASSWORD}`],
+    };
+    return Object.fromEntries(Object.entries(headers).map(([name, one]) => [name, { file: target({ headers: one }) }]));
+  },
   "targets.ca": (place) => pemCases(place, (ca) => ({ file: target({ ca }) })),
   "targets.url": () =>
     each(
@@ -180,6 +193,6 @@ export const NOT_SECRET: readonly string[] = [
   ...["path", "upstream", "namespace", "stream", "sequence", "events", "endpoint_id", "targets", "wait"].map(
     (name) => `webhooks.${name}`,
   ),
-  ...["signature", "prefix", "signed", "timestamp", "id"].map((name) => `webhooks.${name}`),
-  ...["topics.name", "topics.targets", "topics.namespace"],
+  ...["signature", "prefix", "signed", "timestamp", "id", "type", "handshakes"].map((name) => `webhooks.${name}`),
+  ...["topics.name", "topics.targets", "topics.namespace", "targets.events"],
 ];

@@ -28,12 +28,13 @@ async function start() {
     await openReceiver({ onTestFinished }, IDENTITY),
     await openReceiver({ onTestFinished }),
   ];
-  failing.respond = () => 500;
+  failing.respond = ({ headers }, response) => void response.writeHead(500).end(`bad key ${headers["x-api-key"]}`);
   closing.respond = (_, response) => void response.destroy();
   const secrets = `file:${write("signing", WHSEC)}`;
+  const headers = { "X-Api-Key": `file:${write("header", PASSWORD)}`, Authorization: "env:SECRET" };
   const targets = Object.entries({ failing, untrusted, closing }).map(([name, { url }]) => [
     name,
-    { url: `${url}/${PASSWORD}?token=${PASSWORD}`, secrets, max_attempts: 1, breaker_failures: 1 },
+    { url: `${url}/${PASSWORD}?token=${PASSWORD}`, secrets, headers, max_attempts: 1, breaker_failures: 1 },
   ]);
   const webhook = { path: "/in", scheme: "standard", secrets: [secrets, "env:SECRET"] };
   const file = {
@@ -97,7 +98,7 @@ it("keeps every secret out of logs, errors, commands, metrics and traces", { tim
     BOUND,
   );
   expect(await run("inbox list --json")).toContain("500");
-  expect(await run("inbox show /in first --json")).toContain("first");
+  expect(await run("inbox show /in first --json")).toContain("bad key ***");
   expect(await run("config --json", env)).toContain("***");
   expect(await run("stats", { ONCEWARD_TOKEN: `${TOKEN}z` })).toContain("the token is not in");
   await logged(/telemetry export failed/);

@@ -1099,6 +1099,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":2,"name":"record","type":"onceward.v1.Record"},
     {"number":3,"name":"lastAttempts","type":"onceward.v1.DeliveryAttempt","is":"repeated"},
     {"number":4,"name":"retryAt","type":"google.protobuf.Timestamp"},
+    {"number":5,"name":"filtered","type":"bool"},
   ],
   "onceward.v1.Topology": [
     {"number":1,"name":"shards","type":"onceward.v1.Shard","is":"repeated"},

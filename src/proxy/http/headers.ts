@@ -57,3 +57,13 @@ export function valuesOf(raw: RawHeaders, name: string): readonly string[] {
 export function inPairs(raw: RawHeaders): [string, string][] {
   return Array.from({ length: raw.length / 2 }, (_, n) => [raw[2 * n] ?? "", raw[2 * n + 1] ?? ""]);
 }
+
+/** The headers by their lowercase names, with repeated ones joined. */
+export function headersByName(raw: RawHeaders): Record<string, string> {
+  const headers: Record<string, string> = Object.create(null);
+  for (const [name, value] of inPairs(raw)) {
+    const lower = name.toLowerCase();
+    headers[lower] = lower in headers ? `${headers[lower]}, ${value}` : value;
+  }
+  return headers;
+}

@@ -33,6 +33,7 @@ export const PROBLEMS = {
   head_too_long: { status: 431, retry: false },
   not_guarded: { status: 500, retry: false },
   webhook_elsewhere: { status: 404, retry: false },
+  webhook_no_upstream: { status: 404, retry: false },
   webhook_unsigned: { status: 400, retry: false },
   webhook_malformed: { status: 400, retry: false },
   webhook_wrong_signature: { status: 403, retry: false },

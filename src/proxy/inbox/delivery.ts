@@ -3,6 +3,7 @@ import type { BeginResponse } from "../../api/gen/onceward/v1/BeginResponse.ts";
 import { OncewardError } from "../../base/errors.ts";
 import { type Entry, runOf } from "../../domain/inbox/entry.ts";
 import type { EventHead } from "../../domain/inbox/event.ts";
+import { FILTERED_METADATA } from "../../domain/inbox/filter.ts";
 import { NOT_SENT, recordPlaces, SENDING } from "../../domain/inbox/records.ts";
 import { responseMetadata, statusError, withoutResponse } from "../../domain/inbox/response.ts";
 import { isHealthyStatus, retryDelay } from "../../domain/inbox/retry.ts";
@@ -17,7 +18,9 @@ import { recordSuccess, wasTaken } from "../webhooks/deliver.ts";
 import { beginForSubscription } from "../webhooks/subscription.ts";
 import { isTie, LEASE_MS_MAX, orderingOf } from "../webhooks/turn.ts";
 import type { TargetResponse } from "./endpoint.ts";
+import { isFilteredOut } from "./filter.ts";
 import { buildRequest, type DispatchContext, type Route } from "./request.ts";
+import { withoutValues } from "./response-text.ts";
 
 /** The delay of an entry whose Begin names none, ms. */
 const RETRY_MS = 1000;
@@ -76,7 +79,10 @@ export class Delivery {
     const { queue, target } = this.#route;
     const { details, position } = this.#head;
     const order = details.order ?? "newer";
-    const event = { sequence: details.order === undefined || this.#run !== "" ? undefined : position.sequence };
+    const isFiltered = target.events !== undefined && (await isFilteredOut(this.#context, this.#route, this.#head));
+    // Under `newer`, an event that is not sent must not make older ones stale.
+    const isOrdered = details.order !== undefined && this.#run === "" && !(isFiltered && order === "newer");
+    const event = { sequence: isOrdered ? position.sequence : undefined };
     const ordering = orderingOf({ order }, event, deps.clock.nowUs());
     if (ordering !== null && target.unknown_streams === "adopt") ordering.onUnknownStream = "ADOPT";
     const places = recordPlaces(queue, details, this.#run);
@@ -90,7 +96,14 @@ export class Delivery {
     if (begun.attempt === undefined) {
       return this.#withoutAttempt(begun, await isTie(deps, { order }, { ...event, address: places.address }, begun));
     }
-    return this.#numberedAttempt(begun.attempt, begun.response);
+    return isFiltered ? this.#skip(begun.attempt) : this.#numberedAttempt(begun.attempt, begun.response);
+  }
+
+  /** Finishes the record without a request, which also advances an `order: next` stream. */
+  async #skip(attempt: GuardedAttempt): Promise<DeliveryOutcome> {
+    const result = { body: Buffer.alloc(0), contentType: "", metadata: { [FILTERED_METADATA]: "true" } };
+    const isStored = await attempt.succeed(result, { rememberMs: this.#route.source.remember });
+    return isStored ? { next: "done", result: "filtered" } : { next: RETRY_MS };
   }
 
   /**
@@ -158,7 +171,8 @@ export class Delivery {
     const response = await this.#route.endpoint.send(request, (abort) => {
       this.#abortRequest = abort;
     });
-    return this.#record(attempt, response, number > 1);
+    const body = response.kind === "status" && { body: withoutValues(response.body, request.fixedValues) };
+    return this.#record(attempt, { ...response, ...body }, number > 1);
   }
 
   async #record(attempt: GuardedAttempt, response: TargetResponse, isRepeat: boolean): Promise<DeliveryOutcome> {

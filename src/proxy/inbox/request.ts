@@ -1,7 +1,7 @@
 /** Builds the HTTP request of one delivery from a stored event. */
 import { readVersion } from "../../base/version.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
-import { hasSenderPrefix, hmacHeaders, signatureHeaders } from "../../config/webhook-headers.ts";
+import { hasSenderPrefix, senderHeaders, signatureHeaders } from "../../config/webhook-headers.ts";
 import type { InboxQueue } from "../../domain/inbox/entry.ts";
 import { type EventHead, type EventRequest, isCredentialHeader } from "../../domain/inbox/event.ts";
 import type { ServiceDeps } from "../../service/context.ts";
@@ -47,7 +47,7 @@ export function routeOf(source: SourceSettings, target: TargetSettings, endpoint
 /** A proxy in front of the sidecar can add credentials under any name, so a `url` target gets an allowlist. */
 function headerFilter({ webhook }: SourceSettings, { url, sign }: TargetSettings): Route["forwards"] {
   if (webhook === undefined) return () => true;
-  const [signatures, configured] = [signatureHeaders(webhook), hmacHeaders(webhook)];
+  const [signatures, configured] = [signatureHeaders(webhook), senderHeaders(webhook)];
   return (name) => {
     if (signatures.includes(name)) return sign === "sender";
     if (sign === "standard" && SVIX.includes(name)) return false;
@@ -67,14 +67,16 @@ export async function buildRequest(
   route: Route,
   head: EventHead,
   own: RawHeaders,
-): Promise<Parameters<Endpoint["send"]>[0]> {
+): Promise<Parameters<Endpoint["send"]>[0] & { readonly fixedValues: readonly string[] }> {
   const { queue, source, target, endpoint } = route;
   let signer: Signer | undefined;
   const { request, body } = await readPayload({ inbox: context.inbox, source: queue, head }, (stored) => {
     signer = signerFor(context, route, head, stored);
     return signer?.update;
   });
-  const added = [...own, ...(signer?.headers() ?? []), "Content-Length", String(head.bodyBytes)];
+  const fixedValues = context.secrets.headerValuesOf(target);
+  const fixed = target.headers.flatMap(({ name }, n) => [name, fixedValues[n] ?? ""]);
+  const added = [...fixed, ...own, ...(signer?.headers() ?? []), "Content-Length", String(head.bodyBytes)];
   const replaced = new Set<string>();
   for (let n = 0; n < added.length; n += 2) replaced.add(added[n]?.toLowerCase() ?? "");
   const kept: string[] = [];
@@ -89,8 +91,8 @@ export async function buildRequest(
   // Without an id, the target of an unsigned delivery could not recognize a repeat.
   if (target.sign === "none" && valuesOf(kept, "webhook-id").length === 0) kept.push("webhook-id", messageId(head));
   const headers = [...kept, ...added];
-  if (endpoint.path !== undefined) return { method: "POST", path: endpoint.path, headers, body };
-  return { method: request.method, path: `${source.webhook?.upstream}${request.query}`, headers, body };
+  if (endpoint.path !== undefined) return { method: "POST", path: endpoint.path, headers, body, fixedValues };
+  return { method: request.method, path: `${source.webhook?.upstream}${request.query}`, headers, body, fixedValues };
 }
 
 function signerFor(

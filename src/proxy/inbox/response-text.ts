@@ -7,6 +7,10 @@ import { constants, createBrotliDecompress, createUnzip, createZstdDecompress } 
 const TEXT_BYTES_MAX = 4096;
 /** Text has a smaller share of control characters and invalid bytes, even if its charset is not declared. */
 const BINARY_SHARE = 0.25;
+/** So many consecutive characters of a header's value count as a quote, or fewer if its last word is shorter. */
+const QUOTED_LENGTH_MIN = 8;
+/** No more of a response is stored. */
+const REDACTED_LENGTH_MAX = 512;
 const NOT_TEXT = /[\p{Cc}\ufffd]/gu;
 
 const unzip = () => createUnzip({ finishFlush: constants.Z_SYNC_FLUSH });
@@ -45,4 +49,24 @@ function decode(bytes: Buffer, contentType = ""): string {
   } catch {
     return bytes.toString();
   }
+}
+
+/**
+ * Hides the values of fixed headers, which a target may quote in its response. Parts are hidden too, because the quote
+ * may be truncated, escaped or without a prefix such as `Bearer`.
+ */
+export function withoutValues(text: string, values: readonly string[]): string {
+  if (values.length === 0) return text;
+  let [shown, hiddenUntil] = ["", -1];
+  for (let at = 0; at < Math.min(text.length, REDACTED_LENGTH_MAX); at++) {
+    const wasHidden = at <= hiddenUntil;
+    for (const value of values) {
+      const length = Math.min(QUOTED_LENGTH_MIN, value.length - value.lastIndexOf(" ") - 1);
+      const isQuoted = at + length <= text.length && value.includes(text.slice(at, at + length));
+      if (isQuoted) hiddenUntil = Math.max(hiddenUntil, at + length);
+    }
+    if (at >= hiddenUntil) shown += text[at];
+    else if (!wasHidden) shown += "***";
+  }
+  return shown;
 }

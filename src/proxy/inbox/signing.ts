@@ -2,7 +2,7 @@
 import { createHmac } from "node:crypto";
 import type { WebhookSecret } from "../../config/webhook-secret.ts";
 import type { SigningSettings } from "../../config/webhooks.ts";
-import { inPairs, type RawHeaders, valuesOf } from "../http/headers.ts";
+import { headersByName, type RawHeaders, valuesOf } from "../http/headers.ts";
 import { GITHUB, readClaim, SHOPIFY, type SingleForm, SLACK } from "../webhooks/schemes.ts";
 import { secretIdOf } from "../webhooks/verify.ts";
 
@@ -86,13 +86,8 @@ function hasTimestamp({ scheme, hmac }: SigningSettings): boolean {
 
 /** Finds the keys that made a stored request's signatures, in the order of the signatures. */
 function checkOriginal(webhook: SigningSettings, raw: RawHeaders, keys: readonly Buffer[]) {
-  const headers: Record<string, string> = Object.create(null);
-  for (const [name, value] of inPairs(raw)) {
-    const lower = name.toLowerCase();
-    headers[lower] = lower in headers ? `${headers[lower]}, ${value}` : value;
-  }
   const body = Buffer.alloc(0);
-  const claim = readClaim(webhook, { headers, body });
+  const claim = readClaim(webhook, { headers: headersByName(raw), body });
   const signatures = "header" in claim ? [] : claim.signatures.filter(({ by }) => by === "shared");
   const around = [""];
   for (const piece of signatures[0]?.content ?? []) around.push(piece === body ? "" : `${around.pop()}${piece}`);

@@ -2,6 +2,7 @@
 import { durationMs } from "../../base/units.ts";
 import { type Entry, endOfSequence, runOf } from "../../domain/inbox/entry.ts";
 import type { EventHead } from "../../domain/inbox/event.ts";
+import { wantsType } from "../../domain/inbox/filter.ts";
 import { lastErrorOf } from "../../domain/inbox/records.ts";
 import { policies, retentionOf } from "../../service/context.ts";
 import { findRecord } from "../../service/inbox/find-record.ts";
@@ -30,7 +31,9 @@ export async function dropIfSuperseded({ deps, inbox }: DispatchContext, { route
   try {
     const later = { streamId: head.position.streamId, cursor: endOfSequence(entry), limit: LOOKAHEAD };
     const { items } = await inbox.list(queue, "line", later);
-    if (!items.some((one) => one.head !== undefined && maySupersede(one.entry, one.head))) return false;
+    // An event that the target's filter may skip cannot replace this one.
+    const isSent = ({ details: { type } }: EventHead) => (type ? wantsType(target, type) : target.events === undefined);
+    if (!items.some((one) => one.head && maySupersede(one.entry, one.head) && isSent(one.head))) return false;
     const { address, outcome } = await findRecord(deps.store, queue, head.details);
     if (outcome.kind !== "found" || outcome.record.state !== "retryable") return false;
     const { attempts, token } = outcome.record;

@@ -57,8 +57,9 @@ export async function enqueueWebhook(
   }
 }
 
-function detailsOf({ address, oldAddress, subscription, subject }: WebhookEvent): EventDetails {
+function detailsOf({ address, oldAddress, subscription, subject, type }: WebhookEvent): EventDetails {
   return {
+    type,
     key: subscription?.key ?? address.key,
     subscription: subscription?.name,
     plainKey: subscription && address.key,

@@ -1,15 +1,19 @@
 /** Identifies the event in a verified delivery: its record's address and its position in a stream. */
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
+import { idSourceOf, typeSourceOf } from "../../config/webhook-headers.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { type RecordAddress, shortened } from "../../domain/address.ts";
 import { type RecordPlaces, streamName } from "../../domain/inbox/records.ts";
-import { eventIdOf, eventTypeOf, idSourceOf, subscriptionOf } from "./event-id.ts";
+import { eventIdOf, eventTypeOf, subscriptionOf } from "./event-id.ts";
+import { isHandshake } from "./handshake.ts";
 import { type ParsedBody, sequenceIn, textAt } from "./payload.ts";
 import type { Delivery } from "./schemes.ts";
 
 /** The key of its `address` is the sender's event id. */
 export interface WebhookEvent extends RecordPlaces {
   readonly kind: "event";
+  /** Undefined if the event has none, or if it is in a body that was not parsed. */
+  readonly type: string | undefined;
   /** The value of the `stream` field; undefined if the event is not ordered. */
   readonly subject: string | undefined;
   /** Undefined if the event is not ordered. */
@@ -18,16 +22,21 @@ export interface WebhookEvent extends RecordPlaces {
 
 type ReadEvent =
   | WebhookEvent
-  /** A request without an id, such as a handshake. It is forwarded and not recorded. */
+  /** A handshake, or another request without an id. It is forwarded and not recorded. */
   | { readonly kind: "no_event" }
   | { readonly kind: "id_missing"; readonly header: string }
   | { readonly kind: "unordered" };
 
 /** Whether {@link readEvent} needs the parsed body, which can take several times the body's memory. */
-export function needsPayload(webhook: WebhookSettings, delivery: Delivery, httpBodyMax: number): boolean {
+export function needsPayload(
+  webhook: WebhookSettings,
+  delivery: Delivery,
+  { httpBodyMax, isFiltered }: { readonly httpBodyMax: number; readonly isFiltered: boolean },
+): boolean {
   if (idSourceOf(webhook).kind === "json") return true;
+  if ((isFiltered || webhook.handshakes !== undefined) && typeSourceOf(webhook).kind === "json") return true;
   if (webhook.stream === undefined) return false;
-  const type = eventTypeOf(webhook.scheme, delivery, undefined);
+  const type = eventTypeOf(webhook, delivery, undefined);
   const isUnordered = type !== undefined && webhook.events?.includes(type) === false;
   // An unordered event is parsed only for its old address, and earlier builds rejected bodies above `http.body_max`.
   return !isUnordered || delivery.body.length <= httpBodyMax;
@@ -41,6 +50,8 @@ export function readEvent(
   knownId: string | undefined,
 ): ReadEvent {
   const { scheme, namespace, path, events } = webhook;
+  const type = eventTypeOf(webhook, delivery, payload);
+  if (isHandshake(webhook, delivery, type)) return { kind: "no_event" };
   const source = idSourceOf(webhook);
   const id = knownId ?? eventIdOf(source, delivery, payload);
   if (id === undefined) {
@@ -48,13 +59,14 @@ export function readEvent(
   }
   const subject = webhook.stream && textAt(payload, webhook.stream);
   const stream = subject === undefined ? "" : streamName(path, subject);
-  const isOrdered = stream !== "" && (events?.includes(eventTypeOf(scheme, delivery, payload) ?? "") ?? true);
+  const isOrdered = stream !== "" && (events?.includes(type ?? "") ?? true);
   const sequence = isOrdered && webhook.sequence ? sequenceIn(textAt(payload, webhook.sequence) ?? "") : undefined;
   if (isOrdered && sequence === undefined) return { kind: "unordered" };
   const address = { namespace, operation: path, stream: isOrdered ? stream : "", key: shortened(id, KEY_BYTES_MAX) };
   const name = subscriptionOf(scheme, delivery, payload);
   return {
     kind: "event",
+    type,
     address,
     oldAddress: oldAddressOf(webhook, address, isPlain ? stream : ""),
     subscription: name === undefined ? undefined : { name, key: shortened(`${id} ${name}`, KEY_BYTES_MAX) },

@@ -25,6 +25,7 @@ import { DIGEST_METADATA, deliver, digestOf, wasTaken } from "./deliver.ts";
 import { enqueueWebhook } from "./enqueue.ts";
 import { needsPayload, readEvent, type WebhookEvent } from "./event.ts";
 import { idInHeaders } from "./event-id.ts";
+import { respondToHandshake } from "./handshake.ts";
 import { queryOf } from "./paths.ts";
 import { type ParsedBody, parseBody } from "./payload.ts";
 import { refusalProblem, type WebhookRefusal } from "./refusals.ts";
@@ -97,11 +98,20 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
     response.end();
     return "unrecorded";
   }
-  const parsed = parse(intake, webhook, delivery);
+  const isFiltered = source !== undefined && deps.inbox.isFiltered(source);
+  const parsed = parse(intake, webhook, delivery, isFiltered);
   if ("name" in parsed) return rejectBody(deps, read, parsed);
   const id = source !== undefined && webhook.hmac?.id.kind === "none" ? uniqueId() : verified.id;
   const event = readEvent(webhook, delivery, parsed, id);
   if (parsed.decoded !== undefined) releaseBody(parsed.decoded);
+  if (event.kind === "no_event" && deps.settings.http_upstream === "") {
+    if (respondToHandshake(response, webhook, delivery, verified.key)) return "unrecorded";
+    const detail = "This request is not an event, so only an upstream can respond to it. Set ONCEWARD_HTTP_UPSTREAM.";
+    deps.logger.warn({ ...logFields(read), detail }, "rejected a webhook");
+    countForInbox(deps, read, "invalid");
+    sendProblem(response, { name: "webhook_no_upstream", detail });
+    return "failed";
+  }
   if (event.kind === "no_event") {
     const { status } = await forward(request, response, upstream, {
       path: servicePath(webhook, request.url ?? ""),
@@ -111,6 +121,9 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   }
   if (event.kind !== "event") return refuse(deps, read, event);
   if (source !== undefined) {
+    if (isFiltered && event.type === undefined) {
+      intake.warn(`${webhook.path} type`, logFields(read), "a webhook has no event type; sending it to every target");
+    }
     const stored = await enqueueWebhook(deps, source, { request, body, event, key: verified.key });
     // After a timeout, a write to the store may still be reading the body.
     if (stored.kind !== "unavailable") releaseBody(body);
@@ -137,8 +150,14 @@ function isSlackSslCheck({ scheme }: WebhookSettings, { headers, body }: Deliver
   return formValues(body.toString(), "ssl_check").includes("1");
 }
 
-function parse({ deps, warn }: Intake, webhook: WebhookSettings, delivery: Delivery): ParsedBody | Problem {
-  if (!needsPayload(webhook, delivery, deps.settings.http.body_max)) return { payload: undefined, isPlain: false };
+function parse(
+  { deps, warn }: Intake,
+  webhook: WebhookSettings,
+  delivery: Delivery,
+  isFiltered: boolean,
+): ParsedBody | Problem {
+  const httpBodyMax = deps.settings.http.body_max;
+  if (!needsPayload(webhook, delivery, { httpBodyMax, isFiltered })) return { payload: undefined, isPlain: false };
   const { scheme, path } = webhook;
   const parsed = parseBody(scheme, delivery, webhookBodyMax(deps.settings.http, webhook));
   const isSlackCommand = scheme === "slack" && isUrlencoded(delivery.headers);

@@ -43,7 +43,7 @@ const SIGNATURES_MAX = 8;
 const HEX = /^(?:[0-9a-f]{2})+$/i;
 
 /** One signature in one header. */
-export type SingleForm = Omit<HmacSettings, "algorithm" | "id">;
+export type SingleForm = Omit<HmacSettings, "algorithm" | "id" | "type">;
 
 export const GITHUB: SingleForm = {
   signature: "X-Hub-Signature-256",

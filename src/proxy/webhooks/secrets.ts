@@ -1,61 +1,94 @@
 import { monotonicMs } from "../../base/clock.ts";
-import { readSecret, type WebhookSecret } from "../../config/webhook-secret.ts";
+import type { TargetSettings } from "../../config/inbox.ts";
+import { readHeaderValue } from "../../config/target-headers.ts";
+import { readSecret, type SecretPlace, type WebhookSecret } from "../../config/webhook-secret.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 
-/** How long what a file said is taken for true, ms. */
+/** How long a file's value is used before the file is read again, ms. */
 const FRESH_MS = 10_000;
-/** The same after a delivery that no secret fits: its sender may have changed it just now. */
+/** The same after a signature that matches no secret, because the secret may just have been rotated. */
 const DOUBTED_MS = 1000;
 
 /** Whose secrets they are: a webhook's, or an inbox target's. `path` names the owner in the log. */
 export type SecretOwner = Pick<WebhookSettings, "path" | "scheme" | "secrets" | "secret_places">;
 
-interface Known {
-  readonly secrets: readonly WebhookSecret[];
+interface Known<Value> {
+  readonly values: readonly Value[];
   /** When the files were read, on the monotonic clock, ms. */
   readonly at: number;
 }
 
-/** The secrets of all webhooks. Those in files may change without a restart. */
+/** The secrets of all webhooks and targets. Those in files may change without a restart. */
 export class SecretFiles {
   readonly #logger: Logger;
-  readonly #known = new WeakMap<SecretOwner, Known>();
+  readonly #secrets = new WeakMap<SecretOwner, Known<WebhookSecret>>();
+  readonly #headers = new WeakMap<TargetSettings, Known<string>>();
 
   constructor(logger: Logger) {
     this.#logger = logger;
   }
 
-  secretsOf(webhook: SecretOwner): readonly WebhookSecret[] {
-    return this.#read(webhook, FRESH_MS).secrets;
+  secretsOf(owner: SecretOwner): readonly WebhookSecret[] {
+    return this.#readSecrets(owner, FRESH_MS);
   }
 
-  /** The secrets once more, if a file may say something else by now; undefined = they are as they were. */
-  newerOf(webhook: SecretOwner): readonly WebhookSecret[] | undefined {
-    const before = this.#known.get(webhook);
-    const now = this.#read(webhook, DOUBTED_MS);
-    return now === before ? undefined : now.secrets;
+  /** Reads the files again sooner than {@link secretsOf}. Undefined if they were read a moment ago. */
+  newerOf(owner: SecretOwner): readonly WebhookSecret[] | undefined {
+    const before = this.#secrets.get(owner)?.values;
+    const secrets = this.#readSecrets(owner, DOUBTED_MS);
+    return secrets === before ? undefined : secrets;
   }
 
-  /** Reads the files again if that was longer ago. One that cannot be read leaves its secret as it was. */
-  #read(webhook: SecretOwner, freshMs: number): Known {
-    const { path, scheme, secret_places: places } = webhook;
-    const now = monotonicMs();
-    const known = this.#known.get(webhook) ?? { secrets: webhook.secrets, at: now };
-    this.#known.set(webhook, known);
-    if (now - known.at < freshMs || !places.some(({ kind }) => kind === "file")) return known;
-    const secrets = known.secrets.map((secret, n) => {
-      const place = places[n];
-      if (place?.kind !== "file") return secret;
-      try {
-        return readSecret(place, scheme, {});
-      } catch (error) {
-        this.#logger.warn({ err: error, webhook: path }, "cannot reload a webhook secret; keeping the previous value");
-        return secret;
-      }
-    });
-    const read = { secrets, at: now };
-    this.#known.set(webhook, read);
-    return read;
+  /** The value of each of the target's fixed headers. */
+  headerValuesOf(target: TargetSettings): readonly string[] {
+    const known = this.#headers.get(target) ?? { values: target.header_values, at: Number.NEGATIVE_INFINITY };
+    if (target.headers.length === 0 || monotonicMs() - known.at < FRESH_MS) return known.values;
+    const places = target.headers.map(({ place }) => place);
+    const read = reread(
+      known,
+      places,
+      (place) => readHeaderValue(place, {}),
+      (err) => {
+        this.#logger.warn({ err, target: target.name }, "cannot reload a header's value; keeping the previous value");
+      },
+    );
+    this.#headers.set(target, read);
+    return read.values;
   }
+
+  #readSecrets(owner: SecretOwner, freshMs: number): readonly WebhookSecret[] {
+    const known = this.#secrets.get(owner) ?? { values: owner.secrets, at: Number.NEGATIVE_INFINITY };
+    if (monotonicMs() - known.at < freshMs) return known.values;
+    const read = reread(
+      known,
+      owner.secret_places,
+      (place) => readSecret(place, owner.scheme, {}),
+      (err) => {
+        this.#logger.warn({ err, webhook: owner.path }, "cannot reload a webhook secret; keeping the previous value");
+      },
+    );
+    this.#secrets.set(owner, read);
+    return read.values;
+  }
+}
+
+/** A file that cannot be read, or is invalid, keeps its previous value. */
+function reread<Value>(
+  { values }: Known<Value>,
+  places: readonly SecretPlace[],
+  read: (place: SecretPlace) => Value,
+  onError: (error: unknown) => void,
+): Known<Value> {
+  if (!places.some(({ kind }) => kind === "file")) return { values, at: Number.POSITIVE_INFINITY };
+  const current = values.map((value, n) => {
+    const place = places[n];
+    try {
+      return place?.kind === "file" ? read(place) : value;
+    } catch (error) {
+      onError(error);
+      return value;
+    }
+  });
+  return { values: current, at: monotonicMs() };
 }

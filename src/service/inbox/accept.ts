@@ -1,8 +1,10 @@
 /** Stores an event for all targets of its source. Webhooks and Enqueue both use it. */
 import { UPSTREAM } from "../../base/limits.ts";
+import { truncateUtf8 } from "../../base/text.ts";
 import { showSize } from "../../config/values.ts";
 import { locationOf } from "../../domain/address.ts";
 import type { EventDetails, NewEvent } from "../../domain/inbox/event.ts";
+import { needsQueueing, TYPE_BYTES_MAX } from "../../domain/inbox/filter.ts";
 import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
 import type { AddOutcome, Full } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
@@ -30,10 +32,18 @@ export async function acceptEvent(
   incoming: IncomingEvent,
 ): Promise<{ readonly eventId: string; readonly outcome: AddOutcome }> {
   const event = newEvent(source, incoming);
-  const { events } = deps.inboxCounters.source(source.source);
+  const counters = deps.inboxCounters.source(source.source);
+  const { events } = counters;
   try {
-    const outcome = await (await deps.store.inbox.open()).add(source, event, source);
+    const wanted = source.targets.filter((name) => needsQueueing(deps.inbox.target(name), event.details));
+    const withoutEntries = wanted.length === 0;
+    const { targets, limits, order } = source;
+    const options = { targets: withoutEntries ? targets : wanted, limits, order, withoutEntries };
+    const outcome = await (await deps.store.inbox.open()).add(source, event, options);
     events[outcome.kind]++;
+    for (const name of outcome.kind === "accepted" ? targets : []) {
+      if (!wanted.includes(name)) counters.queue(name).deliveries.filtered++;
+    }
     if (outcome.kind === "accepted" || outcome.kind === "duplicate") deps.inbox.nudge(source);
     return { eventId: event.eventId, outcome };
   } catch (error) {
@@ -45,7 +55,8 @@ export async function acceptEvent(
 function newEvent(settings: SourceSettings, { details: given, sequence, ...payload }: IncomingEvent): NewEvent {
   const { namespace, source } = settings;
   const order = given.stream === undefined || settings.order === "arrival" ? undefined : settings.order;
-  const details = given.stream === undefined ? given : { ...given, ...streamDetails(source, given.stream), order };
+  const stream = given.stream === undefined ? undefined : { ...streamDetails(source, given.stream), order };
+  const details = { ...given, type: given.type && truncateUtf8(given.type.toWellFormed(), TYPE_BYTES_MAX), ...stream };
   const { id, streamId = "" } = locationOf(ownAddress({ namespace, source, target: UPSTREAM }, details));
   return { ...payload, details, eventId: id, streamId, sequence: order === undefined ? 0n : (sequence ?? 0n) };
 }

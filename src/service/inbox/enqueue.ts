@@ -3,6 +3,8 @@ import type { EnqueueResponse } from "../../api/gen/onceward/v1/EnqueueResponse.
 import { invalidArgument, OncewardError } from "../../base/errors.ts";
 import { CONTENT_TYPE_BYTES_MAX, KEY_BYTES_MAX, NAMESPACE_BYTES_MAX, STREAM_BYTES_MAX } from "../../base/limits.ts";
 import { sha256 } from "../../base/sha256.ts";
+import type { EventDetails } from "../../domain/inbox/event.ts";
+import { topicEventType, wantsType } from "../../domain/inbox/filter.ts";
 import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
 import type { Full } from "../../store/inbox-port.ts";
 import type { Caller } from "../caller.ts";
@@ -35,8 +37,9 @@ export async function enqueue(
 
   const { body } = request;
   const headers = ["Content-Type", contentType || "application/octet-stream"];
+  const type = deps.inbox.isFiltered(topic) ? topicEventType(body) : undefined;
   const event = {
-    details: { key, stream, traceparent: traceparent || undefined },
+    details: { key, stream, type, traceparent: traceparent || undefined },
     sequence,
     digest: sha256(body).toString("hex"),
     request: { method: "POST", query: "", headers },
@@ -88,10 +91,12 @@ function sequenceProblem(
  * reported outcome, so a failed read does not fail the call.
  */
 async function hasRecord(
-  { store }: ServiceDeps,
-  { namespace, source, targets: [target = ""] }: SourceSettings,
-  { key, stream }: { readonly key: string; readonly stream: string | undefined },
+  { store, inbox }: ServiceDeps,
+  { namespace, source, targets }: SourceSettings,
+  { key, stream, type }: EventDetails,
 ): Promise<boolean> {
+  const target = targets.find((name) => wantsType(inbox.target(name), type));
+  if (target === undefined) return false;
   const details = { key, ...(stream !== undefined && streamDetails(source, stream)) };
   const outcome = await store.get(ownAddress({ namespace, source, target }, details)).catch(() => undefined);
   return outcome?.kind === "found";

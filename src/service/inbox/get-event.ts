@@ -7,6 +7,7 @@ import { ERROR_BYTES_MAX, OPERATION_BYTES_MAX, OWNER_BYTES_MAX, UPSTREAM } from 
 import { locationOf } from "../../domain/address.ts";
 import type { InboxSource } from "../../domain/inbox/entry.ts";
 import { chunkCount, type EventHead, isCredentialHeader, isErased } from "../../domain/inbox/event.ts";
+import { wantsType, wasFiltered } from "../../domain/inbox/filter.ts";
 import { lastErrorOf, ownAddress, streamDetails } from "../../domain/inbox/records.ts";
 import { readBodyChunk, readPayload, type StoredEvent } from "../../store/inbox-payload.ts";
 import type { InboxStore, Page, Selection } from "../../store/inbox-port.ts";
@@ -103,8 +104,10 @@ async function targetRecord(
   target: string,
 ): Promise<TargetRecord> {
   const { outcome } = await deliveryRecord(deps, { ...source, target }, head, "");
-  if (outcome.kind !== "found") return { target, record: null };
+  const [settings, { type }] = [deps.inbox.target(target), head.details];
+  if (outcome.kind !== "found") return { target, record: null, filtered: !wantsType(settings, type) };
   const { record, now } = outcome;
+  if (wasFiltered(record, settings, type)) return { target, record: recordMessage(record, now, {}), filtered: true };
   const retryAt = record.state === "retryable" && record.retryAt > now ? timestamp(record.retryAt) : null;
   const shown = { ...recordMessage(record, now, {}), lastError: lastErrorOf(record) };
   return { target, record: shown, lastAttempts: lastAttempts(outcome), retryAt };

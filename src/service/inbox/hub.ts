@@ -72,6 +72,11 @@ export class InboxHub {
     return this.#targets.get(name);
   }
 
+  /** Whether any target of the source has an `events` filter. */
+  isFiltered({ targets }: SourceSettings): boolean {
+    return targets.some((name) => this.#targets.get(name)?.events !== undefined);
+  }
+
   /** Tells the local dispatcher that the source may have due entries. Other sidecars find them by polling. */
   nudge(source: InboxSource): void {
     this.dispatcher?.nudge(source);

@@ -3,6 +3,7 @@ import type { ListDeliveriesRequest__Output } from "../../api/gen/onceward/v1/Li
 import type { ListDeliveriesResponse } from "../../api/gen/onceward/v1/ListDeliveriesResponse.ts";
 import { truncateUtf8 } from "../../base/text.ts";
 import { eventIdIn, type InboxQueue, runOf } from "../../domain/inbox/entry.ts";
+import { wasFiltered } from "../../domain/inbox/filter.ts";
 import { lastErrorOf } from "../../domain/inbox/records.ts";
 import type { InboxStore, ListedEntry, Page } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
@@ -50,6 +51,7 @@ async function listDelivered(
     items.map(async (head): Promise<Delivery[]> => {
       const { address, outcome } = await deliveryRecord(deps, selected.queue, head, "");
       if (outcome.kind !== "found" || outcome.record.state !== "succeeded") return [];
+      if (wasFiltered(outcome.record, deps.inbox.target(selected.queue.target), head.details.type)) return [];
       const { attempts, finishedAt } = outcome.record;
       const lastError = truncateUtf8(lastErrorOf(outcome.record), ERROR_BYTES_MAX);
       const delivered = { state: "DELIVERED", deliveredAt: timestamp(finishedAt) } as const;

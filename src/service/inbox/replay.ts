@@ -3,6 +3,7 @@ import type { ReplayResponse } from "../../api/gen/onceward/v1/ReplayResponse.ts
 import { NAMESPACE_PATTERN, OPERATION_BYTES_MAX } from "../../base/limits.ts";
 import { type Entry, entryOf, type InboxQueue } from "../../domain/inbox/entry.ts";
 import { EVENT_OVERHEAD_BYTES, type EventHead, isErased } from "../../domain/inbox/event.ts";
+import { needsQueueing } from "../../domain/inbox/filter.ts";
 import { isFinished } from "../../domain/record.ts";
 import type { Full, InboxStore } from "../../store/inbox-port.ts";
 import type { Caller } from "../caller.ts";
@@ -57,9 +58,10 @@ function readRun(fields: FieldChecks, { source, target }: InboxQueue, run: strin
   return run;
 }
 
-/** False if the event was erased, or the target has finished with it or has it in its queue. */
+/** False if the event was erased or is filtered out, or the target has finished with it or has it in its queue. */
 async function needsEntry(deps: ServiceDeps, { inbox, queue, run }: Replay, head: EventHead): Promise<boolean> {
-  if (isErased(head)) return false;
+  const event = run === "" ? head.details : { type: head.details.type };
+  if (isErased(head) || !needsQueueing(deps.inbox.target(queue.target), event)) return false;
   const { outcome } = await deliveryRecord(deps, queue, head, run);
   if (outcome.kind === "found" && isFinished(outcome.record)) return false;
   if (head.openEntries === 0) return true;

@@ -88,6 +88,8 @@ interface LabSettings {
   /** Overrides the fields of a GitHub webhook at {@link PATH} with `targets: [upstream]`. */
   readonly webhook?: Section;
   readonly targets?: Section;
+  /** Replaces variables of the environment. It is read once. */
+  readonly env?: Readonly<Record<string, string>>;
   /** Further contents of the settings file. */
   readonly file?: Section;
 }
@@ -117,7 +119,7 @@ export async function prepareSidecar(context: Cleanup, store: string | undefined
   };
   write(given);
   const listener = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream.address };
-  const environment = { ...SENDER_SECRETS, ...TARGET_SECRETS, ...listener, ONCEWARD_CONFIG: path };
+  const environment = { ...SENDER_SECRETS, ...TARGET_SECRETS, ...listener, ...given.env, ONCEWARD_CONFIG: path };
   return { folder: folder.path, upstream, namespace, environment, write };
 }
 
@@ -163,7 +165,7 @@ export async function openLab(context: Cleanup, store: string | undefined, optio
   const inbox = () => sidecar.deps.store.inbox.open();
   const status = async () => (await (await inbox()).sources(namespace)).find(({ source }) => source === PATH);
   return {
-    ...{ ...prepared, environment, logged, messages, inbox, status },
+    ...{ ...prepared, environment, write, logged, messages, inbox, status },
     get deps() {
       return sidecar.deps;
     },

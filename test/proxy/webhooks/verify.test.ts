@@ -1,9 +1,10 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { epochMs } from "../../../src/base/units.ts";
+import { idSourceOf } from "../../../src/config/webhook-headers.ts";
 import { WEBHOOK_SCHEMES, type WebhookScheme } from "../../../src/config/webhook-secret.ts";
 import { readWebhooks } from "../../../src/config/webhooks.ts";
-import { eventIdOf, idSourceOf } from "../../../src/proxy/webhooks/event-id.ts";
+import { eventIdOf } from "../../../src/proxy/webhooks/event-id.ts";
 import { readPayload } from "../../../src/proxy/webhooks/payload.ts";
 import type { Delivery } from "../../../src/proxy/webhooks/schemes.ts";
 import { verifyDelivery } from "../../../src/proxy/webhooks/verify.ts";

@@ -1071,6 +1071,7 @@ export interface Messages {
     readonly target: string;
     readonly record: Messages["Record"] | undefined;
     readonly retryAt: Instant | undefined;
+    readonly filtered: boolean;
   };
   Topology: {
     readonly shards: readonly Messages["Shard"][];
@@ -1245,7 +1246,7 @@ export const FIELDS: Readonly<Record<keyof Messages, readonly Field[]>> = {
   StartRunResponse: [[1,"runId","string"]],
   StoredEvent: [[8,"headers","EventHeader","repeated"], [1,"eventId","string"], [2,"key","string"], [3,"stream","string"], [5,"subscription","string"], [6,"acceptedAt","instant"], [7,"method","string"], [9,"bodySize","uint64"], [10,"bodyChunks","uint32"], [11,"openDeliveries","uint32"], [12,"traceparent","string"], [13,"payloadError","string"], [14,"erased","bool"], [15,"address","RecordAddress"], [4,"sequence","uint64","optional","_sequence"]],
   StreamGap: [[2,"missing","SequenceRange","repeated"], [3,"dead","uint64","repeated"], [1,"stream","string"], [4,"recordStream","string"], [5,"last","uint64","optional","_last"]],
-  TargetRecord: [[3,"lastAttempts","DeliveryAttempt","repeated"], [1,"target","string"], [2,"record","Record"], [4,"retryAt","instant"]],
+  TargetRecord: [[3,"lastAttempts","DeliveryAttempt","repeated"], [1,"target","string"], [2,"record","Record"], [4,"retryAt","instant"], [5,"filtered","bool"]],
   Topology: [[1,"shards","Shard","repeated"], [2,"slots","uint32"]],
   UnfinishedCount: [[1,"state",["STATE_UNSPECIFIED","IN_PROGRESS","UNKNOWN","SUCCEEDED","FAILED","RETRYABLE","DEAD_LETTERED"]], [2,"count","uint64"], [3,"oldestAgeMs","uint64"]],
   UpgradeRequest: [[1,"check","bool"], [2,"force","bool"], [3,"actor","string"]],

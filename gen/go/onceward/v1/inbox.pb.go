@@ -1468,7 +1468,9 @@ type TargetRecord struct {
 	// last failure. Replay runs are not included.
 	LastAttempts []*DeliveryAttempt `protobuf:"bytes,3,rep,name=last_attempts,json=lastAttempts,proto3" json:"last_attempts,omitempty"`
 	// When the backoff after the latest attempt ends. Not set = the delivery is not backing off.
-	RetryAt       *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=retry_at,json=retryAt,proto3" json:"retry_at,omitempty"`
+	RetryAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=retry_at,json=retryAt,proto3" json:"retry_at,omitempty"`
+	// The event is not sent to this target, because its type is not in the target's `events`.
+	Filtered      bool `protobuf:"varint,5,opt,name=filtered,proto3" json:"filtered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1529,6 +1531,13 @@ func (x *TargetRecord) GetRetryAt() *timestamppb.Timestamp {
 		return x.RetryAt
 	}
 	return nil
+}
+
+func (x *TargetRecord) GetFiltered() bool {
+	if x != nil {
+		return x.Filtered
+	}
+	return false
 }
 
 // One attempt to send an event to a target.
@@ -2984,12 +2993,13 @@ const file_onceward_v1_inbox_proto_rawDesc = "" +
 	"\t_sequence\"7\n" +
 	"\vEventHeader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xcd\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xe9\x01\n" +
 	"\fTargetRecord\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12+\n" +
 	"\x06record\x18\x02 \x01(\v2\x13.onceward.v1.RecordR\x06record\x12A\n" +
 	"\rlast_attempts\x18\x03 \x03(\v2\x1c.onceward.v1.DeliveryAttemptR\flastAttempts\x125\n" +
-	"\bretry_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aretryAt\"\x8b\x03\n" +
+	"\bretry_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aretryAt\x12\x1a\n" +
+	"\bfiltered\x18\x05 \x01(\bR\bfiltered\"\x8b\x03\n" +
 	"\x0fDeliveryAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12>\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2$.onceward.v1.DeliveryAttempt.OutcomeR\aoutcome\x129\n" +

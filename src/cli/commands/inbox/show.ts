@@ -185,7 +185,8 @@ function textPrefixOf(bytes: Buffer): string | undefined {
   }
 }
 
-function cellsOf({ target, record }: Messages["TargetRecord"]): string[] {
+function cellsOf({ target, record, filtered }: Messages["TargetRecord"]): string[] {
+  if (filtered) return [printable(target), "filtered out"];
   if (record === undefined) return [printable(target), "not attempted"];
   const updated = relative(timestampToMs(record.updatedAt ?? ""), systemClock.now());
   return [printable(target), stateOf(record), String(record.attempts), updated, printable(record.lastError)];

@@ -1,6 +1,7 @@
 /** Adds events and entries to the embedded inbox. */
 import { invariant } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
+import { entryOf } from "../../../domain/inbox/entry.ts";
 import { type EventHead, isErased, type NewEvent } from "../../../domain/inbox/event.ts";
 import { UPLOAD_ID_LENGTH, unpackHead } from "../../format/event-head.ts";
 import { encodePayload, newHead } from "../../inbox-payload.ts";
@@ -82,12 +83,17 @@ function decide(
   if (stored !== undefined) {
     if (stored.digest !== "" && template.digest !== "" && stored.digest !== template.digest)
       return { kind: "mismatch" };
-    addEntries(context, writes, { head: stored, options: { ...options, run: "" } });
+    if (!options.withoutEntries) addEntries(context, writes, { head: stored, options: { ...options, run: "" } });
     return { kind: "duplicate" };
   }
   const position = { ...template.position, arrival: source.record.arrival + 1 };
   const head = { ...template, position, acceptedAt: clock.now() };
   const shortage = space.shortage(head.payloadBytes);
+  if (options.withoutEntries) {
+    const { limits } = options;
+    const addition = { kind: "room", entry: entryOf(position), targets: [], limits, nowUs: clock.nowUs() } as const;
+    return shortage === undefined ? { kind: "new", head, addition } : { kind: "full", limit: shortage };
+  }
   const plan = source.plan(head, { ...options, run: "", shortage, nowUs: clock.nowUs() });
   invariant(plan.kind !== "present", "a new event has a target");
   return plan.kind === "room" ? { kind: "new", head, addition: plan } : plan;

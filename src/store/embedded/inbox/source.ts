@@ -116,6 +116,7 @@ export class Source {
     this.record.arrival = head.position.arrival;
     writes.set(eventKey(this.id, addition.entry), EMPTY);
     this.#addEntries(writes, head, addition);
+    if (addition.targets.length === 0) this.#keep(writes, addition.entry, head);
   }
 
   /** Adds entries for a stored event. */
@@ -177,16 +178,20 @@ export class Source {
     record.backlogEntries -= 1;
     if (head === undefined) writes.delete(eventKey(this.id, positionIn(entry)));
     else this.#setOpenEntries(writes, head, Math.max(0, head.openEntries - 1));
-    if (head?.openEntries === 1) {
-      record.backlogBytes -= countedBytes(head);
-      record.keptBytes += countedBytes(head);
-      record.keptEvents += 1;
-      this.keptFrom = Math.min(this.keptFrom, head.acceptedAt);
-      this.newlyKeptFrom = Math.min(this.newlyKeptFrom, head.acceptedAt);
-      writes.set(keptKey(this.id, head.acceptedAt, positionIn(entry)), EMPTY);
-    }
+    if (head?.openEntries === 1) this.#keep(writes, entry, head);
     // The size of an event whose head was lost is unknown, so it is counted until the backlog is empty.
     if (record.backlogEntries === 0) record.backlogBytes = 0;
+  }
+
+  /** Moves an event without entries from the backlog to the kept events. */
+  #keep(writes: Writes, entry: Entry, head: EventHead): void {
+    const { record } = this;
+    record.backlogBytes -= countedBytes(head);
+    record.keptBytes += countedBytes(head);
+    record.keptEvents += 1;
+    this.keptFrom = Math.min(this.keptFrom, head.acceptedAt);
+    this.newlyKeptFrom = Math.min(this.newlyKeptFrom, head.acceptedAt);
+    writes.set(keptKey(this.id, head.acceptedAt, positionIn(entry)), EMPTY);
   }
 
   #unkeep(writes: Writes, kept: { acceptedAt: number; position: Entry }, head: EventHead | undefined): void {

@@ -94,10 +94,11 @@ function setChunk({ shard }: InboxShard, key = "", chunk: Argument = ""): Promis
   return shard.send("set", key, chunk, "PX", UPLOAD_MS);
 }
 
-function sharedArguments({ keys, targets, limits, run, order = "arrival" }: Destination): Argument[] {
+function sharedArguments({ keys, targets, limits, run, withoutEntries, order = "arrival" }: Destination): Argument[] {
   const { backlogEntries, backlogBytes, bodyBytesMax, keepMs, keepBytes } = limits;
   const queues = targets.map((target) => `${target} ${keys.at.source}`);
-  return [backlogEntries, backlogBytes, bodyBytesMax, keepMs, keepBytes, run, order, targets.length, ...queues];
+  const numbers = [backlogEntries, backlogBytes, bodyBytesMax, keepMs, keepBytes];
+  return [...numbers, run, order, withoutEntries ? 1 : 0, targets.length, ...queues];
 }
 
 async function sendBatch(calls: readonly [AddCall, ...AddCall[]]): Promise<ReadonlyArray<Reply | Error>> {

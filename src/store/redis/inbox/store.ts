@@ -159,8 +159,8 @@ export class RedisInbox implements LoadedInbox {
     return { shard, keys: new SourceKeys(at, shard.shard.keys) };
   }
 
-  #destination(at: InboxSource, { targets, limits, order }: AddOptions, run: string): Destination {
-    return { ...this.#locate(at), targets: [...new Set(targets)], limits, order, run };
+  #destination(at: InboxSource, { targets, limits, order, withoutEntries }: AddOptions, run: string): Destination {
+    return { ...this.#locate(at), targets: [...new Set(targets)], limits, order, withoutEntries, run };
   }
 }
 

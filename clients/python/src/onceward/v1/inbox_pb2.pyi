@@ -644,6 +644,7 @@ class TargetRecord(google.protobuf.message.Message):
     RECORD_FIELD_NUMBER: builtins.int
     LAST_ATTEMPTS_FIELD_NUMBER: builtins.int
     RETRY_AT_FIELD_NUMBER: builtins.int
+    FILTERED_FIELD_NUMBER: builtins.int
     target: builtins.str
     """The target's name."""
     @property
@@ -657,6 +658,8 @@ class TargetRecord(google.protobuf.message.Message):
     @property
     def retry_at(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When the backoff after the latest attempt ends. Not set = the delivery is not backing off."""
+    filtered: builtins.bool
+    """The event is not sent to this target, because its type is not in the target's `events`."""
     def __init__(
         self,
         *,
@@ -664,9 +667,10 @@ class TargetRecord(google.protobuf.message.Message):
         record: onceward.v1.types_pb2.Record | None = ...,
         last_attempts: collections.abc.Iterable[global___DeliveryAttempt] | None = ...,
         retry_at: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        filtered: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["record", b"record", "retry_at", b"retry_at"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["last_attempts", b"last_attempts", "record", b"record", "retry_at", b"retry_at", "target", b"target"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["filtered", b"filtered", "last_attempts", b"last_attempts", "record", b"record", "retry_at", b"retry_at", "target", b"target"]) -> None: ...
 
 global___TargetRecord = TargetRecord
 

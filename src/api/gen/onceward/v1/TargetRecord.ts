@@ -9,6 +9,7 @@ export interface TargetRecord {
   'record'?: (_onceward_v1_Record | null);
   'lastAttempts'?: (_onceward_v1_DeliveryAttempt)[];
   'retryAt'?: (_google_protobuf_Timestamp | null);
+  'filtered'?: (boolean);
 }
 
 export interface TargetRecord__Output {
@@ -16,4 +17,5 @@ export interface TargetRecord__Output {
   'record': (_onceward_v1_Record__Output | null);
   'lastAttempts': (_onceward_v1_DeliveryAttempt__Output)[];
   'retryAt': (_google_protobuf_Timestamp__Output | null);
+  'filtered': (boolean);
 }

@@ -4,8 +4,8 @@ rules.
 KEYS     two for start.lua; the namespace's queues; the source's counts, events and kept; for each target its line,
          dead, due and parked; for each event its head, then its uploaded chunks; a copy's mark and changed keys
 ARGV     two for start.lua; the limits backlog_entries, backlog_bytes, body bytes, keep ms and keep_bytes; the run; the
-         source's order; the number of targets; for each target its name in the namespace's queues; for each event its
-         head (empty for a replay), its number of uploaded chunks, and "1" if memory is short
+         source's order; "1" to add no entries; the number of targets; for each target its name in the namespace's
+         queues; for each event its head (empty for a replay), its number of uploaded chunks, and "1" if memory is short
 Returns  for each event: accepted, duplicate, mismatch; the exceeded limit (backlog_entries, backlog_bytes, memory);
          upload (it is new and fits, but has no chunks yet); expired (a chunk is gone); for a replay added, present or
          missing
@@ -19,16 +19,17 @@ local GAP_ENTRIES = 1000
 local LINE, DEAD, DUE, PARKED = 0, 1, 2, 3
 local queues_key, counts_key, events_key, kept_key = KEYS[3], KEYS[4], KEYS[5], KEYS[6]
 local entries_max, bytes_max, body_max = tonumber(ARGV[3]), tonumber(ARGV[4]), tonumber(ARGV[5])
-local run, order, target_count = ARGV[8], ARGV[9], tonumber(ARGV[10])
+local run, order, without_entries, target_count = ARGV[8], ARGV[9], ARGV[10] == '1', tonumber(ARGV[11])
 -- Redis does not roll back a script, so a missing permission must fail it before it changes anything.
 call('ZSCORE', kept_key, '')
 call('PERSIST', counts_key)
 local counts, wrote = read_counts(counts_key), false
 -- A queue is the index of its first key.
 local all_queues = {}
-for n = 1, target_count do all_queues[n] = 3 + 4 * n end
+for n = 1, without_entries and 0 or target_count do all_queues[n] = 3 + 4 * n end
 
 local function exceeded_limit(head, entry, queues, is_short)
+  if without_entries then return is_short and 'memory' end
   local open, size = head_numbers(head)
   local function exceeded(more_entries, more_bytes)
     if counts.backlog_entries + #queues > entries_max + more_entries then return 'backlog_entries' end
@@ -87,10 +88,15 @@ local function add_event(head_at, head, chunks, is_short)
     if call('PERSIST', KEYS[at]) == 0 then return 'expired' end
   end
   counts.arrival = counts.arrival + 1
-  local numbers = pack('>BI4c4I6', 1, target_count, sub(head, 6, 9), now_ms)
+  local numbers = pack('>BI4c4I6', 1, #all_queues, sub(head, 6, 9), now_ms)
   call('SET', KEYS[head_at], numbers .. entry .. sub(head, 108))
   call('ZADD', events_key, '0', entry)
-  add_entries(head, entry, all_queues)
+  if without_entries then
+    counts.kept_bytes, wrote = counts.kept_bytes + select(2, head_numbers(head)), true
+    call('ZADD', kept_key, format('%d', now_ms), entry)
+  else
+    add_entries(head, entry, all_queues)
+  end
   return 'accepted'
 end
 
@@ -110,7 +116,7 @@ local function decide(head_at, head, chunks, is_short)
 end
 
 local outcomes, head_at = {}, 7 + 4 * target_count
-for at = 11 + target_count, #ARGV, 3 do
+for at = 12 + target_count, #ARGV, 3 do
   local chunks = tonumber(ARGV[at + 1])
   local outcome = decide(head_at, ARGV[at], chunks, ARGV[at + 2] == '1')
   if outcome ~= 'accepted' then
@@ -122,7 +128,7 @@ end
 if wrote then
   counts.keep_ms, counts.keep_bytes = tonumber(ARGV[6]), tonumber(ARGV[7])
   write_counts(counts_key, counts)
-  for n = 1, target_count do call('ZADD', queues_key, '0', ARGV[10 + n]) end
+  for n = 1, target_count do call('ZADD', queues_key, '0', ARGV[11 + n]) end
   local key_prefix, changed_key = sub(KEYS[1], 1, -7), queues_key
   if call('GET', key_prefix .. 'copying') then
     -- @include copy/note-change.lua

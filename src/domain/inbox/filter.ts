@@ -1,0 +1,45 @@
+/** A target's `events` filter. */
+import type { StoredRecord } from "../record.ts";
+
+/** Marks the result of a delivery that the filter finished without a request. It is stored, so it must never change. */
+export const FILTERED_METADATA = "filtered";
+/** Longer event types are stored truncated, bytes. */
+export const TYPE_BYTES_MAX = 256;
+
+interface Filtering {
+  /** Event types, or prefixes that end with `*`. Undefined for all. */
+  readonly events: readonly string[] | undefined;
+}
+
+/** An event without a type passes every filter, so that a wrong `type` setting loses nothing. */
+export function wantsType(target: Filtering | undefined, type: string | undefined): boolean {
+  if (target?.events === undefined || !type) return true;
+  return target.events.some((wanted) =>
+    wanted.endsWith("*") ? type.startsWith(wanted.slice(0, -1)) : wanted === type,
+  );
+}
+
+/** Under `order: next`, an unwanted event is queued too, because it has to advance the target's stream. */
+export function needsQueueing(
+  target: Filtering | undefined,
+  { type, order }: { readonly type?: string | undefined; readonly order?: string | undefined },
+): boolean {
+  return order === "next" || wantsType(target, type);
+}
+
+/** The `type` field of a JSON body, or an empty string. */
+export function topicEventType(body: Buffer): string {
+  try {
+    const { type } = JSON.parse(body.toString().trimStart());
+    return typeof type === "string" ? type : "";
+  } catch {
+    return "";
+  }
+}
+
+/** Whether the filter finished this record. Once the record's result has expired, the current filter decides. */
+export function wasFiltered(record: StoredRecord, target: Filtering | undefined, type: string | undefined): boolean {
+  if (record.state !== "succeeded") return false;
+  const metadata = record.result?.metadata ?? [];
+  return metadata.length === 0 ? !wantsType(target, type) : metadata.some(([name]) => name === FILTERED_METADATA);
+}

@@ -1,0 +1,160 @@
+import { expect, it, type TestContext } from "vitest";
+import { type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
+import { startGrpcServer } from "../../../src/server/grpc/server.ts";
+import { sendNow } from "../../support/webhook-lab.ts";
+import { HMAC_SENDER } from "../../support/webhook-senders.ts";
+import {
+  event,
+  eventually,
+  type Lab,
+  type LabOptions,
+  onBothStores,
+  openLab,
+  openReceiver,
+  PATH,
+  QUICK,
+} from "./lab.ts";
+
+const ORDERED = { stream: "json:/s", sequence: "json:/n" };
+const typed = (id: string, type: string, fields: object = {}) => event(id, fields, { "x-github-event": type });
+
+/** A target `audit` that wants the types that start with `paid`. */
+async function openFiltered(context: TestContext, store: string | undefined, options: LabOptions = {}) {
+  const audit = await openReceiver(context);
+  const settings = (events: readonly string[] | undefined, more: LabOptions = {}): LabOptions => ({
+    ...options,
+    ...more,
+    webhook: { targets: ["audit"], ...options.webhook },
+    targets: { audit: { ...QUICK, url: audit.url, sign: "none", events } },
+  });
+  const lab = await openLab(context, store, settings(["paid*"]));
+  return { audit, settings, lab };
+}
+
+/** Runs `work` with a client of the lab's current sidecar. */
+async function withClient<Result>(lab: Lab, work: (call: Onceward["call"]) => Promise<Result>): Promise<Result> {
+  const server = await startGrpcServer(lab.deps, "127.0.0.1:0");
+  const client = openOnceward({ address: server.address, timeoutMs: 60_000 });
+  try {
+    return await work(client.call);
+  } finally {
+    client.close();
+    await server.stop(0);
+  }
+}
+
+async function filteredAt(lab: Lab, key: string) {
+  const { targets } = await withClient(lab, (call) =>
+    call("InboxService/GetEvent", { namespace: lab.namespace, source: PATH, key }),
+  );
+  return Object.fromEntries(targets.map(({ target, filtered }) => [target, filtered]));
+}
+
+const replay = (lab: Lab) =>
+  withClient(lab, (call) =>
+    call("InboxService/Replay", { namespace: lab.namespace, source: PATH, target: "audit", reason: "test" }),
+  );
+
+onBothStores("a target's events filter", (store) => {
+  it("leaves other types out of its queue, and shows them as filtered", async (context) => {
+    const { lab, audit } = await openFiltered(context, store(), { webhook: { targets: ["upstream", "audit"] } });
+    await lab.accept(typed("a", "paid.late"), typed("b", "unpaid"), event("untyped"));
+    await lab.settled();
+    expect([audit.ids().sort(), lab.upstream.ids().length]).toEqual([["a", "untyped"], 3]);
+    expect(await filteredAt(lab, "b")).toEqual({ audit: true, upstream: false });
+    expect(lab.metrics("audit").deliveries).toMatchObject({ filtered: 1, delivered: 2 });
+  });
+
+  it("keeps an event that no target wants outside the backlog, for a later replay", async (context) => {
+    const webhook = { inbox: { backlog_bytes: "4KiB" } };
+    const { lab, audit, settings } = await openFiltered(context, store(), { webhook });
+    const large = typed("large", "other", { text: "x".repeat(300_000) });
+    await lab.accept(large, large, typed("a", "other"));
+    expect(lab.deps.inboxCounters.source(PATH).events).toMatchObject({ accepted: 2, duplicate: 1 });
+    expect(await lab.status()).toMatchObject({ backlogBytes: 0, backlogEntries: 0 });
+    expect([await filteredAt(lab, "a"), (await replay(lab)).count]).toEqual([{ audit: true }, 0]);
+    await lab.reload(settings(undefined));
+    await withClient(lab, (call) =>
+      call("InboxService/Replay", {
+        namespace: lab.namespace,
+        source: PATH,
+        target: "audit",
+        key: "a",
+        reason: "test",
+      }),
+    );
+    await lab.settled();
+    expect(audit.ids()).toEqual(["a"]);
+    await lab.reload({ ...settings(undefined), webhook: { targets: ["audit"], inbox: { keep: "0s" } } });
+    await eventually(async () => expect((await lab.status())?.keptBytes ?? 0).toBe(0));
+    expect(
+      await withClient(lab, (call) =>
+        call("InboxService/GetEvent", { namespace: lab.namespace, source: PATH, key: "large" }),
+      ),
+    ).toMatchObject({ event: undefined });
+  });
+
+  it("leaves no gap under order: next", async (context) => {
+    const { lab, audit } = await openFiltered(context, store(), { webhook: { ...ORDERED, order: "next" } });
+    await lab.accept(...[4, 3, 2, 1].map((n) => typed(`a${n}`, n % 2 === 0 ? "paid" : "other", { s: "a", n })));
+    await lab.settled();
+    expect(audit.attempts()).toEqual(["a2@1", "a4@1"]);
+    expect(await filteredAt(lab, "a3")).toEqual({ audit: true });
+    const selection = { source: PATH, target: "audit", state: "DELIVERED" } as const;
+    const { deliveries } = await withClient(lab, (call) =>
+      call("InboxService/ListDeliveries", { namespace: lab.namespace, ...selection }),
+    );
+    expect(deliveries.map(({ key }) => key)).toEqual(["a2", "a4"]);
+  });
+
+  it("applies to waiting events without a stored type, and makes no older event stale", async (context) => {
+    const webhook = { scheme: "hmac", ...HMAC_SENDER, id: "body" };
+    const plain = await openFiltered(context, store(), { webhook });
+    await plain.lab.restart(plain.settings(undefined, { isPaused: true }));
+    await plain.lab.accept(...["paid", "other"].map((type) => sendNow("hmac", { id: type, type })));
+    await plain.lab.restart(plain.settings(["paid"]));
+    await plain.lab.settled();
+    expect(plain.audit.ids()).toEqual(["paid"]);
+
+    const { lab, audit, settings } = await openFiltered(context, store(), { webhook: ORDERED });
+    await lab.restart(settings(undefined, { isPaused: true }));
+    await lab.accept(typed("a0", "paid", { s: "a", n: 0 }), typed("a3", "other", { s: "a", n: 3 }));
+    audit.respond = () => (audit.received.length === 1 ? 500 : 200);
+    await lab.restart(settings(["paid"]));
+    await lab.settled();
+    await lab.accept(typed("a2", "other", { s: "a", n: 2 }), typed("a1", "paid", { s: "a", n: 1 }));
+    await lab.settled();
+    expect(audit.attempts()).toEqual(["a0@1", "a0@2", "a1@1"]);
+  });
+});
+
+it.concurrent.for([
+  ["standard", (type: string) => ({ type })],
+  ["stripe", (type: string) => ({ type })],
+  ["slack", (type: string) => ({ event: { type } })],
+  ["paddle", (type: string) => ({ event_type: type })],
+  ["shopify", () => ({})],
+] as const)("finds the event type of %s", async ([scheme, fields], context) => {
+  const { lab, audit } = await openFiltered(context, undefined, { webhook: { scheme } });
+  for (const id of ["paid", "other"]) {
+    const { body, headers } = sendNow(scheme, { id, event_id: id, ...fields(id) }, id);
+    await lab.accept({ body, headers: { ...headers, ...(scheme === "shopify" && { "x-shopify-topic": id }) } });
+  }
+  await lab.settled();
+  expect(audit.ids()).toEqual(["paid"]);
+});
+
+it.concurrent("filters a topic by its body's type, and sends it with a User-Agent", async (context) => {
+  const { lab, audit, settings } = await openFiltered(context, undefined);
+  const topics = [{ name: "orders", namespace: lab.namespace, targets: ["audit"] }];
+  await lab.reload(settings(["paid"], { file: { topics } }));
+  const bodies = { other: '{"id":"other","type":"other"}', paid: '{"id":"paid","type":"paid"}', text: '"id":"text"' };
+  for (const [key, body] of Object.entries(bodies)) {
+    const request = { topic: "orders", key, stream: "a", body };
+    expect(
+      await withClient(lab, (call) => call("InboxService/Enqueue", { namespace: lab.namespace, ...request })),
+    ).toMatchObject({ outcome: "ACCEPTED" });
+  }
+  await eventually(() => expect(audit.ids()).toEqual(["paid", "text"]));
+  expect(audit.received[0]?.headers["user-agent"]).toMatch(/^onceward\/\d/);
+});
