@@ -55,7 +55,7 @@ onBothStores("changing the settings", (store) => {
     await lab.reload({});
     await lab.accept(event("b"));
     await lab.settled({ waiting: 1 });
-    expect(lab.deps.inboxCounters.points().inboxLag).toHaveLength(1);
+    await eventually(() => expect(lab.metrics("audit").cause).toMatch(/^not in the settings/));
     audit.respond = () => 200;
     await lab.reload(both);
     await lab.settled();
