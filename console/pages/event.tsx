@@ -147,7 +147,7 @@ const ATTEMPT_COLUMNS: readonly Column<Messages["DeliveryAttempt"]>[] = [
     },
   ],
   [
-    "Start of the response, or error",
+    "Response",
     "wide",
     ({ status, response, error }) => <LongText of={status === 0 ? error : response} code={status !== 0} />,
   ],
