@@ -42,6 +42,8 @@ export type Verdict =
 
 /** What is known only after the last row. */
 export interface Context extends RetryOptions {
+  /** When the newest file was saved, in milliseconds since 1970; infinite if that is not known. */
+  readonly savedAt: number;
   readonly doubtsAbsence: string | undefined;
   readonly doubtsPresence: string | undefined;
   /** Whether a cell that no condition covers counts against its row. */
@@ -56,6 +58,8 @@ export class Evidence {
   hasRow = false;
   /** A note about a row that has the key outside the key column. */
   elsewhere: string | undefined;
+  /** The same for a row that is no failure. It prevents a retry even if the record's own rows have all failed. */
+  openElsewhere: string | undefined;
   #happened: { readonly place: Place; readonly result: string } | undefined;
   /** Notes about the first row of each other meaning. */
   readonly #notes: { failed?: string; started?: string; undecided?: string } = {};
@@ -109,8 +113,13 @@ export class Evidence {
       return { kind: "missing", retry: isCovered, note: period && !isCovered ? `needs ${needs}` : "" };
     // After a failed try the effect may have run again, later than the export: for example after an earlier run.
     const hasOneAttempt = record.startedAt === record.createdAt;
-    if (isCovered || (period === undefined && hasOneAttempt)) return { kind: "failed", note: failed };
-    const why = period === undefined ? `had several attempts. Use --retry-missing with` : "needs";
+    // Or the record was forgotten and began again, so that its only attempt is later than the export.
+    const isInExport = hasOneAttempt && Date.parse(record.activeUntil) <= context.savedAt;
+    if (isCovered || (period === undefined && isInExport)) return { kind: "failed", note: failed };
+    const cause = hasOneAttempt
+      ? "ran after the file was saved. Use"
+      : "had several attempts. Use --retry-missing with";
+    const why = period === undefined ? cause : "needs";
     return { kind: "undecided", note: `${failed}, but the record ${why} ${needs}` };
   }
 
@@ -137,7 +146,7 @@ export class Evidence {
   #retryDoubt({ doubtsAbsence }: Context): string | undefined {
     const { undecided, started } = this.#notes;
     const open = this.#openTries > 0 ? `${started}, and no row has the outcome of every try` : undefined;
-    return undecided ?? open ?? doubtsAbsence ?? (this.hasRow ? undefined : this.elsewhere);
+    return undecided ?? open ?? doubtsAbsence ?? (this.hasRow ? this.openElsewhere : this.elsewhere);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Reads the key, the result and the meaning of each row of one file. */
 import { CsvError, type CsvRow, columnIndex } from "../csv/read.ts";
 import { type Conditions, foldedValue, type Meaning, type NamedValues, rowMeaning } from "./conditions.ts";
-import { isNoStatus, isPlainSuccess, roleOf } from "./status-columns.ts";
+import { isAlwaysStatus, isNoStatus, isPlainSuccess, roleOf } from "./status-columns.ts";
 
 export interface Columns extends Conditions {
   readonly keyColumn: string;
@@ -36,6 +36,8 @@ export class ExportRows {
   /** By a row's meaning: the columns without a condition that could contradict it. */
   readonly #unnamed: Partial<Record<Meaning, readonly number[]>>;
   readonly #unnamedRoles: readonly number[];
+  /** By a row's meaning: the status columns without a condition, beside one that has a condition. */
+  readonly #secondStatuses: Partial<Record<Meaning, readonly number[]>>;
 
   /** @throws {CsvError} if a column is missing. */
   constructor(header: readonly string[], columns: Columns, named: readonly NamedValues[]) {
@@ -58,6 +60,14 @@ export class ExportRows {
       failed: others.filter((index) => roles[index] === "type" && lacksRole(index, this.namedIndexes)),
     };
     this.#unnamedRoles = this.#unnamed.happened?.filter((index) => roles[index] !== undefined) ?? [];
+    const besides = (indexes: readonly number[]) =>
+      others.filter(
+        (index) => isAlwaysStatus(header[index] ?? "") && !indexes.includes(index) && !lacksRole(index, indexes),
+      );
+    this.#secondStatuses = {
+      happened: columns.allSucceeded ? [] : besides(selecting),
+      failed: besides(this.namedIndexes),
+    };
   }
 
   /** Undefined for a repeated header, as in files that were joined. @throws {CsvError} */
@@ -92,10 +102,17 @@ export class ExportRows {
    * that has words in other rows, which the caller knows after the last row.
    */
   unexplainedCells({ cells, meaning }: ExportRow): Cell[] {
+    // A word for success agrees with a row that happened, and contradicts one that failed.
+    const statuses = (this.#secondStatuses[meaning] ?? [])
+      .map((index) => this.#cell(cells, index))
+      .filter(
+        ({ column, value }) => value !== "" && (meaning === "failed" || !isPlainSuccess(column, foldedValue(value))),
+      );
     return (this.#unnamed[meaning] ?? [])
       .map((index) => this.#cell(cells, index))
       .filter(({ column, value }) => !isPlainSuccess(column, foldedValue(value)))
-      .filter(({ column, value }) => !isNoStatus(column, foldedValue(value)));
+      .filter(({ column, value }) => !isNoStatus(column, foldedValue(value)))
+      .concat(statuses);
   }
 
   /** True if the row happened, and no known status or type column without a condition speaks against that. */

@@ -82,10 +82,11 @@ export async function reconcile(
   files: readonly ExportFile[],
   options: ReconcileOptions,
 ): Promise<Reconciliation> {
-  checkPeriod(files, options);
+  const savedAt = Math.max(...files.map((file) => file.savedAt ?? Number.POSITIVE_INFINITY));
+  checkPeriod(savedAt, options);
   const comparison = new Comparison(records, options, files.length > 1);
   for (const file of files) await comparison.read(file);
-  return comparison.end();
+  return comparison.end(savedAt);
 }
 
 /** The columns of a file, each with the number of its rows that name one of the records. @throws {CsvError} */
@@ -106,8 +107,7 @@ export async function keyColumnsOf(
   return columns.filter(({ column }) => column !== "");
 }
 
-function checkPeriod(files: readonly ExportFile[], { retryMissing }: ReconcileOptions): void {
-  const savedAt = Math.max(...files.map((file) => file.savedAt ?? Number.POSITIVE_INFINITY));
+function checkPeriod(savedAt: number, { retryMissing }: ReconcileOptions): void {
   if (retryMissing === undefined || retryMissing.to <= savedAt + MARGIN_MS_DEFAULT) return;
   const saved = `the export was saved at ${utcText(Math.floor(savedAt / 1000))}Z`;
   throw new CsvError(`${saved}, so it cannot cover a later time. End the period before that, or export again`);
@@ -196,17 +196,19 @@ class Comparison {
   }
 
   /** The key column may be the wrong one, for all rows or for those of one integration. */
-  #noteOtherColumns({ cells }: ExportRow, { header }: ExportRows, place: Place): void {
+  #noteOtherColumns({ cells, meaning }: ExportRow, { header }: ExportRows, place: Place): void {
     for (const [at, cell] of cells.entries()) {
       // A short number is more likely an amount.
-      for (const evidence of this.#index.get(cell)) {
-        if (/^\d{1,6}$/.test(cell)) continue;
-        evidence.elsewhere ??= `${place.text} has this key in another column, "${header[at]?.trim()}"`;
+      for (const evidence of this.#index.get(cell.trim())) {
+        if (/^\d{1,6}$/.test(cell.trim())) continue;
+        const note = `${place.text} has this key in another column, "${header[at]?.trim()}"`;
+        evidence.elsewhere ??= note;
+        if (meaning !== "failed") evidence.openElsewhere ??= note;
       }
     }
   }
 
-  end(): Reconciliation {
+  end(savedAt: number): Reconciliation {
     const options = this.#options;
     const doubts = this.#changedKeys.doubts();
     const counts = ({ column, value }: Cell) =>
@@ -216,7 +218,7 @@ class Comparison {
     for (const evidence of this.#all) {
       const { record } = evidence;
       const [doubtsAbsence, doubtsPresence] = [doubts.absence(evidence), doubts.presence(evidence)];
-      const verdict = evidence.verdict({ ...options, doubtsAbsence, doubtsPresence, counts });
+      const verdict = evidence.verdict({ ...options, savedAt, doubtsAbsence, doubtsPresence, counts });
       if (verdict.kind === "found") {
         found.push({ record, file: verdict.place.file, row: verdict.place.row, result: verdict.result });
         withFailure += Number(verdict.hasFailure);
@@ -275,7 +277,7 @@ class Comparison {
     }
   }
 
-  #warnings({ files, rows, missing }: Omit<Reconciliation, "warnings">, withFailure: number): string[] {
+  #warnings({ files, rows, failed, missing }: Omit<Reconciliation, "warnings">, withFailure: number): string[] {
     return [
       rows === 0 && "The file has no rows below its header.",
       rows > 0 &&
@@ -285,6 +287,10 @@ class Comparison {
       rows > 0 &&
         files.every((file) => file.rows % ROUND_ROWS === 0) &&
         `The export has exactly ${rows} rows. The provider may have cut it there, or split it into more files.`,
+      failed.length > 0 &&
+        this.#counts.withoutKey > 0 &&
+        !this.#options.trustKeyColumn &&
+        `Rows that happened but have no key: ${this.#counts.withoutKey}, the first is ${this.#firstWithoutKey}. Check that none is about a record that did not happen.`,
       withFailure > 0 &&
         `Records with both a row that happened and one that did not: ${withFailure}. They count as happened.`,
     ].filter((warning) => warning !== false);

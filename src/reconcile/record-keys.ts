@@ -61,12 +61,11 @@ export class KeyIndex<Item> {
 
   /** The key in a cell, without the spaces and quotes around it unless a record has them too. */
   keyIn(cell: string): string {
-    return this.#folded(this.get(this.#folded(cell)).length > 0 ? cell : unwrapped(cell));
+    return this.#folded(this.get(cell).length > 0 ? cell : unwrapped(cell));
   }
 
-  /** @param key from {@link keyIn} */
   get(key: string): readonly Item[] {
-    return (this.#lengths.has(key.length) && this.#items.get(key)) || NONE;
+    return (this.#lengths.has(key.length) && this.#items.get(this.#folded(key))) || NONE;
   }
 
   #folded(key: string): string {

@@ -16,6 +16,9 @@ const ROLE_NAMES: Readonly<Record<Role, readonly string[]>> = {
   type: ["type", "recordtype", "transactiontype", "typ", "tipo", "tyyppi", "тип", "タイプ", "类型", "類型"],
 };
 
+/** These are also the names of a part of an address. */
+const REGION = /^(state|[é\ufffd]tat|estado|stato)$/;
+
 const SUCCESS = /^(succeeded|success|successful|paid|captured|settled|completed?|ok)$/;
 const PAYMENT = /^(charge|sale|capture|purchase|((express checkout|website|general|mobile|subscription) )?payment)$/;
 /** Under such a name even a number is a status. */
@@ -34,6 +37,11 @@ export function roleOf(column: string): Role | undefined {
   const isName = (known: string) =>
     known.length === name.length && [...known].every((letter, at) => letter === name[at] || name[at] === "\ufffd");
   return (["status", "type"] as const).find((role) => ROLE_NAMES[role].some(isName));
+}
+
+/** True for a name that means a status even if the file has another status column. */
+export function isAlwaysStatus(column: string): boolean {
+  return roleOf(column) === "status" && !REGION.test(foldedName(column));
 }
 
 /** True for a plain word for success, or for a payment. @param value in lower case */

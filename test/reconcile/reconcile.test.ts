@@ -300,6 +300,25 @@ describe("the meaning of a row", () => {
     expect(compared).toMatchObject({ failed: ["a"], undecided: ["b", "c", "d"] });
   });
 
+  it("needs a condition on a second status column that may contradict the first", async () => {
+    const rows = ["a,paid,Declined", "b,paid,OK", "c,paid,", "d,failed,Paid", "e,failed,Declined", "f,failed,"];
+    const [keys, file] = [[..."abcdef"], `key,status,Result\n${rows.join("\n")}\n`];
+    expect(await compare(keys, file, STATUS)).toMatchObject({
+      found: ["b", "c"],
+      failed: ["f"],
+      undecided: [..."ade"],
+    });
+    const named = { ...STATUS, failedWhere: pairs("status=failed", "Result=Declined") };
+    expect((await compare(keys, file, named)).failed).toContain("e");
+    const address = await compare(["a", "b"], "key,status,State\na,paid,Ohio\nb,failed,Utah\n", STATUS);
+    expect(address).toMatchObject({ found: ["a"], failed: ["b"] });
+  });
+
+  it("warns of a row that happened without a key before a failed record is released", async () => {
+    const { result } = await compare(["a"], "key,status\na,failed\n#N/A,paid\n", STATUS);
+    expect(result.warnings).toEqual([expect.stringMatching(/have no key: 1, the first is row 3/)]);
+  });
+
   it("rejects a value with two meanings", async () => {
     const options = { where: pairs("Status=Paid"), failedWhere: pairs("status=PAID") };
     await expect(compare(["a"], stripe, options)).rejects.toThrow("Status=paid has two meanings");
@@ -359,6 +378,15 @@ describe("a key that a provider or a shop may have changed", () => {
     expect((await compare(keys, file)).missing).toEqual(keys);
   });
 
+  it.each([false, true])(
+    "does not release a failed record that happened under another column, ignoreCase %s",
+    async (ignoreCase) => {
+      const file = "key,note,status\nO-1,,failed\n, O-1,paid\nO-2,,failed\n,O-2,failed\n";
+      const compared = await compare(["O-1", "O-2"], file, { ...STATUS, ignoreCase });
+      expect(compared).toMatchObject({ undecided: ["O-1"], failed: ["O-2"] });
+    },
+  );
+
   it("leaves a record undecided whose key is in another column", async () => {
     const { result } = await compare(["o-1", "o-2", "19"], "key,description,amount\no-1,,19\n,o-2,19\n", {
       retryMissing: DAY,
@@ -398,6 +426,13 @@ describe("the period of an export", () => {
     expect((await compare([again], file, { ...STATUS, retryMissing: DAY })).undecided).toEqual(["b"]);
     const longer = { from: DAY.from, to: Date.parse("2026-12-03T00:00Z") };
     expect((await compare([again], file, { ...STATUS, retryMissing: longer })).failed).toEqual(["b"]);
+  });
+
+  it("does not release a record whose only attempt ended after the file was saved", async () => {
+    const savedAt = (time: string) =>
+      reconcile([unknown("b")], [{ ...fileOf(file), savedAt: Date.parse(time) }], { keyColumn: "key", ...STATUS });
+    expect((await savedAt("2026-11-30T13:59Z")).undecided[0]?.note).toMatch(/ran after the file was saved/);
+    expect((await savedAt("2026-11-30T14:01Z")).failed).toHaveLength(1);
   });
 
   it("is rejected if no row shows that the key column is right", async () => {

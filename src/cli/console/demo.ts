@@ -21,11 +21,12 @@ export async function runConsoleDemo(json: true | undefined): Promise<ExitCode> 
   const sidecar = new Sidecar(folder, undefined, { ONCEWARD_CONFIG: config });
   try {
     writeFileSync(config, JSON.stringify(targets.settings));
-    writeFileSync(csv, providerExport());
     if (!json) print("Starting a temporary sidecar and staging an incident…");
     const connection = { address: await sidecar.open(), timeout: durationMs(30_000) };
     await withClient(connection, async (call) => {
       await stageIncident(call);
+      // A file that is older than a record does not release it.
+      writeFileSync(csv, providerExport());
       const relay = await startRelay(call, { ...connection, port: 0, readOnly: false, traceUrl: "", actor: whoAmI() });
       print(json ? JSON.stringify({ url: relay.url, address: connection.address, export: csv }) : tour(relay.url, csv));
       await keepBusy(call, interruption.signal).finally(() => relay.close());
