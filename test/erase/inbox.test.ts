@@ -80,7 +80,10 @@ describe("Erase of an inbox event", () => {
     lab.respond = () => 500;
     await post();
     await lab.settle({ dead: 1 });
-    expect(await run(...command)).toMatchObject({ code: 1, stdout: expect.stringContaining("inbox discard --key") });
+    expect(await run(...command)).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining("inbox discard --key KEY --state"),
+    });
     await lab.call("Discard", { ...HOOK, key: "evt_1" });
     const address = { namespace: lab.namespace, operation: "/hook", key: "evt_1" };
     await lab.client().call("AdminService/Forget", { address });
