@@ -112,6 +112,7 @@ function Subject({ of: entry }: { readonly of: Entry }): VNode {
       </>
     );
   }
+  if (action === "read_result" && key === "") return <>A list of records with checkpoint data</>;
   const isRecord = ["resolve", "forget", "erase", "read_result"].includes(action);
   const name = <Text of={isRecord ? key : resource || operation || stream} code short />;
   const more = Object.entries({ ...(!isRecord && operation !== "" && { stream, key }), ...details }).filter(

@@ -86,3 +86,16 @@ it("finds a parked event, audits its body only when it is shown, and erases it o
   await user.sees("The body and headers were erased");
   expect(await audited("read_event")).toMatchObject([{ key: "parked" }]);
 });
+
+it("does not link the audit entry of a list to a record", async () => {
+  // Only a sidecar with access control writes such an entry, so the key is removed from a real one.
+  await user.page.route("**/*AdminService/ListAudit", async (route) => {
+    const { entries } = await (await route.fetch()).json();
+    const read = entries.find(({ action }: { action: string }) => action === "read_result");
+    await route.fulfill({ json: { entries: [{ ...read, operation: "", key: "" }], nextPageToken: "" } });
+  });
+  await user.open("Audit");
+  await user.sees("A list of records with checkpoint data");
+  expect(await user.row("Read result").getByRole("link").count()).toBe(0);
+  await user.page.unrouteAll({ behavior: "ignoreErrors" });
+});

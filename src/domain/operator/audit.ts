@@ -3,7 +3,7 @@
  * so rows sort by time.
  *
  * A run has a row for its start and one for its end, which sort next to each other. The rows of its records are in a
- * second log with its own limit, so that they never evict other rows.
+ * second log with its own limit, and those of reads in a third, so that neither evicts a decision.
  */
 import { type EpochMs, epochMs } from "../../base/units.ts";
 
@@ -38,7 +38,7 @@ export interface AuditedAction {
 
 /** A row that still lacks the time, which the store adds. */
 export interface AuditWrite {
-  /** A namespace, or {@link runRowsOf} one. */
+  /** A namespace, or {@link runRowsOf} or {@link readRowsOf} one. */
   readonly log: string;
   /** Replaces the store's time. Only `IndexStore.audit` supports it. */
   readonly time?: string;
@@ -54,8 +54,16 @@ export interface AuditEntry extends AuditedAction {
 
 /** @param id 16 hex digits, which order the rows of one instant */
 export function auditWrite(id: string, action: AuditedAction): AuditWrite {
-  const log = action.runId !== undefined && action.action !== "run" ? runRowsOf(action.namespace) : action.namespace;
-  return { log, text: id + JSON.stringify(action), rowsMax: AUDIT_ROWS_MAX };
+  return { log: logOf(action), text: id + JSON.stringify(action), rowsMax: AUDIT_ROWS_MAX };
+}
+
+function logOf({ namespace, action, runId }: AuditedAction): string {
+  if (isRead(action)) return readRowsOf(namespace);
+  return runId !== undefined && action !== "run" ? runRowsOf(namespace) : namespace;
+}
+
+export function isRead(action: string): boolean {
+  return action === "read_result" || action === "read_event";
 }
 
 /** The row for the start or the end of a run. */
@@ -74,6 +82,11 @@ export function runEndId(runId: string): string {
  */
 export function runRowsOf(namespace: string): string {
   return `${namespace}.RUNS`;
+}
+
+/** The log with the rows of reads. 0.1.0 wrote them to the namespace's own log. */
+export function readRowsOf(namespace: string): string {
+  return `${namespace}.READS`;
 }
 
 /** The start of the rows of one instant. `scripts/indexes/audit.lua` formats it too. */

@@ -4,8 +4,10 @@ import {
   AUDIT_ACTIONS,
   type AuditEntry,
   auditTime,
+  isRead,
   parseAuditRow,
   RUN_ID,
+  readRowsOf,
   runEndId,
   runRowsOf,
   timeOfRow,
@@ -42,6 +44,8 @@ export async function listAudit(deps: ServiceDeps, request: ListAuditRequest__Ou
   const since = Math.max(deps.clock.now() - ageMax, runId === "" ? 0 : timeOfRow(runId) - CLOCK_SKEW_MS);
   const query = { after: auditTime(since * 1000), reverse: true, limit: STEP_ROWS };
   const logs = [namespace, WHOLE_STORE, ...(runs === "collapsed" ? [] : [runRowsOf(namespace)])];
+  // A search for decisions does not have to page through the reads.
+  if (runId === "" && (request.action === "" || isRead(request.action))) logs.push(readRowsOf(namespace));
   const names = logs.map((log) => `audit:${log}` as const);
   const entries: AuditEntry[] = [];
   let [cursor, length] = [request.pageToken, 0];

@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { DurationMs } from "../../base/units.ts";
 import { runAfter, runEvery, within } from "../../base/wait.ts";
 import { type RecordAddress, streamLocationOf } from "../../domain/address.ts";
-import { auditTime, runRowsOf, WHOLE_STORE } from "../../domain/operator/audit.ts";
+import { auditTime, readRowsOf, runRowsOf, WHOLE_STORE } from "../../domain/operator/audit.ts";
 import { type Blockage, blockedRow, hasMoved } from "../../domain/operator/blocked.ts";
 import { FIRST_SLOT, type IndexName, NAMESPACE_INDEX, shareOf } from "../../store/indexes/port.ts";
 import type { IdempotencyStore } from "../../store/port.ts";
@@ -125,7 +125,7 @@ export class Indexer {
     for (const namespace of [WHOLE_STORE, ...(await this.storedNamespaces())]) {
       await this.#removeRows(`audit:${namespace}`, before);
       if (namespace === WHOLE_STORE) continue;
-      await this.#removeRows(`audit:${runRowsOf(namespace)}`, before);
+      for (const log of [runRowsOf(namespace), readRowsOf(namespace)]) await this.#removeRows(`audit:${log}`, before);
       await pruneBlocked(store, namespace);
     }
   }

@@ -1,6 +1,13 @@
 import { describe, expect, it } from "vitest";
 import { epochMs } from "../../../src/base/units.ts";
-import { type AuditWrite, auditWrite, parseAuditRow, runRowsOf } from "../../../src/domain/operator/audit.ts";
+import {
+  type AuditedAction,
+  type AuditWrite,
+  auditWrite,
+  parseAuditRow,
+  readRowsOf,
+  runRowsOf,
+} from "../../../src/domain/operator/audit.ts";
 import { readMerged } from "../../../src/store/indexes/merge.ts";
 import type { IndexName } from "../../../src/store/indexes/port.ts";
 import { freshNamespace, LEASE } from "../../support/commands.ts";
@@ -47,7 +54,7 @@ function rows(on: () => Harness): void {
   });
 }
 
-function row(namespace: string, n: number, more: { readonly runId?: string } = {}): AuditWrite {
+function row(namespace: string, n: number, more: Partial<AuditedAction> = {}): AuditWrite {
   const action = { namespace, action: "forget", outcome: "done", actor: "", credential: "", reason: `${n}` } as const;
   return auditWrite(n.toString(16).padStart(16, "0"), { ...action, ...more });
 }
@@ -84,13 +91,17 @@ function auditRows(on: () => Harness): void {
     await expect.poll(reasons, { timeout: 30_000 }).toEqual(["5", "4", "3"]);
   });
 
-  it("never drops another row for the rows of a run", async () => {
+  it.each([
+    [{ runId: "r" }, runRowsOf],
+    [{ action: "read_result" }, readRowsOf],
+    [{ action: "read_event" }, readRowsOf],
+  ] as const)("never drops a decision for rows with %j", async (more, logOf) => {
     const [namespace, { indexes }] = [freshNamespace(), on().store];
     const rowsMax = 3 * indexes.parts;
     await indexes.audit(0, { ...row(namespace, 0), rowsMax });
-    for (let n = 1; n < 7; n++) await indexes.audit(0, { ...row(namespace, n, { runId: "r" }), rowsMax });
+    for (let n = 1; n < 7; n++) await indexes.audit(0, { ...row(namespace, n, more), rowsMax });
     const reasons = async (log: string) => (await readAll(log, 10)).map((entry) => entry?.reason);
-    await expect.poll(() => reasons(runRowsOf(namespace)), { timeout: 30_000 }).toEqual(["6", "5", "4"]);
+    await expect.poll(() => reasons(logOf(namespace)), { timeout: 30_000 }).toEqual(["6", "5", "4"]);
     expect(await reasons(namespace)).toEqual(["0"]);
   });
 }

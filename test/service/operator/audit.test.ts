@@ -58,6 +58,18 @@ describe("ListAudit", () => {
     await deps.indexer.sweep();
     expect(await harness.store.indexes.read(`audit:${namespace}`, 0, { limit: 9 })).toHaveLength(2);
   });
+
+  it("has the entries of reads deleted by the sweep too", async () => {
+    const { store } = await openReference((Date.now() - 3 * DAY) * 1000);
+    const { namespace, call, at, run, deps } = await operatorOver(store, { env: { ONCEWARD_AUDIT_RETENTION: "2d" } });
+    await run({ key: "k" });
+    await call("AdminService/ReadResult", { address: at({ key: "k" }), ...WHO });
+    const rows = () => store.indexes.read(`audit:${namespace}.READS`, 0, { limit: 9 });
+    expect(await rows()).toHaveLength(1);
+    await deps.indexer.flush();
+    await deps.indexer.sweep();
+    expect(await rows()).toEqual([]);
+  });
 });
 
 it("ReadResult returns nothing if its audit entry cannot be stored", async () => {
