@@ -32,7 +32,9 @@ const queue = (target: string, source = PATH) => ({ onceward_inbox_source: sourc
 
 it("alerts on each queue that is down, rejected, paused or renamed, with its name and cause", async (context) => {
   const open = () => openReceiver(context);
-  const [healthy, rejecting, down] = await Promise.all([open(), open(), open()]);
+  const [healthy, rejecting] = await Promise.all([open(), open()]);
+  // The port stays reserved, and a TLS handshake with it cannot succeed.
+  const down = { url: `https://${healthy.address}/` };
   rejecting.respond = () => 401;
   const to = ({ url }: typeof down, more = {}) => ({ url, sign: "none", backoff_base: "1h", ...more });
   const targets = { healthy: to(healthy), paused: to(healthy), rejecting: to(rejecting), old: to(rejecting) };
@@ -44,7 +46,6 @@ it("alerts on each queue that is down, rejected, paused or renamed, with its nam
   const kept = webhook(PATH, ["healthy", "paused", "rejecting", "down"]);
   await lab.restart({ targets: all, file: { webhooks: [webhook(PATH, Object.keys(all)), webhook("/old", ["old"])] } });
   await (await lab.inbox()).setPaused(lab.queue("paused"), true);
-  down.server.close();
   for (const path of [PATH, "/old"]) await lab.post(event("a"), path);
   await eventually(() => expect([rejecting.received.length, lab.metrics("down").isBreakerOpen]).toEqual([3, true]));
   await lab.reload({ targets: all, file: { webhooks: [kept, webhook("/new", ["old"])] } });
@@ -56,12 +57,12 @@ it("alerts on each queue that is down, rejected, paused or renamed, with its nam
   });
   expect(lab.logged.filter(({ code }) => code === "INBOX_QUEUE_NOT_CONFIGURED")).toHaveLength(2);
 
-  const refused = "(cannot connect to the target, ECONNREFUSED)";
+  const unreachable = "(cannot connect to the target, EPROTO)";
   const lagging = (target: string, cause: string, source = PATH) =>
     [queue(target, source), `Deliveries of ${source} to ${target} are more than 15 minutes behind ${cause}`] as const;
   const alert_rule_test = [
     alerts("OncewardInboxLagging", [
-      lagging("down", refused),
+      lagging("down", unreachable),
       lagging("rejecting", "(the target returned 401)"),
       lagging("paused", "(paused)"),
       lagging("old", "(not in the settings, the target returned 401)"),
@@ -70,7 +71,7 @@ it("alerts on each queue that is down, rejected, paused or renamed, with its nam
     alerts("OncewardInboxBreakerOpen", [
       [
         { ...queue("down"), instance: "a" },
-        `Deliveries of ${PATH} from a to down have been failing for 15 minutes ${refused}`,
+        `Deliveries of ${PATH} from a to down have been failing for 15 minutes ${unreachable}`,
       ],
     ]),
   ];
