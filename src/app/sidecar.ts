@@ -85,10 +85,8 @@ export async function startSidecar(settings: Settings, { logger, environment = {
       callServers.push(guard);
       setSocketMode(settings.http_listen, settings.socket_mode);
     }
-    if (guard !== undefined || settings.topics.length > 0) {
-      const { startBackground } = await import("../proxy/background.ts");
-      callServers.push(await startBackground(deps, environment, guard));
-    }
+    const background = await startBackgroundIfNeeded(deps, environment, guard);
+    if (background !== undefined) callServers.push(background);
     const ops = await startOpsServer(
       {
         ...{ metrics: metricsReader(deps), settings, stopping: leaving.signal },
@@ -113,6 +111,21 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     await closeAll();
     throw error;
   }
+}
+
+/** Its code is loaded only for a proxy, a topic, or events whose source was removed from the settings. */
+async function startBackgroundIfNeeded(
+  deps: ServiceDeps,
+  environment: NonNullable<SidecarDeps["environment"]>,
+  guard: Awaited<ReturnType<typeof startGuard>>,
+) {
+  const backlogs = await deps.store.inbox.ownBacklogs().catch((error: unknown) => {
+    deps.logger.warn({ err: error }, "cannot check the inbox for undelivered events");
+    return [];
+  });
+  if (guard === undefined && deps.settings.topics.length + backlogs.length === 0) return undefined;
+  const { startBackground } = await import("../proxy/background.ts");
+  return startBackground(deps, environment, guard, backlogs);
 }
 
 /** Starts the server for calls as JSON where one is asked for. Its code is loaded only then. */

@@ -14,14 +14,16 @@ const RETRY_MS = 5000;
 /**
  * Rejects if a configured inbox cannot be opened.
  * @param environment names the settings file
+ * @param backlogs namespaces to report on, even if no source is configured in them
  */
 export async function startBackground(
   deps: ServiceDeps,
   environment: Environment,
   listener: GuardServer | undefined,
+  backlogs: readonly string[] = [],
 ): Promise<Pick<GuardServer, "stop">> {
   const { settings, logger } = deps;
-  const dispatch = new LazyDispatcher(deps);
+  const dispatch = new LazyDispatcher(deps, backlogs);
   await dispatch.start();
   const stopWatching = watchSettingsFile({ environment, settings, logger }, (reloaded) => {
     deps.inbox.replace(reloaded);
@@ -36,16 +38,18 @@ export async function startBackground(
   };
 }
 
-/** Loads the dispatcher only when a source has targets, or a synchronous path may still have stored events. */
+/** Loads the dispatcher only when a source has targets, or there may still be stored events. */
 class LazyDispatcher {
   readonly #deps: ServiceDeps;
+  readonly #backlogs: readonly string[];
   readonly #warn: ThrottledWarn;
   #dispatcher: Dispatcher | undefined;
   /** Updates run one after another, so that the last one wins. */
   #updating: Promise<void> = Promise.resolve();
   #cancelRetry = () => {};
 
-  constructor(deps: ServiceDeps) {
+  constructor(deps: ServiceDeps, backlogs: readonly string[]) {
+    this.#backlogs = backlogs;
     this.#deps = deps;
     this.#warn = throttledWarnings(deps.logger);
   }
@@ -90,9 +94,9 @@ class LazyDispatcher {
   }
 
   async #configure(sources: readonly SourceSettings[]): Promise<void> {
-    if (this.#dispatcher === undefined && sources.length > 0) {
+    if (this.#dispatcher === undefined && sources.length + this.#backlogs.length > 0) {
       const { Dispatcher } = await import("./inbox/dispatcher.ts");
-      this.#dispatcher = new Dispatcher(this.#deps, await this.#deps.store.inbox.open());
+      this.#dispatcher = new Dispatcher(this.#deps, await this.#deps.store.inbox.open(), this.#backlogs);
       this.#deps.inbox.dispatcher = this.#dispatcher;
     }
     this.#dispatcher?.configure(sources);

@@ -15,6 +15,8 @@ export interface LoadedInbox extends InboxStore {
   monitor?(): Promise<void>;
   /** Reads no disk and no network. */
   health(): InboxHealth;
+  /** The namespaces with undelivered events. An inbox of a shared store does not list them. */
+  backlogs?(): readonly string[];
   close(): Promise<void>;
 }
 
@@ -23,6 +25,8 @@ interface LazyInboxDeps {
   readonly load: () => Promise<LoadedInbox>;
   /** False if there is certainly no inbox. */
   readonly mayExist: () => boolean;
+  /** Other processes use the same inbox. */
+  readonly isShared?: boolean;
   /** For a store that can tell without loading the inbox. */
   readonly hasSource?: (source: InboxSource) => Promise<boolean>;
 }
@@ -58,6 +62,10 @@ export class LazyInbox implements InboxAccess {
     if (this.#deps.hasSource !== undefined) return this.#deps.hasSource(source);
     const sources = await (await this.#loadExisting())?.sources(source.namespace);
     return sources?.some((one) => one.source === source.source) ?? false;
+  }
+
+  async ownBacklogs(): Promise<readonly string[]> {
+    return this.#deps.isShared ? [] : ((await this.#loadExisting())?.backlogs?.() ?? []);
   }
 
   /** Adds the inbox's warnings and problem to the status of its store. */

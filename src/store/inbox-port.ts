@@ -41,6 +41,11 @@ export interface InboxAccess {
    * `STORE_UNAVAILABLE` while Redis is down.
    */
   hasSource(source: InboxSource): Promise<boolean>;
+  /**
+   * The namespaces with undelivered events that only this process can deliver, whatever its settings are. Empty for a
+   * shared store, whose other namespaces may belong to other sidecars. Creates nothing.
+   */
+  ownBacklogs(): Promise<readonly string[]>;
 }
 
 /**

@@ -31,10 +31,11 @@ export class Dispatcher {
   readonly #watch: QueueWatch;
   #upkeep = { stop: new AbortController(), ended: Promise.resolve<unknown>(undefined) };
 
-  constructor(deps: ServiceDeps, inbox: InboxStore) {
+  /** @param backlogs namespaces to report on, even if no source is configured in them */
+  constructor(deps: ServiceDeps, inbox: InboxStore, backlogs: readonly string[] = []) {
     const { logger } = deps;
     this.#context = { deps, inbox, secrets: new SecretFiles(logger), warn: throttledWarnings(logger) };
-    this.#watch = new QueueWatch(deps);
+    this.#watch = new QueueWatch(deps, backlogs);
   }
 
   get warnings(): readonly QueueWarning[] {

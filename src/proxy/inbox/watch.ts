@@ -27,8 +27,9 @@ export class QueueWatch {
   /** The namespaces that have been read since the settings were loaded. */
   readonly #current = new Set<string>();
 
-  constructor(deps: ServiceDeps) {
+  constructor(deps: ServiceDeps, namespaces: readonly string[]) {
     this.#deps = deps;
+    for (const namespace of namespaces) this.#snapshots.set(namespace, { sources: [], queues: [] });
   }
 
   get warnings(): readonly QueueWarning[] {

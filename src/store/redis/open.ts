@@ -61,6 +61,7 @@ async function durableMode(durability: Durability | undefined) {
 function lazyInbox(shards: ShardSet, options: RedisStoreOptions & Pick<ShardSetDeps, "durable">): LazyInbox {
   return new LazyInbox({
     mayExist: () => true,
+    isShared: true,
     load: async () => {
       const { RedisInbox } = await import("./inbox/store.ts");
       return new RedisInbox(shards, options);

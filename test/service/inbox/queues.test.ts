@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { sleep } from "../../../src/base/wait.ts";
 import { sendNow } from "../../support/webhook-lab.ts";
-import { HOOK, type InboxLab, keys, ORDERS, onBothStores, POLL } from "./lab.ts";
+import { HOOK, type InboxLab, keys, ORDERS, onBothStores, openLab, POLL } from "./lab.ts";
 
 /** A failed delivery is not retried during the test. */
 const SLOW = { max_attempts: 0, backoff_base: "1d", backoff_cap: "1d" };
@@ -19,6 +19,22 @@ async function failed(lab: InboxLab, count: number) {
   await expect.poll(read, POLL).toHaveLength(count);
   return read();
 }
+
+it.each([
+  ["removed", null],
+  ["moved to another namespace", { namespace: "other" }],
+])("the embedded store reports the events of a topic that was %s", async (_how, topic) => {
+  const lab = await openLab({ target: SLOW });
+  lab.respond = () => 503;
+  await lab.enqueue("e1");
+  await failed(lab, 1);
+  await lab.restart({ topic });
+  await expect
+    .poll(() => warningsOf(lab), POLL)
+    .toEqual([expect.stringMatching(/orders to a .*not in the settings.*503/)]);
+  const metrics = await (await fetch(`http://${lab.sidecar().ops}/metrics`)).text();
+  expect(metrics).toMatch(/^onceward_inbox_\w+\{.*not in the settings/m);
+});
 
 onBothStores("a queue", (open) => {
   it("shows a connection error everywhere, also after its target is renamed, until the name is restored", async () => {

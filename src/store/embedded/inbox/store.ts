@@ -149,6 +149,11 @@ export class EmbeddedInbox implements LoadedInbox {
     return Promise.all(this.#sourcesIn(namespace).map((source) => this.#statusOf(source)));
   }
 
+  backlogs(): string[] {
+    const open = [...this.#sources.values()].filter(({ record }) => record.backlogEntries > 0);
+    return [...new Set(open.map(({ record }) => record.namespace))];
+  }
+
   trim(namespace: string, retention: ReadonlyMap<string, Retention>): Promise<TrimOutcome> {
     const trimmed = this.#lastTrim.then(() => this.#trim(namespace, retention));
     this.#lastTrim = trimmed.catch(() => {});
