@@ -113,8 +113,8 @@ export class Evidence {
       return { kind: "missing", retry: isCovered, note: period && !isCovered ? `needs ${needs}` : "" };
     // After a failed try the effect may have run again, later than the export: for example after an earlier run.
     const hasOneAttempt = record.startedAt === record.createdAt;
-    // Or the record was forgotten and began again, so that its only attempt is later than the export.
-    const isInExport = hasOneAttempt && Date.parse(record.activeUntil) <= context.savedAt;
+    // Or the record was forgotten and began again after the export. The file's time is from another clock.
+    const isInExport = hasOneAttempt && Date.parse(record.createdAt) <= context.savedAt + margin;
     if (isCovered || (period === undefined && isInExport)) return { kind: "failed", note: failed };
     const cause = hasOneAttempt
       ? "ran after the file was saved. Use"

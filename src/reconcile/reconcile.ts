@@ -290,7 +290,8 @@ class Comparison {
       failed.length > 0 &&
         this.#counts.withoutKey > 0 &&
         !this.#options.trustKeyColumn &&
-        `Rows that happened but have no key: ${this.#counts.withoutKey}, the first is ${this.#firstWithoutKey}. Check that none is about a record that did not happen.`,
+        `Rows that happened but have no key: ${this.#counts.withoutKey}, the first is ${this.#firstWithoutKey}. ` +
+          "Check that none is about a record that did not happen.",
       withFailure > 0 &&
         `Records with both a row that happened and one that did not: ${withFailure}. They count as happened.`,
     ].filter((warning) => warning !== false);

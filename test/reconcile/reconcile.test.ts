@@ -428,11 +428,11 @@ describe("the period of an export", () => {
     expect((await compare([again], file, { ...STATUS, retryMissing: longer })).failed).toEqual(["b"]);
   });
 
-  it("does not release a record whose only attempt ended after the file was saved", async () => {
+  it("does not release a record whose only attempt began after the file was saved", async () => {
     const savedAt = (time: string) =>
       reconcile([unknown("b")], [{ ...fileOf(file), savedAt: Date.parse(time) }], { keyColumn: "key", ...STATUS });
-    expect((await savedAt("2026-11-30T13:59Z")).undecided[0]?.note).toMatch(/ran after the file was saved/);
-    expect((await savedAt("2026-11-30T14:01Z")).failed).toHaveLength(1);
+    expect((await savedAt("2026-11-30T13:54Z")).undecided[0]?.note).toMatch(/ran after the file was saved/);
+    expect((await savedAt("2026-11-30T13:56Z")).failed).toHaveLength(1);
   });
 
   it("is rejected if no row shows that the key column is right", async () => {

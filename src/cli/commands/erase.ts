@@ -35,7 +35,8 @@ const TEXTS = {
     "doubtful",
   ),
   UNDELIVERED: failure(
-    "a target has not received this event: wait for it or run onceward inbox discard --key KEY --state waiting (or parked, or dead), then erase again",
+    "a target has not received this event: wait for it or run onceward inbox discard --key KEY " +
+      "--state waiting (or parked, or dead), then erase again",
     "doubtful",
   ),
 } satisfies OutcomeTexts<Response["outcome"]>;

@@ -59,7 +59,7 @@ onBothStores("a target's response", (store) => {
     expect(await attemptsOf(lab, "a")).toMatchObject([{ status: 413, response: "at most 1 MB" }]);
   });
 
-  it("is listed for each of the last attempts, across a redrive, on one connection, and never logged", async (context) => {
+  it("is listed for each attempt, across a redrive, on one connection, and never logged", async (context) => {
     const lab = await openLab(context, store(), { targets: { upstream: { ...PATIENT, max_attempts: 10 } } });
     const sockets = new Set<unknown>();
     const reason = "private ".repeat(100);

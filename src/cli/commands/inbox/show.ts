@@ -140,7 +140,8 @@ function retryHint(
   if (options.some(([, value]) => value.includes("\0"))) return undefined;
   const words = options.map(([name, value]) => `--${name}=${shellWord(value)}`).join(" ");
   const due = retryAt === undefined ? "" : ` (its backoff ends ${relative(timestampToMs(retryAt), systemClock.now())})`;
-  return `To retry ${printable(target)} now${due}:\n  onceward inbox redrive ${shellWord(source)} ${words} --reason="retry now"`;
+  const command = `onceward inbox redrive ${shellWord(source)} ${words} --reason="retry now"`;
+  return `To retry ${printable(target)} now${due}:\n  ${command}`;
 }
 
 function attemptCells(target: string, attempt: Messages["DeliveryAttempt"]): string[] {
