@@ -18,9 +18,9 @@ import { LongText, Text, Time, Trace } from "../ui/text.tsx";
 
 type StoredEvent = Messages["StoredEvent"];
 
-/** The page polls this, so it leaves out the payload, whose reads are audited. */
-async function findEvent({ ns, source, id, key, stream }: Params, signal: AbortSignal) {
-  const request = { namespace: ns, source, eventId: id, key, stream, withoutPayload: true };
+/** The page polls this, so it leaves out the payload, each of whose reads gets an audit entry. */
+async function findEvent({ ns, source, id, key, stream }: Params, actor: string, signal: AbortSignal) {
+  const request = { namespace: ns, source, eventId: id, key, stream, actor, withoutPayload: true };
   const read = (pageToken: string) => call("InboxService/GetEvent", { ...request, pageToken }, { signal });
   for await (const { event, targets } of allPages(read)) if (event) return { event, targets };
   return null;
@@ -28,7 +28,8 @@ async function findEvent({ ns, source, id, key, stream }: Params, signal: AbortS
 
 export function EventPage({ params }: { readonly params: Params }): VNode {
   const { source = "" } = params;
-  const query = useQuery(params, ({ signal }) => findEvent(params, signal), "scan");
+  const { actor } = useSession().settings;
+  const query = useQuery(params, ({ signal }) => findEvent(params, actor, signal), "scan");
   const event = query.data?.event;
   return (
     <Page

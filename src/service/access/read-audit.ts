@@ -1,7 +1,8 @@
 /**
- * Audits every response that gives an operator a result, checkpoint data or an event's payload. It inspects the
- * response, so an RPC needs no code of its own to be covered.
+ * Audits every response that gives an operator a result, checkpoint data, an event's payload or a target's response
+ * body. It inspects the response, so an RPC needs no code of its own to be covered.
  */
+import { hash } from "node:crypto";
 import type { RecordAddress as AddressMessage } from "../../api/gen/onceward/v1/RecordAddress.ts";
 import type { Role } from "../../config/access/grant.ts";
 import { locationOf, type RecordAddress } from "../../domain/address.ts";
@@ -9,7 +10,7 @@ import type { ServiceDeps } from "../context.ts";
 import { writeAudit } from "../indexes/audit.ts";
 import { auditedCredential, type Identity, INTERNAL } from "./identity.ts";
 
-/** How long one entry covers further pages of a list, or further chunks of an event, ms. */
+/** How long one entry covers further pages of a list, or further chunks or polls of an event, ms. */
 const COVERS_MS = 10 * 60_000;
 const COVERED_MAX = 10_000;
 
@@ -19,6 +20,7 @@ interface AnyRequest {
   readonly items?: readonly AnyRequest[];
   readonly pageSize?: number;
   readonly chunk?: number;
+  readonly withoutPayload?: boolean;
   readonly reason?: string;
   readonly actor?: string;
 }
@@ -34,6 +36,7 @@ interface AnyMessage {
   readonly reference?: string;
   readonly metadata?: object;
   readonly headers?: readonly object[];
+  readonly response?: unknown;
 }
 
 interface Read {
@@ -81,14 +84,17 @@ export class ReadAudit {
   async #audit(deps: ServiceDeps, call: AuditedCall, read: Read & { readonly id: string; readonly isList: boolean }) {
     const { rpc, identity, request } = call;
     const { action, address, id, isList } = read;
-    const { actor = "", reason = "", chunk = 0 } = request;
-    const [key, now] = [`${rpc} ${id} ${identity.name}`, deps.clock.now()];
-    if ((isList || chunk > 0) && now < (this.#covered.get(key) ?? 0)) return;
+    const { actor = "", reason = "", chunk = 0, withoutPayload = false } = request;
+    // The console polls an event's attempts. Their entry must not cover a read of the payload, or another operator.
+    const poller = withoutPayload ? ` ${hash("sha256", JSON.stringify([actor, reason]))}` : "";
+    const [key, now] = [`${rpc} ${id} ${identity.name}${poller}`, deps.clock.now()];
+    if ((isList || chunk > 0 || withoutPayload) && now < (this.#covered.get(key) ?? 0)) return;
     const about = { audit: action, rpc, namespace: address.namespace, record: isList ? undefined : id };
     const who = { actor, credential: auditedCredential(identity), reason };
     deps.logger.info({ ...about, ...who }, "an operator read stored data");
     try {
-      await writeAudit(deps, { ...address, action, actor, credential: identity.name, reason, details: { rpc } });
+      const details = { rpc, ...(withoutPayload && { content: "responses" }) };
+      await writeAudit(deps, { ...address, action, actor, credential: identity.name, reason, details });
       if (isList || action === "read_event") this.#cover(key, now + COVERS_MS);
     } catch (error) {
       const fields = { err: error, namespace: address.namespace, action };
@@ -104,11 +110,11 @@ export class ReadAudit {
   }
 }
 
-/** Content belongs to the nearest address around it. */
+/** Content belongs to the nearest address around it, and everything about an event to the event's address. */
 function* readsIn(value: unknown, around: AddressMessage | null | undefined, inEvent = false): Generator<Read> {
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return;
   const message: AnyMessage = value;
-  const given = message.address ?? message.record?.address ?? message.event?.address ?? around;
+  const given = inEvent ? around : (message.address ?? message.record?.address ?? message.event?.address ?? around);
   const isEvent = inEvent || Boolean(message.event);
   if (hasContent(message)) {
     const { namespace, operation = "", stream = "", key = "" } = given ?? {};
@@ -122,7 +128,8 @@ function* readsIn(value: unknown, around: AddressMessage | null | undefined, inE
   }
 }
 
-function hasContent({ body, data, reference, metadata, headers }: AnyMessage): boolean {
+function hasContent({ body, data, reference, metadata, headers, response }: AnyMessage): boolean {
+  if (typeof response === "string" && response !== "") return true;
   return Boolean(body?.length || data?.length || reference || headers?.length || Object.keys(metadata ?? {}).length);
 }
 

@@ -31,6 +31,25 @@ export function responseCases(open: OpenLab): void {
     );
   });
 
+  it("audits a read of response bodies without the payload, once per operator while it is polled", async () => {
+    const lab = await open();
+    const [client, { namespace }] = [lab.client(), lab];
+    lab.respond = () => 422;
+    lab.responseBody = ({ body }) => (body.toString() === "quiet" ? "" : "private");
+    await Promise.all([lab.enqueue("x"), lab.enqueue("quiet")]);
+    await lab.settle({ dead: 2 });
+    const read = (actor: string, more: object = {}) =>
+      lab.call("GetEvent", { source: "orders", key: "x", withoutPayload: true, actor, ...more });
+    for (const actor of ["a", "a", "b", "a"]) await read(actor);
+    await read("c", { key: "quiet" });
+    await read("a", { withoutPayload: false });
+    const { entries } = await client.call("AdminService/ListAudit", { namespace });
+    const rows = entries.map(({ action, operation, key, actor, details }) =>
+      [action, operation, key, actor, details.content ?? "payload"].join(" "),
+    );
+    expect(rows.sort()).toEqual(["a payload", "a responses", "b responses"].map((row) => `read_event orders x ${row}`));
+  });
+
   it("lists in pages the events that a target has received, and no others", async () => {
     const lab = await open({ topic: { targets: ["a", "b"] } });
     lab.respond = ({ target, body }) => (target === "b" || /e[23]/.test(body.toString()) ? 500 : 200);

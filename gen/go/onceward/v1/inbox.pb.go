@@ -1047,7 +1047,8 @@ type GetEventRequest struct {
 	Chunk uint32 `protobuf:"varint,6,opt,name=chunk,proto3" json:"chunk,omitempty"`
 	// `next_page_token` of the previous response. Empty = start the search.
 	PageToken string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Leave out the method, headers and body. Such a call is not audited.
+	// Leave out the method, headers and body. Such a call is audited only if it returns a target's response body, and
+	// repeating it within 10 minutes adds no entry.
 	WithoutPayload bool `protobuf:"varint,8,opt,name=without_payload,json=withoutPayload,proto3" json:"without_payload,omitempty"`
 	// The reason, for the audit log. 0..4096 bytes.
 	Reason string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`

@@ -477,7 +477,9 @@ class GetEventRequest(google.protobuf.message.Message):
     page_token: builtins.str
     """`next_page_token` of the previous response. Empty = start the search."""
     without_payload: builtins.bool
-    """Leave out the method, headers and body. Such a call is not audited."""
+    """Leave out the method, headers and body. Such a call is audited only if it returns a target's response body, and
+    repeating it within 10 minutes adds no entry.
+    """
     reason: builtins.str
     """The reason, for the audit log. 0..4096 bytes."""
     actor: builtins.str
