@@ -1,4 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
+import { fileVersion } from "../base/file-version.ts";
+import { runAfter } from "../base/wait.ts";
 import { watchFiles } from "../base/watched-files.ts";
 import { trimInput } from "../config/input-schema.ts";
 import { ConfigError, type Environment, readSettings } from "../config/load.ts";
@@ -17,21 +19,39 @@ interface Watched {
 export type Reloaded = Pick<Settings["http"], "routes"> & ReloadedInbox;
 type Apply = (reloaded: Reloaded) => void;
 
+/** How often a rejected settings file is read again, ms. */
+const RETRY_MS = 2000;
+
 /**
- * Calls `apply` whenever the settings file changes, until the returned function is called. An invalid file is logged
- * and changes nothing.
+ * Calls `apply` whenever the settings file changes, until the returned function is called. An invalid file changes
+ * nothing. It is read again until it is valid, because a secret file that it names may arrive later, as on Kubernetes.
+ * Each error is logged once per change.
  */
 export function watchSettingsFile(watched: Watched, apply: Apply): () => void {
   const path = trimInput(watched.environment.ONCEWARD_CONFIG ?? "");
   if (path === "") return () => {};
-  return watchFiles([path], () => {
+  let isStopped = false;
+  let cancelRetry = () => {};
+  const load = (logged?: string) => {
+    const version = fileVersion(path);
+    cancelRetry();
     reload(watched, path, apply).catch((error: unknown) => {
-      watched.logger.error(
-        { path, err: error },
-        "the settings file is invalid; keeping the current routes and webhooks",
-      );
+      const message = "the settings file is invalid; keeping the current routes and webhooks";
+      if (String(error) !== logged) watched.logger.error({ path, err: error }, message);
+      cancelRetry();
+      if (isStopped) return;
+      cancelRetry = runAfter(RETRY_MS, () => {
+        // A changed file may be half-written, so it is left to the watcher.
+        if (fileVersion(path) === version) load(String(error));
+      });
     });
-  });
+  };
+  const stopWatching = watchFiles([path], () => load());
+  return () => {
+    isStopped = true;
+    stopWatching();
+    cancelRetry();
+  };
 }
 
 async function reload({ environment, settings: running, logger }: Watched, path: string, apply: Apply): Promise<void> {
