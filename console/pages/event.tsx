@@ -28,7 +28,7 @@ async function findEvent({ ns, source, id, key, stream }: Params, actor: string,
 
 export function EventPage({ params }: { readonly params: Params }): VNode {
   const { source = "" } = params;
-  const { actor } = useSession().settings;
+  const { actor = "" } = useSession().settings;
   const query = useQuery(params, ({ signal }) => findEvent(params, actor, signal), "scan");
   const event = query.data?.event;
   return (
