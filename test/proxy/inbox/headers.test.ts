@@ -61,7 +61,7 @@ it.concurrent("sends fixed headers, and keeps them when new settings are invalid
   await lab.settled({ dead: 1 });
   const expected = { authorization: "Bearer 0123456789/abcdefghij", "user-agent": "first key" };
   expect(audit.received).toMatchObject([{ headers: expected }]);
-  const lastError = "the target returned 401\ntoken***... is revoked";
+  const lastError = "the target returned 401\nbody: token***... is revoked";
   const address = { ...lab.address("a"), operation: `${PATH}#audit` };
   expect(await lab.deps.store.get(address)).toMatchObject({ record: { lastError } });
 
