@@ -137,7 +137,7 @@ export async function readGuardedBody(
     });
   });
   stopLooking();
-  request.removeAllListeners("data");
+  if (refused !== undefined || growing !== undefined) request.removeAllListeners("data");
   if (growing !== undefined && (!(await growing) || refused === "gone")) refused = busy();
   if (refused === undefined && whole !== undefined) return whole.subarray(0, length);
   if (refused === undefined) return pieces.length === 1 && pieces[0] !== undefined ? pieces[0] : Buffer.concat(pieces);
