@@ -115,7 +115,9 @@ describe("onceward inbox", { timeout: 180_000 }, () => {
     await Promise.all([HOSTILE, ...keys(299)].map((key) => lab.enqueue(key)));
     await lab.settle({ dead: 600 });
     lab.respond = () => 200;
-    expect((await inbox("status")).stdout).toMatch(/^orders +b +0 +0 +300$[\s\S]* KiB of 256 MiB +600 of 100000/m);
+    expect((await inbox("status")).stdout).toMatch(
+      /^orders +b +0 +0 +300 +the target returned 500$[\s\S]* KiB of 256 MiB +600 of 100000/m,
+    );
     const listed = await inbox("list", "--target", "a", "--from", "1h");
     expect(listed.stdout.trimEnd().split("\n")).toHaveLength(301);
     expect(listed.stdout).not.toMatch(CONTROL);

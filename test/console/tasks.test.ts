@@ -33,7 +33,9 @@ describe.each([
     lab = await startLab(redis && { ONCEWARD_STORE: redis.url() });
     await lab.call("AdminService/Upgrade", {});
     await stageIncident(lab.call);
-    relay = server === "the sidecar" ? undefined : await startConsole(["--address", lab.sidecar.ready.listen]);
+    // On a busy machine, a batch of changes can take longer than the default timeout.
+    const connection = ["--address", lab.sidecar.ready.listen, "--timeout", "30s"];
+    relay = server === "the sidecar" ? undefined : await startConsole(connection);
     const tab = await openTab(browser, relay?.url ?? lab.url, { timezoneId: ZONE });
     [user, problems] = [new User(tab.page, device), tab.problems];
   }, 180_000);

@@ -119,7 +119,9 @@ export class User {
 
   /** Waits for the dialog's outcome, and closes it. */
   async close(outcome: string | RegExp): Promise<void> {
-    await this.sees(outcome, this.dialog);
+    await this.sees(outcome, this.dialog).catch(async (cause) => {
+      throw new Error(`the dialog shows: ${await this.dialog.allInnerTexts()}`, { cause });
+    });
     await this.press("Close", this.dialog);
     await this.dialog.waitFor({ state: "hidden" });
   }
