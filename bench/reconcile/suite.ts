@@ -41,14 +41,14 @@ export async function reconcileSuite(options: Options, { workspace, progress }: 
   const small = join(workspace.directory, "small.csv");
   await pipeline(exportRows(RECORDS), createWriteStream(small));
   await using browser = await launchChromium();
-  const rounds: { command: number; console: number }[] = [];
+  const rounds: { command: number; whole: number; run: number }[] = [];
   while (rounds.length < ROUNDS) {
     progress.show(`the command and the console, round ${rounds.length + 1} of ${ROUNDS}`);
     const [first, second] = [`command-${rounds.length}`, `console-${rounds.length}`];
     await leaveUnknownRecords(address, first);
     const command = (await byCommand(workspace, { address, file: small, operation: first })).seconds;
     await leaveUnknownRecords(address, second);
-    rounds.push({ command, console: await byConsole(browser, { address: `${web}`, file: small, operation: second }) });
+    rounds.push({ command, ...(await byConsole(browser, { address: `${web}`, file: small, operation: second })) });
   }
   const median = (of: (round: (typeof rounds)[number]) => number) => spread(rounds.map(of)).median;
   const megabytes = whole(statSync(file).size / 1e6);
@@ -66,7 +66,14 @@ export async function reconcileSuite(options: Options, { workspace, progress }: 
     [
       "the console, from dropping the file to the outcome, s",
       decimals(
-        median((one) => one.console),
+        median((one) => one.whole),
+        1,
+      ),
+    ],
+    [
+      "the console, from the confirmation to the outcome, s",
+      decimals(
+        median((one) => one.run),
         1,
       ),
     ],
@@ -106,8 +113,8 @@ async function byCommand(workspace: SuiteDeps["workspace"], { address, file, ope
   return { seconds, peakMb };
 }
 
-/** Returns the seconds, which include marking the status and confirming. */
-async function byConsole(browser: Browser, { address, file, operation }: Job): Promise<number> {
+/** In seconds. `whole` includes comparing before and after the status is marked, and filling in the dialog. */
+async function byConsole(browser: Browser, { address, file, operation }: Job) {
   await using page = await browser.newPage();
   await page.goto(`http://${address}/#/reconcile?operation=${operation}`);
   await page.getByLabel("CSV file").waitFor();
@@ -117,9 +124,10 @@ async function byConsole(browser: Browser, { address, file, operation }: Job): P
   await page.getByRole("button", { name: `Apply to ${whole(RECORDS)} records` }).click();
   await page.getByLabel("Reason").fill("benchmark");
   await page.getByLabel("Your name").fill("benchmark");
+  const confirmed = performance.now();
   await page.keyboard.press("Enter");
   await page.getByText(`Resolved ${whole(RECORDS)} records`).waitFor({ timeout: 300_000 });
-  return (performance.now() - from) / 1000;
+  return { whole: (performance.now() - from) / 1000, run: (performance.now() - confirmed) / 1000 };
 }
 
 /** Thirty columns, some of them quoted, like the export of a payment provider. */
