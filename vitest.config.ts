@@ -22,7 +22,7 @@ const EXTENDED = [
   "test/docs/backup.test.ts",
   "test/docs/{effects,pages}.test.ts",
   "test/proxy/guard/clients.test.ts",
-  "test/monitoring/prometheus.test.ts",
+  "test/monitoring/{prometheus,stuck-queues}.test.ts",
   "test/app/{collector-trouble,v8-*}.test.ts",
   "test/{bench,console,examples,package,simulation}/**/*.test.ts",
   "test/**/drill.test.ts",
