@@ -42,7 +42,8 @@ export default defineConfig({
   test: {
     // A test waits for real leases and real servers; on a busy two-core machine a second can take ten.
     testTimeout: 90_000,
-    hookTimeout: 90_000,
+    // Hooks install and delete whole checkouts. On a busy disk, deleting one has taken longer than a test may.
+    hookTimeout: 600_000,
     teardownTimeout: 10_000,
     setupFiles: ["test/support/end-children.ts"],
     // Files run side by side, each in its own process: one that dies in a native addon takes nothing with it. One more
