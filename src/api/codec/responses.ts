@@ -177,6 +177,7 @@ function beginResponse(out: ProtobufWriter, message: BeginResponse): void {
   out.integer(4, message.retryAfterMs);
   out.integer(5, message.expectedSequence);
   out.integer(6, message.streamEpoch);
+  out.boolean(7, message.ownAttempt);
 }
 
 function completeResponse(out: ProtobufWriter, message: CompleteResponse): void {

@@ -224,6 +224,7 @@ export const MESSAGES: Readonly<Record<string, readonly Field[]>> = {
     {"number":4,"name":"retryAfterMs","type":"uint64"},
     {"number":5,"name":"expectedSequence","type":"uint64"},
     {"number":6,"name":"streamEpoch","type":"uint64"},
+    {"number":7,"name":"ownAttempt","type":"bool"},
   ],
   "onceward.v1.BlockedStream": [
     {"number":1,"name":"stream","type":"string"},

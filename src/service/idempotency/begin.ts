@@ -25,6 +25,7 @@ import { noteBlockingBegin } from "../indexes/note-blocked.ts";
 import { observeBegin, observeUnguarded } from "../observe.ts";
 import { readOrdering } from "../ordering-fields.ts";
 import { attemptMessage, recordMessage } from "../record-message.ts";
+import { isOwnLapsedAttempt } from "../unused-attempt.ts";
 
 const ATTEMPT_ID: Bounds = { min: 0, max: ATTEMPT_ID_BYTES_MAX };
 const OWNER: Bounds = { min: 0, max: OWNER_BYTES_MAX };
@@ -209,7 +210,8 @@ function answered(deps: ServiceDeps, { at, command, callerName }: PreparedBegin,
   observeBegin(deps, at, outcome);
   deps.analytics.begin(at, outcome, callerName, retryAfterMs);
   if (at.stream !== "") noteBlockingBegin(deps, at, command, outcome);
-  return responseOf(outcome, retryAfterMs);
+  const response = responseOf(outcome, retryAfterMs);
+  return isOwnLapsedAttempt(outcome, command) ? { ...response, ownAttempt: true } : response;
 }
 
 function responseOf(outcome: BeginOutcome, retryAfterMs: DurationMs): BeginResponse {

@@ -19,6 +19,7 @@ describe("Begin", () => {
       retryAfterMs: "0",
       expectedSequence: "0",
       streamEpoch: "0",
+      ownAttempt: false,
       attempt: {
         number: 1,
         attemptId: "mine",
@@ -146,6 +147,23 @@ describe("Begin", () => {
     };
     expect(await settle({ kind: "SUCCEEDED", result })).toEqual(["STORED", "REPLAY"]);
     expect(await settle({ kind: "RETRYABLE", retryAfterMs: "60000" })).toEqual(["STORED", "BACKING_OFF"]);
+  });
+
+  it("tells only the caller of a lapsed attempt that it is its own, so that it can release it", async () => {
+    const request = { lapsePolicy: "HOLD", attemptId: "response-lost" } as const;
+    const { at: address } = await wire.begun(request);
+    await wire.advance(LEASE);
+    for (const attemptId of ["", "another"]) {
+      const other = await wire.client.begin({ address, attemptId });
+      expect(other).toMatchObject({ outcome: "UNRESOLVED", ownAttempt: false });
+    }
+    const own = await wire.client.begin({ address, ...request });
+    expect(own).toMatchObject({ outcome: "UNRESOLVED", ownAttempt: true });
+    await wire.client.release({ address, fencingToken: own.record?.fencingToken ?? "" });
+    expect(await wire.client.begin({ address, lapsePolicy: "HOLD" })).toMatchObject({
+      outcome: "STARTED",
+      attempt: { number: 1, maybeExecuted: false },
+    });
   });
 
   it("answers UNRESOLVED with state DEAD_LETTERED when the attempts are used up", async () => {

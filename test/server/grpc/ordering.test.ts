@@ -40,6 +40,7 @@ describe("an ordered Begin", () => {
       retryAfterMs: "0",
       expectedSequence: "1",
       streamEpoch: "0",
+      ownAttempt: false,
     });
     expect(await begin("1")).toMatchObject({ outcome: "STARTED", expectedSequence: "0" });
     const { outcome, retryAfterMs } = await begin("2");

@@ -82,6 +82,7 @@ export interface BeginResponse {
   retryAfterMs: number;
   expectedSequence: bigint;
   streamEpoch: bigint;
+  ownAttempt: boolean;
 }
 
 export interface CompleteResponse {
@@ -529,6 +530,7 @@ function beginResponse(reader: ProtobufReader, into?: BeginResponse | null): Beg
     retryAfterMs: 0,
     expectedSequence: 0n,
     streamEpoch: 0n,
+    ownAttempt: false,
   };
   let outer = 0;
   for (;;) {
@@ -556,6 +558,9 @@ function beginResponse(reader: ProtobufReader, into?: BeginResponse | null): Beg
         break;
       case 6:
         message.streamEpoch = reader.bigint();
+        break;
+      case 7:
+        message.ownAttempt = reader.boolean();
         break;
       default:
         reader.skip();

@@ -652,7 +652,11 @@ type BeginResponse struct {
 	// `GAP`, `CONFLICT`, and an `IN_PROGRESS` that is caused by the stream.
 	ExpectedSequence uint64 `protobuf:"varint,5,opt,name=expected_sequence,json=expectedSequence,proto3" json:"expected_sequence,omitempty"`
 	// The stream's epoch. Set whenever `expected_sequence` is.
-	StreamEpoch   uint64 `protobuf:"varint,6,opt,name=stream_epoch,json=streamEpoch,proto3" json:"stream_epoch,omitempty"`
+	StreamEpoch uint64 `protobuf:"varint,6,opt,name=stream_epoch,json=streamEpoch,proto3" json:"stream_epoch,omitempty"`
+	// With `UNRESOLVED`: the attempt whose lease lapsed has this request's `attempt_id`. An earlier try of this Begin
+	// started it, and its response was lost. If you have not run the effect with that id, call Release with
+	// `record.fencing_token`, and then Begin with a new id. Sidecars before 0.2.0 never set it.
+	OwnAttempt    bool `protobuf:"varint,7,opt,name=own_attempt,json=ownAttempt,proto3" json:"own_attempt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -727,6 +731,13 @@ func (x *BeginResponse) GetStreamEpoch() uint64 {
 		return x.StreamEpoch
 	}
 	return 0
+}
+
+func (x *BeginResponse) GetOwnAttempt() bool {
+	if x != nil {
+		return x.OwnAttempt
+	}
+	return false
 }
 
 // A request to end an attempt.
@@ -2247,14 +2258,16 @@ const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	"\vLapsePolicy\x12\x1c\n" +
 	"\x18LAPSE_POLICY_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tTAKE_OVER\x10\x01\x12\b\n" +
-	"\x04HOLD\x10\x02\"\xc0\x03\n" +
+	"\x04HOLD\x10\x02\"\xe1\x03\n" +
 	"\rBeginResponse\x12<\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\".onceward.v1.BeginResponse.OutcomeR\aoutcome\x12.\n" +
 	"\aattempt\x18\x02 \x01(\v2\x14.onceward.v1.AttemptR\aattempt\x12+\n" +
 	"\x06record\x18\x03 \x01(\v2\x13.onceward.v1.RecordR\x06record\x12$\n" +
 	"\x0eretry_after_ms\x18\x04 \x01(\x04R\fretryAfterMs\x12+\n" +
 	"\x11expected_sequence\x18\x05 \x01(\x04R\x10expectedSequence\x12!\n" +
-	"\fstream_epoch\x18\x06 \x01(\x04R\vstreamEpoch\"\x9d\x01\n" +
+	"\fstream_epoch\x18\x06 \x01(\x04R\vstreamEpoch\x12\x1f\n" +
+	"\vown_attempt\x18\a \x01(\bR\n" +
+	"ownAttempt\"\x9d\x01\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aSTARTED\x10\x01\x12\n" +

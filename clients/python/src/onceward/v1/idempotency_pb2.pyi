@@ -229,6 +229,7 @@ class BeginResponse(google.protobuf.message.Message):
     RETRY_AFTER_MS_FIELD_NUMBER: builtins.int
     EXPECTED_SEQUENCE_FIELD_NUMBER: builtins.int
     STREAM_EPOCH_FIELD_NUMBER: builtins.int
+    OWN_ATTEMPT_FIELD_NUMBER: builtins.int
     outcome: global___BeginResponse.Outcome.ValueType
     """The decision. If you do not recognize the value, do not run the effect."""
     @property
@@ -247,6 +248,11 @@ class BeginResponse(google.protobuf.message.Message):
     """
     stream_epoch: builtins.int
     """The stream's epoch. Set whenever `expected_sequence` is."""
+    own_attempt: builtins.bool
+    """With `UNRESOLVED`: the attempt whose lease lapsed has this request's `attempt_id`. An earlier try of this Begin
+    started it, and its response was lost. If you have not run the effect with that id, call Release with
+    `record.fencing_token`, and then Begin with a new id. Sidecars before 0.2.0 never set it.
+    """
     def __init__(
         self,
         *,
@@ -256,9 +262,10 @@ class BeginResponse(google.protobuf.message.Message):
         retry_after_ms: builtins.int = ...,
         expected_sequence: builtins.int = ...,
         stream_epoch: builtins.int = ...,
+        own_attempt: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["attempt", b"attempt", "record", b"record"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["attempt", b"attempt", "expected_sequence", b"expected_sequence", "outcome", b"outcome", "record", b"record", "retry_after_ms", b"retry_after_ms", "stream_epoch", b"stream_epoch"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["attempt", b"attempt", "expected_sequence", b"expected_sequence", "outcome", b"outcome", "own_attempt", b"own_attempt", "record", b"record", "retry_after_ms", b"retry_after_ms", "stream_epoch", b"stream_epoch"]) -> None: ...
 
 global___BeginResponse = BeginResponse
 

@@ -50,6 +50,7 @@ export interface BeginResponse {
   'retryAfterMs'?: (number | string | Long);
   'expectedSequence'?: (number | string | Long);
   'streamEpoch'?: (number | string | Long);
+  'ownAttempt'?: (boolean);
 }
 
 export interface BeginResponse__Output {
@@ -59,4 +60,5 @@ export interface BeginResponse__Output {
   'retryAfterMs': (string);
   'expectedSequence': (string);
   'streamEpoch': (string);
+  'ownAttempt': (boolean);
 }
