@@ -36,7 +36,7 @@ afterAll(async () => {
 const FILES = [
   "test_client.py test_results.py test_concurrency.py test_leases.py",
   "test_surroundings.py test_calls.py test_replays.py test_access.py test_enqueue.py",
-  "test_databases.py test_transactions.py test_frameworks.py test_workers.py",
+  "test_databases.py test_transactions.py test_fingerprint_rows.py test_frameworks.py test_workers.py",
   "test_django.py",
 ];
 

@@ -247,8 +247,7 @@ async def test_tasks_take_turns_on_one_session(aclient, places, key, rows):
     assert ([verdict.action for verdict in verdicts], rows()) == (["later", "ack"] * 4, 4)
 
 
-def test_an_unknown_row_count_does_not_mean_already_happened(once, places):
-    with BLOCKING["psycopg"](places) as tx, tx.pipeline(), BLOCKING["psycopg"](places) as other:
-        other.execute("LOCK TABLE onceward_effects")  # Keeps the result of the pipelined insert pending.
-        with pytest.raises(TypeError, match="row count of -1"):
-            once(lambda: attempt().first_time(tx))
+def test_a_pipeline_needs_no_row_count(once, places, key, rows):
+    with BLOCKING["psycopg"](places) as tx, tx.pipeline():
+        once(lambda: attempt().in_tx(tx, ask, tx, insert(key)))
+    assert (rows(), is_stored(key)) == (1, True)

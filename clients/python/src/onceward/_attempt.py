@@ -125,7 +125,9 @@ class Attempt:
         self._is_renewing = False
         self._codec = codec or codec_for(Any)
         self._repeatable = settings.begin.lapse_policy == BeginRequest.TAKE_OVER
-        self._transactions = Transactions(settings.begin.address.operation, self._repeatable, self._codec)
+        self._transactions = Transactions(
+            settings.begin.address.operation, self._repeatable, self._codec, settings.fingerprint
+        )
         self._awaitables: list[_Asked[Any]] = []
 
     @property

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 from asyncio import CancelledError
 from typing import Any
@@ -56,6 +57,14 @@ async def store_error(attempt: Attempt, error: Exception) -> None:
     except NotStored as failure:
         if isinstance(said, Fatal):
             said.not_stored = failure
+
+
+async def release(attempt: Attempt) -> None:
+    """Gives up an attempt whose effect did not run."""
+    sidecar, settings = attempt._sidecar, attempt._settings
+    if not attempt.unguarded:
+        with contextlib.suppress(CallError):
+            await sidecar.runtime.to_its_end(sidecar.release(settings.begin, attempt.token, settings.traceparent))
 
 
 async def complete(attempt: Attempt, request: CompleteRequest, value: Any) -> CompleteResponse:

@@ -185,6 +185,14 @@ class GuardedCall:
         else:
             self._body = stored.body
 
+    def reject(self, error: NotRun) -> None:
+        """Handles `NotRun` from `once`. Once the handler has run, only a MISMATCH of its row changes the status."""
+        if self.has_run and error.outcome is Outcome.MISMATCH:
+            self.failure = None
+        elif self.has_run:
+            return
+        self.refuse(error)
+
     def refuse(self, error: NotRun) -> None:
         """Says why there is no answer, unless that is known."""
         if self.failure is not None:

@@ -11,9 +11,9 @@ from time import monotonic
 from typing import Any
 
 from ._attempt import CURRENT, Attempt
-from ._complete import complete, store, store_error
+from ._complete import complete, release, store, store_error
 from ._db.django_writes import django_writes
-from ._db.transactions import RowResultGone
+from ._db.transactions import RowResultGone, row_mismatch
 from ._errors import NotRun, NotStored, Outcome, told
 from ._options import Happened, Settings
 from ._pending import current_caller, store_after_commit
@@ -171,8 +171,14 @@ async def run_attempt(attempt: Attempt, effect: Callable[..., Any], args: tuple[
             attempt.keep_alive(stop)
             value = transactions.typed(await runtime.perform(effect, args))
             attempt._require_awaited()
+            if transactions.is_mismatch:
+                raise row_mismatch()
     except Exception as error:
         attempt.end()
+        if transactions.is_mismatch:
+            if transactions.is_undoable:  # The original request can still get its result.
+                await release(attempt)
+            raise row_mismatch() from None
         await store_error(attempt, error)
         outer = NotRun(*error.args) if isinstance(error, RowResultGone) else told(error)
         if outer is error:

@@ -106,6 +106,8 @@ class Settings:
     is_message: bool = False
     """Nobody wants the result."""
     traceparent: str = ""
+    fingerprint: bytes | None = None
+    """The current fingerprint, for the effect row. `begin` may hold the released one instead."""
     released_fingerprint: bytes | None = None
     """The fingerprint that earlier releases computed, if it differs. It is tried after a MISMATCH."""
     faults: list[str] = field(default_factory=list)
@@ -131,7 +133,8 @@ def settings_of(operation: str, key: Key, *layers: Mapping[str, Any]) -> Setting
     settings.begin.max_attempts = options.get("max_attempts", 0)
     if "fingerprint" in options:
         try:
-            settings.begin.fingerprint.payload, settings.released_fingerprint = fingerprints_of(options["fingerprint"])
+            settings.fingerprint, settings.released_fingerprint = fingerprints_of(options["fingerprint"])
+            settings.begin.fingerprint.payload = settings.fingerprint
         except (TypeError, ValueError) as error:
             settings.faults.append(str(error))
     if settings.faults:

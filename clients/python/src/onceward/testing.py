@@ -144,6 +144,8 @@ class Memory:
 
     def _start(self, request: BeginRequest, kept: _Kept) -> BeginResponse:
         lapsed = kept.state == Record.IN_PROGRESS
+        if not kept.fingerprint.WhichOneof("source"):
+            kept.fingerprint = request.fingerprint
         before = kept.attempt
         self._token += 1
         lease_ms = request.lease_ms or _LEASE_MS
@@ -201,6 +203,8 @@ class Memory:
         if kept is None or not _is_running(kept, request.fencing_token):
             return ReleaseResponse(outcome=ReleaseResponse.FENCED)
         kept.state, kept.until = Record.RETRYABLE, 0.0
+        if not kept.attempt.maybe_executed:
+            kept.fingerprint = Fingerprint()
         return ReleaseResponse(outcome=ReleaseResponse.RELEASED)
 
 

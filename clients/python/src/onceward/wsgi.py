@@ -81,7 +81,8 @@ class IdempotencyKey:
         if isinstance(started, Answer):
             return _send(started, "", start_response)
         call = _Call(self._app, {**environ, "wsgi.input": BytesIO(body), "CONTENT_LENGTH": str(len(body))})
-        run_blocking(run_handler(started, lambda: call.run(self._ambiguous)))
+        if rejection := run_blocking(run_handler(started, lambda: call.run(self._ambiguous))):
+            return _send(rejection, "", start_response)
         if call.error is not None:
             raise call.error
         # Whether or not it was stored: the application has done what it says.

@@ -25,6 +25,9 @@ SCHEMA = """CREATE TABLE IF NOT EXISTS onceward_effects (
 
 _MYSQL_SYNTAX_ERROR = re.compile(r"\b1064\b")
 """An error that leaves the transaction whole."""
+_OLD_SQLITE_ERROR = 'near "RETURNING"'
+"""SQLite has RETURNING since 3.35."""
+_HEX = re.compile("'([0-9a-f]{64})'")
 _PLACEHOLDERS = {"qmark": "?", "numeric": ":1", "named": ":result", "sqlalchemy": ":result", "asyncpg": "$1"}
 
 
@@ -35,7 +38,7 @@ class RowError(OncewardError):
 class Row:
     """The row of one effect in one transaction."""
 
-    def __init__(self, tx: Any, number: str) -> None:
+    def __init__(self, tx: Any, number: str, fingerprint: bytes | None = None) -> None:
         if not any(hasattr(tx, method) for method in ("cursor", "execute")) or hasattr(tx, "acquire"):
             raise TypeError(f"{type(tx).__name__} is not a connection: pass a database connection or a session")
         self.tx = unwrap(tx)
@@ -43,8 +46,12 @@ class Row:
         self.is_new = False
         self.identity: list[str] = []
         """Distinguishes a row that `insert` found from the same effect's row in another database."""
+        self.is_mismatch = False
+        """The row that `insert` found was written for a request with another fingerprint."""
+        self._digest = None if fingerprint is None else hashlib.sha256(number.encode() + fingerprint).hexdigest()
         self._style = style_of(self.tx)
         self._is_mysql = False
+        self._has_returning = True
 
     async def insert(self) -> bool:
         """Writes the row; False where it was there before."""
@@ -57,26 +64,56 @@ class Row:
                 "the effect's row must be written in a transaction: "
                 "begin one on this connection first, and do not use the AUTOCOMMIT isolation level"
             )
-        self.is_new = await self._insert()
+        if self._digest is None:
+            self.is_new = self.id in await self._insert({self.id: None})
+        else:
+            await self._insert_with(self._digest)
         if not self.is_new:
             self.identity = await self._identify()
         return self.is_new
 
-    async def _insert(self) -> bool:
-        insert = f"INTO onceward_effects (id) VALUES ('{self.id}')"
-        try:
-            count, _ = await self._ask(f"INSERT {insert} ON CONFLICT (id) DO NOTHING")
-        except RowError as error:
-            if not _MYSQL_SYNTAX_ERROR.search(str(error)):
-                raise
-            self._is_mysql = True
-            count, _ = await self._ask(f"INSERT IGNORE {insert}")
-        if count not in (0, 1):
-            raise TypeError(
-                f"the driver reported a row count of {count!r} instead of 0 or 1: use a DB-API driver, asyncpg, "
-                "SQLAlchemy or Django, outside pipeline mode"
-            )
-        return count == 1
+    async def _insert_with(self, digest: str) -> None:
+        """Also writes or compares the fingerprint row. A NULL digest matches every request."""
+        inserted = await self._insert({self.id: None, self._companion("fingerprint").id: digest})
+        self.is_new = self.id in inserted
+        other = self._companion("fingerprint")  # This copy knows the dialect.
+        if self.is_new and other.id not in inserted:  # An operator deleted only the effect's row.
+            await other._update(digest)
+        elif not self.is_new and other.id in inserted:  # The effect's row was written without a fingerprint.
+            await other._ask(f"UPDATE onceward_effects SET result = NULL WHERE id = '{other.id}'")
+        elif not self.is_new:
+            self.is_mismatch = await other.read() not in (None, digest)
+
+    async def _insert(self, rows: dict[str, str | None]) -> set[str]:
+        """Inserts the missing rows, in order, and returns their ids. Ids and digests are hex."""
+        values = {key: f"('{key}', '{digest}')" if digest else f"('{key}', NULL)" for key, digest in rows.items()}
+        into, ignore = "INTO onceward_effects (id, result) VALUES", "ON CONFLICT (id) DO NOTHING"
+        if self._has_returning:
+            try:
+                count, found = await self._ask(f"INSERT {into} {', '.join(values.values())} {ignore} RETURNING id")
+            except RowError as error:
+                self._is_mysql = bool(_MYSQL_SYNTAX_ERROR.search(str(error)))
+                if not self._is_mysql and _OLD_SQLITE_ERROR not in str(error):
+                    raise
+                self._has_returning = False
+            else:
+                inserted = {row[0] for row in found}
+                if count > len(inserted) or not inserted <= rows.keys():
+                    raise TransactionMisuse(
+                        "this connection does not return the rows of INSERT … RETURNING: pass the driver's connection"
+                    )
+                return inserted
+        statement = f"INSERT IGNORE {into} {{}}" if self._is_mysql else f"INSERT {into} {{}} {ignore}"
+        return {key for key, row in values.items() if await self._writes(statement.format(row))}
+
+    async def _writes(self, sql: str, result: str | None = None) -> bool:
+        """Whether the statement wrote a row. Some drivers count no rows, so the database confirms a "no"."""
+        if self._has_returning:
+            return bool((await self._ask(f"{sql} RETURNING id", result))[1])
+        count, _ = await self._ask(sql, result)
+        return (
+            count == 1 or int(await self.value_of("SELECT ROW_COUNT()" if self._is_mysql else "SELECT changes()")) > 0
+        )
 
     async def _identify(self) -> list[str]:
         # PostgreSQL's created_at has microseconds. The other databases have only seconds, so their name is added.
@@ -92,31 +129,31 @@ class Row:
                 "the effect's row is gone: do not roll back inside in_tx or once_in; raise an error or use a savepoint"
             )
 
-    async def _update(self, result: str, condition: str = "") -> int:
+    async def _update(self, result: str, condition: str = "") -> bool:
         placeholder = _PLACEHOLDERS.get(self._style, "%s" if self._style == "format" else "%(result)s")
         sql = f"UPDATE onceward_effects SET result = {placeholder} WHERE id = '{self.id}'{condition}"
-        return (await self._ask(sql, result))[0]
+        return await self._writes(sql, result)
 
     async def read(self) -> str | None:
         """What was kept, None where the row has no result."""
         kept: str | None = await self.value_of(self._select("result"))
         return kept
 
-    def _metadata_row(self) -> Row:
-        """Metadata has a second row, so that the result stays plain JSON for every client and release."""
+    def _companion(self, kind: str) -> Row:
+        """Metadata and the fingerprint have their own rows, so the result stays plain JSON for every release."""
         row = copy.copy(self)
-        row.id = hashlib.sha256(f"metadata:{self.id}".encode()).hexdigest()
+        row.id = hashlib.sha256(f"{kind}:{self.id}".encode()).hexdigest()
         return row
 
     async def save_metadata(self, metadata: str) -> None:
         """Stores what is needed besides the JSON to restore the result."""
-        row = self._metadata_row()
-        await row._insert()
+        row = self._companion("metadata")
+        await row._insert({row.id: None})
         await row._update(metadata)
 
     async def read_metadata(self) -> str | None:
         """What `save_metadata` stored, if anything."""
-        return await self._metadata_row().read()
+        return await self._companion("metadata").read()
 
     @property
     def count_query(self) -> str:
@@ -137,34 +174,33 @@ class Row:
         return next(iter(await self._values_of(sql)), None)
 
     async def _values_of(self, sql: str) -> list[Any]:
-        _, row = await self._ask(sql)
-        values = row.values() if isinstance(row, Mapping) else row or ()
-        return [value.decode() if isinstance(value, (bytes, bytearray)) else value for value in values]
+        return next(iter((await self._ask(sql))[1]), [])
 
-    async def _ask(self, sql: str, result: str | None = None) -> tuple[int, Any]:
-        """The number of rows that a statement has written, and the first that it has found."""
+    async def _ask(self, sql: str, result: str | None = None) -> tuple[int, list[list[Any]]]:
+        """The driver's row count, and the rows that the statement returned."""
         try:
-            return await self._execute(sql, result)
-        except Exception as error:  # Each driver has classes of its own.
+            count, rows = await self._execute(sql, result)
+        except Exception as error:  # Each driver has its own error classes.
             raise RowError(f"could not access the table onceward_effects, see SCHEMA: {error}") from error
+        return count, [[_text(value) for value in (row.values() if isinstance(row, Mapping) else row)] for row in rows]
 
     async def _execute(self, sql: str, result: str | None) -> tuple[int, Any]:
-        reads = sql.startswith("SELECT")
+        reads = sql.startswith("SELECT") or sql.endswith("RETURNING id")
         bound = {} if result is None else {"result": result}
-        if self._style in ("asyncpg", "sqlalchemy") and self.id in sql:
+        if self._style in ("asyncpg", "sqlalchemy"):
             # These cache a statement for each distinct text, so a literal id would evict the application's statements.
-            bound["id"] = self.id
-            sql = sql.replace(f"'{self.id}'", f"${len(bound)}" if self._style == "asyncpg" else ":id")
+            def bind(literal: re.Match[str]) -> str:
+                bound[name := f"hex{len(bound)}"] = literal[1]
+                return f"${len(bound)}" if self._style == "asyncpg" else f":{name}"
+
+            sql = _HEX.sub(bind, sql)
         if self._style == "asyncpg":
-            if reads:
-                return 0, await self.tx.fetchrow(sql, *bound.values())
-            status: str = await self.tx.execute(sql, *bound.values())
-            return int(status.rpartition(" ")[2]), None
+            return -1, await self.tx.fetch(sql, *bound.values())
         if self._style == "sqlalchemy":
-            from sqlalchemy import text  # noqa: PLC0415  # Whoever passes its connection has it.
+            from sqlalchemy import text  # noqa: PLC0415  # An optional dependency.
 
             answer = await now(self.tx.execute(text(sql), bound))
-            return (0, answer.first()) if reads else (answer.rowcount, None)
+            return (-1, answer.all()) if reads else (answer.rowcount, ())
         options = {}
         if "psycopg" in packages_of(self.tx):  # The connection's row factory may build the application's classes.
             options["row_factory"] = sys.modules["psycopg.rows"].tuple_row
@@ -173,6 +209,21 @@ class Row:
             named = self._style in ("named", "pyformat")
             values = [] if result is None else [{"result": result} if named else [result]]
             await now(cursor.execute(sql, *values))
-            return (0, await now(cursor.fetchone())) if reads else (cursor.rowcount, None)
+            rows = await _fetch(cursor) if reads else ()
+            return cursor.rowcount, rows
         finally:
             await now(cursor.close())
+
+
+async def _fetch(cursor: Any) -> Any:
+    """Released versions called only `fetchone`, so a wrapper may have nothing else."""
+    if hasattr(cursor, "fetchall"):
+        return await now(cursor.fetchall())
+    rows: list[Any] = []
+    while len(rows) < 2 and (row := await now(cursor.fetchone())) is not None:
+        rows.append(row)
+    return rows
+
+
+def _text(value: Any) -> Any:
+    return value.decode() if isinstance(value, (bytes, bytearray)) else value

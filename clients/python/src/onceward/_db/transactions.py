@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Any
 
 from .._errors import Fatal, NotRun, Outcome, Retryable, ending_of
@@ -33,11 +34,17 @@ class RowResultGone(NotRun):
     """The row exists, but its result cannot be restored."""
 
 
+def row_mismatch() -> NotRun:
+    """The error for an effect row that was written with another fingerprint."""
+    return NotRun(Outcome.MISMATCH, reason="the effect's row in onceward_effects has another fingerprint")
+
+
 class Transactions:
     """The transactions that one attempt has written rows in."""
 
-    def __init__(self, operation: str, repeatable: bool, codec: Codec) -> None:
+    def __init__(self, operation: str, repeatable: bool, codec: Codec, fingerprint: bytes | None) -> None:
         self._operation = operation
+        self._fingerprint = fingerprint
         self._repeatable = repeatable
         self._codec = codec
         self._used: list[tuple[Row, Commit | None]] = []
@@ -46,6 +53,13 @@ class Transactions:
         """The application's transactions that the result depends on. True if a rollback means that it is wrong."""
         self.is_ambiguous = False
         """The effect has done more than its transaction, which no rollback undoes."""
+        self.is_mismatch = False
+        """A row belongs to another request. The attempt ends as MISMATCH, even if the effect catches the error."""
+
+    @property
+    def is_undoable(self) -> bool:
+        """Whether the effect may run again after a rollback."""
+        return self._repeatable and not self.is_ambiguous
 
     def depend_on(self, commit: Commit, required: bool = False) -> None:
         """Delays storing the result until that commit."""
@@ -63,7 +77,7 @@ class Transactions:
         """The error to raise after a rollback. The effect may have done more than its transaction, so it is only
         `Retryable` if the effect is repeatable.
         """
-        if not self._repeatable or self.is_ambiguous or ending_of(error) is not None:
+        if not self.is_undoable or self.is_mismatch or ending_of(error) is not None:
             return error
         classes = {f"{kind.__module__.partition('.')[0]}.{kind.__name__}" for kind in type(error).__mro__}
         if isinstance(error, (TransactionMisuse, RowResultGone)) or classes & _CONTROL_FLOW:
@@ -75,6 +89,9 @@ class Transactions:
     async def _insert(self, row: Row) -> bool:
         if await row.insert():
             return True
+        if row.is_mismatch:
+            self.is_mismatch = True
+            raise row_mismatch()
         for used, commit in self._used:
             is_undone = commit is not None and commit.state == "rolled back"
             if used.id == row.id and not is_undone and (used.is_new or used.identity == row.identity):
@@ -92,7 +109,7 @@ class Transactions:
 
     async def first_time(self, tx: Any, number: str) -> bool:
         """Whether the effect of that id has not happened yet."""
-        row = Row(tx, number)
+        row = Row(tx, number, self._fingerprint)
         try:
             await self._insert(row)
             await self._follow(row)
@@ -102,7 +119,7 @@ class Transactions:
 
     async def once_in(self, tx: Any, number: str, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         """Runs the effect if it has not happened yet, and returns what it returned then."""
-        row = Row(tx, number)
+        row = Row(tx, number, self._fingerprint)
         try:
             value = await self._run(row, codec_of(effect), effect, args)
             await self._follow(row)
@@ -112,13 +129,13 @@ class Transactions:
 
     async def in_tx(self, tx: Any, number: str, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         """The same in a transaction of its own."""
-        codec = codec_of(effect)
+        codec, new_row = codec_of(effect), partial(Row, tx, number, self._fingerprint)
         try:
-            return await self._committed(Row(tx, number), lambda row: self._run(row, codec, effect, args))
+            return await self._committed(new_row(), lambda row: self._run(row, codec, effect, args))
         except Fatal as error:
             if ending_of(error) is not None:
                 reason = str(error)
-                await self._committed(Row(tx, number), lambda row: self._note_failure(row, reason))
+                await self._committed(new_row(), lambda row: self._note_failure(row, reason))
             raise
 
     async def _run(self, row: Row, codec: Codec, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:

@@ -39,6 +39,7 @@ class Call:
         self._size = 0
         self._task: asyncio.Future[None] | None = None
         self._is_held = True
+        self._has_sent = False
         self.error: BaseException | None = None
         """The exception that the framework has turned into the response."""
 
@@ -80,13 +81,21 @@ class Call:
 
     async def _release(self) -> None:
         if self._is_held and self._answered.is_set() and self._answer is not None and not self._answer.streamed:
-            self._is_held = False
+            self._is_held, self._has_sent = False, True
             await send_answer(self._answer, self._to)
 
     async def finish(self) -> None:
         """Sends what the caller has not got, and waits for what the application does after its answer."""
         await self._release()
         await self.start()
+
+    async def replace(self, answer: Answer) -> None:
+        """Sends this instead of the application's response and exception, unless that response is already out."""
+        if not self._has_sent:
+            self._is_held = False
+            await send_answer(answer, self._to)
+        with contextlib.suppress(Exception):
+            await self.start()
 
     async def _receive(self) -> Message:
         if self._request:
@@ -125,7 +134,7 @@ class Call:
     async def _stream(self) -> None:
         """Sends what is there, and from then on everything as it comes."""
         assert self._answer is not None
-        self._answer.streamed = True
+        self._answer.streamed = self._has_sent = True
         pieces, self._pieces = b"".join(self._pieces), []
         await self._to(_start(self._answer))
         if pieces:

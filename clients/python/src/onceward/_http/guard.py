@@ -79,16 +79,19 @@ def _leads_to(location: str, target: str) -> bool:
     return (unquote(url.path or "/"), unquote(url.query)) == (unquote(path), unquote(query))
 
 
-async def run_handler(started: Attempt, handler: Callable[[], Any]) -> None:
-    """Runs the handler and stores its result. Raises only if its response must not be sent.
+async def run_handler(started: Attempt, handler: Callable[[], Any]) -> Answer | None:
+    """Runs the handler and stores its result. Raises, or returns a replacement, if its response must not be sent.
 
     The response is true whether or not it could be stored, unless its transaction was rolled back.
     """
     try:
         await run_attempt(started, handler)
     except Exception as error:
+        if started._transactions.is_mismatch:
+            return refusal(NotRun(Outcome.MISMATCH))
         if is_rolled_back(error):
             raise
+    return None
 
 
 def result_of(answer: Answer | None, error: BaseException | None, ambiguous: Ambiguous) -> Result:

@@ -93,6 +93,10 @@ class Sidecar:
         within = self.call_timeout + begin.wait_ms / 1000
         return (await self.ask(SessionRequest(begin=begin), traceparent, within)).begin
 
+    async def release(self, begin: BeginRequest, token: int, traceparent: str) -> None:
+        """Releases an attempt that the Begin started."""
+        await self.ask(SessionRequest(release=ReleaseRequest(address=begin.address, fencing_token=token)), traceparent)
+
     async def give_back(self, begin: BeginRequest, response: BeginResponse | None, traceparent: str) -> None:
         """Gives up an attempt that has started for nobody. Where its answer was lost, asks for it again."""
         try:

@@ -124,11 +124,12 @@ class IdempotencyKey:
                 CURRENT.reset(outside)
                 if call.attempt is not None:
                     call.attempt.end()
-            if call.attempt is not None:
-                run_blocking(
-                    run_handler(call.attempt, lambda: result_of(_answer_of(response), call.error, call.ambiguous))
-                )
-            return response
+            if call.attempt is None:
+                return response
+            rejection = run_blocking(
+                run_handler(call.attempt, lambda: result_of(_answer_of(response), call.error, call.ambiguous))
+            )
+            return response if rejection is None else _response_of(rejection)
 
     def process_view(self, request: Any, view: Any, args: Any, named: Any) -> Any:
         """Returns the replay or rejection, or None to run the view."""
