@@ -1,6 +1,7 @@
 /** `onceward run` when a sidecar is away, or its answers are. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { status } from "@grpc/grpc-js";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
 import { sleep } from "../../src/base/wait.ts";
@@ -140,6 +141,17 @@ describe("onceward run, answers being lost,", TIME, () => {
     expect(relay.seen()).toEqual(["Begin 1", "Begin 1", "Complete 1", "Complete 1"]);
     expect(readFileSync(file, "utf8")).toBe("ran\n");
     expect(await stateOf(key)).toBe("SUCCEEDED");
+  });
+
+  it("runs the command after an outage that outlasted the lease of its own lost Begin", async () => {
+    const key = uniqueId();
+    relay.fate = () => "lose";
+    const running = start(relay.address, key, "--lease", "1s", "--timeout", "1m", "--", "echo", "ran");
+    await vi.waitUntil(() => relay.asked.length > 0, BOUND);
+    relay.fate = () => ({ status: status.UNAVAILABLE });
+    await vi.waitUntil(async () => (await stateOf(key)) === "UNKNOWN", BOUND);
+    relay.fate = () => "pass";
+    expect([await running.exited, running.stdout()]).toEqual([{ code: 0, signal: null }, "ran\n"]);
   });
 
   it("gives an attempt up whose Begin was answered too late", async () => {

@@ -1,5 +1,6 @@
 import { type Messages, OncewardError, type RpcRequest } from "../../../clients/typescript/src/index.ts";
 import { monotonicMs } from "../../base/clock.ts";
+import { uniqueId } from "../../base/random.ts";
 import { sleep } from "../../base/wait.ts";
 import { callUntilAnswered } from "../call-until-answered.ts";
 import { isRefusal } from "../failure.ts";
@@ -43,7 +44,8 @@ export type Begun =
  * under `HOLD` it would be left to an operator, although nothing ran.
  */
 export async function beginForCommand(asked: Asked): Promise<Begun> {
-  const { call, request, timeoutMs, signal } = asked;
+  const { call, timeoutMs, signal } = asked;
+  let { request } = asked;
   let mayHaveArrived = false;
   let sentAt = 0;
   const send = async (waitMs: number, tryMs: number) => {
@@ -61,7 +63,10 @@ export async function beginForCommand(asked: Asked): Promise<Begun> {
     for (;;) {
       const response = await callUntilAnswered((tryMs) => send(waitMs, tryMs), { forMs: timeoutMs + waitMs, signal });
       const { outcome, retryAfterMs } = response;
-      if (waitMs > 0 && outcome === "STARTED") {
+      if (response.ownAttempt && request === asked.request && (await isReleased(asked, response))) {
+        // An outage outlasted the lease of an attempt that an earlier try had started. The command has not run.
+        request = { ...request, attemptId: uniqueId() };
+      } else if (waitMs > 0 && outcome === "STARTED") {
         // An answer that was waited for does not say when it was made: the same question does, without waiting.
         waitMs = 0;
       } else if (waitMs > 0 && outcome === "IN_PROGRESS" && retryAfterMs !== "0") {
@@ -74,23 +79,30 @@ export async function beginForCommand(asked: Asked): Promise<Begun> {
     }
   } catch (error) {
     if (!(error instanceof OncewardError)) throw error;
-    const mayBeLeft = mayHaveArrived && !isRefusal(error) && !(await isGivenUp(asked));
+    const mayBeLeft = mayHaveArrived && !isRefusal(error) && !(await isGivenUp({ ...asked, request }));
     return { kind: "unanswered", error, mayBeLeft };
   }
 }
 
 /** Asks for the attempt once more and gives it up. False = there was no answer. */
-async function isGivenUp({ call, request }: Asked): Promise<boolean> {
+async function isGivenUp(asked: Asked): Promise<boolean> {
+  const { call, request } = asked;
   const again = { ...request, waitMs: 0 };
   try {
-    const { outcome, attempt } = await callUntilAnswered(
-      (tryMs) => call("IdempotencyService/Begin", again, { timeoutMs: tryMs }),
-      { forMs: LOOK_MS },
-    );
-    if (outcome !== "STARTED" || attempt === undefined || attempt.unguarded) return true;
-    return await releaseAttempt({ call, address: request.address, fencingToken: attempt.fencingToken });
+    const response = await callUntilAnswered((tryMs) => call("IdempotencyService/Begin", again, { timeoutMs: tryMs }), {
+      forMs: LOOK_MS,
+    });
+    return await isReleased(asked, response);
   } catch (error) {
     if (!(error instanceof OncewardError)) throw error;
     return false;
   }
+}
+
+/** Releases the attempt if the response shows one of this request. False = the Release got no response. */
+async function isReleased({ call, request }: Asked, response: Messages["BeginResponse"]): Promise<boolean> {
+  const { attempt, ownAttempt, record } = response;
+  const fencingToken = ownAttempt ? record?.fencingToken : attempt?.fencingToken;
+  if (fencingToken === undefined || attempt?.unguarded) return true;
+  return await releaseAttempt({ call, address: request.address, fencingToken });
 }
