@@ -1,4 +1,5 @@
 import { adminOver } from "./admin.ts";
+import { BACKLOG, Backlog } from "./backlog.ts";
 import { Checks } from "./checks.ts";
 import { Connection, TIMEOUT } from "./connection.ts";
 import { CREDENTIAL_OPTIONS, type CredentialOptions, credentialSources } from "./credential-options.ts";
@@ -44,7 +45,13 @@ export function openOnceward(options: OpenOptions = {}): Onceward {
   const { traceparent: ownTrace = activeTrace } = options;
   const traceparent = () => ownTrace() ?? messageTrace.getStore();
   const credentials = new Credentials(sources);
-  const connection = new Connection({ address: sources.target, timeoutMs, credentials, traceparent });
+  const settings = { address: sources.target, timeoutMs, credentials, traceparent };
+  const connection = new Connection(settings);
+  const backlog = new Backlog(() => {
+    const background = new Connection({ ...settings, traceparent: () => undefined, retry: false });
+    // Batches travel on a stream, which would keep the process running between tries.
+    return { calls: idempotencyCalls(background, { batches: false }), close: () => background.close() };
+  });
   const call = rpcCaller(connection);
   const client: Onceward = {
     ...idempotencyCalls(connection),
@@ -58,7 +65,10 @@ export function openOnceward(options: OpenOptions = {}): Onceward {
     enqueue: (topic, key, body, options = {}) => enqueue(call, { topic, key, body, options }),
     run: (address, options, effect) => run(client, address, options, effect),
     health: (options) => health(call, options),
-    close: () => connection.close(),
+    close() {
+      connection.close();
+      void backlog.close();
+    },
   };
-  return client;
+  return Object.assign(client, { [BACKLOG]: backlog });
 }

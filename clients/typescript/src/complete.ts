@@ -1,10 +1,11 @@
 /** Sends Complete, and retries it. */
 import type { Address, CompleteOptions } from "./arguments.ts";
+import { backlogOf, type Task } from "./backlog.ts";
 import { OncewardError } from "./errors.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import type { Attempt, CompleteOutcome } from "./outcomes.ts";
 import { resultOf } from "./result.ts";
-import { isPassing } from "./retry.ts";
+import { isTransient } from "./retry.ts";
 
 /** How long Complete is repeated until it is answered, ms: the effect has run. */
 const COMPLETE_MS_MAX = 30_000;
@@ -19,7 +20,10 @@ export interface Ending {
   readonly tombstoneRetentionMs: number | undefined;
 }
 
-/** Completes, again and again until it is answered; undefined when there is nothing to complete. */
+/**
+ * Retries Complete until the sidecar responds. After 30 s it rejects, and the retries continue in the background.
+ * Resolves to undefined for an unguarded attempt, which has nothing to complete.
+ */
 export async function completed(ending: Ending, options: CompleteOptions): Promise<CompleteOutcome | undefined> {
   const { client, address, attempt, tombstoneRetentionMs } = ending;
   if (attempt.unguarded) return undefined;
@@ -30,19 +34,32 @@ export async function completed(ending: Ending, options: CompleteOptions): Promi
       return await client.complete(address, asked);
     } catch (error) {
       if (!(error instanceof OncewardError) || error.reason === "PERMISSION_DENIED") throw error;
-      const passing = isWorthAnother(error);
+      const passing = isTransient(error);
+      if (passing && performance.now() > until) {
+        backlogOf(client)?.add(lateComplete(address, asked), error);
+        throw error;
+      }
       const next = passing ? asked : withLess(asked);
-      if (next === undefined || (passing && performance.now() > until)) throw error;
+      if (next === undefined) throw error;
       if (passing) await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
       asked = next;
     }
   }
 }
 
-/** The effect has run: what ended the call, or never let it leave, is worth another. */
-function isWorthAnother(error: OncewardError): boolean {
-  if (error.code === "DEADLINE_EXCEEDED" || error.code === "UNAUTHENTICATED") return true;
-  return isPassing(error) || error.reason === "CLIENT_OVERLOADED";
+/** The sidecar accepts a Complete after the lease has expired, unless another attempt has started. */
+function lateComplete(address: Address, given: CompleteOptions): Task {
+  // A copy, because the caller may reuse its buffer.
+  const result = given.kind === "retryable" || given.result === undefined ? undefined : resultOf(given.result);
+  const send = (calls: IdempotencyCalls, options: CompleteOptions): Promise<unknown> =>
+    calls.complete(address, options).catch((error: OncewardError) => {
+      const next = isTransient(error) || error.reason === "PERMISSION_DENIED" ? undefined : withLess(options);
+      if (next === undefined) throw error;
+      return send(calls, next);
+    });
+  const options = result === undefined ? given : { ...given, result };
+  const bytes = result === undefined ? 0 : result.body.length + JSON.stringify(result.metadata).length;
+  return { address, bytes, send: (calls) => send(calls, options) };
 }
 
 /**

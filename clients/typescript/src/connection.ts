@@ -26,6 +26,8 @@ export interface ConnectionOptions {
   /** Longest a call may take that names no time limit of its own, ms, besides what it asks to wait. */
   readonly timeoutMs: number;
   readonly traceparent: Traceparent;
+  /** The default of {@link CallLimits.retry}. */
+  readonly retry?: boolean;
 }
 
 /** What one call says of itself besides its message. */
@@ -46,16 +48,18 @@ export class Connection {
   readonly #waits: Waits;
   readonly #timeoutMs: number;
   readonly #traceparent: Traceparent;
+  readonly #retry: boolean;
   readonly #pending = new PendingCalls();
   /** One for all calls: each is written before the next one is made. */
   readonly #builder: RequestBuilder = { checks: new Checks(), writer: new ProtobufWriter() };
   #closed = false;
 
-  constructor({ address, credentials, timeoutMs, traceparent }: ConnectionOptions) {
+  constructor({ address, credentials, timeoutMs, traceparent, retry = true }: ConnectionOptions) {
     const channel = new CallChannel(address, credentials);
     this.#channel = channel;
     this.#timeoutMs = timeoutMs;
     this.#traceparent = traceparent;
+    this.#retry = retry;
     this.#waits = new Waits(() => new CallChannel(address, credentials, WAITING_OPTIONS));
     this.stream = new Stream(channel);
     this.send = (message, done) => send(channel, message, done);
@@ -71,7 +75,7 @@ export class Connection {
 
   /** Sends what was built, unless the checks have found something wrong with it. */
   call<Out>(queue: CallQueue<Out>, { checks, writer }: RequestBuilder, limits: CallLimits): Promise<Out> {
-    const { timeoutMs, waitMs = 0, signal, retry = true } = limits;
+    const { timeoutMs, waitMs = 0, signal, retry = this.#retry } = limits;
     const longest = checks.duration("timeoutMs", timeoutMs, TIMEOUT) ?? this.#timeoutMs + waitMs;
     if (signal !== undefined && !(signal instanceof AbortSignal)) checks.refuse("signal", "must be an AbortSignal");
     const refusal = checks.error() ?? this.#refusal(signal);

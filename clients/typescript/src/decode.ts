@@ -65,8 +65,10 @@ export function decodeBegin(message: BeginResponse): BeginOutcome {
       return { kind: "inProgress", record, retryAfterMs, expectedSequence, streamEpoch };
     case "MISMATCH":
       return { kind: "mismatch", record };
-    case "UNRESOLVED":
-      return { kind: "unresolved", record, token: message.record?.fencingToken ?? 0n };
+    case "UNRESOLVED": {
+      const token = message.record?.fencingToken ?? 0n;
+      return { kind: "unresolved", record, token, ...(message.ownAttempt && { ownAttempt: true }) };
+    }
     case "BACKING_OFF":
       return { kind: "backingOff", retryAfterMs };
     case "STALE":

@@ -78,6 +78,20 @@ export function withUnknownOutcome(error: OncewardError): OncewardError {
   return new OncewardError(error.code, error.message, { ...error, cause: error, outcomeUnknown: true });
 }
 
+const neverSent = new WeakSet<OncewardError>();
+
+/** Marks a copy of the error, because the calls of a batch share one error and may have had different earlier tries. */
+export function asNeverSent(error: OncewardError): OncewardError {
+  const copy = new OncewardError(error.code, error.message, { ...error, cause: error.cause });
+  neverSent.add(copy);
+  return copy;
+}
+
+/** Whether every try of the call failed for lack of a connection. */
+export function wasNeverSent(error: OncewardError): boolean {
+  return neverSent.has(error);
+}
+
 export function codeOf(number: number): Code {
   const name: unknown = status[number];
   return typeof name === "string" ? (name as Code) : "UNKNOWN";

@@ -26,8 +26,8 @@ import { SESSION } from "./stream.ts";
 const SERVICE = "/onceward.v1.IdempotencyService/";
 
 /** The calls that are made most: Begin and Complete share messages, and all of them have code of their own. */
-export function idempotencyCalls(connection: Connection): IdempotencyCalls {
-  const queues = openQueues(connection);
+export function idempotencyCalls(connection: Connection, { batches = true } = {}): IdempotencyCalls {
+  const queues = openQueues(connection, batches);
   const attemptId = openAttemptIds();
   return {
     begin(address, options) {
@@ -76,13 +76,17 @@ function openAttemptIds(): () => string {
   return () => `${own}-${++made}`;
 }
 
-function openQueues({ stream, send, sendWaiting }: Connection) {
+function openQueues({ stream, send, sendWaiting }: Connection, batches: boolean) {
   const begin = new UnaryQueue(send, `${SERVICE}Begin`, (reader) => decodeBegin(readBeginResponse(reader)));
   const complete = new UnaryQueue(send, `${SERVICE}Complete`, (reader) => decodeComplete(readCompleteResponse(reader)));
   return {
-    begin: new BatchQueue({ stream, member: SESSION.beginBatch, single: begin, decode: decodeBeginBatch }),
+    begin: batches
+      ? new BatchQueue({ stream, member: SESSION.beginBatch, single: begin, decode: decodeBeginBatch })
+      : begin,
     waitingBegin: new UnaryQueue(sendWaiting, `${SERVICE}Begin`, (reader) => decodeBegin(readBeginResponse(reader))),
-    complete: new BatchQueue({ stream, member: SESSION.completeBatch, single: complete, decode: decodeCompleteBatch }),
+    complete: batches
+      ? new BatchQueue({ stream, member: SESSION.completeBatch, single: complete, decode: decodeCompleteBatch })
+      : complete,
     get: new UnaryQueue(send, `${SERVICE}Get`, (reader) => decodeGet(readGetResponse(reader))),
     waitingGet: new UnaryQueue(sendWaiting, `${SERVICE}Get`, (reader) => decodeGet(readGetResponse(reader))),
     renew: new UnaryQueue(send, `${SERVICE}Renew`, (reader) => decodeRenew(readRenewResponse(reader))),

@@ -69,6 +69,9 @@ export interface Onceward extends IdempotencyCalls {
    * `onceward --json` prints. For what has no method of its own.
    */
   readonly call: CallRpc;
-  /** Fails what has no answer yet, its outcome then being unknown, and every later call. Safe to call twice. */
+  /**
+   * Rejects pending calls, whose outcome is then unknown, and all later calls. Background retries get one last try of
+   * up to 500 ms. Safe to call twice.
+   */
   close(): void;
 }

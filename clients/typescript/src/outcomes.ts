@@ -120,7 +120,13 @@ export type BeginOutcome =
    * Somebody has to find out whether it happened: an operator, or whoever can ask the target, by a `complete` with this
    * token. 0 = the sidecar does not say it.
    */
-  | { readonly kind: "unresolved"; readonly record: OncewardRecord | undefined; readonly token: bigint }
+  | {
+      readonly kind: "unresolved";
+      readonly record: OncewardRecord | undefined;
+      readonly token: bigint;
+      /** The lapsed attempt has this call's `attemptId`. If its effect never started, `release` it with `token`. */
+      readonly ownAttempt?: true;
+    }
   /** The last attempt ended without an effect, and its back-off is not over. */
   | { readonly kind: "backingOff"; readonly retryAfterMs: number }
   | OutOfTurn

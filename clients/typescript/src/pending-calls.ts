@@ -1,6 +1,9 @@
-import { type Code, OncewardError, withUnknownOutcome } from "./errors.ts";
+import { asNeverSent, type Code, OncewardError, withUnknownOutcome } from "./errors.ts";
 import type { EncodedMessage } from "./gen/protobuf-writer.ts";
 import { NO_MESSAGE } from "./session-messages.ts";
+
+/** How grpc-js reports that it had no connection to send the call on. */
+const NO_CONNECTION = /No connection established|Name resolution failed/;
 
 /**
  * A message under way, with one or several calls in it. It is cancelled when nobody waits for any of them any more.
@@ -109,6 +112,7 @@ export class PendingCall<Out> implements PendingEntry {
   #options: PendingCallOptions<Out> | undefined;
   /** An earlier try may have taken effect. */
   #maybeDone = false;
+  #unconnectedTries = 0;
   #message: SentMessage<Out> | undefined = undefined;
   #timer: NodeJS.Timeout | undefined = undefined;
   #onAbort: (() => void) | undefined = undefined;
@@ -150,6 +154,7 @@ export class PendingCall<Out> implements PendingEntry {
   tryFailed(error: OncewardError): void {
     this.#message = undefined;
     if (error.outcomeUnknown) this.#maybeDone = true;
+    if (error.reason === undefined && NO_CONNECTION.test(error.message)) this.#unconnectedTries++;
   }
 
   fail(error: OncewardError): void {
@@ -159,7 +164,7 @@ export class PendingCall<Out> implements PendingEntry {
     if (options === undefined) return;
     this.#message = undefined;
     message?.drop();
-    options.reject(known);
+    options.reject(this.#unconnectedTries === this.tries ? asNeverSent(known) : known);
   }
 
   /** Fails for a reason of this client's own, whatever becomes of the message. */

@@ -40,6 +40,12 @@ export function isPassing(error: OncewardError): boolean {
   return code === "UNAVAILABLE" || (reason === undefined && BROKEN.has(code) && !isRefusedByProxy(error));
 }
 
+/** Like {@link isPassing}, for a call that must arrive eventually: it also outlasts timeouts and a stale credential. */
+export function isTransient(error: OncewardError): boolean {
+  if (error.code === "DEADLINE_EXCEEDED" || error.code === "UNAUTHENTICATED") return true;
+  return isPassing(error) || error.reason === "CLIENT_OVERLOADED";
+}
+
 /** The statuses of calls that were rejected with a credential that has been replaced since. */
 const replaced = new WeakSet<object>();
 
@@ -59,17 +65,17 @@ function pauseBefore(tries: number, { retryAfterMs = 0 }: OncewardError): number
  * again together, after one pause: they share a message again.
  */
 export function settleOrRetry<Out>(failed: readonly Failed<Out>[], queue: CallQueue<Out>): void {
-  const isTransient = (error: OncewardError) =>
+  const mayHelp = (error: OncewardError) =>
     isPassing(error) || (queue.retriesUnauthenticated && error.code === "UNAUTHENTICATED");
   let pause = 0;
   for (const { call, error } of failed) {
     call.tryFailed(error);
-    if (isTransient(error)) pause = Math.max(pause, pauseBefore(call.tries, error));
+    if (mayHelp(error)) pause = Math.max(pause, pauseBefore(call.tries, error));
   }
   const next = Date.now() + pause;
   const again: PendingCall<Out>[] = [];
   for (const { call, error } of failed) {
-    const mayResend = (call.retry && isTransient(error)) || replaced.has(Object(error.cause));
+    const mayResend = (call.retry && mayHelp(error)) || replaced.has(Object(error.cause));
     if (mayResend && next < call.deadline && !call.settled) again.push(call);
     else call.fail(error);
   }

@@ -3,13 +3,14 @@
 import { randomUUID } from "node:crypto";
 import type { Address, BeginOptions, CheckpointOptions, ResultInput } from "./arguments.ts";
 import { AttemptHeartbeat } from "./attempt-heartbeat.ts";
+import { backlogOf } from "./backlog.ts";
 import { completed, type Ending } from "./complete.ts";
 import { Fatal, noteUnrecorded, Retryable } from "./effect-errors.ts";
-import { OncewardError } from "./errors.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { isOfInnerRun, noteInnerRuns, noteThrown } from "./inner-runs.ts";
 import { force, isObservable } from "./lazy.ts";
 import type { Attempt, BeginOutcome, CheckpointOutcome, CompleteOutcome, OncewardRecord, Result } from "./outcomes.ts";
+import { abandon, release } from "./release.ts";
 import { resultOf } from "./result.ts";
 import { brand } from "./shared.ts";
 
@@ -116,22 +117,15 @@ async function runOnce(
 ): Promise<RunResult> {
   const { tombstoneRetentionMs, ...options } = given;
   const { signal } = options;
-  const begin = {
-    ...options,
-    lapsePolicy: options.lapsePolicy ?? "hold",
-    attemptId: options.attemptId || randomUUID(),
-  };
-  const outcome = await begun(client, address, begin).catch((error: unknown) => {
-    // An id of the caller's own may be in use by the caller, who would lose the attempt while running the effect.
-    const own = options.attemptId === undefined || options.attemptId === "";
-    if (own && error instanceof OncewardError && error.outcomeUnknown) void abandon(client, address, begin);
-    throw error;
-  });
+  let outcome = await claim(client, address, options);
+  if (outcome.kind === "unresolved" && (await clearOwn(client, address, options, outcome))) {
+    outcome = await claim(client, address, options);
+  }
   if (outcome.kind === "replay") return replayed(outcome.record, outcome);
   if (outcome.kind !== "started") throw new RunError(`the effect was not run: ${outcome.kind}`, { outcome });
   const { attempt } = outcome;
   if (signal?.aborted) {
-    if (!attempt.unguarded) await client.release(address, { token: attempt.token }).catch(ignore);
+    if (!attempt.unguarded) await release(client, address, attempt.token).catch(ignore);
     signal.throwIfAborted();
   }
   const heartbeat = new AttemptHeartbeat({ client, address, attempt, signal });
@@ -141,6 +135,31 @@ async function runOnce(
   } finally {
     heartbeat.stop();
   }
+}
+
+function claim(client: IdempotencyCalls, address: Address, options: BeginOptions): Promise<BeginOutcome> {
+  const begin = {
+    ...options,
+    lapsePolicy: options.lapsePolicy ?? "hold",
+    attemptId: options.attemptId || randomUUID(),
+  };
+  return begun(client, address, begin).catch((error: unknown) => {
+    // A caller that chose the id may be running the effect with it.
+    if (!options.attemptId) abandon(client, address, begin, error);
+    throw error;
+  });
+}
+
+/** After an outage, the key may be held only by a call of this client. True if a new Begin may get another outcome. */
+async function clearOwn(
+  client: IdempotencyCalls,
+  address: Address,
+  { attemptId }: BeginOptions,
+  { ownAttempt, token }: Extract<BeginOutcome, { readonly kind: "unresolved" }>,
+): Promise<boolean> {
+  if (!ownAttempt || attemptId) return (await backlogOf(client)?.flush(address)) === true;
+  await release(client, address, token);
+  return true;
 }
 
 interface Running extends Ending {
@@ -164,17 +183,6 @@ async function begun(client: IdempotencyCalls, address: Address, { waitMs = WAIT
     outcome = await client.begin(address, { ...options, waitMs: Math.max(1, left()) });
   }
   return outcome;
-}
-
-/** An attempt may have started for nobody: asks for it once more, and gives it up, rather than let it lapse. */
-async function abandon(client: IdempotencyCalls, address: Address, { signal: _, waitMs: __, ...options }: RunOptions) {
-  try {
-    const outcome = await client.begin(address, options);
-    if (outcome.kind !== "started" || outcome.attempt.unguarded) return;
-    await client.release(address, { token: outcome.attempt.token });
-  } catch (error) {
-    ignore(error);
-  }
 }
 
 function replayed(record: OncewardRecord, outcome: BeginOutcome): RunResult {

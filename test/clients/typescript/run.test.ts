@@ -212,7 +212,7 @@ describe("an answer that is lost", () => {
     lab.relay.fate = () => (lost++ < 1 ? "hold" : "pass");
     const run = lab.client.run(address, { timeoutMs: 200 }, never);
     expect(await thrownBy(run)).toMatchObject({ code: "DEADLINE_EXCEEDED", outcomeUnknown: true });
-    await expect.poll(() => rpcs()).toEqual(["BeginBatch", "BeginBatch", "Release"]);
+    await expect.poll(() => rpcs()).toEqual(["BeginBatch", "Begin", "Release"]);
     expect(await lab.client.run(address, {}, () => ({}))).toMatchObject({ replayed: false });
   });
 

@@ -1,0 +1,43 @@
+/** Gives up attempts whose effect never started. Under `hold` they would otherwise wait for an operator. */
+import type { Address, BeginOptions } from "./arguments.ts";
+import { backlogOf } from "./backlog.ts";
+import { OncewardError, wasNeverSent } from "./errors.ts";
+import type { IdempotencyCalls } from "./idempotency-calls.ts";
+import type { BeginOutcome } from "./outcomes.ts";
+import { isTransient } from "./retry.ts";
+
+const STORE_UNAVAILABLE = new OncewardError("UNAVAILABLE", "the store is unavailable");
+
+/** If the sidecar does not respond, this rejects, and the Release is retried in the background. */
+export async function release(client: IdempotencyCalls, address: Address, token: bigint): Promise<void> {
+  const send = (calls: IdempotencyCalls) => calls.release(address, { token });
+  await send(client).catch((error: unknown) => {
+    if (error instanceof OncewardError && isTransient(error))
+      backlogOf(client)?.add({ address, bytes: 0, send }, error);
+    throw error;
+  });
+}
+
+/** A failed Begin may have started an attempt. The same Begin, sent again in the background, returns its token. */
+export function abandon(client: IdempotencyCalls, address: Address, given: BeginOptions, error: unknown): void {
+  if (!(error instanceof OncewardError) || !error.outcomeUnknown || wasNeverSent(error)) return;
+  const { signal: _, waitMs: __, timeoutMs: ___, ...options } = given;
+  let token: bigint | undefined;
+  const send = async (calls: IdempotencyCalls) => {
+    if (token === undefined) {
+      const outcome = await calls.begin(address, options);
+      // Under `fail_open`, this response means that the store is still unavailable.
+      if (outcome.kind === "started" && outcome.attempt.unguarded) throw STORE_UNAVAILABLE;
+      token = ownToken(outcome);
+    }
+    if (token !== undefined) await calls.release(address, { token });
+  };
+  const parts = Object.values<string | Uint8Array | undefined>(options.fingerprint ?? {});
+  const bytes = parts.reduce((sum, part) => sum + (part?.length ?? 0), 0);
+  backlogOf(client)?.add({ address, bytes, send }, error);
+}
+
+function ownToken(outcome: BeginOutcome): bigint | undefined {
+  if (outcome.kind === "started") return outcome.attempt.token;
+  return outcome.kind === "unresolved" && outcome.ownAttempt ? outcome.token : undefined;
+}
