@@ -159,7 +159,7 @@ class AsyncClient(_Configured):
         """Ends the client. Let every effect end first: what has run and is not stored counts as unknown."""
         sidecar = self._sidecars.pop(asyncio.get_running_loop(), None)
         if sidecar is not None:
-            await sidecar.runtime.close()
+            await sidecar.recovery.close()
 
     async def __aenter__(self) -> Self:
         return self
@@ -271,7 +271,7 @@ class Client(_Configured):
         """Ends the client. Let every effect end first: what has run and is not stored counts as unknown."""
         sidecar = self._sidecars.pop(os.getpid(), None)
         if sidecar is not None:
-            run_blocking(sidecar.runtime.close())
+            run_blocking(sidecar.recovery.close())
 
     def __enter__(self) -> Self:
         return self

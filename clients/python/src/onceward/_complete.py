@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import contextlib
-import hashlib
 from asyncio import CancelledError
 from typing import Any
 
 from ._attempt import Attempt
 from ._errors import Fatal, NotStored, Outcome, ending_of
 from ._options import milliseconds_of
+from ._transport.recovery import shorten
 from ._transport.sidecar import CALL_TIMEOUT
 from ._transport.status import CallError
 from .v1.idempotency_pb2 import CompleteRequest, CompleteResponse, SessionRequest
@@ -85,7 +85,7 @@ async def complete(attempt: Attempt, request: CompleteRequest, value: Any) -> Co
                 try:
                     return (await sidecar.ask(call, settings.traceparent, _COMPLETE_TIMEOUT, CALL_TIMEOUT)).complete
                 except CallError as error:
-                    if error.is_passing or error.outcome is Outcome.DENIED or not _say_less(request):
+                    if error.is_passing or error.outcome is Outcome.DENIED or not shorten(request):
                         raise
                 except (CancelledError, GeneratorExit):
                     raise
@@ -102,19 +102,6 @@ async def complete(attempt: Attempt, request: CompleteRequest, value: Any) -> Co
     except CallError as error:
         reason = error.reason(sidecar.runtime.connection.address)
         raise NotStored(error.outcome, reason, value) from None
-
-
-def _say_less(request: CompleteRequest) -> bool:
-    """Leaves out the body, then the result; False where nothing is left to leave out."""
-    if not request.HasField("result"):
-        return False
-    if body := request.result.body:
-        request.result.body = b""
-        request.result.body_size = len(body)
-        request.result.body_sha256 = hashlib.sha256(body).digest()
-    else:
-        request.ClearField("result")
-    return True
 
 
 def _valid(text: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import secrets
 import sys
 from asyncio import CancelledError
 from collections.abc import Awaitable, Callable
@@ -105,18 +106,17 @@ async def _begin(sidecar: Sidecar, settings: Settings) -> BeginResponse:
 
 
 async def _begin_once(sidecar: Sidecar, settings: Settings, begin: BeginRequest) -> BeginResponse:
-    """Makes one Begin, repeated until it is answered. An attempt whose caller has left meanwhile is given back."""
-
-    async def left(response: BeginResponse | None) -> None:
-        await sidecar.give_back(begin, response, settings.traceparent)
-
+    """Makes one Begin, with retries. An attempt whose caller has left in the meantime is released."""
+    runtime, left = sidecar.runtime, partial(sidecar.give_back, begin)
     try:
-        return await sidecar.runtime.unless_left(sidecar.begin(begin, settings.traceparent), left)
+        response = await runtime.unless_left(sidecar.begin(begin, settings.traceparent), left)
+        if response.own_attempt:  # The first response was lost, and the retries took longer than the lease.
+            await runtime.to_its_end(sidecar.release(begin, response.record.fencing_token, settings.traceparent))
+            begin.attempt_id = settings.begin.attempt_id = secrets.token_hex(16)
+            response = await runtime.unless_left(sidecar.begin(begin, settings.traceparent), left)
     except CallError as error:
-        if error.is_passing:
-            sidecar.runtime.afterwards(left(None))
-        reason = error.reason(sidecar.runtime.connection.address)
-        raise NotRun(error.outcome, error.retry_delay, reason) from None
+        raise NotRun(error.outcome, error.retry_delay, error.reason(runtime.connection.address)) from None
+    return response
 
 
 async def _settle(

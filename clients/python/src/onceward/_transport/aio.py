@@ -90,8 +90,9 @@ class AioRuntime:
         return self._loop.call_later(seconds, lambda: self.start(work()))
 
     async def close(self) -> None:
-        if self._tasks:
-            await asyncio.wait(self._tasks, timeout=CLOSE_TIMEOUT)
+        end = self._loop.time() + CLOSE_TIMEOUT
+        while self._tasks and (left := end - self._loop.time()) > 0:  # A task may start another one.
+            await asyncio.wait(self._tasks, timeout=left)
         await self.connection.close()
 
 

@@ -11,6 +11,7 @@ from weakref import WeakValueDictionary
 
 from .._errors import Outcome
 from ..v1.idempotency_pb2 import BeginRequest, BeginResponse, ReleaseRequest, SessionRequest, SessionResponse
+from .recovery import Recovery, own_token
 from .runtime import Runtime, T, Work
 from .status import CallError
 
@@ -32,6 +33,7 @@ class Sidecar:
 
     def __init__(self, runtime: Runtime) -> None:
         self.runtime = runtime
+        self.recovery = Recovery(runtime)
         self._has_answered = False
         self._quiet_until = 0.0
         self.pending: WeakValueDictionary[bytes, Pending] = WeakValueDictionary()
@@ -51,10 +53,11 @@ class Sidecar:
         within: float = CALL_TIMEOUT,
         one_try: float | None = None,
     ) -> T:
-        """Sends a call until it is answered, refused for good, or the time is over. A try may be shorter than that."""
+        """Sends a call until it gets a response or a permanent error. After `within` seconds, `recovery` takes over."""
         end = monotonic() + within
         ceiling = _PAUSE_FIRST
         before: CallError | None = None
+        was_sent = False
         while True:
             left = end - monotonic()
             try:
@@ -62,13 +65,16 @@ class Sidecar:
             except CallError as error:
                 if not self._may_retry(request, error):
                     raise
+                was_sent = was_sent or not error.is_unsent
                 pause = error.retry_delay + random() * ceiling
                 if monotonic() + pause >= end:
+                    if isinstance(request, SessionRequest) and (was_sent or not request.HasField("begin")):
+                        self.recovery.add(request)
                     # What was said before says more than that the time is over.
                     raise (before if before and monotonic() >= end else error) from None
                 before = error
             else:
-                self._has_answered = True
+                self._has_answered = self.recovery.has_response = True
                 return response
             await self.runtime.sleep(pause)
             ceiling = min(2 * ceiling, _PAUSE_MAX)
@@ -97,13 +103,9 @@ class Sidecar:
         """Releases an attempt that the Begin started."""
         await self.ask(SessionRequest(release=ReleaseRequest(address=begin.address, fencing_token=token)), traceparent)
 
-    async def give_back(self, begin: BeginRequest, response: BeginResponse | None, traceparent: str) -> None:
-        """Gives up an attempt that has started for nobody. Where its answer was lost, asks for it again."""
-        try:
-            response = response or await self.begin(begin, traceparent)
-            if response.outcome != BeginResponse.STARTED or not response.attempt.fencing_token:
-                return
-            release = ReleaseRequest(address=begin.address, fencing_token=response.attempt.fencing_token)
-            await self.ask(SessionRequest(release=release), traceparent)
-        except CallError:
-            return  # The lease lapses, which is the safe side.
+    async def give_back(self, begin: BeginRequest, response: BeginResponse | None) -> None:
+        """Releases, in the background, what a Begin started for a caller that has left. None: the response is lost."""
+        if response is None:
+            self.recovery.add(SessionRequest(begin=begin))
+        elif token := own_token(response):
+            self.recovery.add(SessionRequest(release=ReleaseRequest(address=begin.address, fencing_token=token)))

@@ -16,6 +16,7 @@ from .._errors import Outcome
 _CODES = {code.value[0]: code for code in grpc.StatusCode}
 _UNTRUSTED = re.compile("CERTIFICATE_VERIFY_FAILED|Hostname Verification|is not in peer certificate")
 """gRPC reports a failed handshake only as text."""
+_NO_CONNECTION = re.compile("failed to connect to all addresses|DNS resolution failed|errors resolving")
 _Detail = TypeVar("_Detail", bound=Message)
 
 
@@ -43,6 +44,11 @@ class CallError(Exception):
         # Whatever proxies make of a connection that broke. The sidecar's own errors name their reason.
         broken = (grpc.StatusCode.INTERNAL, grpc.StatusCode.CANCELLED, grpc.StatusCode.UNKNOWN)
         return self.code in broken and self.info is None
+
+    @property
+    def is_unsent(self) -> bool:
+        """Whether the call certainly did not reach the sidecar."""
+        return self.code is grpc.StatusCode.UNAVAILABLE and self.info is None and bool(_NO_CONNECTION.search(str(self)))
 
     @property
     def is_unauthenticated(self) -> bool:
