@@ -26,6 +26,7 @@ _OPTIONS: list[tuple[str, Any]] = [
 
 STOP_WAIT_SECONDS = 2.0
 """gRPC does not stop while the application has gRPC objects of its own, so the wait is bounded."""
+_SCANS_MAX = 10
 _GRPC_THREAD_NAMES = (b"grpc_", b"event_engine", b"lifeguard")
 
 _closed_at = float("-inf")
@@ -65,12 +66,19 @@ def _has_gevent_tasks() -> bool:
 
 
 def _has_grpc_threads() -> bool:
-    """Always false on systems other than Linux."""
-    for name in glob.glob("/proc/self/task/*/comm"):
-        with contextlib.suppress(OSError), open(name, "rb") as file:  # The thread may have just ended.
-            if file.read().startswith(_GRPC_THREAD_NAMES):
-                return True
-    return False
+    """Always false on systems other than Linux.
+
+    A thread can start another one and end while the names are read, so this scans until the list is unchanged.
+    """
+    scanned: set[str] = set()
+    for _ in range(_SCANS_MAX):
+        if (names := set(glob.glob("/proc/self/task/*/comm"))) == scanned:
+            return False
+        for name in (scanned := names):
+            with contextlib.suppress(OSError), open(name, "rb") as file:  # The thread may have just ended.
+                if file.read().startswith(_GRPC_THREAD_NAMES):
+                    return True
+    return True
 
 
 def open_channel(target: str, tls: Tls | None) -> grpc.Channel:
