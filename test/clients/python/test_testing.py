@@ -85,3 +85,27 @@ def test_asyncio_has_the_same(onceward_async_client):
         return await asyncio.gather(*(onceward_async_client.once("charge", "1", charge) for _ in "ab"))
 
     assert asyncio.run(both()) == [1, 1]
+
+
+client, async_client = onceward.Client(repeatable=True), onceward.AsyncClient()
+
+
+@client.once("module", key=lambda order, receipt: order)
+def charge_order(order, receipt):
+    return receipt
+
+
+@pytest.mark.parametrize("receipt", ["a", "b"])
+def test_the_fixture_replaces_the_records_of_every_client(onceward_client, receipt):
+    assert charge_order("1", receipt) == charge_order("1", "other") == receipt
+    assert onceward_client.once("module", "1", str) == asyncio.run(async_client.once("module", "1", str)) == receipt
+    assert onceward.testing.client().once("module", "1", lambda: "own") == "own"
+
+
+def test_isolated_nests_and_restores():
+    own = onceward.testing.client()
+    with onceward.testing.isolated():
+        assert own.once("charge", "1", lambda: "outer") == "outer"
+        assert onceward.testing.isolated()(own.once)("charge", "1", lambda: "inner") == "inner"
+        assert own.once("charge", "1", str) == "outer"
+    assert own.once("charge", "1", lambda: "own") == "own"

@@ -37,6 +37,9 @@ T = TypeVar("T")
 class _Configured:
     """The constructor of both clients."""
 
+    _stand_in: Callable[[], Sidecar] | None = None
+    """Set by `onceward.testing.isolated`, to replace the sidecar of every client."""
+
     def __init__(
         self,
         address: str | None = None,
@@ -67,6 +70,8 @@ class AsyncClient(_Configured):
 
     def _sidecar(self) -> Sidecar:
         """The sidecar for the running loop: a connection belongs to the loop that it was made in."""
+        if self._stand_in is not None:
+            return self._stand_in()
         loop = asyncio.get_running_loop()
         sidecar = self._sidecars.get(loop)
         if sidecar is None:
@@ -177,6 +182,8 @@ class Client(_Configured):
 
     def _sidecar(self) -> Sidecar:
         """The sidecar for this process."""
+        if self._stand_in is not None:
+            return self._stand_in()
         sidecar = self._sidecars.get(os.getpid())
         if sidecar is None:
             with self._lock:

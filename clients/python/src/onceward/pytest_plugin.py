@@ -12,17 +12,28 @@ if TYPE_CHECKING:  # Whoever does not use the fixtures does not load gRPC with t
 
 
 @pytest.fixture
-def onceward_client() -> Iterator[Client]:
-    """A blocking client with no records yet."""
-    from .testing import client  # noqa: PLC0415
+def _onceward_records() -> Iterator[None]:
+    from .testing import isolated  # noqa: PLC0415
 
-    with client() as fresh:
-        yield fresh
+    with isolated():
+        yield
 
 
 @pytest.fixture
-def onceward_async_client() -> AsyncClient:
-    """A client for asyncio with no records yet."""
+def onceward_client(_onceward_records: None) -> Client:
+    """A blocking client with no records yet. During the test, every other client uses the same records."""
+    from .testing import client  # noqa: PLC0415
+
+    shared = client()
+    del shared._stand_in
+    return shared
+
+
+@pytest.fixture
+def onceward_async_client(_onceward_records: None) -> AsyncClient:
+    """The same for asyncio."""
     from .testing import async_client  # noqa: PLC0415
 
-    return async_client()
+    shared = async_client()
+    del shared._stand_in
+    return shared

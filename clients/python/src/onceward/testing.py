@@ -6,11 +6,13 @@ order of streams and for leases of resources, which need a real one.
 
 from __future__ import annotations
 
+import contextlib
 import threading
+from collections.abc import Iterator
 from copy import deepcopy
 from dataclasses import dataclass, field
 from time import monotonic
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import grpc
 
@@ -39,6 +41,7 @@ if TYPE_CHECKING:
     from google.protobuf.message import Message
     from typing_extensions import Unpack
 
+_AnyClient = TypeVar("_AnyClient", Client, AsyncClient)
 _ADDRESS = "unix:memory"
 _TOKEN = "unused"
 """Hides ONCEWARD_TOKEN_FILE, which may name a file that exists only in production."""
@@ -49,16 +52,38 @@ _POLL_MS = 20
 
 def async_client(**defaults: Unpack[Options]) -> AsyncClient:
     """A client for asyncio with no records yet."""
-    client, memory = AsyncClient(_ADDRESS, token=_TOKEN, **defaults), Memory()
-    client._connect = lambda endpoint: memory
-    return client
+    return _with_records(AsyncClient(_ADDRESS, token=_TOKEN, **defaults), Memory())
 
 
 def client(**defaults: Unpack[Options]) -> Client:
     """A blocking client with no records yet."""
-    client, memory = Client(_ADDRESS, token=_TOKEN, **defaults), Memory()
-    client._connect = lambda endpoint: memory
-    return client
+    return _with_records(Client(_ADDRESS, token=_TOKEN, **defaults), Memory())
+
+
+def _with_records(made: _AnyClient, memory: Memory) -> _AnyClient:
+    made._connect = lambda endpoint: memory
+    if made._stand_in is not None:  # A test that creates a client expects it to be empty.
+        made._stand_in = None
+    return made
+
+
+@contextlib.contextmanager
+def isolated() -> Iterator[None]:
+    """Makes every client of the process, with its own options, use one new set of records instead of a sidecar.
+
+    Use it as a context manager or a decorator. In a `TestCase`, call `self.enterContext(isolated())` in `setUp`.
+    """
+    memory = Memory()
+    blocking = _with_records(Client(_ADDRESS, token=_TOKEN), memory)
+    concurrent = _with_records(AsyncClient(_ADDRESS, token=_TOKEN), memory)
+    blocking._stand_in = concurrent._stand_in = None
+    before = Client._stand_in, AsyncClient._stand_in
+    Client._stand_in, AsyncClient._stand_in = blocking._sidecar, concurrent._sidecar
+    try:
+        yield
+    finally:
+        Client._stand_in, AsyncClient._stand_in = before
+        blocking.close()
 
 
 @dataclass
@@ -90,6 +115,8 @@ class Memory:
     """Decides as a sidecar does, one call at a time."""
 
     address = _ADDRESS
+    replays_uncommitted = True
+    """Tests often run inside a transaction that never commits. A duplicate from any thread must not wait for it."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
