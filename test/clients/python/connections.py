@@ -8,6 +8,7 @@ from typing import Any
 import aiomysql
 import aiosqlite
 import asyncpg
+import pg8000.dbapi
 import psycopg
 import psycopg2
 import pymysql
@@ -40,12 +41,20 @@ def _sqlalchemy_session(places: dict[str, str]) -> Iterator[Any]:
         yield session
 
 
+def _pg8000(places: dict[str, str], autocommit: bool = False) -> Any:
+    connection = pg8000.dbapi.connect("test", unix_sock=f"{places['postgres']}/.s.PGSQL.5432", database="postgres")
+    connection.autocommit = autocommit
+    return connection
+
+
 BLOCKING: dict[str, Open] = {
     "sqlite3": lambda places: sqlite3.connect(places["sqlite"]),
     "sqlite3 that commits each statement": lambda places: sqlite3.connect(places["sqlite"], isolation_level=None),
     "psycopg": lambda places: psycopg.connect(_postgres(places)),
     "psycopg that commits each statement": lambda places: psycopg.connect(_postgres(places), autocommit=True),
     "psycopg2": lambda places: psycopg2.connect(_postgres(places)),
+    "pg8000": _pg8000,
+    "pg8000 that commits each statement": lambda places: _pg8000(places, autocommit=True),
     "PyMySQL": lambda places: pymysql.connect(**_mysql(places), database="postgres"),
     "PyMySQL that commits each statement": lambda places: pymysql.connect(
         **_mysql(places), database="postgres", autocommit=True

@@ -31,7 +31,7 @@ documented = {
 }
 exec(example("django settings"), {}, documented)
 settings.configure(
-    DATABASES={"default": DATABASE},
+    DATABASES={"default": DATABASE, "billing": {**DATABASE, "ATOMIC_REQUESTS": False}},
     ROOT_URLCONF=__name__,
     SECRET_KEY="test",
     ALLOWED_HOSTS=["*"],

@@ -4,21 +4,27 @@ import base64
 import contextlib
 import io
 import time
+import unittest
+import warnings
+from uuid import uuid4
 
 import pytest
 from django.contrib.auth import get_user_model
 from django.core import checks
 from django.core.asgi import get_asgi_application
 from django.core.exceptions import ImproperlyConfigured
-from django.db import DatabaseError, connection, transaction
+from django.db import DatabaseError, connection, connections, transaction
 from django.http import Http404, JsonResponse
 from django.middleware.csrf import get_token
-from django.test import Client, RequestFactory, override_settings
+from django.test import Client, RequestFactory, SimpleTestCase, override_settings
 from django.urls import path
 from django_project import Payment, documented_view, urlpatterns
+from ninja import NinjaAPI
+from ninja.security import HttpBearer, django_auth
+from rest_framework import serializers, viewsets
 from rest_framework.decorators import api_view
 from rest_framework.response import Response
-from support import LONG_LEASE, record_of, serving, until
+from support import LONG_LEASE, example, record_of, serving, until
 
 import onceward.django
 from onceward.v1.types_pb2 import Record
@@ -199,3 +205,112 @@ async def test_the_middleware_works_under_asgi(serve, browser, key, rows):
 def test_wrong_settings_fail_at_startup(wrong):
     with override_settings(**wrong), pytest.raises(ImproperlyConfigured):
         get_asgi_application()
+
+
+def test_a_write_to_another_database_is_reported_once(key):
+    def pay():
+        return Payment.objects.using("billing").create(ref=key).pk
+
+    def guard(name, function, **options):
+        return onceward.django.once(f"{name} {key}", key=lambda: uuid4().hex, **options)(function)
+
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always", onceward.UnguardedWrite)
+        guard("using", pay, using="billing")()
+        guard("reads", Payment.objects.using("billing").count)()
+        guard("nested", lambda: onceward.attempt().in_tx(connections["billing"], pay, part="billing"))()
+        for _ in range(2):
+            with pytest.raises(onceward.Retryable):
+                guard("wrong", lambda: pay() / 0)()
+    (text,) = [str(warning.message) for warning in caught if warning.category is onceward.UnguardedWrite]
+    assert text.startswith("'wrong") and "using='billing'" in text
+
+
+class PaymentSerializer(serializers.ModelSerializer):
+    class Meta:
+        model = Payment
+        fields = ("id", "ref")
+
+
+@pytest.mark.filterwarnings("error::onceward.ReplayDiffers")
+def test_the_documented_viewset(serve, rows):
+    names = {**globals(), "viewsets": viewsets}
+    exec(example("rest framework"), names)
+    post = serve(names["Payments"].as_view({"post": "create"}))
+    first = post()
+    assert (first.status_code, post().json(), rows()) == (201, first.json(), 1)
+
+
+def test_a_model_as_the_result_of_in_tx_is_a_usage_error(client, key, rows):
+    serializer = PaymentSerializer(data={"ref": key})
+    serializer.is_valid()
+    with pytest.raises(TypeError, match="Payment is not JSON"):
+        client.once("save", key, lambda: onceward.attempt().in_tx(connection, serializer.save), repeatable=True)
+    assert rows() == 0
+
+
+class Bearer(HttpBearer):
+    def authenticate(self, request, token):
+        return token if token == "text" else get_user_model().objects.filter(username=token).first()
+
+
+class AsyncBearer(HttpBearer):
+    async def authenticate(self, request, token):
+        return await get_user_model().objects.filter(username=token).afirst()
+
+
+def serve_ninja(key, auth):
+    api = NinjaAPI(auth=auth, urls_namespace=key)
+    api.post(key)(onceward.django.idempotent(required=True)(lambda request: {"id": create(key)}))
+    urlpatterns.append(path("", api.urls))
+
+
+@pytest.mark.parametrize("auth", [Bearer, AsyncBearer])
+def test_ninja_is_scoped_by_request_auth(serve, browser, key, rows, auth):
+    serve_ninja(key, auth())
+    post = serve(print)
+    browser.logout()
+    other = get_user_model().objects.create_user(f"other-{key}")
+    first, replay, others = (post(authorization=f"Bearer {name}").json()["id"] for name in (key, key, other.username))
+    assert first == replay != others
+    statuses = [post(authorization="Bearer wrong"), post(authorization=f"Bearer {key}", idempotency_key=None)]
+    assert ([response.status_code for response in statuses], rows()) == ([401, 400], 2)
+
+
+def test_ninja_needs_a_scope_for_a_token_and_checks_csrf_for_a_session(serve, browser, key, rows):
+    serve_ninja(key, [Bearer(), django_auth])
+    post = serve(print)
+    assert [post().status_code, post(x_csrftoken=None).status_code, post().status_code, rows()] == [200, 403, 200, 1]
+    browser.logout()
+    assert 'ONCEWARD["SCOPE"]' in str(post(authorization="Bearer text").exc_info[1])
+
+
+def test_isolated_test_cases_share_no_records(serve, key, rows):
+    post = serve(documented_view(lambda order: create(key)))
+
+    class Tests(SimpleTestCase):
+        databases = "__all__"
+
+        def setUp(self):
+            self.enterContext(onceward.testing.isolated())
+
+        def test_a(self):
+            with transaction.atomic():  # As in a TestCase.
+                self.assertEqual(post().json(), post().json())
+                self.assertEqual(Payment.objects.filter(ref=key).count(), 1)
+                transaction.set_rollback(True)
+
+        test_b = test_a
+
+    with override_settings(ONCEWARD={"CLIENT": onceward.testing.client()}):
+        result = unittest.defaultTestLoader.loadTestsFromTestCase(Tests).run(unittest.TestResult())
+    assert (result.testsRun, result.errors + result.failures) == (2, [])
+
+
+def test_an_old_effect_row_gives_another_request_422(serve, browser, key, rows):
+    post = serve(documented_view(lambda order: create(key)))
+    with onceward.testing.isolated():  # Its record is gone afterwards, as after the tombstone.
+        first = post()
+    headers = {"idempotency-key": key, "x-csrftoken": CSRF}
+    other = browser.post(f"/{key}", {"cents": 999}, content_type="application/json", headers=headers)
+    assert (other.status_code, post().json(), rows()) == (422, first.json(), 1)

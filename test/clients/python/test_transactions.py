@@ -20,7 +20,7 @@ from onceward import attempt
 from onceward.v1.types_pb2 import Record
 
 pytestmark = pytest.mark.filterwarnings("error::onceward.OpenTransaction")
-WITHOUT_HOOK = ["sqlite3", "psycopg", "psycopg2", "PyMySQL", "a connection of SQLAlchemy"]
+WITHOUT_HOOK = ["sqlite3", "psycopg", "psycopg2", "PyMySQL", "pg8000"]
 
 
 @pytest.fixture
@@ -107,7 +107,7 @@ def test_an_ordered_call_warns_and_completes(client, once, places, key):
     assert client.sequences.get(key).last == 1
 
 
-@pytest.mark.parametrize("driver", WITHOUT_HOOK)
+@pytest.mark.parametrize("driver", [*WITHOUT_HOOK, "a connection of SQLAlchemy"])
 def test_a_read_after_the_commit_is_not_the_rows_transaction(once, places, key, driver):
     with BLOCKING[driver](places) as tx:
         once(lambda: [pay_in(tx, key), tx.commit(), ask(tx, "SELECT COUNT(*) FROM payments")])

@@ -1,15 +1,34 @@
 """The client in real gunicorn and Celery worker processes."""
 
+import contextlib
 import os
+import signal
 import socket
 import subprocess
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
+import dramatiq
 import httpx
 import pytest
 import worker_celery
-from support import running
+from dramatiq.brokers.stub import StubBroker
+from support import LONG_LEASE, running, until
+
+import onceward
+from onceward._transport import connection
+
+
+@contextlib.contextmanager
+def stacks_on_timeout(server):
+    """Makes the processes of worker_flask.py print their stacks."""
+    try:
+        yield
+    except (TimeoutError, httpx.TimeoutException):
+        os.killpg(server.pid, signal.SIGURG)
+        time.sleep(2)
+        raise
 
 
 @pytest.mark.parametrize(
@@ -19,7 +38,7 @@ def test_gunicorn_replays_after_an_incomplete_body(key, flags):
     with socket.create_server(("127.0.0.1", 0)) as listener:
         fd, (host, port) = listener.fileno(), listener.getsockname()
         options = f"--no-control-socket -w 2 -t 300 -b fd://{fd} {flags}".split()
-        with running("gunicorn", *options, "worker_flask:app", pass_fds=[fd]):
+        with running("gunicorn", *options, "worker_flask:app", pass_fds=[fd]) as server, stacks_on_timeout(server):
             with socket.create_connection((host, port), timeout=120) as cut:
                 cut.sendall(
                     f"POST /pay HTTP/1.1\r\nhost: x\r\nidempotency-key: {key}\r\ncontent-length: 2\r\n\r\n{{".encode()
@@ -126,3 +145,32 @@ def test_celerys_own_retry_does_not_wait_for_the_lease(tasks, key):
 def test_a_permanent_error_fails_the_task(tasks, key, how, runs):
     error = tasks.fails.delay(key, how).get(timeout=120, propagate=False)
     assert (str(error), tasks.calls.llen(key)) == (how, runs)
+
+
+def test_a_thread_that_starts_during_the_scan_is_found(tmp_path, monkeypatch):
+    (tmp_path / "new").write_text("grpc_shutdown")
+    scans = iter([[tmp_path / "ended"], [tmp_path / "new"]])
+    monkeypatch.setattr(connection.glob, "glob", lambda pattern: next(scans))
+    assert connection._has_grpc_threads()
+
+
+def test_dramatiq_retries_after_its_time_limit_without_waiting_for_the_lease(client, key):
+    broker, receipts = StubBroker(), []
+    broker.emit_after("process_boot")
+
+    def charge():
+        until(lambda: onceward.attempt().number > 1)
+        return "receipt"
+
+    @dramatiq.actor(broker=broker, max_retries=5, time_limit=1000, min_backoff=10, max_backoff=20)
+    def pay():
+        receipts.append(client.once("charge", key, charge, **LONG_LEASE))
+
+    worker = dramatiq.Worker(broker, worker_threads=1, worker_timeout=50)
+    worker.start()
+    try:
+        pay.send()
+        broker.join(pay.queue_name, timeout=120_000)
+    finally:
+        worker.stop()
+    assert receipts == ["receipt"]

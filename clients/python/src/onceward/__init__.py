@@ -23,6 +23,7 @@ from ._errors import (
     Outcome,
     ReplayDiffers,
     Retryable,
+    UnguardedWrite,
 )
 from ._handle import Action, Verdict
 from ._lease import Lease
@@ -61,10 +62,13 @@ __all__ = [
     "SequenceResult",
     "Sequences",
     "StreamPosition",
+    "UnguardedWrite",
     "Verdict",
     "Workflow",
     "attempt",
 ]
+
+_INTEGRATIONS = ("asgi", "celery", "django", "fastapi", "flask", "grpc", "nats", "otel", "rabbitmq", "testing", "wsgi")
 
 for _name in __all__:
     if isinstance(_class := globals()[_name], type):
@@ -74,6 +78,6 @@ if not TYPE_CHECKING:  # Type checkers would accept every misspelled name.
 
     def __getattr__(name: str) -> object:
         """Imports an integration on first use, so that `import onceward` loads no framework."""
-        if name in ("asgi", "celery", "django", "fastapi", "grpc", "nats", "otel", "rabbitmq", "testing", "wsgi"):
+        if name in _INTEGRATIONS:
             return import_module(f"{__name__}.{name}")
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

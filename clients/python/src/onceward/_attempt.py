@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeVar, overload
 
 from ._db.drivers import TransactionMisuse, is_async
 from ._db.transactions import Transactions
-from ._errors import LeaseLost
+from ._errors import LeaseLost, NotRun, Outcome
 from ._results.codec import Codec, codec_for
 from ._transport.runtime import Handle, Stop, run_blocking
 from ._transport.status import CallError
@@ -44,6 +44,9 @@ _HEARTBEAT_POLL = 0.005
 _SHORTEST_LEASE_MS = 100
 """Sent with `end_lease`, so that a sidecar that does not know that field does not extend the lease."""
 
+FINAL_OUTCOMES = (Outcome.MISMATCH, Outcome.FAILED, Outcome.RESULT_GONE, Outcome.STALE)
+"""A later call would get the same outcome."""
+
 CURRENT: ContextVar[Attempt | None] = ContextVar("onceward.attempt", default=None)
 
 
@@ -55,6 +58,16 @@ def attempt() -> Attempt:
     if (current := CURRENT.get()) is None:
         raise LookupError("attempt() was called outside an effect: call it inside once, or require an Idempotency-Key")
     return current
+
+
+def note_not_run(subject: object, error: NotRun | None) -> None:
+    """Records on the running attempt whether the last inner call for that subject was rejected temporarily."""
+    if (outer := CURRENT.get()) is None:
+        return
+    if error is None or error.outcome in FINAL_OUTCOMES or error.outcome in (Outcome.REFUSED, Outcome.CONFLICT):
+        outer._blocked_on.discard(subject)
+    else:
+        outer._blocked_on.add(subject)
 
 
 @dataclass(frozen=True)
@@ -129,6 +142,8 @@ class Attempt:
             settings.begin.address.operation, self._repeatable, self._codec, settings.fingerprint
         )
         self._awaitables: list[_Asked[Any]] = []
+        self._blocked_on: set[object] = set()
+        """The inner calls that were rejected temporarily. An error response may be due to them, and is not stored."""
 
     @property
     def downstream_key(self) -> str:

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, TypedDict
 
+from ._attempt import note_not_run
 from ._errors import NotEnqueued, NotRun, Outcome
 from ._options import Key, settings_of
 from ._results.fingerprint import stable
@@ -68,7 +69,10 @@ async def enqueue(  # noqa: PLR0917
     try:
         response = await sidecar.retry(send, request, settings.traceparent, sidecar.call_timeout)
     except CallError as error:
-        raise NotEnqueued(error.outcome, error.retry_delay, error.reason(connection.address)) from None
+        failure = NotEnqueued(error.outcome, error.retry_delay, error.reason(connection.address))
+        note_not_run((topic, request.key), failure)
+        raise failure from None
+    note_not_run((topic, request.key), None)
     if response.outcome not in (EnqueueResponse.ACCEPTED, EnqueueResponse.DUPLICATE):
         raise NotEnqueued(Outcome.MISMATCH if response.outcome == EnqueueResponse.MISMATCH else Outcome.UNKNOWN)
     return Enqueued(response.event_id, response.outcome == EnqueueResponse.DUPLICATE)

@@ -87,6 +87,10 @@ class OpenTransaction(UserWarning):
     """An effect returned inside a transaction whose commit the client cannot observe."""
 
 
+class UnguardedWrite(UserWarning):
+    """A repeatable effect wrote to another database than the one that holds its row."""
+
+
 def warn_once(subject: tuple[str, str], warning: Warning) -> None:
     """Issues the warning once per operation and kind of problem."""
     if subject not in _warned:

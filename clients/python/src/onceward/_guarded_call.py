@@ -159,9 +159,11 @@ class GuardedCall:
         attempt()._transactions.allow_rollback()
         if said := ending_of(failure.__cause__):
             raise without_backoff(said)
-        if failure.code in _RETRYABLE or (failure.code in _AMBIGUOUS and self._method.ambiguous == "retry"):
+        is_blocked = bool(attempt()._blocked_on)  # The status may be due to an inner call, and must not be stored.
+        is_ambiguous = is_blocked or failure.code in _AMBIGUOUS
+        if failure.code in _RETRYABLE or (is_ambiguous and self._method.ambiguous == "retry"):
             raise Retryable(failure.text, after=_AT_ONCE)
-        if failure.code in _AMBIGUOUS and self._method.ambiguous == "hold":
+        if is_blocked or (is_ambiguous and self._method.ambiguous == "hold"):
             raise Held(failure.text) from failure.__cause__
         status = status_pb2.Status(code=failure.code.value[0], message=failure.text)
         for name, value in failure.trailing:

@@ -7,6 +7,7 @@ from time import monotonic
 from types import TracebackType
 from typing import Any
 
+from ._attempt import note_not_run
 from ._errors import LeaseLost, NotRun, Outcome
 from ._options import Settings
 from ._transport.runtime import Handle, Stop, run_blocking
@@ -44,7 +45,15 @@ class Lease:
         self._next: Handle | None = None
 
     async def acquire(self) -> None:
-        """Takes the lease, and waits for it where it is held."""
+        """Takes the lease, and waits for it if it is held."""
+        try:
+            await self._acquire()
+        except NotRun as error:
+            note_not_run(self._asked.resource, error)
+            raise
+        note_not_run(self._asked.resource, None)
+
+    async def _acquire(self) -> None:
         end = monotonic() + self._settings.wait
         failures = end + CALL_TIMEOUT
         is_late = False

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import secrets
 import sys
-from asyncio import CancelledError
 from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
-from functools import partial
+from functools import cache, partial
+from importlib import import_module
 from time import monotonic
 from typing import Any
 
-from ._attempt import CURRENT, Attempt
+from ._attempt import CURRENT, Attempt, note_not_run
 from ._complete import complete, release, store, store_error
 from ._db.django_writes import django_writes
 from ._db.transactions import RowResultGone, row_mismatch
@@ -48,7 +48,13 @@ _REFUSALS = {
 async def run_once(sidecar: Sidecar, settings: Settings, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
     """Runs the effect, or returns what it returned before."""
     codec = codec_of(effect, settings.returns)
-    started = await start(sidecar, settings, codec, args)
+    try:
+        started = await start(sidecar, settings, codec, args)
+    except NotRun as error:
+        note_not_run(settings.begin.address.SerializeToString(), error)
+        raise
+    if (outer := CURRENT.get()) is not None and outer._blocked_on:
+        note_not_run(settings.begin.address.SerializeToString(), None)
     if not isinstance(started, Attempt):
         return None if settings.is_message else codec.decode(started)
     work = run_attempt(started, effect, args)
@@ -162,6 +168,9 @@ async def _settle(
 async def run_attempt(attempt: Attempt, effect: Callable[..., Any], args: tuple[Any, ...] = ()) -> Any:
     """Runs the effect as that attempt, and stores how it ended."""
     runtime, transactions = attempt._sidecar.runtime, attempt._transactions
+    if "sqlalchemy.engine" in sys.modules:
+        _watch_sqlalchemy()
+    enclosing = CURRENT.get()
     running = CURRENT.set(attempt)
     try:
         with (
@@ -173,8 +182,12 @@ async def run_attempt(attempt: Attempt, effect: Callable[..., Any], args: tuple[
             attempt._require_awaited()
             if transactions.is_mismatch:
                 raise row_mismatch()
+            if transactions.sqlalchemy:
+                _watch_sqlalchemy().depend_on_uncommitted(transactions)
     except Exception as error:
         attempt.end()
+        if enclosing is not None:
+            enclosing._blocked_on |= attempt._blocked_on
         if transactions.is_mismatch:
             if transactions.is_undoable:  # The original request can still get its result.
                 await release(attempt)
@@ -184,9 +197,9 @@ async def run_attempt(attempt: Attempt, effect: Callable[..., Any], args: tuple[
         if outer is error:
             raise
         raise outer from outer.__cause__
-    except CancelledError:
-        if attempt._may_end_lease:
-            runtime.afterwards(attempt._end_lease())
+    except BaseException:  # Such as a cancellation, a task queue's time limit or KeyboardInterrupt.
+        attempt.end()
+        runtime.from_hook(attempt._end_lease())
         raise
     finally:
         attempt.end()
@@ -201,6 +214,14 @@ async def run_attempt(attempt: Attempt, effect: Callable[..., Any], args: tuple[
     if difference is not None:
         warn_of(attempt._settings.begin.address.operation, difference)
     return value
+
+
+@cache
+def _watch_sqlalchemy() -> Any:
+    """Registers the listeners that notice an effect's writes, and returns their module."""
+    if not hasattr(import_module("sqlalchemy.engine"), "AdaptedConnection"):  # Before 1.4.24.
+        return None
+    return import_module("._db.sqlalchemy_writes", __package__)
 
 
 def _store(attempt: Attempt, result: Result, value: Any) -> Awaitable[None]:

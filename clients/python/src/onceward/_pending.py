@@ -91,13 +91,17 @@ class Pending:
         """Keeps a second call in the same transaction from waiting for itself. None means: call the sidecar."""
         if settings.begin.fingerprint != self._attempt._settings.begin.fingerprint:
             return None
-        if all(commit.is_current() for commit in self._commits):
+        is_same_caller = self._caller is current_caller()
+        # Without a row, a second attempt would repeat the caller's own uncommitted writes.
+        has_own_writes = is_same_caller and not any(commit.row_id for commit in self._commits)
+        may_replay = has_own_writes or hasattr(self._attempt._sidecar.runtime.connection, "replays_uncommitted")
+        if all(commit.is_current() or (may_replay and commit.state == "open") for commit in self._commits):
             if (outer := CURRENT.get()) is not None:
                 for commit in self._commits:
                     outer._transactions.depend_on(commit)
             return Record(state=Record.SUCCEEDED, result=self._result, result_omitted=self._result.body_size > 0)
         # The caller may have another session by now, so only the row can decide.
-        if self._caller is current_caller() and self._attempt._may_end_lease and self._decided.acquire(blocking=False):
+        if is_same_caller and self._attempt._may_end_lease and self._decided.acquire(blocking=False):
             await self._attempt._end_lease()
         return None
 

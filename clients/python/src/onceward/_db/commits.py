@@ -10,8 +10,8 @@ from collections.abc import Callable
 from typing import Any, Literal
 
 from .._transport.runtime import run_blocking
-from .drivers import external_connection, is_async, is_django, is_idle, is_session, now, packages_of
-from .rows import Row, RowError
+from .drivers import RowError, external_connection, is_async, is_django, is_idle, is_session, packages_of, style_of
+from .rows import Row
 
 State = Literal["open", "committed", "rolled back"]
 _TRANSACTION_START = "SELECT EXTRACT(EPOCH FROM now())::text"
@@ -45,15 +45,21 @@ class Commit:
         return False
 
 
-async def follow(tx: Any, row_id: str) -> Commit:
-    """Starts to follow the open transaction of a connection."""
+async def follow(row: Row) -> Commit:
+    """Starts to follow the open transaction that holds the row."""
+    tx, row_id = row.tx, row.id
     if is_django(tx) and tx.in_atomic_block:
         return DjangoCommit(tx, row_id)
-    if is_session(tx):
-        if (outer := external_connection(tx)) is None:
-            return _SessionCommit(getattr(tx, "sync_session", tx), row_id)
-        tx = outer
-    commit = _PolledCommit(tx.connection if is_django(tx) else tx, row_id)
+    if is_session(tx) and external_connection(tx) is None:
+        from .sqlalchemy_commits import SessionCommit  # noqa: PLC0415  # An optional dependency.
+
+        return SessionCommit(getattr(tx, "sync_session", tx), row_id)
+    if style_of(tx) == "sqlalchemy":
+        from .sqlalchemy_commits import ConnectionCommit  # noqa: PLC0415
+
+        connection = external_connection(tx) or tx
+        return ConnectionCommit(getattr(connection, "sync_connection", connection), row_id)
+    commit = _PolledCommit(tx.connection if is_django(tx) else tx, row_id) if row.probe is None else _AskedCommit(row)
     await commit.start()
     return commit
 
@@ -80,37 +86,26 @@ class DjangoCommit(Commit):
         return self.state == "open" and current is self._connection and current.in_atomic_block
 
 
-class _SessionCommit(Commit):
-    """Uses the events of a SQLAlchemy session."""
+class _AskedCommit(Commit):
+    """For a library that does not report its transactions: queries the database when the effect returns."""
 
-    def __init__(self, session: Any, row_id: str) -> None:
-        from sqlalchemy import event  # noqa: PLC0415  # An optional dependency.
+    has_hook = False
 
-        super().__init__(row_id)
-        self._has_row = False
-        if _SessionCommit not in session.info:
-            event.listen(session, "before_commit", self._before_commit)
-            event.listen(session, "after_commit", self._after_commit)
-            event.listen(session, "after_transaction_end", self._after_end)
-        session.info.setdefault(_SessionCommit, []).append(self)
+    def __init__(self, row: Row) -> None:
+        super().__init__(row.id)
+        assert row.probe is not None
+        self._row, self._probe = row, row.probe
+        self._mark = ""
 
-    @staticmethod
-    def _before_commit(session: Any) -> None:
-        # A rolled back savepoint may have removed the row. In an aborted transaction this query fails the commit.
-        if not session.in_nested_transaction():
-            for commit in session.info[_SessionCommit]:
-                commit._has_row = run_blocking(Row(session, commit.row_id).exists())
+    async def start(self) -> None:
+        self._mark = await self._probe.mark()
 
-    @staticmethod
-    def _after_commit(session: Any) -> None:
-        if not session.in_nested_transaction():
-            for commit in session.info[_SessionCommit]:
-                commit._end(commit._has_row)
-
-    @staticmethod
-    def _after_end(session: Any, transaction: Any) -> None:
-        while transaction.parent is None and session.info[_SessionCommit]:
-            session.info[_SessionCommit].pop()._end(False)
+    async def refresh(self) -> None:
+        if (
+            self.state == "open"
+            and (committed := await self._probe.has_committed(self._mark, self._row.exists)) is not None
+        ):
+            self._end(committed)
 
 
 class _PolledCommit(Commit):
@@ -130,9 +125,7 @@ class _PolledCommit(Commit):
         self._transaction: object = None
 
     async def start(self) -> None:
-        if "sqlalchemy" in self._packages:
-            self._transaction = getattr(self._tx, "sync_connection", self._tx).get_transaction()
-        elif self._packages & {"psycopg", "psycopg2"}:
+        if self._packages & {"psycopg", "psycopg2"}:
             self._transaction = await self._row.value_of(_TRANSACTION_START)
 
     async def refresh(self) -> None:
@@ -148,8 +141,6 @@ class _PolledCommit(Commit):
 
     async def _is_open(self) -> bool:
         tx = self._tx
-        if "sqlalchemy" in self._packages:
-            return getattr(tx, "sync_connection", tx).get_transaction() is self._transaction
         if self._transaction is not None:
             status = tx.info.transaction_status
             if status != _IN_TRANSACTION:
@@ -169,12 +160,7 @@ class _PolledCommit(Commit):
             if "psycopg_pool" in sys.modules or tx.info.transaction_status not in (_IDLE, _IN_TRANSACTION):
                 return False
             return await self._query_libpq(self._row.count_query) == "0"
-        if "sqlalchemy" in self._packages and not tx.in_transaction():
-            try:
-                return not await self._row.exists()
-            finally:
-                await now(tx.rollback())
-        return bool(self._packages & {"sqlalchemy", "asyncpg", "sqlite3", "aiosqlite"}) and not await self._row.exists()
+        return bool(self._packages & {"asyncpg", "sqlite3", "aiosqlite"}) and not await self._row.exists()
 
     async def _query_libpq(self, sql: str) -> str:
         """Unlike a psycopg cursor, libpq does not begin a transaction."""

@@ -1,18 +1,15 @@
-"""Notices when an effect writes inside a Django transaction that began before it, as under ATOMIC_REQUESTS."""
+"""Notices Django writes that the effect does not control: in a surrounding transaction, or in another database."""
 
 from __future__ import annotations
 
 import contextlib
-import re
 import sys
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from .._errors import UnguardedWrite, warn_once
 from .commits import Commit, DjangoCommit
-
-_READ = re.compile(r"\s*(SELECT|SAVEPOINT|RELEASE|ROLLBACK)\b", re.IGNORECASE)
-_CALL = re.compile(r"\b(?!(COUNT|SUM|MIN|MAX|AVG|EXISTS|COALESCE|UPPER|LOWER)\()\w+\(", re.IGNORECASE)
-"""A SELECT that calls any other function may write."""
+from .statements import is_write, may_write
 
 
 @contextlib.contextmanager
@@ -21,7 +18,7 @@ def django_writes(depend_on: Callable[[Commit], None]) -> Iterator[None]:
     written: set[Any] = set()
 
     def observe(execute: Callable[..., Any], sql: Any, params: Any, many: bool, context: Any) -> Any:
-        if not isinstance(sql, str) or not _READ.match(sql) or _CALL.search(sql):
+        if may_write(sql):
             written.add(context["connection"])
         return execute(sql, params, many, context)
 
@@ -34,3 +31,30 @@ def django_writes(depend_on: Callable[[Commit], None]) -> Iterator[None]:
         yield
     for connection in written:
         depend_on(DjangoCommit(connection))
+
+
+@contextlib.contextmanager
+def other_aliases(own: Any, operation: str) -> Iterator[None]:
+    """Warns if the block writes to a database that has no effect row, because a retry would repeat that write."""
+    written: set[str] = set()
+    guarded: set[str] = set()
+
+    def observe(execute: Callable[..., Any], sql: Any, params: Any, many: bool, context: Any) -> Any:
+        if is_write(sql):
+            (guarded if "onceward_effects" in sql else written).add(context["connection"].alias)
+        return execute(sql, params, many, context)
+
+    connections = sys.modules["django.db"].connections
+    try:
+        with contextlib.ExitStack() as wrappers:
+            for alias in connections:
+                if alias != own.alias:
+                    wrappers.enter_context(connections[alias].execute_wrapper(observe))
+            yield
+    finally:
+        for alias in written - guarded:
+            text = (
+                f"{operation!r} wrote to the database {alias!r}, but its transaction is on {own.alias!r}, so a retry "
+                f"can repeat that write. Pass using={alias!r} to onceward.django.once, or use in_tx on each database."
+            )
+            warn_once((operation, f"alias {alias}"), UnguardedWrite(text))

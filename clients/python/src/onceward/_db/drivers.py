@@ -7,6 +7,12 @@ import inspect
 import sys
 from typing import Any
 
+from .._errors import OncewardError
+
+
+class RowError(OncewardError):
+    """The effect's row could not be written or read. The transaction is rolled back, or has to be."""
+
 
 class TransactionMisuse(RuntimeError):
     """The application uses its transaction in a way that a retry cannot fix."""
@@ -66,14 +72,25 @@ def packages_of(tx: Any) -> list[str]:
 
 
 def style_of(tx: Any) -> str:
-    """How the driver writes placeholders, as the module of a driver says itself."""
+    """The placeholder style that the driver's module declares. Empty if it declares none."""
     if _is_asyncpg(tx):
         return "asyncpg"
     packages = packages_of(tx)
     if "sqlalchemy" in packages:
         return "sqlalchemy"
     styles = (getattr(sys.modules.get(package), "paramstyle", None) for package in packages)
-    return next((style for style in styles if style), "format")
+    return next((style for style in styles if style), "")
+
+
+def reports_transactions(tx: Any) -> bool:
+    """Whether `autocommits` can tell from the driver. Otherwise the database has to be queried."""
+    return (
+        is_django(tx)
+        or style_of(tx) in ("asyncpg", "sqlalchemy")
+        or (hasattr(tx, "isolation_level") and isinstance(getattr(tx, "in_transaction", None), bool))
+        or (hasattr(getattr(tx, "info", None), "transaction_status") and hasattr(tx, "autocommit"))
+        or (hasattr(tx, "server_status") and hasattr(tx, "get_autocommit"))
+    )
 
 
 def is_idle(tx: Any) -> bool | None:
@@ -101,10 +118,10 @@ async def autocommits(tx: Any) -> bool:
     """Whether the next statement would be committed on its own."""
     if style_of(tx) != "sqlalchemy":
         return bool(is_idle(tx))
-    return bool(await tx.run_sync(_engine_autocommits)) if is_async(tx) else _engine_autocommits(tx)
+    return bool(await tx.run_sync(engine_autocommits)) if is_async(tx) else engine_autocommits(tx)
 
 
-def _engine_autocommits(tx: Any) -> bool:
+def engine_autocommits(tx: Any) -> bool:
     """SQLAlchemy reports a transaction even under AUTOCOMMIT, so this checks the driver."""
     connection = tx.connection() if is_session(tx) else tx
     if not connection.in_transaction():
@@ -122,10 +139,15 @@ def _has_autobegun(tx: Any) -> bool:
     return origin is not None and origin.name == "AUTOBEGIN"
 
 
-async def begin(tx: Any) -> Any:
-    """Begins a transaction, and returns what ends it: an object with `commit` and `rollback`."""
+async def begin(tx: Any, probed_idle: bool = False) -> Any:
+    """Begins a transaction, and returns an object with `commit` and `rollback`.
+
+    `probed_idle`: the database has shown that the connection is in autocommit mode.
+    """
     if is_django(tx):
-        return _Atomic(tx)
+        from django.db.transaction import atomic  # noqa: PLC0415  # An optional dependency.
+
+        return _Block(atomic(using=tx.alias))
     idle = is_idle(tx)
     if idle is False and not _has_autobegun(tx):
         raise TransactionMisuse("this connection is already in a transaction: end it before in_tx, or use once_in")
@@ -133,9 +155,13 @@ async def begin(tx: Any) -> Any:
         transaction = tx.transaction()
         await transaction.start()
         return transaction
-    if idle:
+    if probed_idle and not is_async(tx) and callable(getattr(tx, "transaction", None)):
+        return _Block(tx.transaction())  # The library must know of it, or its nested blocks would commit.
+    if idle or probed_idle:
         await _say(tx, "BEGIN")
         return _Said(tx)
+    if not (hasattr(tx, "commit") and hasattr(tx, "rollback")):
+        raise TransactionMisuse(f"{type(tx).__name__} has no commit and rollback: use once_in in your own transaction")
     return tx
 
 
@@ -145,14 +171,11 @@ async def _say(tx: Any, statement: str) -> None:
     await now(cursor.close())
 
 
-class _Atomic:
-    """A Django `atomic()` block, which is a savepoint inside another one."""
+class _Block:
+    """A transaction that is a context manager, such as Django's `atomic()`, which is a savepoint inside another one."""
 
-    def __init__(self, connection: Any) -> None:
-        from django.db.transaction import atomic  # noqa: PLC0415  # An optional dependency.
-
+    def __init__(self, block: Any) -> None:
         self._block = contextlib.ExitStack()
-        block: Any = atomic(using=connection.alias)
         self._block.enter_context(block)
 
     def commit(self) -> None:

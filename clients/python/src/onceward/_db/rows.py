@@ -13,8 +13,20 @@ import sys
 from collections.abc import Mapping
 from typing import Any
 
-from .._errors import OncewardError
-from .drivers import TransactionMisuse, autocommits, is_sqlite, now, packages_of, style_of, unwrap
+from .drivers import (
+    RowError,
+    TransactionMisuse,
+    autocommits,
+    begin,
+    is_session,
+    is_sqlite,
+    now,
+    packages_of,
+    reports_transactions,
+    style_of,
+    unwrap,
+)
+from .probe import Probe
 
 SCHEMA = """CREATE TABLE IF NOT EXISTS onceward_effects (
   id CHAR(64) NOT NULL PRIMARY KEY,
@@ -28,18 +40,22 @@ _MYSQL_SYNTAX_ERROR = re.compile(r"\b1064\b")
 _OLD_SQLITE_ERROR = 'near "RETURNING"'
 """SQLite has RETURNING since 3.35."""
 _HEX = re.compile("'([0-9a-f]{64})'")
-_PLACEHOLDERS = {"qmark": "?", "numeric": ":1", "named": ":result", "sqlalchemy": ":result", "asyncpg": "$1"}
-
-
-class RowError(OncewardError):
-    """The row could not be written or read: the transaction is undone, or has to be."""
+_PLACEHOLDERS = {
+    "qmark": "?",
+    "numeric": ":1",
+    "named": ":result",
+    "sqlalchemy": ":result",
+    "asyncpg": "$1",
+    "pyformat": "%(result)s",
+}
 
 
 class Row:
     """The row of one effect in one transaction."""
 
     def __init__(self, tx: Any, number: str, fingerprint: bytes | None = None) -> None:
-        if not any(hasattr(tx, method) for method in ("cursor", "execute")) or hasattr(tx, "acquire"):
+        can_query = hasattr(tx, "cursor") or is_session(tx) or style_of(tx) in ("asyncpg", "sqlalchemy")
+        if not (can_query and (hasattr(tx, "cursor") or hasattr(tx, "execute"))) or hasattr(tx, "acquire"):
             raise TypeError(f"{type(tx).__name__} is not a connection: pass a database connection or a session")
         self.tx = unwrap(tx)
         self.id = number  # It is hex, and needs no placeholder.
@@ -52,11 +68,18 @@ class Row:
         self._style = style_of(self.tx)
         self._is_mysql = False
         self._has_returning = True
+        self.probe = None if reports_transactions(self.tx) else Probe(self.tx, self.value_of)
+
+    async def begin(self) -> Any:
+        """Begins a transaction for the row, and returns an object with `commit` and `rollback`."""
+        return await begin(self.tx, self.probe is not None and await self.probe.autocommits())
 
     async def insert(self) -> bool:
         """Writes the row; False where it was there before."""
         try:
-            is_outside = await autocommits(self.tx)
+            is_outside = await (autocommits(self.tx) if self.probe is None else self.probe.autocommits())
+        except RowError:
+            raise
         except Exception as error:  # A session connects here.
             raise RowError(f"could not begin the transaction: {error}") from error
         if is_outside:
@@ -64,6 +87,8 @@ class Row:
                 "the effect's row must be written in a transaction: "
                 "begin one on this connection first, and do not use the AUTOCOMMIT isolation level"
             )
+        if self.probe is not None:
+            await self._check_parameters(self.probe.dialect)
         if self._digest is None:
             self.is_new = self.id in await self._insert({self.id: None})
         else:
@@ -71,6 +96,26 @@ class Row:
         if not self.is_new:
             self.identity = await self._identify()
         return self.is_new
+
+    async def _check_parameters(self, dialect: str) -> None:
+        """Rejects a library now that could not save the result after the effect."""
+        self._is_mysql = dialect == "mysql"
+        self._has_returning = not self._is_mysql
+        self._style = self._style or ("qmark" if dialect == "sqlite" else "format")
+        problem: object = "it returned no rows"
+        try:
+            if (await self._ask(f"SELECT CAST({self._placeholder} AS CHAR(2))", "ok"))[1] == [["ok"]]:
+                return
+        except RowError as error:
+            problem = error.__cause__
+        raise TransactionMisuse(
+            f"{type(self.tx).__name__} cannot run a query with a {self._placeholder} parameter ({problem}): "
+            "pass the driver's own connection"
+        )
+
+    @property
+    def _placeholder(self) -> str:
+        return _PLACEHOLDERS.get(self._style, "%s")
 
     async def _insert_with(self, digest: str) -> None:
         """Also writes or compares the fingerprint row. A NULL digest matches every request."""
@@ -118,7 +163,7 @@ class Row:
     async def _identify(self) -> list[str]:
         # PostgreSQL's created_at has microseconds. The other databases have only seconds, so their name is added.
         columns = "*, @@hostname, @@port, DATABASE()" if self._is_mysql else "*"
-        if is_sqlite(self.tx):
+        if is_sqlite(self.tx) if self.probe is None else self.probe.dialect == "sqlite":
             columns += ", (SELECT file FROM pragma_database_list WHERE name = 'main')"
         return [str(value) for value in await self._values_of(self._select(columns))]
 
@@ -130,8 +175,7 @@ class Row:
             )
 
     async def _update(self, result: str, condition: str = "") -> bool:
-        placeholder = _PLACEHOLDERS.get(self._style, "%s" if self._style == "format" else "%(result)s")
-        sql = f"UPDATE onceward_effects SET result = {placeholder} WHERE id = '{self.id}'{condition}"
+        sql = f"UPDATE onceward_effects SET result = {self._placeholder} WHERE id = '{self.id}'{condition}"
         return await self._writes(sql, result)
 
     async def read(self) -> str | None:

@@ -12,8 +12,9 @@ from .._errors import Fatal, NotRun, Outcome, Retryable, ending_of
 from .._results.codec import Codec, codec_of, warn_of
 from .._transport.runtime import checked_result
 from .commits import Commit, follow
-from .drivers import TransactionMisuse, begin, external_connection, is_django, now
-from .rows import Row, RowError
+from .django_writes import other_aliases
+from .drivers import RowError, TransactionMisuse, external_connection, is_django, now
+from .rows import Row
 from .turns import inside, turn_on
 
 _FAILED = "failed: "
@@ -32,6 +33,14 @@ _CONTROL_FLOW = {
 
 class RowResultGone(NotRun):
     """The row exists, but its result cannot be restored."""
+
+
+class _WrongResultType(TransactionMisuse, TypeError):
+    """A result that is not JSON, such as a model. A retry cannot fix it."""
+
+
+class _WrongResultValue(TransactionMisuse, ValueError):
+    """The same for a value such as NaN."""
 
 
 def row_mismatch() -> NotRun:
@@ -53,6 +62,12 @@ class Transactions:
         """The application's transactions that the result depends on. True if a rollback means that it is wrong."""
         self.is_ambiguous = False
         """The effect has done more than its transaction, which no rollback undoes."""
+        self.sqlalchemy: dict[Any, Any] = {}
+        """The sessions that the effect has used, and the connections that it has written on, with their transaction."""
+        self.is_request = False
+        """The effect is an HTTP handler, whose exceptions a framework turns into responses."""
+        self.allows_rollback = False
+        self._rolled_back_by: Exception | None = None
         self.is_mismatch = False
         """A row belongs to another request. The attempt ends as MISMATCH, even if the effect catches the error."""
 
@@ -72,6 +87,11 @@ class Transactions:
     def allow_rollback(self) -> None:
         """For an error response, which stays true if its transaction is rolled back."""
         self.commits.clear()
+        self.allows_rollback = True
+
+    def is_undone_by(self, error: BaseException | None) -> bool:
+        """Whether a request failed because `in_tx` rolled back, so that it can run again. None: the cause is hidden."""
+        return self.is_undoable and self._rolled_back_by is not None and error in (None, self._rolled_back_by)
 
     def undone(self, error: Exception) -> Exception:
         """The error to raise after a rollback. The effect may have done more than its transaction, so it is only
@@ -103,7 +123,7 @@ class Transactions:
 
     async def _follow(self, row: Row) -> None:
         # A row that was found is followed too: an earlier attempt may have written it in this same transaction.
-        commit = await follow(row.tx, row.id)
+        commit = await follow(row)
         self.depend_on(commit, required=row.is_new)
         self._used.append((row, commit))
 
@@ -141,9 +161,14 @@ class Transactions:
     async def _run(self, row: Row, codec: Codec, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         if not await self._insert(row):
             return await self._load(row, codec)
-        with inside(row.tx):
+        watches_aliases = self._repeatable and is_django(row.tx)
+        with inside(row.tx), other_aliases(row.tx, self._operation) if watches_aliases else contextlib.nullcontext():
             value = checked_result(await now(effect(*args)))
-        text, metadata, difference = codec.dumps(value)
+        try:
+            text, metadata, difference = codec.dumps(value)
+        except (TypeError, ValueError) as error:
+            kind = _WrongResultType if isinstance(error, TypeError) else _WrongResultValue
+            raise kind(f"the result cannot be stored in the effect's row, so return an id instead: {error}") from error
         if difference is not None and codec.hint is Any:
             typed = self._codec.dumps(value)
             if typed.difference is None or (typed.difference.fails and typed.difference.path != "$"):
@@ -177,13 +202,20 @@ class Transactions:
         tx = row.tx
         try:
             async with turn_on(tx):
-                value = await _transact(row, work)
+                value, commit = await _transact(row, work)
         except Exception as error:
             outer = self.undone(error)
             if outer is error:
                 raise
+            if self.is_request and not isinstance(error, RowError):
+                self._rolled_back_by = error  # The application's error handlers need its own exception.
+                raise
             raise outer from error
-        if (is_django(tx) and not tx.get_autocommit()) or external_connection(tx) is not None:
+        self._rolled_back_by = None
+        if commit is not None and commit.state != "committed":  # The library's commit() did not commit.
+            self.depend_on(commit, required=row.is_new)
+            self._used.append((row, commit))
+        elif (is_django(tx) and not tx.get_autocommit()) or external_connection(tx) is not None:
             await self._follow(row)  # It was only a savepoint.
         else:
             self._supersede(row.id)
@@ -199,10 +231,12 @@ class Transactions:
         raise RuntimeError("the effect failed in this attempt, but succeeded in another attempt")
 
 
-async def _transact(row: Row, work: Callable[[Row], Awaitable[Any]]) -> Any:
-    transaction = await begin(row.tx)
+async def _transact(row: Row, work: Callable[[Row], Awaitable[Any]]) -> tuple[Any, Commit | None]:
+    """Returns the work's value and, for a library that does not report its transactions, the state of the commit."""
+    transaction = await row.begin()
     try:
         value = await work(row)
+        commit = None if row.probe is None else await follow(row)
         await now(transaction.commit())
     except BaseException as error:
         await _undo(transaction)
@@ -212,13 +246,15 @@ async def _transact(row: Row, work: Callable[[Row], Awaitable[Any]]) -> Any:
                 "do not commit inside in_tx (use flush() to get generated ids)"
             ) from error
         raise
-    return value
+    if commit is not None:
+        await commit.refresh()
+    return value, commit
 
 
 async def _was_committed_early(row: Row) -> bool:
     """Whether the row has survived the rollback without a result."""
     with contextlib.suppress(Exception):  # A broken connection: the next attempt finds such a row.
-        transaction = await begin(row.tx)
+        transaction = await row.begin()
         try:
             return await row.exists() and await row.read() is None
         finally:

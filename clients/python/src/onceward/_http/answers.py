@@ -7,11 +7,11 @@ import hashlib
 import json
 import math
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from email.message import Message
 from http import HTTPStatus
-from typing import Literal
+from typing import Any, Literal
 from uuid import UUID
 
 from .._errors import NotRun, Outcome, Retryable
@@ -25,6 +25,9 @@ keeps the answer and repeats it; `retry` lets the next request run.
 Headers = list[tuple[bytes, bytes]]
 
 METHODS = ("POST", "PATCH")
+FORMS = ("application/x-www-form-urlencoded", "multipart/form-data")
+RETRY_STATUSES = (401, 408, 425, 429)
+"""After these responses the next request runs the handler again."""
 ANSWER_MAX = 1 << 20
 """The longest answer that waits until it is stored. A longer one is sent while it is written, and not kept."""
 _KEY = re.compile("[ -~]{1,255}")
@@ -96,11 +99,27 @@ def fingerprint(method: str, target: bytes, content_type: bytes, body: bytes) ->
     return hashlib.sha256(b"%s %s\n%s\n%s" % (method.encode(), target, content_type, body)).digest()
 
 
+def form_body(
+    fields: Iterable[tuple[str, list[str]]], files: Iterable[tuple[str, list[Any]]], name_of: Callable[[Any], Any]
+) -> bytes:
+    """Stands for the body of a parsed form in its fingerprint."""
+
+    def digest(file: Any) -> tuple[str, str]:
+        content = hashlib.sha256()
+        file.seek(0)
+        while chunk := file.read(1 << 16):
+            content.update(chunk)
+        file.seek(0)
+        return name_of(file), content.hexdigest()
+
+    return json.dumps([sorted(fields), sorted((name, list(map(digest, given))) for name, given in files)]).encode()
+
+
 def to_result(answer: Answer, ambiguous: Ambiguous) -> Result:
     """The answer as it is stored. Raises where the next request may run, or where nobody knows."""
     status = answer.status
     failed = f"the application responded with {status}"
-    if status in (401, 408, 425, 429) or (status >= 500 and ambiguous == "retry"):
+    if status in RETRY_STATUSES or (status >= 500 and ambiguous == "retry"):
         raise Retryable(failed, after=_AT_ONCE)
     if status >= 500 and ambiguous == "hold":
         raise Held(failed)

@@ -6,9 +6,9 @@ from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 from urllib.parse import unquote, urljoin, urlsplit
 
-from .._attempt import Attempt, attempt
+from .._attempt import FINAL_OUTCOMES, Attempt, attempt
 from .._client import AsyncClient, Client
-from .._errors import NotRun, Outcome, ending_of, without_backoff
+from .._errors import NotRun, Outcome, Retryable, ending_of, without_backoff
 from .._once import run_attempt, start
 from .._options import Settings, settings_of
 from .._pending import is_rolled_back
@@ -17,12 +17,11 @@ from .._results.values import Result
 from .._transport.sidecar import Sidecar
 from .._transport.status import CallError
 from ..v1.idempotency_pb2 import GetRequest, SessionRequest
-from .answers import Ambiguous, Answer, of_result, refusal, to_result
+from .answers import RETRY_STATUSES, Ambiguous, Answer, of_result, refusal, to_result
 
 GUARDED = "onceward.guarded"
 """Set in the WSGI environ or ASGI scope, so that a second middleware lets the request pass."""
 _HOPS_MAX = 5
-_FINAL = (Outcome.MISMATCH, Outcome.FAILED, Outcome.RESULT_GONE, Outcome.STALE)
 
 
 class KeyedRequest(NamedTuple):
@@ -49,7 +48,10 @@ async def admit(client: Client | AsyncClient, request: KeyedRequest, options: Ma
             try:
                 if is_this_request:
                     started = await start(sidecar, settings, codec, ())
-                    return started if isinstance(started, Attempt) else of_result(codec.decode(started))
+                    if not isinstance(started, Attempt):
+                        return of_result(codec.decode(started))
+                    started._transactions.is_request = True
+                    return started
             except NotRun as error:
                 if error.outcome is not Outcome.MISMATCH:
                     raise
@@ -98,11 +100,16 @@ def result_of(answer: Answer | None, error: BaseException | None, ambiguous: Amb
     """What to store for a handler's response and the exception that led to it. Raises if nothing is stored."""
     if said := ending_of(error):
         raise without_backoff(said)
+    current, status = attempt(), 500 if answer is None else answer.status
+    is_blocked = status >= 400 and bool(current._blocked_on)
+    if (status >= 500 or is_blocked) and current._transactions.is_undone_by(error):
+        raise Retryable(str(error or f"the application responded with {status}"), after=0) from error
     if error is not None and answer is None and ambiguous == "hold":
         raise error
-    if isinstance(error, NotRun) and error.outcome not in _FINAL and answer is not None and answer.status < 500:
-        answer = None  # The 409 of an inner once must not become this request's permanent response.
-    answer = answer or Answer(500)
-    if answer.status >= 400:
-        attempt()._transactions.allow_rollback()
-    return to_result(answer, ambiguous)
+    if status >= 400:
+        current._transactions.allow_rollback()
+    if is_blocked or (isinstance(error, NotRun) and error.outcome not in FINAL_OUTCOMES and status < 500):
+        # The 409 of an inner once must not become this request's permanent response.
+        failure = Answer(status if status in RETRY_STATUSES and is_blocked else 500)
+        return to_result(failure, "retry" if ambiguous == "retry" else "hold")
+    return to_result(answer or Answer(500), ambiguous)

@@ -23,7 +23,7 @@ from .._http.bodies import BODY_MEMORY, BodyMemory
 from .._http.guard import GUARDED, KeyedRequest, admit, result_of, run_handler
 from .._options import Options
 from .._transport.runtime import run_blocking
-from ._request import authenticated, fingerprint_of, read_body, scope_of
+from ._request import authenticated, fingerprint_of, ninja_operation, read_body, scope_of
 from ._settings import client, setting
 
 if TYPE_CHECKING:
@@ -74,6 +74,7 @@ checks.register(_check_middleware, checks.Tags.urls)
 def _options_of(view: Any, method: str) -> _ViewOptions:
     kind = getattr(view, "view_class", None) or getattr(view, "cls", None)
     handler = getattr(kind, (getattr(view, "actions", None) or {}).get(method, method), None)
+    handler = handler or getattr(ninja_operation(view, method.upper()), "view_func", None)
     places = (handler, view, kind, *_wrapped_by(handler), *_wrapped_by(view))
     marked: list[Any] = [place for place in places if hasattr(place, "onceward_options")]
     return marked[0].onceward_options if marked else _ViewOptions()
@@ -120,6 +121,11 @@ class IdempotencyKey:
             outside = CURRENT.set(None)
             try:
                 response = self._get_response(request)
+            except BaseException:  # Django turns every Exception into a response.
+                if call.attempt is not None:
+                    call.attempt.end()
+                    run_blocking(call.attempt._end_lease())
+                raise
             finally:
                 CURRENT.reset(outside)
                 if call.attempt is not None:

@@ -1,0 +1,20 @@
+"""Classifies SQL statements by their text."""
+
+from __future__ import annotations
+
+import re
+
+_READ = re.compile(r"\s*(SELECT|SAVEPOINT|RELEASE|ROLLBACK)\b", re.IGNORECASE)
+_CALL = re.compile(r"\b(?!(COUNT|SUM|MIN|MAX|AVG|EXISTS|COALESCE|UPPER|LOWER)\()\w+\(", re.IGNORECASE)
+"""A SELECT that calls any other function may write."""
+_WRITE = re.compile(r"\s*(INSERT|UPDATE|DELETE|MERGE|REPLACE)\b", re.IGNORECASE)
+
+
+def may_write(sql: object) -> bool:
+    """False only for a statement that certainly changes no data."""
+    return not isinstance(sql, str) or not _READ.match(sql) or bool(_CALL.search(sql))
+
+
+def is_write(sql: object) -> bool:
+    """True only for a statement that is meant to change data."""
+    return isinstance(sql, str) and bool(_WRITE.match(sql))

@@ -1,0 +1,167 @@
+"""Which error responses are stored, whoever has turned the exception into a response; and Flask's view decorator."""
+
+import io
+import time
+
+import flask
+import flask_login
+import grpc
+import pytest
+from connections import BLOCKING, ask
+from fastapi import FastAPI, Response
+from support import LONG_LEASE, example, insert, serving, serving_grpc
+
+import onceward
+
+
+class InsufficientFunds(Exception):
+    pass
+
+
+@pytest.fixture
+def bank(places):
+    with BLOCKING["psycopg"](places) as connection:
+        yield connection
+
+
+@pytest.fixture(params=["wsgi", "flask", "asgi", "fastapi"])
+def serve(request, client, aclient, key):
+    """Guards a blocking view, maps exceptions to statuses, and returns a function that posts to it."""
+
+    def in_flask(view, statuses, options):
+        app = flask.Flask(__name__)
+        for kind, status in statuses.items():
+            app.register_error_handler(kind, lambda error, status=status: ("", status))
+        if request.param == "wsgi":
+            app.wsgi_app = onceward.wsgi.IdempotencyKey(app.wsgi_app, client, lambda _: "alice", **options)
+        else:
+            view = onceward.flask.idempotent(client, lambda _: "alice", **options)(view)
+        app.post("/")(view)
+
+        async def post():
+            return app.test_client().post("/", headers={"idempotency-key": key}).status_code
+
+        return post
+
+    def in_fastapi(view, statuses, options):
+        app = FastAPI()
+        for kind, status in statuses.items():
+            app.add_exception_handler(kind, lambda _, error, status=status: Response(status_code=status))
+        if request.param == "asgi":
+            app.add_middleware(onceward.asgi.IdempotencyKey, client=aclient, scope=lambda _: "alice", **options)
+        else:
+            app.router.route_class = onceward.fastapi.route(aclient, lambda: "alice", **options)
+        app.post("/")(view)
+
+        async def post():
+            async with serving(app) as http:
+                return (await http.post("/", headers={"idempotency-key": key})).status_code
+
+        return post
+
+    build = in_flask if request.param in ("wsgi", "flask") else in_fastapi
+    return lambda view, statuses, **options: build(view, statuses, options)
+
+
+@pytest.fixture
+def busy(client, key):
+    """Makes the inner key busy, and returns a function that frees it."""
+    started = onceward._once.start(client._sidecar(), onceward._options.settings_of("inner", key, LONG_LEASE), None, ())
+    held = onceward._transport.runtime.run_blocking(started)
+    return lambda: onceward._transport.runtime.run_blocking(onceward._once.run_attempt(held, str))
+
+
+@pytest.mark.parametrize(("options", "retry"), [(LONG_LEASE, 200), ({"wait": 0}, 409)])
+async def test_the_409_of_an_inner_once_is_not_stored(serve, client, key, busy, *, options, retry):
+    runs = []
+
+    def view():
+        runs.append(1)
+        return client.once("inner", key, str, wait=0)
+
+    post = serve(view, {onceward.NotRun: 423}, **options)
+    assert await post() == 423
+    busy()
+    assert (await post(), len(runs)) == (retry, 2 if retry == 200 else 1)  # Only a repeatable view runs again.
+
+
+async def test_an_error_after_the_inner_once_has_succeeded_is_stored(serve, client, key, busy):
+    def view():
+        assert client.handle("inner", key, str).outcome == "IN_PROGRESS"
+        busy()
+        client.once("inner", key, str)
+        raise InsufficientFunds
+
+    post = serve(view, {InsufficientFunds: 402}, **LONG_LEASE)
+    assert [await post(), await post()] == [402, 402]
+
+
+def test_a_grpc_status_for_a_held_lease_is_not_stored(client, key):
+    def pay(request, context):
+        try:
+            with client.lease(key, wait=0):
+                return b""
+        except onceward.NotRun:
+            return context.abort(grpc.StatusCode.ALREADY_EXISTS, "busy")
+
+    with client.lease(key), serving_grpc(client, grpc.unary_unary_rpc_method_handler(pay)) as charge:
+        assert [charge(key).code().name for _ in range(2)] == ["ALREADY_EXISTS", "ABORTED"]
+
+
+async def test_an_exception_in_in_tx_reaches_its_error_handler(serve, bank, key, rows):
+    errors = [InsufficientFunds, KeyError, ConnectionError]
+
+    def pay():
+        ask(bank, insert(key))
+        raise errors.pop()
+
+    def view():
+        return onceward.attempt().in_tx(bank, pay)
+
+    post = serve(view, {InsufficientFunds: 402, KeyError: 503}, ambiguous="store", **LONG_LEASE)
+    statuses = []
+    for _ in range(4):
+        statuses.append(await post())
+        time.sleep(0.01)  # noqa: ASYNC251  # Outlasts the backoff of 1 ms.
+    assert (statuses, rows()) == ([500, 503, 402, 402], 0)
+
+
+def test_the_documented_flask_view_is_scoped_by_the_logged_in_user(client, bank, key, rows):
+    app = flask.Flask(__name__)
+    user = lambda name: name and type("User", (flask_login.UserMixin,), {"id": name})()  # noqa: E731
+    flask_login.LoginManager(app).request_loader(lambda request: user(request.headers.get("user") or None))
+    names = {**vars(flask_login), "app": app, "client": client, "onceward": onceward, "request": flask.request}
+    names |= {
+        "db": type("Db", (), {"session": bank}),
+        "create_payment": lambda _: ask(bank, f"{insert(key)} RETURNING id"),
+    }
+    exec(example("flask"), names)
+
+    def post(user, cents=1):
+        return app.test_client().post("/payments", json=cents, headers={"idempotency-key": key, "user": user})
+
+    first, replay = post("alice"), post("alice")
+    assert (replay.json, replay.headers["idempotent-replayed"]) == (first.json, "true")
+    assert ([post("").status_code, post("alice", 2).status_code, post("bob").status_code], rows()) == (
+        [401, 422, 201],
+        2,
+    )
+
+
+def test_the_flask_decorator_compares_a_form_that_was_already_parsed(client, key):
+    app = flask.Flask(__name__)
+    app.before_request(lambda: flask.request.form and None)
+    app.post("/")(
+        onceward.flask.idempotent(client, lambda _: 1)(lambda: flask.abort(404, flask.request.files["f"].read()))
+    )
+
+    def post(token, cents, content):
+        form = {"csrf_token": token, "cents": cents, "f": (io.BytesIO(content), "f.txt")}
+        return app.test_client().post("/", data=form, headers={"idempotency-key": key})
+
+    assert "receipt" in post("a", "1", b"receipt").text
+    assert [post("b", *other).status_code for other in (("1", b"receipt"), ("2", b"receipt"), ("1", b""))] == [
+        404,
+        422,
+        422,
+    ]
