@@ -1,4 +1,4 @@
-"""What a caller is told where an effect has no result to return."""
+"""Outcomes, exceptions and warnings."""
 
 from __future__ import annotations
 
@@ -9,46 +9,46 @@ from typing import Any
 
 
 class Outcome(str, Enum):
-    """Why an effect did not run, or why its result is not the one that later callers see."""
+    """Why an effect did not run, or why its result was not stored."""
 
     IN_PROGRESS = "IN_PROGRESS"
     """Another attempt of the same key is running."""
     BACKING_OFF = "BACKING_OFF"
-    """The last attempt was `Retryable` and asked for a pause."""
+    """The last attempt raised `Retryable`, and its backoff has not expired."""
     MISMATCH = "MISMATCH"
     """The key was used for another request."""
     UNRESOLVED = "UNRESOLVED"
-    """The effect may have happened, and an operator has to find out: see `onceward resolve`."""
+    """The outcome of an earlier attempt is unknown. An operator must check it and run `onceward resolve`."""
     FAILED = "FAILED"
-    """It has failed for good before."""
+    """An earlier attempt failed permanently."""
     RESULT_GONE = "RESULT_GONE"
-    """It has happened, and its result was not kept, or does not fit the type asked for."""
+    """The effect succeeded, but its result was not stored or does not match the return type."""
     STALE = "STALE"
-    """The stream is past this place."""
+    """The stream is past this sequence number."""
     GAP = "GAP"
-    """An earlier place of the stream has to come first."""
+    """An earlier sequence number of the stream must be processed first."""
     CONFLICT = "CONFLICT"
-    """The place, or the version, belongs to another key."""
+    """Another key holds this sequence number or version."""
     REFUSED = "REFUSED"
-    """The call itself is wrong; the error says what to mend."""
+    """The call is invalid. The error's `reason` says what to fix."""
     NO_ANSWER = "NO_ANSWER"
-    """The sidecar could not answer in time."""
+    """The sidecar did not respond in time."""
     DENIED = "DENIED"
     """The sidecar rejected the caller's credentials, or its role does not allow the call."""
     INBOX_FULL = "INBOX_FULL"
-    """Only of `NotEnqueued`: nothing was stored, because the topic's backlog is at its limit."""
+    """`NotEnqueued` only: nothing was stored, because the topic's backlog is at its limit."""
     UNKNOWN = "UNKNOWN"
     """This version of the client does not know the outcome. In a `Verdict`, also: the effect may have happened."""
     FENCED = "FENCED"
-    """Only of `NotStored`: another attempt took over, so that the effect may have happened twice."""
+    """`NotStored` only: another attempt took over, so the effect may have run twice."""
     NOT_FOUND = "NOT_FOUND"
-    """Only of `NotStored`: the record is gone."""
+    """`NotStored` only: the record no longer exists."""
     DIFFERS = "DIFFERS"
-    """Only of `NotStored`: another result had been stored before."""
+    """`NotStored` only: a different result was already stored."""
     DONE = "DONE"
-    """Only of a `Verdict`: the effect succeeded, now or earlier."""
+    """`Verdict` only: the effect succeeded, now or earlier."""
     RETRYABLE = "RETRYABLE"
-    """Only of a `Verdict`: the effect raised `Retryable`."""
+    """`Verdict` only: the effect raised `Retryable`."""
 
     __str__ = str.__str__
 
@@ -101,7 +101,7 @@ def warn_once(subject: tuple[str, str], warning: Warning) -> None:
 
 
 class OncewardError(Exception):
-    """The class of all errors that this package raises itself."""
+    """The base class of this package's exceptions."""
 
 
 class NotRun(OncewardError):
@@ -113,9 +113,9 @@ class NotRun(OncewardError):
         super().__init__(outcome, retry_after, reason)
         self.outcome = outcome
         self.retry_after = retry_after
-        """When to try again, in seconds. 0 = there is no telling, or it does not help."""
+        """How long to wait before a retry, in seconds. 0 if that is unknown or a retry cannot help."""
         self.reason = reason
-        """What is known besides; empty where the outcome says it all."""
+        """Details about the outcome. May be empty."""
 
     def __str__(self) -> str:
         later = f"; retry in {self.retry_after:g} s" if self.retry_after > 0 else ""
@@ -124,13 +124,16 @@ class NotRun(OncewardError):
 
 
 class NotEnqueued(NotRun):
-    """`enqueue` failed. After `NO_ANSWER` the event may or may not be stored, so repeat the call."""
+    """`enqueue` failed. After `NO_ANSWER` the event may or may not be stored, so retry the call."""
 
     _headline = "enqueue failed"
 
 
 class NotStored(OncewardError):
-    """The effect ran, but its result is not what later callers see."""
+    """The effect ran, but its result was not stored.
+
+    After `NO_ANSWER` the client keeps retrying in the background, so it may still be stored.
+    """
 
     def __init__(self, outcome: Outcome, reason: str = "", result: Any = None) -> None:
         super().__init__(outcome, reason, result)
@@ -145,18 +148,18 @@ class NotStored(OncewardError):
 
 
 class LeaseLost(OncewardError):
-    """The attempt, or the lease, is somebody else's: stop what it guards."""
+    """Another holder has taken over the attempt or lease. Stop the work that it protects."""
 
 
 class EffectError(OncewardError):
-    """The effect ended with the error of another call of this package, which is its cause.
+    """A nested onceward call failed inside the effect. Its error is the `__cause__`.
 
-    What that error says holds for the inner call alone: the effect around it may have done something before.
+    That error describes only the inner call. The outer effect may have done other work, so its outcome is unknown.
     """
 
 
 class _Ending(OncewardError):
-    """What an effect says of its own failure. It counts for the effect that raises it, not for one around that."""
+    """A failure that an effect classifies itself. It applies to that effect, not to an enclosing one."""
 
     _told = False
 
@@ -165,10 +168,10 @@ class _Ending(OncewardError):
 
 
 class Retryable(_Ending):
-    """Raised by an effect: nothing has happened, so that it may be tried again.
+    """Raise this from an effect if nothing has happened, so that it can be retried.
 
-    Do not say so after a time-out of the target: then nobody knows. `after` is the pause before the next attempt, in
-    seconds; the sidecar chooses one where it is left out.
+    Do not raise it after a timeout of the target, because the outcome is then unknown. `after` is the backoff before
+    the next attempt, in seconds. By default the sidecar chooses it.
     """
 
     def __init__(self, *args: object, after: float | timedelta | None = None) -> None:
@@ -177,14 +180,14 @@ class Retryable(_Ending):
 
 
 class Fatal(_Ending):
-    """Raised by an effect: it has failed for good. Later callers are told so, and it does not run again."""
+    """Raise this from an effect that has failed permanently. It does not run again, and later calls raise `NotRun`."""
 
     not_stored: NotStored | None = None
-    """Why later callers are not told so, where that could not be stored: for them, nobody knows."""
+    """Set if the failure could not be stored. Until it is, the outcome is unknown to later callers."""
 
 
 def ending_of(error: BaseException | None) -> Retryable | Fatal | None:
-    """What the effect says of its own error; None where it says nothing, so that nobody knows what has happened."""
+    """The error if it is the effect's own `Retryable` or `Fatal`. Otherwise None: the outcome is unknown."""
     return error if isinstance(error, (Retryable, Fatal)) and not error._told else None
 
 
@@ -198,7 +201,7 @@ def without_backoff(error: Retryable | Fatal) -> Retryable | Fatal:
 
 
 def told(error: BaseException) -> BaseException:
-    """The error of an effect for whoever asked for it."""
+    """Converts an effect's error into the one that `once` raises."""
     if isinstance(error, (NotRun, NotStored)) or (isinstance(error, _Ending) and error._told):
         outer = EffectError(str(error))
         outer.__cause__ = error
@@ -207,11 +210,11 @@ def told(error: BaseException) -> BaseException:
 
 
 def _copy_of(error: _Ending) -> _Ending:
-    """The same for the caller. The effect's own may be raised again, as by a task that several effects await."""
+    """A copy for the caller. The original may be raised again, for example by a task that several effects await."""
     kind = type(error)
     try:
         copy = kind.__new__(kind, *error.args)
-    except TypeError:  # A class that makes its errors in its own way.
+    except TypeError:  # The class has its own __new__.
         copy = error
     copy.__dict__.update(error.__dict__, _told=True)
     copy.__cause__ = error.__cause__ or error.__context__
