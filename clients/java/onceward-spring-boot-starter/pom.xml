@@ -51,5 +51,11 @@
       <version>${spring-kafka.version}</version>
       <scope>provided</scope>
     </dependency>
+    <dependency>
+      <groupId>io.projectreactor</groupId>
+      <artifactId>reactor-core</artifactId>
+      <version>3.7.19</version>
+      <scope>provided</scope>
+    </dependency>
   </dependencies>
 </project>

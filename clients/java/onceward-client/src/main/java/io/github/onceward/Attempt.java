@@ -14,7 +14,9 @@ import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
 import javax.sql.DataSource;
@@ -28,6 +30,7 @@ public final class Attempt {
   private final com.onceward.v1.Attempt given;
   private final String traceparent;
   final Transactions transactions;
+  final Set<RecordAddress> pendingCalls = ConcurrentHashMap.newKeySet();
   private final AtomicLong step;
   private final CompletableFuture<Void> lost = new CompletableFuture<>();
 
@@ -86,6 +89,14 @@ public final class Attempt {
     return given.hasCheckpoint()
         ? new Checkpoint(saved.getName(), saved.getData().toByteArray())
         : null;
+  }
+
+  /**
+   * Whether a {@code once} inside this attempt did not run but still can, for example because its
+   * key is backing off. A middleware must not store an error response then.
+   */
+  public boolean hasPendingCall() {
+    return !pendingCalls.isEmpty();
   }
 
   /** Whether another attempt has taken over, so that this one had better stop. */

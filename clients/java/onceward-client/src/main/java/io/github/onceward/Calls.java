@@ -16,6 +16,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 
 /**
  * What a client and its attempts share: the way to the sidecar, a clock, and what is not to be lost
@@ -31,11 +32,13 @@ final class Calls {
 
   final Transport transport;
   final ScheduledExecutorService timer;
+  final Backlog backlog;
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
 
   Calls(Transport transport, ScheduledExecutorService timer) {
     this.transport = transport;
     this.timer = timer;
+    this.backlog = new Backlog(timer);
   }
 
   static Thread daemon(Runnable task, String name) {
@@ -53,6 +56,7 @@ final class Calls {
 
   /** Waits for what is on its way, {@link #CALL_TIMEOUT} at most. */
   void close() {
+    beforeClose(backlog.flush());
     CompletableFuture<Void> finished =
         CompletableFuture.allOf(unfinished.toArray(CompletableFuture<?>[]::new));
     try {
@@ -65,6 +69,11 @@ final class Calls {
     transport.close();
     timer.shutdown();
     transport.giveUp();
+    if (backlog.size() > 0) {
+      Warnings.once(
+          "the client was closed before it could report the outcome of %d keys, which may stay unresolved"
+              .formatted(backlog.size()));
+    }
   }
 
   /** Asks for an attempt until there is an answer, whether or not the caller is still there. */
@@ -74,22 +83,41 @@ final class Calls {
     return transport.ask(call, traceparent, total, total).thenApply(SessionResponse::getBegin);
   }
 
-  /** Asks once more for an attempt that may have started for nobody, and releases it. */
+  /** Finds the attempt that a Begin without a response may have started, and releases it. */
   void giveUp(BeginRequest request, String traceparent) {
-    beforeClose(
-        begin(request, traceparent)
-            .thenCompose(response -> release(request.getAddress(), response)));
+    BeginRequest immediate = request.toBuilder().clearWaitMs().build();
+    persist(
+        () ->
+            begin(immediate, traceparent)
+                .thenCompose(response -> release(request.getAddress(), response)));
   }
 
-  /** Releases what has started. Without an answer the lease lapses, which is the safe side. */
+  /** Releases the caller's unused attempt, if the response has one. */
   CompletableFuture<?> release(RecordAddress address, BeginResponse response) {
-    long token = response.getAttempt().getFencingToken();
-    if (response.getOutcome() != BeginResponse.Outcome.STARTED || token == 0) {
-      return CompletableFuture.completedFuture(null);
-    }
+    long token =
+        response.getOwnAttempt()
+            ? response.getRecord().getFencingToken()
+            : response.getAttempt().getFencingToken();
+    return token == 0 ? CompletableFuture.completedFuture(null) : release(address, token);
+  }
+
+  CompletableFuture<?> release(RecordAddress address, long token) {
     ReleaseRequest release =
         ReleaseRequest.newBuilder().setAddress(address).setFencingToken(token).build();
     SessionRequest call = SessionRequest.newBuilder().setRelease(release).build();
-    return beforeClose(transport.ask(call, "", CALL_TIMEOUT, CALL_TIMEOUT));
+    return persist(() -> transport.ask(call, "", CALL_TIMEOUT, CALL_TIMEOUT));
+  }
+
+  /** Completes normally after the first try. The backlog makes any further ones. */
+  private CompletableFuture<?> persist(Supplier<CompletableFuture<?>> call) {
+    return beforeClose(
+        call.get()
+            .handle(
+                (response, error) -> {
+                  if (error != null && Backlog.isTransient(error)) {
+                    backlog.add(call, 0);
+                  }
+                  return null;
+                }));
   }
 }

@@ -28,13 +28,23 @@ final class Completion {
   }
 
   /**
-   * Repeats a Complete until it is answered.
+   * Retries a Complete until it gets a response.
    *
-   * @throws ExecutionException if it is refused, or there was no answer for 30 s
+   * @throws ExecutionException if it is rejected, or got no response for 30 s. In the second case
+   *     the retries continue in the background
    */
   CompleteResponse store(CompleteRequest request) throws ExecutionException {
-    long until = System.nanoTime() + TIMEOUT.toNanos();
-    return Caller.awaitAnyway(calls.beforeClose(ask(request, until)));
+    CompletableFuture<CompleteResponse> stored =
+        ask(request, System.nanoTime() + TIMEOUT.toNanos())
+            .whenComplete(
+                (response, error) -> {
+                  if (error != null && Backlog.isTransient(error)) {
+                    calls.backlog.add(
+                        () -> ask(request, System.nanoTime() + Calls.CALL_TIMEOUT.toNanos()),
+                        request.getSerializedSize());
+                  }
+                });
+    return Caller.awaitAnyway(calls.beforeClose(stored));
   }
 
   /**

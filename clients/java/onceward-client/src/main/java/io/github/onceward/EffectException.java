@@ -1,8 +1,8 @@
 package io.github.onceward;
 
 /**
- * Says that an effect ended with the exception of another call of this package that it made, which
- * is the cause. What that one says holds for the inner effect alone.
+ * Wraps a checked exception from {@code inTx}, or the exception of a nested call. That exception
+ * applies only to the inner effect.
  */
 public final class EffectException extends OncewardException {
   private static final long serialVersionUID = 1;

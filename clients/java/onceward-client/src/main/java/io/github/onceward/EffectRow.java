@@ -4,16 +4,25 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.regex.Pattern;
 
 /** The row of one effect in one transaction: both are there or neither. */
 final class EffectRow {
   private static final String READ = "SELECT result FROM onceward_effects WHERE id = ?";
+  private static final String UPDATE = "UPDATE onceward_effects SET result = ? WHERE id = ?";
+  private static final String INTO = " INTO onceward_effects (id, result) VALUES ";
+
+  /** Returns a row in a transaction that has written something. */
+  private static final String HAS_WRITTEN = "SELECT 1 WHERE txid_current_if_assigned() IS NOT NULL";
 
   private static final Pattern URL_PARAMETERS = Pattern.compile("[?&](?!currentSchema=)[^&]*");
 
   /** The SQLSTATE for "active SQL transaction". */
   private static final String IN_TRANSACTION = "25001";
+
+  private static final String IN_FAILED_TRANSACTION = "25P02";
 
   /** Identifies a row across connections. */
   record Key(String server, String catalog, String id) {}
@@ -25,6 +34,8 @@ final class EffectRow {
   /** MySQL and MariaDB write some statements in their own way. */
   private final boolean isMysql;
 
+  private final boolean isPostgres;
+
   EffectRow(Connection tx, String id) throws SQLException {
     if (tx.getAutoCommit()) {
       throw new SQLException(
@@ -35,6 +46,7 @@ final class EffectRow {
     this.id = id;
     String database = tx.getMetaData().getDatabaseProductName();
     isMysql = database.equals("MySQL") || database.equals("MariaDB");
+    isPostgres = database.equals("PostgreSQL");
     // Two pools of one database may differ in their URL parameters.
     String server =
         URL_PARAMETERS.matcher(String.valueOf(tx.getMetaData().getURL())).replaceAll("");
@@ -46,14 +58,14 @@ final class EffectRow {
   }
 
   /**
-   * Whether the transaction that inserted the row is known to be open. Only PostgreSQL's driver
-   * reports that, and only while the connection is open.
+   * Whether the transaction that inserted the row is known to be open. Only PostgreSQL reports
+   * that, and only while the connection is open.
    *
    * @throws SQLException if the transaction has ended without the row
    */
   boolean isUncommitted() throws SQLException {
     try {
-      if (tx.isClosed() || !isPostgres(tx)) {
+      if (tx.isClosed() || !isPostgres) {
         return false;
       }
       tx.setReadOnly(tx.isReadOnly()); // JDBC forbids this call during a transaction.
@@ -61,9 +73,16 @@ final class EffectRow {
       return IN_TRANSACTION.equals(e.getSQLState());
     }
     boolean isMissing;
-    try {
+    try (PreparedStatement select = tx.prepareStatement(HAS_WRITTEN)) {
+      // A pool that caches the read-only flag does not pass that call on, so ask the server too.
+      if (select.executeQuery().next()) {
+        return true;
+      }
       isMissing = !matches(READ);
     } catch (SQLException e) {
+      if (IN_FAILED_TRANSACTION.equals(e.getSQLState())) {
+        return true;
+      }
       isMissing = false; // The search path may have been local to the transaction.
     }
     if (!tx.getAutoCommit()) {
@@ -96,16 +115,21 @@ final class EffectRow {
   }
 
   /**
-   * False where the row was there before. Waits for a transaction that has written it and has not
-   * ended.
+   * False if the row already exists. Waits for a transaction that has inserted it and is still
+   * open.
+   *
+   * @param digest what to store in the {@link RowFingerprint} of a new row; null for none
    */
-  boolean insert() throws SQLException {
-    String insert = isMysql ? "INSERT IGNORE INTO" : "INSERT INTO";
-    String otherwise = isMysql ? "" : " ON CONFLICT DO NOTHING";
-    String statement = insert + " onceward_effects (id) VALUES (?)" + otherwise;
-    try (PreparedStatement prepared = tx.prepareStatement(statement)) {
-      prepared.setString(1, id);
-      return prepared.executeUpdate() == 1;
+  boolean insert(String digest) throws SQLException {
+    try {
+      if (isPostgres) {
+        return insertReturning(digest);
+      }
+      boolean isNew = insertCounting(id, null);
+      if (isNew && digest != null && !insertCounting(RowFingerprint.idOf(id), digest)) {
+        setDigest(digest);
+      }
+      return isNew;
     } catch (SQLException e) {
       throw new SQLException(
           "cannot insert into onceward_effects (create it with Onceward.SCHEMA): " + e.getMessage(),
@@ -115,10 +139,62 @@ final class EffectRow {
     }
   }
 
+  /** Inserts both rows in one round trip. */
+  private boolean insertReturning(String digest) throws SQLException {
+    String values = digest == null ? "(?, NULL)" : "(?, NULL), (?, ?)";
+    String statement = "INSERT" + INTO + values + " ON CONFLICT DO NOTHING RETURNING id";
+    List<String> inserted = new ArrayList<>(2);
+    try (PreparedStatement insert = tx.prepareStatement(statement)) {
+      insert.setString(1, id);
+      if (digest != null) {
+        insert.setString(2, RowFingerprint.idOf(id));
+        insert.setString(3, digest);
+      }
+      try (ResultSet rows = insert.executeQuery()) {
+        while (rows.next()) {
+          inserted.add(rows.getString(1));
+        }
+      }
+    }
+    boolean isNew = inserted.contains(id);
+    if (digest != null && inserted.size() == 1) {
+      // Either an operator has deleted the effect's row alone, or that row has no known request.
+      setDigest(isNew ? digest : null);
+    }
+    return isNew;
+  }
+
+  private boolean insertCounting(String rowId, String result) throws SQLException {
+    String statement =
+        isMysql
+            ? "INSERT IGNORE" + INTO + "(?, ?)"
+            : "INSERT" + INTO + "(?, ?) ON CONFLICT DO NOTHING";
+    try (PreparedStatement insert = tx.prepareStatement(statement)) {
+      insert.setString(1, rowId);
+      insert.setString(2, result);
+      int count = insert.executeUpdate();
+      if (count != 0 && count != 1) {
+        throw new SQLException("the driver reported a row count of " + count + " for one row");
+      }
+      return count == 1;
+    }
+  }
+
+  private void setDigest(String digest) throws SQLException {
+    try (PreparedStatement update = tx.prepareStatement(UPDATE)) {
+      update.setString(1, digest);
+      update.setString(2, RowFingerprint.idOf(id));
+      update.executeUpdate();
+    }
+  }
+
+  /** Null if the row was written without a fingerprint, or by version 0.1.0. */
+  String readDigest() throws SQLException {
+    return read(RowFingerprint.idOf(id));
+  }
+
   void save(String result) throws SQLException {
-    try (PreparedStatement update =
-        tx.prepareStatement(
-            "UPDATE onceward_effects SET result = ? WHERE id = ? AND result IS NULL")) {
+    try (PreparedStatement update = tx.prepareStatement(UPDATE + " AND result IS NULL")) {
       update.setString(1, result);
       update.setString(2, id);
       if (update.executeUpdate() != 1) {
@@ -130,10 +206,14 @@ final class EffectRow {
 
   /** Null where the row has no result. */
   String read() throws SQLException {
+    return read(id);
+  }
+
+  private String read(String rowId) throws SQLException {
     // The row may be younger than what a transaction of MySQL sees of the table.
     try (PreparedStatement select =
         tx.prepareStatement(isMysql ? READ + " LOCK IN SHARE MODE" : READ)) {
-      select.setString(1, id);
+      select.setString(1, rowId);
       try (ResultSet rows = select.executeQuery()) {
         return rows.next() ? rows.getString(1) : null;
       }

@@ -47,6 +47,9 @@ final class Execution {
     Object value;
     try {
       value = runEffect(effect);
+      if (attempt.transactions.mismatch() != null && !LazyResults.isFuture(value)) {
+        throw attempt.transactions.mismatch();
+      }
       if (Spring.isInTransaction()) {
         committed = SpringTransaction.current().defer(calls, begun, value);
       }
@@ -82,7 +85,7 @@ final class Execution {
     CompletableFuture<Object> recorded =
         pending.handleAsync(
             (value, error) -> {
-              if (error == null) {
+              if (error == null && attempt.transactions.mismatch() == null) {
                 succeed(value, type);
                 return value;
               }
@@ -171,6 +174,10 @@ final class Execution {
 
   /** Records a failure. Returns what to throw instead, or null to rethrow the exception. */
   private RuntimeException fail(Throwable thrown) {
+    if (attempt.transactions.mismatch() != null) {
+      releaseAfterMismatch();
+      return attempt.transactions.mismatch();
+    }
     if (attempt.isLost()) {
       thrown.addSuppressed(new OncewardException("another attempt has taken over", null));
     }
@@ -181,6 +188,14 @@ final class Execution {
     }
     leaveUnknown();
     return isOfInnerCall(thrown) ? new EffectException(thrown) : null;
+  }
+
+  /** Frees the key for the request that wrote the row, unless this one may have had an effect. */
+  private void releaseAfterMismatch() {
+    heartbeat.stop();
+    if (attempt.transactions.isSafeToRetry() && !attempt.isUnguarded()) {
+      calls.release(begun.getAddress(), attempt.token()).join();
+    }
   }
 
   /** Whether whoever called this effect would take the exception for what became of it. */

@@ -1,8 +1,8 @@
 package io.github.onceward;
 
 /**
- * Thrown by an effect that has failed for good, such as a payment whose card was declined: later
- * callers are told so, and it does not run again.
+ * Thrown by an effect that has failed permanently, such as a declined payment. The failure is
+ * stored and replayed, and the effect does not run again.
  */
 public non-sealed class FatalException extends EndingException {
   private static final long serialVersionUID = 1;

@@ -1,6 +1,6 @@
 package io.github.onceward;
 
-/** Everything that a call throws, but for the exceptions that its effect has of its own. */
+/** The base class of the client's exceptions. An effect's own exceptions are rethrown as is. */
 public class OncewardException extends RuntimeException {
   private static final long serialVersionUID = 1;
 

@@ -3,7 +3,7 @@ package io.github.onceward;
 import java.time.Duration;
 import java.util.Objects;
 
-/** Says that the effect did not run, and that there is no result to replay. */
+/** The effect did not run, and there is no result to replay. */
 public final class OncewardNotRunException extends OncewardException {
   private static final long serialVersionUID = 1;
 
@@ -37,7 +37,7 @@ public final class OncewardNotRunException extends OncewardException {
     return outcome;
   }
 
-  /** When to try again; zero where there is no telling, or where it does not help. */
+  /** When to retry; zero if the delay is unknown or a retry does not help. */
   public Duration retryAfter() {
     return retryAfter;
   }

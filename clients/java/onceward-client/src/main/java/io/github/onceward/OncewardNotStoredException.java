@@ -1,8 +1,8 @@
 package io.github.onceward;
 
 /**
- * Says that the effect has run, and that its result is not what later callers see. Where the effect
- * failed for good, its own exception is the cause.
+ * The effect has run, but its result was not stored for retries. If the effect failed permanently,
+ * its own exception is the cause.
  */
 public final class OncewardNotStoredException extends OncewardException {
   private static final long serialVersionUID = 1;

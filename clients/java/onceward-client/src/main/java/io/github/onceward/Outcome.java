@@ -1,40 +1,40 @@
 package io.github.onceward;
 
-/** Why an effect did not run, or why its result is not the one that later callers see. */
+/** Why an effect did not run, or why its result was not stored. */
 public enum Outcome {
-  /** Another attempt of the same key runs. */
+  /** Another attempt of the same key is running. */
   IN_PROGRESS("another attempt is running"),
-  /** The last attempt threw a {@link RetryableException} and asked for a pause. */
+  /** The last attempt threw a {@link RetryableException}, and its backoff has not ended. */
   BACKING_OFF("the last attempt failed and its backoff has not ended"),
-  /** The key was used for another request. */
+  /** The key was already used for a different request. */
   MISMATCH("the key was already used for a different request"),
   /**
-   * The effect may have happened, and an operator has to find out: see {@code onceward resolve}.
+   * The outcome of an earlier attempt is unknown. An operator must run {@code onceward resolve}.
    */
   UNRESOLVED("the outcome of an earlier attempt is unknown; check it and run `onceward resolve`"),
-  /** It has failed for good before. */
+  /** An earlier attempt failed permanently. */
   FAILED("an earlier attempt failed permanently"),
-  /** It has happened, and its result was not kept, or does not fit the type asked for. */
+  /**
+   * The effect succeeded, but its result is no longer stored or does not fit the requested type.
+   */
   RESULT_GONE("it has already run, but its result cannot be replayed"),
-  /** The stream is past this place. */
+  /** The stream is past this sequence number. */
   STALE("its stream is past this sequence number"),
-  /** An earlier place of the stream has to come first. */
+  /** An earlier sequence number of the stream must run first. */
   GAP("an earlier sequence number of its stream must run first"),
-  /** The place, or the version, belongs to another key. */
+  /** The sequence number or version belongs to another key. */
   CONFLICT("its sequence number belongs to another key"),
-  /** The call itself is wrong; the exception says what to mend. */
+  /** The call is invalid. The exception's message names the fix. */
   REFUSED("the call is invalid"),
-  /** The sidecar did not respond in time or rejected the credentials, or the caller has left. */
+  /** The sidecar did not respond in time or rejected the credentials, or the call was cancelled. */
   NO_ANSWER("the sidecar is unavailable"),
   /** This version of the client does not know the outcome. */
   UNKNOWN("the sidecar returned an unknown outcome; upgrade the client"),
-  /**
-   * Another attempt took over, so that the effect may have happened twice. Said of results only.
-   */
+  /** Another attempt took over, so the effect may have run twice. Only for an unstored result. */
   FENCED("another attempt took over, so the effect may have run twice"),
-  /** The record is gone. Said of results only. */
+  /** The record no longer exists. Only for an unstored result. */
   NOT_FOUND("its record no longer exists"),
-  /** Another result had been stored before. Said of results only. */
+  /** A different result was already stored. Only for an unstored result. */
   DIFFERS("a different result was already stored");
 
   final String explanation;

@@ -3,11 +3,11 @@ package io.github.onceward;
 import java.time.Duration;
 
 /**
- * Thrown by an effect that has not happened, so that it may be tried again. Do not throw it after a
- * time-out of the target: then nobody knows.
+ * Thrown by an effect that did not happen, so that it can be retried. Do not throw it after a
+ * timeout at the target, because the outcome is then unknown.
  *
- * <p>It speaks for the effect that threw it. An effect around that one may have done something
- * before, and throws one of its own if it may be tried again, too.
+ * <p>It applies only to the effect that threw it. An outer effect may already have done other work,
+ * so it must throw its own if it is also safe to retry.
  */
 public non-sealed class RetryableException extends EndingException {
   private static final long serialVersionUID = 1;

@@ -5,12 +5,23 @@ import com.onceward.v1.BeginResponse;
 import com.onceward.v1.Fingerprint;
 import com.onceward.v1.GetRequest;
 import com.onceward.v1.GetResponse;
+import com.onceward.v1.RecordAddress;
 import com.onceward.v1.SessionRequest;
 import java.lang.reflect.Type;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 
 /** One call of an effect: sends Begin, and runs the effect if the sidecar starts an attempt. */
 final class Run {
+  /** The outcomes after which the same call can still run. */
+  private static final Set<Outcome> PENDING =
+      Set.of(
+          Outcome.IN_PROGRESS,
+          Outcome.BACKING_OFF,
+          Outcome.GAP,
+          Outcome.UNRESOLVED,
+          Outcome.NO_ANSWER);
+
   private final Calls calls;
   private final Settings settings;
   private final Type type;
@@ -32,6 +43,23 @@ final class Run {
    * read.
    */
   <X extends Exception> Ended run(Effect<?, X> effect) throws X {
+    Attempt outer = Attempt.current();
+    if (outer == null) {
+      return attempt(effect);
+    }
+    RecordAddress address = settings.address.build();
+    outer.pendingCalls.remove(address);
+    try {
+      return attempt(effect);
+    } catch (OncewardNotRunException | RetryableException e) {
+      if (!(e instanceof OncewardNotRunException notRun) || PENDING.contains(notRun.outcome())) {
+        outer.pendingCalls.add(address);
+      }
+      throw e;
+    }
+  }
+
+  private <X extends Exception> Ended attempt(Effect<?, X> effect) throws X {
     BeginRequest request = settings.request();
     if (Spring.isInTransaction()) {
       Ended earlier = SpringTransaction.current().beforeBegin(calls, request);
@@ -56,6 +84,12 @@ final class Run {
 
   private BeginResponse begin(BeginRequest request) {
     BeginResponse response = new Begin(calls, request, traceparent).ask(settings.wait);
+    if (response.getOwnAttempt()) {
+      // An earlier try of this Begin started an attempt, whose lease lapsed during an outage.
+      calls.release(request.getAddress(), response).join();
+      BeginRequest renewed = request.toBuilder().setAttemptId(Settings.newAttemptId()).build();
+      response = new Begin(calls, renewed, traceparent).ask(settings.wait);
+    }
     boolean isUnresolved = response.getOutcome() == BeginResponse.Outcome.UNRESOLVED;
     // A sidecar of an earlier version does not say which attempt it is.
     if (isUnresolved && settings.question != null && response.getRecord().getFencingToken() != 0) {

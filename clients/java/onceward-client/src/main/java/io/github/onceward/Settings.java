@@ -97,10 +97,13 @@ final class Settings {
     if (!faults.isEmpty()) {
       throw OncewardNotRunException.refused(faults());
     }
+    return begin.clone().setAddress(address).setAttemptId(newAttemptId()).build();
+  }
+
+  static String newAttemptId() {
     byte[] nonce = new byte[ATTEMPT_ID_BYTES];
     RANDOM.nextBytes(nonce);
-    String attemptId = Base64.getUrlEncoder().encodeToString(nonce);
-    return begin.clone().setAddress(address).setAttemptId(attemptId).build();
+    return Base64.getUrlEncoder().encodeToString(nonce);
   }
 
   /** Everything that is wrong with the call; null if nothing is. */

@@ -4,6 +4,7 @@ import com.onceward.v1.BeginRequest;
 import java.lang.reflect.Type;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +41,7 @@ final class Transactions {
   private final Set<EffectRow.Key> running = ConcurrentHashMap.newKeySet();
   private volatile boolean isAmbiguous;
   private volatile OncewardNotRunException resultGone;
+  private volatile OncewardNotRunException mismatch;
 
   Transactions(Settings settings) {
     this.settings = settings;
@@ -59,9 +61,15 @@ final class Transactions {
     return thrown == resultGone;
   }
 
+  /** Set once a row turns out to belong to a different request, even if the effect catches that. */
+  OncewardNotRunException mismatch() {
+    return mismatch;
+  }
+
   /** The exception to throw for an error that rolls the effect's transaction back. */
   private RuntimeException undone(Exception error) {
-    if (isSafeToRetry() && EndingException.of(error) == null && !isResultGone(error)) {
+    boolean isOfRow = isResultGone(error) || error == mismatch;
+    if (isSafeToRetry() && EndingException.of(error) == null && !isOfRow) {
       return new RetryableException(error);
     }
     return error instanceof RuntimeException unchecked ? unchecked : new EffectException(error);
@@ -75,8 +83,26 @@ final class Transactions {
     }
   }
 
+  /** Inserts the row, or checks that the existing one was written for this request. */
+  private boolean claim(EffectRow row) throws SQLException {
+    String id = row.key.id();
+    String digest = RowFingerprint.digestOf(id, settings.begin.getFingerprint());
+    if (row.insert(digest)) {
+      return true;
+    }
+    String stored = digest == null ? null : row.readDigest();
+    if (stored == null
+        || stored.equals(digest)
+        || stored.equals(RowFingerprint.digestOf(id, settings.previousFingerprint.get()))) {
+      return false;
+    }
+    String reason = "its row in onceward_effects has a different fingerprint";
+    mismatch = new OncewardNotRunException(Outcome.MISMATCH, Duration.ZERO, reason, null);
+    throw mismatch;
+  }
+
   private boolean insert(EffectRow row) throws SQLException {
-    boolean isFirst = row.insert();
+    boolean isFirst = claim(row);
     if (!isFirst && seen.containsKey(row.key)) {
       throw new SQLException(NAME_PARTS);
     }
@@ -255,7 +281,7 @@ final class Transactions {
    * it. Throws where it is not written, or says that the effect has happened.
    */
   private Void noteFailure(EffectRow row, FatalException failed) throws SQLException {
-    if (!row.insert()) {
+    if (!claim(row)) {
       read(row, Void.class);
       throw new SQLException("the effect failed, but another attempt had completed it", failed);
     }

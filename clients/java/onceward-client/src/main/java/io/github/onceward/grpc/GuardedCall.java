@@ -6,6 +6,7 @@ import io.github.onceward.Once;
 import io.github.onceward.Onceward;
 import io.github.onceward.OncewardException;
 import io.github.onceward.OncewardNotRunException;
+import io.github.onceward.Outcome;
 import io.github.onceward.Result;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
@@ -87,9 +88,10 @@ final class GuardedCall<Q, A> extends ServerCall.Listener<Q> {
     HandlerRun<Q, A> run = new HandlerRun<>(incoming, request);
     Result stored = null;
     try {
-      stored = once.run(attempt -> run.run(method.ambiguous()));
+      stored = once.run(attempt -> run.run(attempt, method.ambiguous()));
     } catch (OncewardNotRunException e) {
-      if (!run.hasRun()) {
+      // Once the handler has run, this can only say that the effect's row is another request's.
+      if (!run.hasRun() || e.outcome() == Outcome.MISMATCH) {
         return Answer.refusal(e);
       }
     } catch (OncewardException | HandlerRun.HeldException e) {

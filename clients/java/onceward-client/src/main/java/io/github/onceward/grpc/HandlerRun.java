@@ -1,5 +1,6 @@
 package io.github.onceward.grpc;
 
+import io.github.onceward.Attempt;
 import io.github.onceward.FatalException;
 import io.github.onceward.Result;
 import io.github.onceward.RetryableException;
@@ -33,24 +34,33 @@ final class HandlerRun<Q, A> {
   }
 
   /** The effect: the handler, judged by its status. */
-  Result run(GuardedMethod.Ambiguous ambiguous) {
+  Result run(Attempt attempt, GuardedMethod.Ambiguous ambiguous) {
     answer = Answer.of(Status.UNKNOWN);
     answer = handle();
     Status status = answer.status();
     String text = status.getCode() + ": " + status.getDescription();
+    // The error of an inner call that can still run must not become the stored response.
+    boolean isPending = !status.isOk() && attempt.hasPendingCall();
     switch (status.getCode()) {
       case UNAUTHENTICATED, ABORTED, RESOURCE_EXHAUSTED ->
           throw new RetryableException(text, null, AT_ONCE);
-      case CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE, DATA_LOSS -> {
-        if (ambiguous == GuardedMethod.Ambiguous.RETRY) {
-          throw new RetryableException(text, null, AT_ONCE);
-        } else if (ambiguous == GuardedMethod.Ambiguous.HOLD) {
-          throw new HeldException(text);
+      case CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE, DATA_LOSS ->
+          throwUnlessStored(ambiguous, text);
+      default -> {
+        if (isPending) {
+          throwUnlessStored(ambiguous, text);
         }
       }
-      default -> {}
     }
     return answer.toResult(incoming.call().getMethodDescriptor());
+  }
+
+  private static void throwUnlessStored(GuardedMethod.Ambiguous ambiguous, String text) {
+    if (ambiguous == GuardedMethod.Ambiguous.RETRY) {
+      throw new RetryableException(text, null, AT_ONCE);
+    } else if (ambiguous == GuardedMethod.Ambiguous.HOLD) {
+      throw new HeldException(text);
+    }
   }
 
   /** Runs the handler, and waits for its answer, which may come from another thread. */

@@ -74,7 +74,7 @@ final class ServletCall {
       thrown = e;
     }
     if (!request.hasStarted()) {
-      return CompletableFuture.completedFuture(resultOf(thrown));
+      return CompletableFuture.completedFuture(resultOf(attempt, thrown));
     }
     return request.completed.thenApply(
         ignored -> {
@@ -84,11 +84,11 @@ final class ServletCall {
             throw new HeldException("the asynchronous request ended before its work");
           }
           // Spring also sets that attribute for exceptions that it has handled.
-          return resultOf(response.hasErrorResponse() ? null : error);
+          return resultOf(attempt, response.hasErrorResponse() ? null : error);
         });
   }
 
-  private Result resultOf(Throwable error) {
+  private Result resultOf(Attempt attempt, Throwable error) {
     Throwable cause = unwrap(error);
     if ((cause instanceof RetryableException || cause instanceof FatalException)
         && (cause == error || ambiguous != Ambiguous.RETRY)) {
@@ -109,6 +109,7 @@ final class ServletCall {
     // A 409 for a busy inner call must not become the stored response of this request.
     boolean isAmbiguous =
         status >= 500
+            || status >= 400 && attempt.hasPendingCall()
             || handled instanceof RetryableException
             || handled instanceof OncewardNotRunException inner && isPending(inner.outcome());
     if (status == 401
@@ -142,7 +143,11 @@ final class ServletCall {
   }
 
   /** Sends what the caller has not got. */
-  void finish() throws IOException, ServletException {
+  void finish() throws IOException, ServletException, Refusal {
+    if (unwrap(thrown) instanceof OncewardNotRunException notRun
+        && notRun.outcome() == Outcome.MISMATCH) {
+      throw Refusal.mismatch();
+    }
     if (thrown instanceof IOException e) {
       throw e;
     } else if (thrown instanceof ServletException e) {

@@ -4,16 +4,22 @@ import io.github.onceward.Attempt;
 import io.github.onceward.Onceward;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
+import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
+import java.lang.reflect.WildcardType;
 import java.util.List;
 import java.util.UUID;
 import java.util.function.Supplier;
 import org.aopalliance.intercept.MethodInvocation;
+import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.context.expression.MethodBasedEvaluationContext;
 import org.springframework.core.DefaultParameterNameDiscoverer;
 import org.springframework.core.GenericTypeResolver;
+import org.springframework.core.KotlinDetector;
 import org.springframework.core.ParameterNameDiscoverer;
+import org.springframework.core.ReactiveAdapter;
+import org.springframework.core.ReactiveAdapterRegistry;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.expression.EvaluationContext;
 import org.springframework.expression.Expression;
@@ -29,6 +35,7 @@ final class OnceMethod {
   private final Once once;
   private final Method method;
   private final Type type;
+  private final boolean isMono;
   private final Expression key;
   private final Expression fingerprint;
   private final OnceTransaction transaction;
@@ -49,10 +56,9 @@ final class OnceMethod {
   OnceMethod(Once once, Method method, Class<?> owner, BeanFactory beans) {
     this.once = once;
     this.method = method;
-    type =
-        method.getReturnType() == void.class
-            ? Void.class
-            : GenericTypeResolver.resolveType(method.getGenericReturnType(), owner);
+    Type monoValue = monoValueOf(method, owner);
+    isMono = monoValue != null;
+    type = isMono ? monoValue : resultOf(method.getGenericReturnType(), owner);
     key = once.key().isEmpty() ? null : PARSER.parseExpression(once.key());
     fingerprint = once.fingerprint().isEmpty() ? null : PARSER.parseExpression(once.fingerprint());
     require(
@@ -67,6 +73,13 @@ final class OnceMethod {
           key != null || fingerprint == null && !once.repeatable(),
           "fingerprint and repeatable need a key; for requests set onceward.filter.repeatable-paths");
     }
+    ReactiveAdapter adapter =
+        ReactiveAdapterRegistry.getSharedInstance().getAdapter(method.getReturnType());
+    boolean isLazy = isMono || adapter != null && adapter.getDescriptor().isDeferred();
+    require(
+        !isLazy || !once.inTx() && !isListener,
+        "inTx and listeners need a method that blocks until its work is done, not a suspend"
+            + " function or one that returns a Publisher");
     require(
         !once.inTx()
             || ClassUtils.isPresent("org.springframework.jdbc.datasource.DataSourceUtils", null),
@@ -118,6 +131,13 @@ final class OnceMethod {
     EvaluationContext arguments = argumentsOf(call);
     Object id = key.getValue(arguments);
     require(isKey(id), "the key must be a string, a number or a UUID, and not null");
+    if (isMono) {
+      return OnceMono.guard(() -> guarded(id, arguments), (ProxyMethodInvocation) call);
+    }
+    return guarded(id, arguments).run(attempt -> run(attempt, call));
+  }
+
+  private io.github.onceward.Once<Object> guarded(Object id, EvaluationContext arguments) {
     var guarded = client.get().once(once.operation(), id.toString(), type);
     if (fingerprint != null) {
       guarded.fingerprint(fingerprint.getValue(arguments));
@@ -125,7 +145,32 @@ final class OnceMethod {
     if (once.inTx() || once.repeatable()) {
       guarded.repeatable();
     }
-    return guarded.run(attempt -> run(attempt, call));
+    return guarded;
+  }
+
+  /** The type of a Mono's value or of a suspend function's result; null for any other method. */
+  private static Type monoValueOf(Method method, Class<?> owner) {
+    if (KotlinDetector.isSuspendingFunction(method)) {
+      // The last parameter is a Continuation<? super T>.
+      Type[] parameters = method.getGenericParameterTypes();
+      Type value = argumentOf(parameters[parameters.length - 1]);
+      Type result = value instanceof WildcardType wildcard ? boundOf(wildcard) : value;
+      return result.getTypeName().equals("kotlin.Unit") ? Void.class : resultOf(result, owner);
+    }
+    boolean isMono = method.getReturnType().getName().equals("reactor.core.publisher.Mono");
+    return isMono ? resultOf(argumentOf(method.getGenericReturnType()), owner) : null;
+  }
+
+  private static Type argumentOf(Type generic) {
+    return generic instanceof ParameterizedType of ? of.getActualTypeArguments()[0] : Object.class;
+  }
+
+  private static Type boundOf(WildcardType wildcard) {
+    return wildcard.getLowerBounds().length == 0 ? Object.class : wildcard.getLowerBounds()[0];
+  }
+
+  private static Type resultOf(Type declared, Class<?> owner) {
+    return declared == void.class ? Void.class : GenericTypeResolver.resolveType(declared, owner);
   }
 
   /** The toString of any other object may differ between retries. */
@@ -163,7 +208,7 @@ final class OnceMethod {
         : transaction.run(tx -> attempt.onceIn(tx, type, ignored -> proceed(call), part));
   }
 
-  private static Object proceed(MethodInvocation call) throws Exception {
+  static Object proceed(MethodInvocation call) throws Exception {
     try {
       return call.proceed();
     } catch (Exception | Error e) {

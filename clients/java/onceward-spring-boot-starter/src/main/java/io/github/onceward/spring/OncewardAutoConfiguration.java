@@ -4,6 +4,7 @@ import io.github.onceward.JsonCodec;
 import io.github.onceward.Onceward;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import org.springframework.aop.Advisor;
@@ -14,7 +15,11 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -82,6 +87,25 @@ public class OncewardAutoConfiguration {
   @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
   static Advisor oncewardAdvisor(BeanFactory beans) {
     return new OnceAdvisor(beans);
+  }
+
+  /** The filter is a servlet filter, so a WebFlux application would silently run without it. */
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.REACTIVE)
+  @ConditionalOnProperty(name = "onceward.filter.enabled", matchIfMissing = true)
+  static class Reactive {
+    private static final String NO_FILTER =
+        "the Idempotency-Key filter needs a servlet container, so this WebFlux application ignores"
+            + " that header. Use @Once with a key or the onceward HTTP guard, and set"
+            + " onceward.filter.enabled=false";
+
+    Reactive(Environment environment) {
+      Bindable<Map<String, Object>> properties = Bindable.mapOf(String.class, Object.class);
+      if (Binder.get(environment).bind("onceward.filter", properties).isBound()) {
+        throw new IllegalStateException("onceward.filter.* is set, but " + NO_FILTER);
+      }
+      System.getLogger("io.github.onceward").log(System.Logger.Level.WARNING, NO_FILTER);
+    }
   }
 
   @Configuration(proxyBeanMethods = false)

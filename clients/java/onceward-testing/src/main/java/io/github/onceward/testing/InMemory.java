@@ -10,16 +10,32 @@ import java.util.UUID;
 
 /** Gives tests a client without a sidecar. */
 public final class InMemory {
-  private InMemory() {}
+  private final Records records = new Records();
+
+  /** Records for a client that outlives a test, such as a bean in Spring's cached context. */
+  public InMemory() {}
+
+  /** Removes all records. Call it before each test. */
+  public void clear() {
+    records.clear();
+  }
 
   /**
    * Builds a client whose records are kept in memory, each client its own. They behave as those of
    * a sidecar, but for the order of streams and for leases of resources, which need a real one.
    */
   public static Onceward.Builder builder() {
+    return new InMemory().client();
+  }
+
+  /** Builds a client that uses these records. */
+  public Onceward.Builder client() {
     String name = "onceward " + UUID.randomUUID();
     Server server =
-        InProcessServerBuilder.forName(name).directExecutor().addService(new Sessions()).build();
+        InProcessServerBuilder.forName(name)
+            .directExecutor()
+            .addService(new Sessions(records))
+            .build();
     try {
       server.start();
     } catch (IOException e) {

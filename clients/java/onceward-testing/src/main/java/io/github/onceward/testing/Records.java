@@ -58,6 +58,11 @@ final class Records {
     }
   }
 
+  synchronized void clear() {
+    records.clear();
+    notifyAll();
+  }
+
   /** Waits as long as it is asked to while another attempt runs. */
   synchronized BeginResponse begin(BeginRequest request) {
     if (request.hasOrdering()) {

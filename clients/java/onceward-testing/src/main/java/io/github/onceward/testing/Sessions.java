@@ -30,7 +30,7 @@ import java.util.function.Supplier;
 
 /** Answers what a client asks. */
 final class Sessions extends IdempotencyServiceGrpc.IdempotencyServiceImplBase {
-  private final Records records = new Records();
+  private final Records records;
 
   /** A call that waits holds up no other. */
   private final ExecutorService threads =
@@ -40,6 +40,10 @@ final class Sessions extends IdempotencyServiceGrpc.IdempotencyServiceImplBase {
             thread.setDaemon(true);
             return thread;
           });
+
+  Sessions(Records records) {
+    this.records = records;
+  }
 
   @Override
   public void begin(BeginRequest request, StreamObserver<BeginResponse> answer) {

@@ -13,12 +13,14 @@ import io.github.onceward.OncewardException;
 import io.github.onceward.RetryableException;
 import io.github.onceward.TxEffect;
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Optional;
 import javax.sql.DataSource;
+import org.jdbi.v3.core.Jdbi;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -49,6 +51,42 @@ class CommitTest extends ClientTestBase {
         () ->
             once().run(attempt -> attempt.inTx(POSTGRES, String.class, tx -> send(tx) + send(tx))));
     expectNoRetry();
+  }
+
+  @Test
+  void aLibraryThatTheClientDoesNotKnowStoresOnlyWhatItCommits() throws Exception {
+    Jdbi jdbi = Jdbi.create(POSTGRES);
+    Effect<String, SQLException> inside =
+        attempt ->
+            jdbi.inTransaction(tx -> attempt.onceIn(tx.getConnection(), String.class, this::send));
+    jdbi.useTransaction(
+        tx -> {
+          once()
+              .repeatable()
+              .run(attempt -> attempt.onceIn(tx.getConnection(), String.class, this::send));
+          tx.rollback();
+        });
+    assertEquals(Optional.empty(), once().peek());
+    assertEquals("sent", once().repeatable().run(inside));
+    assertEquals(1, mails(POSTGRES, id));
+  }
+
+  @Test
+  void anOpenTransactionIsSeenThroughAPoolThatCachesTheReadOnlyFlag() throws Exception {
+    try (Connection real = POSTGRES.getConnection()) {
+      InvocationHandler caching =
+          (proxy, method, arguments) ->
+              method.getName().equals("setReadOnly") ? null : method.invoke(real, arguments);
+      Connection tx =
+          (Connection)
+              Proxy.newProxyInstance(
+                  getClass().getClassLoader(), new Class<?>[] {Connection.class}, caching);
+      tx.setAutoCommit(false);
+      once().repeatable().run(attempt -> attempt.onceIn(tx, String.class, this::send));
+      assertEquals(Optional.empty(), once().peek());
+      tx.commit();
+    }
+    assertEquals(1, mails(POSTGRES, id));
   }
 
   @Test

@@ -38,6 +38,17 @@ class InMemoryTest {
     }
   }
 
+  @Test
+  void clearForgetsTheRecordsOfAClientThatOutlivesATest() {
+    InMemory records = new InMemory();
+    try (Onceward onceward = records.client().build()) {
+      for (String test : List.of("first", "second")) {
+        records.clear();
+        assertEquals(test, onceward.once("charge", "order-17", String.class).run(attempt -> test));
+      }
+    }
+  }
+
   private static void crash(Onceward onceward) {
     assertThrows(
         IllegalStateException.class,

@@ -3,11 +3,19 @@ package io.github.onceward.test.spring;
 import static io.github.onceward.test.spring.Shop.bean;
 import static io.github.onceward.test.spring.Shop.rows;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.onceward.v1.AdminServiceGrpc;
+import com.onceward.v1.ForgetRequest;
 import io.github.onceward.Attempt;
+import io.github.onceward.Once;
 import io.github.onceward.Onceward;
+import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.RetryableException;
+import io.github.onceward.TxWork;
+import io.grpc.ManagedChannel;
+import io.grpc.ManagedChannelBuilder;
 import java.net.CookieManager;
 import java.net.Socket;
 import java.net.URI;
@@ -15,9 +23,11 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -30,6 +40,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.core.env.Environment;
 import org.springframework.http.HttpStatus;
+import org.springframework.http.ResponseEntity;
 import org.springframework.security.access.AccessDeniedException;
 import org.springframework.web.context.request.async.DeferredResult;
 import org.springframework.web.server.ResponseStatusException;
@@ -106,6 +117,68 @@ class WebTest {
     headers.remove(header);
     assertEquals(400, pay());
     assertEquals(0, rows(ref));
+  }
+
+  @Test
+  void anErrorForAnInnerCallThatCanStillRunIsNotStoredWhoeverCatchesIt() throws Exception {
+    Once<String> order = bean(Onceward.class).once("order", ref, String.class);
+    assertThrows(
+        RetryableException.class,
+        () ->
+            order.run(
+                attempt -> {
+                  throw new RetryableException("busy", null, Duration.ofHours(1));
+                }));
+    Callable<Object> handler =
+        () -> {
+          try {
+            return order.run(attempt -> "receipt");
+          } catch (OncewardNotRunException e) {
+            return ResponseEntity.status(423).body("try later");
+          }
+        };
+    assertEquals(423, run("/repeatable/run", handler));
+    assertEquals(200, retry("/repeatable/run"));
+  }
+
+  @Test
+  void anExceptionInInTxKeepsTheStatusThatTheApplicationGivesIt() throws Exception {
+    TxWork<?> declined =
+        tx -> {
+          throw new ResponseStatusException(HttpStatus.PAYMENT_REQUIRED);
+        };
+    Callable<Object> handler =
+        () -> {
+          Attempt.current().inTx(bean(DataSource.class), declined);
+          return "paid";
+        };
+    assertEquals(402, run("/repeatable/run", handler));
+  }
+
+  @Test
+  void theRowOfAnotherRequestIsAMismatchThatIsNotStored() throws Exception {
+    assertEquals(200, pay());
+    String receipt = last.body();
+    forgetTheRecord();
+    assertEquals(422, send("POST", "/payments", JSON, "{\"ref\":\"" + ref + "\",\"cents\":999}"));
+    assertEquals(200, pay());
+    assertEquals(receipt, last.body());
+    assertEquals(1, rows(ref));
+  }
+
+  /** As if its tombstone had expired. */
+  private void forgetTheRecord() throws Exception {
+    byte[] user =
+        MessageDigest.getInstance("SHA-256").digest("u1".getBytes(StandardCharsets.UTF_8));
+    ManagedChannel channel =
+        ManagedChannelBuilder.forTarget(System.getenv("ONCEWARD_ADDRESS")).usePlaintext().build();
+    ForgetRequest.Builder forget = ForgetRequest.newBuilder().setReason("expired");
+    forget
+        .getAddressBuilder()
+        .setOperation("POST")
+        .setKey(HexFormat.of().formatHex(user, 0, 16) + ":" + ref);
+    AdminServiceGrpc.newBlockingStub(channel).forget(forget.build());
+    channel.shutdownNow();
   }
 
   @Test

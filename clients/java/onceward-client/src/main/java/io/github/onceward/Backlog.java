@@ -1,0 +1,135 @@
+package io.github.onceward;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/**
+ * Retries, in the background, the Releases and Completes that got no response. Without them an
+ * outage would leave keys unresolved although the client knows their outcome.
+ */
+final class Backlog {
+  private static final int ENTRIES_MAX = 100_000;
+  private static final long BYTES_MAX = 32L * 1024 * 1024;
+  private static final long AGE_MAX_NANOS = TimeUnit.MINUTES.toNanos(10);
+
+  /** The size of a round while calls succeed, and after a round in which all failed. */
+  private static final int DRAINING = 256;
+
+  private static final int PROBING = 8;
+  private static final long PAUSE_MAX_MS = 2000;
+
+  private record Entry(Supplier<CompletableFuture<?>> call, int bytes, long addedAt) {}
+
+  private final ScheduledExecutorService timer;
+  private final Deque<Entry> waiting = new ArrayDeque<>();
+
+  /** These also count the entries of a running round. */
+  private int count;
+
+  private long bytes;
+  private boolean isRunning;
+
+  Backlog(ScheduledExecutorService timer) {
+    this.timer = timer;
+  }
+
+  /** Whether a later try can succeed. A revoked token may be replaced in its file. */
+  static boolean isTransient(Throwable error) {
+    return Statuses.isPassing(error) || Statuses.isUnauthenticated(error);
+  }
+
+  /** The call must be safe to repeat. {@code size} is the memory that its result holds. */
+  synchronized void add(Supplier<CompletableFuture<?>> call, int size) {
+    if (count >= ENTRIES_MAX || bytes + size > BYTES_MAX) {
+      Warnings.once("too many outcomes wait for the sidecar, so some keys may stay unresolved");
+      return;
+    }
+    count++;
+    bytes += size;
+    // At the front, so that it does not wait behind the entries of a shard that is down.
+    waiting.addFirst(new Entry(call, size, System.nanoTime()));
+    if (!isRunning) {
+      isRunning = true;
+      schedule(DRAINING, 0);
+    }
+  }
+
+  /** Tries the waiting entries immediately, until a whole round fails. */
+  CompletableFuture<?> flush() {
+    return round(DRAINING)
+        .thenComposeAsync(
+            hasProgressed -> hasProgressed ? flush() : CompletableFuture.completedFuture(null),
+            Calls.WORKERS);
+  }
+
+  synchronized int size() {
+    return count;
+  }
+
+  private void schedule(int size, long pauseMs) {
+    Runnable start = () -> round(size).thenAccept(this::continueAfter);
+    try {
+      timer.schedule(() -> Calls.WORKERS.execute(start), pauseMs, TimeUnit.MILLISECONDS);
+    } catch (RejectedExecutionException closed) {
+      // The client has reported what is left.
+    }
+  }
+
+  private synchronized void continueAfter(boolean hasProgressed) {
+    if (count == 0) {
+      isRunning = false;
+    } else if (hasProgressed) {
+      schedule(DRAINING, 0);
+    } else {
+      schedule(PROBING, ThreadLocalRandom.current().nextLong(PAUSE_MAX_MS / 4, PAUSE_MAX_MS));
+    }
+  }
+
+  /** Completes with whether any entry has ended. */
+  private CompletableFuture<Boolean> round(int size) {
+    CompletableFuture<Boolean> hasProgressed = CompletableFuture.completedFuture(false);
+    for (Entry entry : take(size)) {
+      CompletableFuture<Boolean> hasEnded =
+          entry.call().get().handle((response, error) -> settle(entry, error));
+      hasProgressed = hasProgressed.thenCombine(hasEnded, Boolean::logicalOr);
+    }
+    return hasProgressed;
+  }
+
+  private synchronized List<Entry> take(int size) {
+    long now = System.nanoTime();
+    waiting.removeIf(entry -> now - entry.addedAt() > AGE_MAX_NANOS && expire(entry));
+    List<Entry> taken = new ArrayList<>();
+    while (taken.size() < size && !waiting.isEmpty()) {
+      taken.add(waiting.removeFirst());
+    }
+    return taken;
+  }
+
+  private boolean expire(Entry entry) {
+    Warnings.once("the sidecar was unavailable for 10 minutes, so some keys may stay unresolved");
+    return remove(entry);
+  }
+
+  private synchronized boolean settle(Entry entry, Throwable error) {
+    if (error != null && isTransient(error)) {
+      waiting.addLast(entry);
+      return false;
+    }
+    return remove(entry);
+  }
+
+  private boolean remove(Entry entry) {
+    count--;
+    bytes -= entry.bytes();
+    return true;
+  }
+}

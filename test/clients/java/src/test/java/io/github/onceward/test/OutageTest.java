@@ -1,0 +1,158 @@
+package io.github.onceward.test;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import com.google.protobuf.Any;
+import com.google.rpc.RetryInfo;
+import com.onceward.v1.GetRequest;
+import com.onceward.v1.IdempotencyServiceGrpc;
+import com.onceward.v1.Record;
+import com.onceward.v1.RecordAddress;
+import com.onceward.v1.SessionRequest;
+import com.onceward.v1.SessionResponse;
+import io.github.onceward.Once;
+import io.github.onceward.Onceward;
+import io.github.onceward.OncewardNotStoredException;
+import io.github.onceward.Outcome;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.ClientInterceptors;
+import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
+import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
+import io.grpc.ManagedChannel;
+import io.grpc.ManagedChannelBuilder;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** An outage that outlasts the lease and the caller's patience leaves no key unresolved. */
+class OutageTest extends ClientTestBase {
+  private final ManagedChannel channel =
+      ManagedChannelBuilder.forTarget(System.getenv("ONCEWARD_ADDRESS")).usePlaintext().build();
+  private final Onceward client =
+      Onceward.builder()
+          .channel(ClientInterceptors.intercept(channel, new Outage()))
+          .leaseTime(Duration.ofSeconds(1))
+          .build();
+
+  /** Calls that do not reach the store, and calls that do but whose response is lost. */
+  private volatile Predicate<SessionRequest> isDropped = request -> false;
+
+  private volatile Predicate<SessionResponse> isLost = response -> false;
+
+  /** A delay beyond the call's timeout makes the caller give up immediately. */
+  private volatile int retryDelaySeconds = 60;
+
+  private final class Outage implements ClientInterceptor {
+    @Override
+    @SuppressWarnings("unchecked")
+    public <Q, A> ClientCall<Q, A> interceptCall(
+        MethodDescriptor<Q, A> method, CallOptions options, Channel next) {
+      return new SimpleForwardingClientCall<>(next.newCall(method, options)) {
+        @Override
+        public void sendMessage(Q message) {
+          if (message instanceof SessionRequest request && isDropped.test(request)) {
+            // The sidecar rejects a call without content, and that becomes the outage's error.
+            message = (Q) request.toBuilder().clearCall().build();
+          }
+          super.sendMessage(message);
+        }
+
+        @Override
+        public void start(Listener<A> listener, Metadata headers) {
+          super.start(
+              new SimpleForwardingClientCallListener<>(listener) {
+                @Override
+                public void onMessage(A message) {
+                  if (message instanceof SessionResponse response
+                      && (response.hasError() || isLost.test(response))) {
+                    message = (A) unavailable(response);
+                  }
+                  super.onMessage(message);
+                }
+              },
+              headers);
+        }
+      };
+    }
+  }
+
+  private SessionResponse unavailable(SessionResponse response) {
+    RetryInfo.Builder delay = RetryInfo.newBuilder();
+    delay.getRetryDelayBuilder().setSeconds(retryDelaySeconds);
+    SessionResponse.Builder failed =
+        SessionResponse.newBuilder().setCorrelationId(response.getCorrelationId());
+    failed
+        .getErrorBuilder()
+        .setCode(Status.Code.UNAVAILABLE.value())
+        .addDetails(Any.pack(delay.build()));
+    return failed.build();
+  }
+
+  @AfterEach
+  void close() {
+    client.close();
+    channel.shutdownNow();
+  }
+
+  private Once<String> charge() {
+    return client.once(id, "order", String.class);
+  }
+
+  private void awaitState(Record.State state) throws Exception {
+    RecordAddress address = RecordAddress.newBuilder().setOperation(id).setKey("order").build();
+    GetRequest get = GetRequest.newBuilder().setAddress(address).build();
+    var sidecar = IdempotencyServiceGrpc.newBlockingStub(channel);
+    await(() -> sidecar.get(get).getRecord().getState() == state);
+  }
+
+  private void endAfterTheLease() throws Exception {
+    awaitState(Record.State.UNKNOWN);
+    isDropped = request -> false;
+    isLost = response -> false;
+  }
+
+  @Test
+  void aBeginWhoseResponseWasLostIsReleased() throws Exception {
+    isLost = SessionResponse::hasBegin;
+    notRun(Outcome.NO_ANSWER, () -> charge().run(attempt -> "too early"));
+    endAfterTheLease();
+    awaitState(Record.State.RETRYABLE);
+    assertEquals("attempt 1", charge().run(attempt -> "attempt " + attempt.number()));
+  }
+
+  @Test
+  void aBeginThatIsRetriedAfterItsLeaseRuns() {
+    retryDelaySeconds = 2;
+    CompletableFuture<Void> first = new CompletableFuture<>();
+    isLost = response -> first.complete(null);
+    assertEquals("attempt 1", charge().run(attempt -> "attempt " + attempt.number()));
+  }
+
+  @Test
+  void aResultIsStoredAfterTheOutage() throws Exception {
+    isDropped = SessionRequest::hasComplete;
+    assertThrows(OncewardNotStoredException.class, () -> charge().run(attempt -> "receipt"));
+    endAfterTheLease();
+    awaitState(Record.State.SUCCEEDED);
+    assertEquals("receipt", charge().run(attempt -> "a second charge"));
+  }
+
+  @Test
+  void closeTriesOnceMoreAndReportsWhatIsLeft() {
+    isDropped = SessionRequest::hasComplete;
+    assertThrows(OncewardNotStoredException.class, () -> charge().run(attempt -> "receipt"));
+    client.close();
+    expectText("the outcome of 1 keys", warnings);
+    assertEquals(Optional.empty(), once().peek());
+  }
+}
