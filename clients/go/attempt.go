@@ -37,6 +37,10 @@ type Attempt struct {
 	hasAsk       bool
 	transactions transactions
 	ambiguous    atomic.Bool
+	// fingerprints has the current fingerprint first, then any that earlier releases computed. It may be empty.
+	fingerprints [][]byte
+	// mismatch is set once an effect's row turns out to belong to a different request.
+	mismatch atomic.Pointer[NotRun]
 
 	mu        sync.Mutex
 	step      uint64
@@ -44,6 +48,8 @@ type Attempt struct {
 	heartbeat *time.Timer
 	lose      context.CancelCauseFunc
 	stopped   bool
+	// pending has the operation and key of each inner call that did not run but still can.
+	pending map[[2]string]bool
 	// renewed is closed when the latest heartbeat has returned. It is nil before the first.
 	renewed chan struct{}
 }
@@ -76,6 +82,7 @@ func newAttempt(client *Client, s *settings, given *oncewardv1.Attempt) *Attempt
 		repeatable:    s.begin.LapsePolicy == oncewardv1.BeginRequest_TAKE_OVER,
 		ordered:       s.begin.Ordering != nil,
 		hasAsk:        s.ask != nil,
+		fingerprints:  s.fingerprints,
 		lease:         milliseconds(given.LeaseMs),
 		lose:          func(error) {},
 	}
@@ -104,6 +111,13 @@ func (a *Attempt) run(ctx context.Context, effect func(context.Context, *Attempt
 		}
 	}()
 	result, err := effect(running, a)
+	if mismatch := a.mismatch.Load(); mismatch != nil {
+		// Frees the key for the request that wrote the row, unless this one may have had an effect.
+		if unknown = !a.repeatable || a.ambiguous.Load(); !unknown {
+			a.client.release(ctx, a.address, a.Token)
+		}
+		return mismatch
+	}
 	unencodable, isUnencodable := err.(errUnencodable)
 	succeeded := err == nil || isUnencodable
 	if succeeded && a.mayBeUncommitted(ctx) {
@@ -128,6 +142,28 @@ func (a *Attempt) run(ctx context.Context, effect func(context.Context, *Attempt
 		return effectErrorOf(err)
 	}
 	return a.store(ctx, result.message())
+}
+
+// HasPendingCall reports whether a [Once] with this attempt's context did not run but still can, for example because
+// its key is backing off. A middleware must not store an error response then.
+func (a *Attempt) HasPendingCall() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.pending) > 0
+}
+
+func (a *Attempt) noteInnerCall(operation, key string, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch (Verdict{Err: err}).Outcome() {
+	case InProgress, BackingOff, Gap, Unresolved, NoAnswer, Denied, RetryableError:
+		if a.pending == nil {
+			a.pending = map[[2]string]bool{}
+		}
+		a.pending[[2]string{operation, key}] = true
+	default:
+		delete(a.pending, [2]string{operation, key})
+	}
 }
 
 // Checkpoint saves where the effect has got to, for the attempt that comes after a crash. Its error is ErrLeaseLost
@@ -241,14 +277,4 @@ func (a *Attempt) renew(ctx context.Context) {
 		next = a.lease / renewShare
 	}
 	a.heartbeat.Reset(next)
-}
-
-func (a *Attempt) release(ctx context.Context) {
-	if !a.Unguarded {
-		begin := &oncewardv1.BeginRequest{Address: a.address}
-		started := &oncewardv1.BeginResponse{
-			Outcome: oncewardv1.BeginResponse_STARTED, Attempt: &oncewardv1.Attempt{FencingToken: a.Token},
-		}
-		a.client.releaseStarted(context.WithoutCancel(ctx), begin, started)
-	}
 }

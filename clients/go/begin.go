@@ -8,6 +8,7 @@ import (
 	"time"
 
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
+	"google.golang.org/protobuf/proto"
 )
 
 const (
@@ -23,6 +24,13 @@ func newAttemptID() string { return rand.Text() }
 // begin asks whether the effect may run, without waiting first, since that is cheap and mostly the end of it.
 func (c *Client) begin(ctx context.Context, s *settings) (*oncewardv1.BeginResponse, error) {
 	response, err := c.beginOnce(ctx, s.begin)
+	if response.GetOwnAttempt() {
+		// An earlier try of this Begin started an attempt, whose lease lapsed during an outage.
+		c.release(ctx, s.begin.Address, unusedToken(response))
+		s.begin = proto.CloneOf(s.begin)
+		s.begin.AttemptId = newAttemptID()
+		response, err = c.beginOnce(ctx, s.begin)
+	}
 	until := time.Now().Add(s.wait)
 	for left := s.wait; left > 0 && isBusy(response); left = time.Until(until) {
 		wait := min(left, waitMax)
@@ -90,7 +98,7 @@ func (c *Client) beginOnce(ctx context.Context, begin *oncewardv1.BeginRequest) 
 			if got := <-answered; got.err != nil {
 				c.giveUp(background, begin)
 			} else {
-				c.releaseStarted(background, begin, got.response)
+				c.release(background, begin.Address, unusedToken(got.response))
 			}
 		})
 		return nil, &NotRun{Outcome: NoAnswer, Err: context.Cause(ctx)}
@@ -108,26 +116,37 @@ func (c *Client) askBegin(ctx context.Context, begin *oncewardv1.BeginRequest) (
 	return response.GetBegin(), nil
 }
 
-// giveUp asks once more for an attempt that may have started for nobody, and releases it.
+// giveUp finds the attempt that a Begin without a response may have started, and releases it.
 func (c *Client) giveUp(ctx context.Context, begin *oncewardv1.BeginRequest) {
-	if response, err := c.askBegin(ctx, begin); err == nil {
-		c.releaseStarted(ctx, begin, response)
-	}
+	begin = proto.CloneOf(begin)
+	begin.WaitMs = 0
+	c.backlog.persist(func() error {
+		response, err := c.askBegin(ctx, begin)
+		c.release(ctx, begin.Address, unusedToken(response))
+		return err
+	})
 }
 
-func (c *Client) releaseStarted(
-	ctx context.Context, begin *oncewardv1.BeginRequest, response *oncewardv1.BeginResponse,
-) {
-	token := response.GetAttempt().GetFencingToken()
-	if response.GetOutcome() != oncewardv1.BeginResponse_STARTED || token == 0 {
+// unusedToken returns the token of the caller's own attempt, or 0 if the response has none.
+func unusedToken(response *oncewardv1.BeginResponse) uint64 {
+	if response.GetOwnAttempt() {
+		return response.Record.GetFencingToken()
+	}
+	return response.GetAttempt().GetFencingToken()
+}
+
+// release ends an attempt whose effect did not run. It does nothing for the token 0.
+func (c *Client) release(ctx context.Context, address *oncewardv1.RecordAddress, token uint64) {
+	if token == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	release := &oncewardv1.ReleaseRequest{Address: begin.Address, FencingToken: token}
-	call := &oncewardv1.SessionRequest{Call: &oncewardv1.SessionRequest_Release{Release: release}}
-	// Without an answer the lease lapses, which is the safe side.
-	_, _ = c.calls.ask(ctx, call, 0)
+	c.backlog.persist(func() error {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+		defer cancel()
+		release := &oncewardv1.ReleaseRequest{Address: address, FencingToken: token}
+		_, err := c.calls.ask(ctx, &oncewardv1.SessionRequest{Call: &oncewardv1.SessionRequest_Release{Release: release}}, 0)
+		return err
+	})
 }
 
 func milliseconds(count uint64) time.Duration { return time.Duration(count) * time.Millisecond }

@@ -17,6 +17,7 @@ type Client struct {
 	sequences oncewardv1.SequenceServiceClient
 	inbox     oncewardv1.InboxServiceClient
 	warnings  shared.Warnings
+	backlog   backlog
 	defaults  []Option
 	close     func() error
 	// cleaning is read-locked by whoever stores how an effect ended, or gives back what a caller has left behind.
@@ -40,16 +41,15 @@ func New(conn grpc.ClientConnInterface, defaults ...Option) *Client {
 // counts as unknown. Results on their way are stored before, and attempts whose callers have left are given up, for 5 s at
 // most.
 func (c *Client) Close() error {
-	cleaned := make(chan struct{})
+	ctx, cleaned := context.WithTimeout(context.Background(), callTimeout)
 	go func() {
+		defer cleaned()
 		c.cleaning.Lock()
 		defer c.cleaning.Unlock()
-		close(cleaned)
+		c.backlog.flush(ctx)
 	}()
-	select {
-	case <-cleaned:
-	case <-time.After(callTimeout):
-	}
+	<-ctx.Done()
+	c.backlog.close()
 	c.calls.close()
 	return c.close()
 }

@@ -79,20 +79,36 @@ func (r Result) message() *oncewardv1.Result {
 	return &oncewardv1.Result{Body: r.Body, ContentType: plain(r.ContentType), Metadata: metadata}
 }
 
-// complete repeats a Complete until it is answered, whether or not the caller has gone. After a refusal for good it
-// says less of the result: a proxy may find the message too long, and that nobody runs the effect again matters more.
+// complete retries a Complete until it gets a response, even if the caller has gone. After completeTimeout it returns
+// the error, and the retries continue in the background.
 func (a *Attempt) complete(
 	ctx context.Context, request *oncewardv1.CompleteRequest,
 ) (*oncewardv1.CompleteResponse, error) {
 	if a.client.cleaning.TryRLock() {
 		defer a.client.cleaning.RUnlock()
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), completeTimeout)
-	defer cancel()
 	request.Address, request.FencingToken = a.address, a.Token
+	response, err := a.client.askComplete(ctx, request, completeTimeout)
+	if client := a.client; isTransient(err) {
+		request = proto.CloneOf(request) // The application may reuse the bytes of its result.
+		client.backlog.add(func() error {
+			_, err := client.askComplete(ctx, request, callTimeout)
+			return err
+		}, proto.Size(request))
+	}
+	return response, err
+}
+
+// askComplete sends less of the result after a permanent error: a proxy may find the message too long, and it matters
+// more that the effect does not run again.
+func (c *Client) askComplete(
+	ctx context.Context, request *oncewardv1.CompleteRequest, timeout time.Duration,
+) (*oncewardv1.CompleteResponse, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
 	for {
 		call := &oncewardv1.SessionRequest{Call: &oncewardv1.SessionRequest_Complete{Complete: request}}
-		response, err := a.client.calls.ask(ctx, call, callTimeout)
+		response, err := c.calls.ask(ctx, call, callTimeout)
 		if err == nil {
 			return response.GetComplete(), nil
 		}

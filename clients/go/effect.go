@@ -18,7 +18,8 @@ const Schema = `CREATE TABLE IF NOT EXISTS onceward_effects (
   created_at TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP
 )`
 
-// Tx is a transaction: *sql.Tx, or what embeds one. [Pgx] makes one of pgx's own.
+// Tx is a transaction: *sql.Tx, or any type with these methods and the QueryContext or QueryRowContext of *sql.Tx.
+// [Pgx] adapts a pgx transaction.
 type Tx interface {
 	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
 	Commit() error
@@ -30,6 +31,7 @@ var (
 		"oncewardhttp.Required() to reject requests without an Idempotency-Key")
 	errUnnamedParts = errors.New("onceward: this attempt has already used the effect's row: " +
 		`name the parts of the effect, as in InTx(ctx, attempt, db, credit, "credit") or FirstTime(ctx, tx, "mail")`)
+	errNoQuery = errors.New("cannot read the effect's row after a crash: give it the QueryContext method of *sql.Tx")
 	errTxEnded = errors.New("onceward: the transaction ended before the effect did, so the outcome is unknown: " +
 		"do not commit or roll back inside InTx or OnceIn")
 )
@@ -55,7 +57,7 @@ func (a *Attempt) AmbiguousFromHere() { a.ambiguous.Store(true) }
 // the error is retryable only if the application has declared the whole effect repeatable.
 func (a *Attempt) undone(err error) error {
 	if err == nil || !a.repeatable || a.ambiguous.Load() || endingOf(err) != nil ||
-		errors.Is(err, errTxEnded) || errors.As(err, new(rowResultGone)) {
+		errors.Is(err, errTxEnded) || errors.As(err, new(rowResultGone)) || a.mismatch.Load() != nil {
 		return err
 	}
 	return &ending{err: err, automatic: true}
@@ -81,7 +83,14 @@ func (a *Attempt) insert(ctx context.Context, tx Tx, part []string) (*effectRow,
 	if a == nil {
 		return nil, errNoAttempt
 	}
-	row, err := insertRow(ctx, tx, a.DownstreamKey(part...))
+	id, digest := a.DownstreamKey(part...), ""
+	if len(a.fingerprints) > 0 {
+		digest = fingerprintDigest(id, a.fingerprints[0])
+	}
+	row, err := insertRow(ctx, tx, id, digest)
+	if err == nil && !row.first && digest != "" {
+		err = a.checkFingerprint(ctx, row)
+	}
 	if err == nil && !a.transactions.add(row) {
 		err = errUnnamedParts
 	}
@@ -93,9 +102,12 @@ func (a *Attempt) insert(ctx context.Context, tx Tx, part []string) (*effectRow,
 func OnceIn[T any](
 	ctx context.Context, attempt *Attempt, tx Tx, effect func(context.Context) (T, error), part ...string,
 ) (T, error) {
+	var none T
+	if err := checkReadable(tx); err != nil && attempt != nil {
+		return none, attempt.undone(err)
+	}
 	row, err := attempt.insert(ctx, tx, part)
 	if err != nil {
-		var none T
 		return none, err
 	}
 	attempt.transactions.borrow(ctx, tx)

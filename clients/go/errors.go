@@ -13,32 +13,32 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// An Outcome says why an effect did not run, or why its result is not the one that later callers see.
+// An Outcome says why an effect did not run, or why its result was not stored.
 type Outcome string
 
 // Why an effect did not run. RetryAfter of [NotRun] says when to try again, where that helps.
 const (
-	// InProgress is said while another attempt of the same key runs.
+	// InProgress means that another attempt of the same key is running.
 	InProgress Outcome = "IN_PROGRESS"
-	// BackingOff is said after an attempt that was [Retryable].
+	// BackingOff means that the last attempt was [Retryable], and its backoff has not ended.
 	BackingOff Outcome = "BACKING_OFF"
-	// Mismatch means that the key was used for another request.
+	// Mismatch means that the key was already used for a different request.
 	Mismatch Outcome = "MISMATCH"
-	// Unresolved means that the effect may have happened, and that an operator has to find out: see `onceward resolve`.
+	// Unresolved means that the outcome of an earlier attempt is unknown. An operator must run `onceward resolve`.
 	Unresolved Outcome = "UNRESOLVED"
-	// Failed means that it has failed for good before.
+	// Failed means that an earlier attempt failed permanently.
 	Failed Outcome = "FAILED"
-	// ResultGone means that it has happened, and that its result was not kept, or does not fit the type asked for.
+	// ResultGone means that the effect succeeded, but its result is no longer stored or does not fit the type.
 	ResultGone Outcome = "RESULT_GONE"
-	// Stale means that the stream is past this place.
+	// Stale means that the stream is past this sequence number.
 	Stale Outcome = "STALE"
-	// Gap means that an earlier place of the stream has to come first.
+	// Gap means that an earlier sequence number of the stream must run first.
 	Gap Outcome = "GAP"
-	// Conflict means that the place, or the version, belongs to another key.
+	// Conflict means that the sequence number or version belongs to another key.
 	Conflict Outcome = "CONFLICT"
-	// Refused means that the call itself is wrong; the error says what to mend.
+	// Refused means that the call is invalid. The error names the fix.
 	Refused Outcome = "REFUSED"
-	// NoAnswer means that the sidecar could not answer in time, or that the caller has left.
+	// NoAnswer means that the sidecar did not respond in time, or that the context ended.
 	NoAnswer Outcome = "NO_ANSWER"
 	// Denied means that the sidecar rejected the caller's credentials, or that its role does not allow the call.
 	Denied Outcome = "DENIED"
@@ -50,11 +50,11 @@ const (
 
 // Why a result was not stored, besides [NoAnswer], [Refused] and [Denied].
 const (
-	// Fenced means that another attempt took over, so that the effect may have happened twice.
+	// Fenced means that another attempt took over, so the effect may have run twice.
 	Fenced Outcome = "FENCED"
-	// NotFound means that the record is gone.
+	// NotFound means that the record no longer exists.
 	NotFound Outcome = "NOT_FOUND"
-	// Differs means that another result had been stored before.
+	// Differs means that a different result was already stored.
 	Differs Outcome = "DIFFERS"
 )
 
@@ -69,9 +69,9 @@ const (
 // NotRun is the error of an effect that did not run, and that has no result to replay.
 type NotRun struct {
 	Outcome Outcome
-	// RetryAfter is when to try again. 0 = there is no telling, or it does not help.
+	// RetryAfter is when to retry. It is 0 if the delay is unknown or a retry does not help.
 	RetryAfter time.Duration
-	// Err is what is known besides; nil where the outcome says it all.
+	// Err is the cause, if there is one.
 	Err error
 }
 
@@ -90,8 +90,8 @@ func (e *NotRun) reason() string {
 
 func (e *NotRun) Unwrap() error { return e.Err }
 
-// NotStored is the error of an effect that ran, and whose result is not what later callers see. Once returns the result
-// beside it.
+// NotStored is the error of an effect that ran, but whose result was not stored for retries. Once also returns the
+// result.
 type NotStored struct {
 	Outcome Outcome
 	Err     error
@@ -142,8 +142,8 @@ func (e *ending) Classification() shared.Classification {
 func (e *ending) Error() string { return e.err.Error() }
 func (e *ending) Unwrap() error { return e.err }
 
-// Retryable says that nothing has happened, so that the effect may be tried again. Do not say it after a time-out of
-// the target: then nobody knows. It returns nil for nil.
+// Retryable marks the error of an effect that did not happen, so that it can be retried. Do not use it after a timeout
+// at the target, because the outcome is then unknown. It returns nil for nil.
 func Retryable(err error) error { return RetryableAfter(err, 0) }
 
 // RetryableAfter is Retryable with the pause before the next attempt.
@@ -154,8 +154,8 @@ func RetryableAfter(err error, pause time.Duration) error {
 	return &ending{err: err, after: pause}
 }
 
-// Fatal says that the effect has failed for good: later callers are told so, and it does not run again. It returns nil
-// for nil.
+// Fatal marks a permanent failure. It is stored and replayed, and the effect does not run again. It returns nil for
+// nil.
 func Fatal(err error) error {
 	if err == nil {
 		return nil

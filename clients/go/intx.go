@@ -24,6 +24,18 @@ func InTx[T any](
 	}, effect, part...)
 }
 
+// InTxOn is [InTx] for a client whose method Tx starts a transaction, such as ent's with the feature sql/execquery.
+func InTxOn[T any, Handle Tx](
+	ctx context.Context, attempt *Attempt, client interface {
+		Tx(context.Context) (Handle, error)
+	}, effect func(ctx context.Context, tx Handle) (T, error), part ...string,
+) (T, error) {
+	return InTxWith(ctx, attempt, client, func(ctx context.Context) (Handle, Tx, error) {
+		tx, err := client.Tx(ctx)
+		return tx, tx, err
+	}, effect, part...)
+}
+
 // runningTx is the context key that marks the inside of an InTx.
 type runningTx struct {
 	pool any
@@ -68,14 +80,23 @@ func transact[Handle any](
 	if err != nil {
 		return a.undone(err)
 	}
-	defer tx.Rollback()
+	ended := false
+	defer func() {
+		if !ended { // Some libraries run their rollback hooks even after a commit.
+			_ = tx.Rollback()
+		}
+	}()
+	if err := checkReadable(tx); err != nil {
+		return a.undone(err)
+	}
 	row, err := a.insert(ctx, tx, part)
 	if err != nil {
 		return err
 	}
 	if err = work(handle, row); err == nil {
 		err = tx.Commit()
-	} else if isTxDone(tx.Rollback()) && ctx.Err() == nil {
+		ended = err == nil
+	} else if ended = true; isTxDone(tx.Rollback()) && ctx.Err() == nil {
 		return fmt.Errorf("%w: %w", errTxEnded, effectErrorOf(err))
 	}
 	if err != nil {

@@ -43,6 +43,9 @@ func Once[T any](
 		ran = true
 		return encode(attempt, value)
 	}, options)
+	if outer := AttemptFrom(ctx); outer != nil {
+		outer.noteInnerCall(operation, key, err)
+	}
 	if ran || err != nil {
 		return value, err
 	}
@@ -60,9 +63,9 @@ func (c *Client) run(
 	}
 	ctx = settings.traced(ctx)
 	response, err := c.begin(ctx, settings)
-	if err == nil && response.Outcome == oncewardv1.BeginResponse_MISMATCH && settings.previousFingerprint != nil {
+	if err == nil && response.Outcome == oncewardv1.BeginResponse_MISMATCH && len(settings.fingerprints) > 1 {
 		settings.begin = proto.CloneOf(settings.begin)
-		settings.begin.Fingerprint = fingerprintOf(settings.previousFingerprint)
+		settings.begin.Fingerprint = fingerprintOf(settings.fingerprints[1])
 		response, err = c.begin(ctx, settings)
 	}
 	if err == nil && response.Outcome == oncewardv1.BeginResponse_UNRESOLVED && settings.ask != nil {
@@ -76,7 +79,7 @@ func (c *Client) run(
 	}
 	attempt := newAttempt(c, settings, response.Attempt)
 	if ctx.Err() != nil {
-		c.afterwards(func() { attempt.release(ctx) })
+		c.afterwards(func() { c.release(ctx, attempt.address, attempt.Token) })
 		return nil, &NotRun{Outcome: NoAnswer, Err: context.Cause(ctx)}
 	}
 	return nil, attempt.run(ctx, effect)

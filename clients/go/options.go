@@ -39,8 +39,8 @@ type settings struct {
 	contentType string
 	dial        access.Config
 	faults      []error
-	// previousFingerprint is set if earlier releases computed a different one for this request.
-	previousFingerprint []byte
+	// fingerprints has the request's fingerprint, and a second one if earlier releases computed it differently.
+	fingerprints [][]byte
 }
 
 // Namespace names the team, service or tenant that the keys belong to, instead of "default".
@@ -65,7 +65,10 @@ func Fingerprint(value any) Option {
 	return func(s *settings) {
 		payloads, err := fingerprintPayloads(value)
 		s.faults = append(s.faults, err)
-		s.begin.Fingerprint, s.previousFingerprint = fingerprintOf(payloads.Current), payloads.Previous
+		s.begin.Fingerprint, s.fingerprints = fingerprintOf(payloads.Current), [][]byte{payloads.Current}
+		if payloads.Previous != nil {
+			s.fingerprints = append(s.fingerprints, payloads.Previous)
+		}
 	}
 }
 

@@ -34,11 +34,23 @@ func (t pgxTx[Tag, Row]) ExecContext(ctx context.Context, query string, args ...
 // pgxAdapter is any pgxTx.
 type pgxAdapter interface {
 	scan(ctx context.Context, to any, query string, args ...any) error
+	column(ctx context.Context, statement string, args ...any) ([]sql.Null[string], error)
 	outermost(ctx context.Context) Tx
 }
 
 func (t pgxTx[Tag, Row]) scan(ctx context.Context, to any, query string, args ...any) error {
 	return t.tx.QueryRow(ctx, query, args...).Scan(to)
+}
+
+// column returns the ids that a statement returns. pgxLike reads only one row, so the server joins them.
+func (t pgxTx[Tag, Row]) column(ctx context.Context, statement string, args ...any) ([]sql.Null[string], error) {
+	var joined sql.Null[string]
+	err := t.scan(ctx, &joined, `WITH written AS (`+statement+`) SELECT string_agg(id, ' ') FROM written`, args...)
+	var ids []sql.Null[string]
+	for _, id := range strings.Fields(joined.V) {
+		ids = append(ids, sql.Null[string]{V: id, Valid: true})
+	}
+	return ids, err
 }
 
 // topLevelTypes are the implementations of pgx.Tx that are known not to be savepoints.

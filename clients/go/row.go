@@ -1,11 +1,13 @@
 package onceward
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/onceward/onceward/clients/go/internal/codec"
@@ -49,28 +51,107 @@ func withoutBun(tx Tx) Tx {
 	return tx
 }
 
-func insertRow(ctx context.Context, tx Tx, id string) (*effectRow, error) {
-	tx = withoutBun(tx)
-	row := &effectRow{tx: tx, id: id}
-	result, err := tx.ExecContext(ctx, `INSERT INTO onceward_effects (id) VALUES ($1) ON CONFLICT (id) DO NOTHING`, id)
-	if err != nil && strings.Contains(err.Error(), mysqlSyntaxError) {
-		row.mysql = true
-		result, err = tx.ExecContext(ctx, `INSERT IGNORE INTO onceward_effects (id) VALUES (?)`, id)
+// insertRow inserts the effect's row and, if digest is not empty, the row of its fingerprint.
+func insertRow(ctx context.Context, tx Tx, id, digest string) (*effectRow, error) {
+	row := &effectRow{tx: withoutBun(tx), id: id}
+	err := row.insertReturning(ctx, digest)
+	// SQLite has RETURNING since 3.35.
+	if err == errNoReturning || isMySQLSyntax(err) || err != nil && strings.Contains(err.Error(), `near "RETURNING"`) {
+		row.mysql = isMySQLSyntax(err)
+		err = row.insertCounting(ctx, digest)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("onceward: cannot insert into onceward_effects (onceward.Schema creates it): %w", err)
 	}
-	count, err := result.RowsAffected()
-	if err != nil {
-		return nil, err
-	}
-	if count != 0 && count != 1 {
-		return nil, fmt.Errorf("onceward: %T reported %d affected rows for one insert, expected 0 or 1", tx, count)
-	}
-	if row.first = count == 1; !row.first {
+	if !row.first {
 		row.database = row.identifyDatabase(ctx)
 	}
 	return row, nil
+}
+
+func isMySQLSyntax(err error) bool {
+	return err != nil && strings.Contains(err.Error(), mysqlSyntaxError)
+}
+
+var errNoReturning = errors.New("the transaction cannot read several rows")
+
+// insertReturning inserts both rows in one round trip, and lets the database say which were new.
+func (r *effectRow) insertReturning(ctx context.Context, digest string) error {
+	values, args := `($1, NULL)`, []any{r.id}
+	if digest != "" {
+		values, args = `($1, NULL), ($2, $3)`, []any{r.id, fingerprintRowID(r.id), digest}
+	}
+	statement := `INSERT INTO onceward_effects (id, result) VALUES ` + values + ` ON CONFLICT (id) DO NOTHING RETURNING id`
+	var inserted []sql.Null[string]
+	var err error
+	switch tx := r.tx.(type) {
+	case rowsReader:
+		inserted, err = readColumn(tx.QueryContext(ctx, statement, args...))
+	case pgxAdapter:
+		inserted, err = tx.column(ctx, statement, args...)
+	default:
+		err = errNoReturning
+	}
+	r.first = slices.Contains(inserted, sql.Null[string]{V: r.id, Valid: true})
+	if err != nil || digest == "" || len(inserted) != 1 {
+		return err
+	}
+	// Either an operator has deleted the effect's row alone, or that row has no known request.
+	return r.setDigest(ctx, sql.NullString{String: digest, Valid: r.first})
+}
+
+func (r *effectRow) insertCounting(ctx context.Context, digest string) (err error) {
+	if r.first, err = r.insertOne(ctx, r.id, nil); !r.first || digest == "" {
+		return err
+	}
+	if inserted, err := r.insertOne(ctx, fingerprintRowID(r.id), digest); inserted || err != nil {
+		return err
+	}
+	return r.setDigest(ctx, sql.NullString{String: digest, Valid: true})
+}
+
+func (r *effectRow) insertOne(ctx context.Context, id string, result any) (bool, error) {
+	statement := `INSERT INTO onceward_effects (id, result) VALUES ($1, $2) ON CONFLICT (id) DO NOTHING`
+	if r.mysql {
+		statement = `INSERT IGNORE INTO onceward_effects (id, result) VALUES (?, ?)`
+	}
+	written, err := r.tx.ExecContext(ctx, statement, id, result)
+	if !r.mysql && isMySQLSyntax(err) {
+		r.mysql = true
+		return r.insertOne(ctx, id, result)
+	}
+	if err != nil {
+		return false, err
+	}
+	count, err := written.RowsAffected()
+	if err == nil && count != 0 && count != 1 {
+		err = fmt.Errorf("%T reported %d affected rows for one insert, expected 0 or 1", r.tx, count)
+	}
+	return err == nil && count == 1, err
+}
+
+func (r *effectRow) setDigest(ctx context.Context, digest sql.NullString) error {
+	update := r.inDialect(`UPDATE onceward_effects SET result = $1 WHERE id = $2`)
+	_, err := r.tx.ExecContext(ctx, update, digest, fingerprintRowID(r.id))
+	return err
+}
+
+var mysqlPlaceholders = strings.NewReplacer("$1", "?", "$2", "?")
+
+func (r *effectRow) inDialect(statement string) string {
+	if r.mysql {
+		return mysqlPlaceholders.Replace(statement)
+	}
+	return statement
+}
+
+// read returns the result column of a row, which is not valid if the row is missing or has no result.
+func (r *effectRow) read(ctx context.Context, id string) (sql.Null[string], error) {
+	query := `SELECT MAX(result) FROM onceward_effects WHERE id = $1`
+	if r.mysql { // The row may be younger than the transaction's view of the table.
+		query = `SELECT MAX(result) FROM onceward_effects WHERE id = ? LOCK IN SHARE MODE`
+	}
+	return r.query(ctx, query, id)
 }
 
 // identifyDatabase distinguishes one row that is found twice from rows in two databases. Databases that cannot be
@@ -91,25 +172,61 @@ func (r *effectRow) identifyDatabase(ctx context.Context) string {
 	return text(`SELECT current_database() || CAST(e AS TEXT) FROM onceward_effects e WHERE id = $1`, r.id)
 }
 
+type rowsReader interface {
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+}
+
+type rowReader interface {
+	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
+}
+
+// checkReadable rejects a transaction that could run the effect, but not read its result after a crash.
+func checkReadable(tx Tx) error {
+	switch tx.(type) {
+	case rowsReader, rowReader, pgxAdapter:
+		return nil
+	default:
+		return fmt.Errorf("onceward: %T %w", tx, errNoQuery)
+	}
+}
+
+func readColumn(rows *sql.Rows, err error) ([]sql.Null[string], error) {
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var column []sql.Null[string]
+	for rows.Next() {
+		var value sql.Null[string]
+		if err := rows.Scan(&value); err != nil {
+			return nil, err
+		}
+		column = append(column, value)
+	}
+	return column, rows.Err()
+}
+
+// query returns the value of a query that always has one row.
 func (r *effectRow) query(ctx context.Context, query string, args ...any) (text sql.Null[string], err error) {
 	switch tx := r.tx.(type) {
-	case interface {
-		QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
-	}:
+	case rowsReader:
+		column, err := readColumn(tx.QueryContext(ctx, query, args...))
+		if len(column) == 0 {
+			return text, cmp.Or(err, sql.ErrNoRows)
+		}
+		return column[0], err
+	case rowReader:
 		err = tx.QueryRowContext(ctx, query, args...).Scan(&text)
 	case pgxAdapter:
 		err = tx.scan(ctx, &text, query, args...)
 	default:
-		err = fmt.Errorf("onceward: %T has no QueryRowContext method", tx)
+		err = checkReadable(tx)
 	}
 	return text, err
 }
 
 func (r *effectRow) save(ctx context.Context, result string) error {
-	update := `UPDATE onceward_effects SET result = $1 WHERE id = $2 AND result IS NULL`
-	if r.mysql {
-		update = `UPDATE onceward_effects SET result = ? WHERE id = ? AND result IS NULL`
-	}
+	update := r.inDialect(`UPDATE onceward_effects SET result = $1 WHERE id = $2 AND result IS NULL`)
 	updated, err := r.tx.ExecContext(ctx, update, result, r.id)
 	if err != nil {
 		return err
@@ -128,11 +245,7 @@ func (e rowResultGone) Unwrap() error { return e.NotRun }
 
 func readResult[T any](ctx context.Context, a *Attempt, row *effectRow) (T, error) {
 	var none T
-	query := `SELECT result FROM onceward_effects WHERE id = $1`
-	if row.mysql { // The row may be younger than the transaction's view of the table.
-		query = `SELECT result FROM onceward_effects WHERE id = ? LOCK IN SHARE MODE`
-	}
-	encoded, err := row.query(ctx, query, row.id)
+	encoded, err := row.read(ctx, row.id)
 	if err != nil {
 		return none, a.undone(err)
 	}

@@ -61,7 +61,7 @@ func (t *transport) ask(
 ) (*oncewardv1.SessionResponse, error) {
 	retryable := isPassing
 	if request.GetComplete() != nil { // The effect has run, and a rotated token may not have arrived on both sides yet.
-		retryable = func(err error) bool { return isPassing(err) || status.Code(err) == codes.Unauthenticated }
+		retryable = isTransient
 	}
 	send := func() (*oncewardv1.SessionResponse, error) { return t.send(ctx, request, try) }
 	response, err := withRetries(ctx, retryable, send)

@@ -38,7 +38,7 @@ type call struct {
 }
 
 // run is the effect: the handler, judged by its status.
-func (c *call) run(ctx context.Context, _ *onceward.Attempt) (onceward.Result, error) {
+func (c *call) run(ctx context.Context, attempt *onceward.Attempt) (onceward.Result, error) {
 	c.ran = true
 	c.response, c.err = c.handler(ctx, c.request)
 	// InTx marks every error, so only the handler's own Retryable overrides the status.
@@ -47,6 +47,8 @@ func (c *call) run(ctx context.Context, _ *onceward.Attempt) (onceward.Result, e
 			return onceward.Result{}, onceward.RetryableAfter(c.err, max(class.Pause, atOnce))
 		}
 	}
+	// The error for an inner call that can still run must not be replayed.
+	ambiguous := attempt.HasPendingCall()
 	switch code := status.Code(c.err); code {
 	case codes.OK:
 		message, found := c.response.(proto.Message)
@@ -57,12 +59,13 @@ func (c *call) run(ctx context.Context, _ *onceward.Attempt) (onceward.Result, e
 	case codes.Unauthenticated, codes.Aborted, codes.ResourceExhausted:
 		return onceward.Result{}, onceward.RetryableAfter(c.err, atOnce)
 	case codes.Canceled, codes.Unknown, codes.DeadlineExceeded, codes.Internal, codes.Unavailable, codes.DataLoss:
-		if c.ambiguous == Retry {
-			return onceward.Result{}, onceward.RetryableAfter(c.err, atOnce)
-		}
-		if c.ambiguous == Hold {
-			return onceward.Result{}, c.err
-		}
+		ambiguous = true
+	}
+	if ambiguous && c.ambiguous == Retry {
+		return onceward.Result{}, onceward.RetryableAfter(c.err, atOnce)
+	}
+	if ambiguous && c.ambiguous == Hold {
+		return onceward.Result{}, c.err
 	}
 	return resultOf(status.Convert(c.err).Proto())
 }

@@ -101,7 +101,7 @@ func UnaryServerInterceptor(
 		stored, err := onceward.Once(ctx, client, operation, hex.EncodeToString(digest[:16])+":"+key, call.run, options...)
 		var notRun *onceward.NotRun
 		switch {
-		case call.ran:
+		case call.ran && !errors.As(err, &notRun): // The effect's row may belong to a different request.
 			return call.response, call.err // Whether or not it was stored: the handler has done what it says.
 		case errors.As(err, &notRun):
 			return nil, refusalOf(notRun)

@@ -175,7 +175,7 @@ func (g *guard) serveOnce(w http.ResponseWriter, r *http.Request, id identity, b
 	switch notRun := (*onceward.NotRun)(nil); {
 	case answer.panicked != nil:
 		panic(answer.panicked)
-	case answer.ran:
+	case answer.ran && (answer.sent || !isMismatch(err)): // The effect's row may belong to a different request.
 		answer.send() // Whether or not it was stored: the handler has done what it says.
 	case errors.As(err, &notRun):
 		refuse(w, notRun)

@@ -4,10 +4,15 @@ import (
 	"context"
 	"errors"
 	"math"
+	"net/http"
 	"testing"
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
+	"github.com/onceward/onceward/clients/go/oncewardhttp"
+	"google.golang.org/grpc/codes"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
 )
 
 // What an inner effect says of itself holds for the inner one: the outer one may have done something before.
@@ -68,4 +73,31 @@ func TestWhatAnEffectSaysDoesNotHoldForTheOneAroundIt(t *testing.T) {
 			})
 		}
 	})
+}
+
+func TestAnErrorForAnInnerCallThatCanStillRunIsNotStored(t *testing.T) {
+	client := dial(t, onceward.Repeatable(), onceward.Wait(0))
+	order := func(ctx context.Context, outcome error) error {
+		_, err := onceward.Once(ctx, client, "order", keyOf(t),
+			func(context.Context, *onceward.Attempt) (int, error) { return 1, outcome })
+		return err
+	}
+	s := serve(t, oncewardhttp.IdempotencyKey(client, oneUser)(http.HandlerFunc(
+		func(w http.ResponseWriter, r *http.Request) {
+			if order(r.Context(), nil) != nil {
+				w.WriteHeader(http.StatusConflict)
+			}
+		})))
+	handler := func(ctx context.Context, _ any) (any, error) {
+		if order(ctx, nil) != nil {
+			return nil, status.Error(codes.FailedPrecondition, "try later")
+		}
+		return &healthv1.HealthCheckResponse{}, nil
+	}
+	_ = order(t.Context(), onceward.RetryableAfter(errBroken, time.Hour))
+	equal(t, s.send(t, "/"), "409 ")
+	equal(t, status.Code(callGuarded(t, client, handler)), codes.FailedPrecondition)
+	forget(t, "order", keyOf(t))
+	equal(t, s.send(t, "/"), "200 ")
+	equal(t, callGuarded(t, client, handler), nil)
 }

@@ -47,6 +47,13 @@ describe.skipIf(!HAS_GO)("Go's client beside a sidecar (skipped where Go is not 
     },
   );
 
+  it("takes a transaction of ent's generated client", { timeout: GO_MS_MAX }, async () => {
+    const place = { folder: "test/clients/go/ent", env };
+    await execute(place, "go", "generate", "ent_test.go");
+    await execute(place, "go", "test", "-count=1", "-vet=all", ".");
+    await execute(place, "go", "run", STATICCHECK, ".", "./schema");
+  });
+
   it("lints the program of the contract test", { timeout: GO_MS_MAX }, async () => {
     const [place, program] = [{ folder: "test/clients/go" }, "../../contract/go-program/main.go"];
     expect(await execute(place, "gofmt", "-l", program)).toBe("");

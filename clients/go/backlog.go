@@ -1,0 +1,152 @@
+package onceward
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/onceward/onceward/clients/go/internal/shared"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+const (
+	backlogEntriesMax = 100_000
+	backlogBytesMax   = 32 << 20
+	backlogAgeMax     = 10 * time.Minute
+	// roundDraining is the size of a round while calls succeed, roundProbing after a round in which all failed.
+	roundDraining = 256
+	roundProbing  = 8
+)
+
+// backlog retries, in the background, the Releases and Completes that got no response. Without them an outage would
+// leave keys unresolved although the client knows their outcome. The zero value is ready to use.
+type backlog struct {
+	warnings shared.Warnings
+
+	mu sync.Mutex
+	// fresh entries come first, so that they do not wait behind those of a shard that is down.
+	fresh, failed []backlogEntry
+	// count and bytes include the entries of a running round.
+	count, bytes    int
+	running, closed bool
+}
+
+type backlogEntry struct {
+	call    func() error
+	bytes   int
+	addedAt time.Time
+}
+
+// isTransient reports whether a later try can succeed. A revoked token may be replaced in its file.
+func isTransient(err error) bool {
+	return err != nil && (isPassing(err) || status.Code(err) == codes.Unauthenticated)
+}
+
+// persist makes a call that is safe to repeat, and leaves any retries to the backlog.
+func (b *backlog) persist(call func() error) {
+	if isTransient(call()) {
+		b.add(call, 0)
+	}
+}
+
+// add takes a call that is safe to repeat. bytes is the memory that its result holds.
+func (b *backlog) add(call func() error, bytes int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.count >= backlogEntriesMax || b.bytes+bytes > backlogBytesMax {
+		b.warnings.Warn("", "too many outcomes wait for the sidecar, so some keys may stay unresolved")
+		return
+	}
+	b.count, b.bytes = b.count+1, b.bytes+bytes
+	b.fresh = append(b.fresh, backlogEntry{call, bytes, time.Now()})
+	if !b.running {
+		b.running = true
+		go b.run()
+	}
+}
+
+func (b *backlog) run() {
+	for size := roundDraining; b.keepRunning(); {
+		if b.round(size) {
+			size = roundDraining
+		} else {
+			size = roundProbing
+			time.Sleep(pauseMax/4 + rand.N(pauseMax*3/4))
+		}
+	}
+}
+
+func (b *backlog) keepRunning() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.running = b.count > 0 && !b.closed
+	return b.running
+}
+
+// flush tries the waiting entries immediately, until a whole round fails or ctx ends.
+func (b *backlog) flush(ctx context.Context) {
+	for ctx.Err() == nil && b.round(roundDraining) {
+	}
+}
+
+func (b *backlog) close() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.closed = true; b.count > 0 {
+		b.warnings.Warn("", "the client was closed before it could report some outcomes, so their keys may stay "+
+			"unresolved", "keys", b.count)
+	}
+}
+
+// round reports whether any entry has ended.
+func (b *backlog) round(size int) bool {
+	var calls sync.WaitGroup
+	var progressed atomic.Bool
+	for _, entry := range b.take(size) {
+		calls.Add(1)
+		go func() {
+			defer calls.Done()
+			if b.settle(entry, entry.call()) {
+				progressed.Store(true)
+			}
+		}()
+	}
+	calls.Wait()
+	return progressed.Load()
+}
+
+func (b *backlog) take(size int) []backlogEntry {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	expire := func(entry backlogEntry) bool {
+		if time.Since(entry.addedAt) <= backlogAgeMax {
+			return false
+		}
+		b.warnings.Warn("", "the sidecar was unavailable for 10 minutes, so some keys may stay unresolved")
+		b.count, b.bytes = b.count-1, b.bytes-entry.bytes
+		return true
+	}
+	var taken []backlogEntry
+	for _, list := range []*[]backlogEntry{&b.fresh, &b.failed} {
+		*list = slices.DeleteFunc(*list, expire)
+		count := min(size-len(taken), len(*list))
+		taken = append(taken, (*list)[:count]...)
+		*list = slices.Delete(*list, 0, count)
+	}
+	return taken
+}
+
+func (b *backlog) settle(entry backlogEntry, err error) (ended bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if isTransient(err) {
+		b.failed = append(b.failed, entry)
+		return false
+	}
+	b.count, b.bytes = b.count-1, b.bytes-entry.bytes
+	return true
+}

@@ -1,0 +1,38 @@
+package onceward
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"slices"
+)
+
+// fingerprintRowID returns the id of an effect's second row, which says which request wrote it. The effect's row
+// outlives the sidecar's record, so the sidecar alone cannot detect a reused key. All clients use this format.
+func fingerprintRowID(effectID string) string {
+	return fingerprintDigest("fingerprint:", []byte(effectID))
+}
+
+func fingerprintDigest(effectID string, payload []byte) string {
+	digest := sha256.New()
+	digest.Write([]byte(effectID))
+	digest.Write(payload)
+	return hex.EncodeToString(digest.Sum(nil))
+}
+
+// checkFingerprint returns a [Mismatch] if a different request wrote the existing row.
+func (a *Attempt) checkFingerprint(ctx context.Context, row *effectRow) error {
+	stored, err := row.read(ctx, fingerprintRowID(row.id))
+	if errors.Is(err, errNoQuery) { // FirstTime has always accepted such a transaction.
+		a.warn("FirstTime cannot compare the fingerprint of the effect's row: give the transaction a QueryContext method")
+		return nil
+	}
+	matches := func(payload []byte) bool { return fingerprintDigest(row.id, payload) == stored.V }
+	if err != nil || !stored.Valid || slices.ContainsFunc(a.fingerprints, matches) {
+		return err
+	}
+	mismatch := &NotRun{Outcome: Mismatch, Err: errors.New("its row in onceward_effects has a different fingerprint")}
+	a.mismatch.Store(mismatch)
+	return mismatch
+}
