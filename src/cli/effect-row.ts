@@ -1,4 +1,5 @@
 /** The row that a database keeps for an effect, in the effect's own transaction: see docs/guarantees.md. */
+import { createHash } from "node:crypto";
 import { locationOf, type RecordAddress } from "../domain/address.ts";
 
 /** The namespace of a request that names none. */
@@ -8,6 +9,11 @@ const DEFAULT_NAMESPACE = "default";
 export function effectIdOf(address: RecordAddress): string {
   const { digest } = locationOf({ ...address, namespace: address.namespace || DEFAULT_NAMESPACE });
   return Buffer.from(digest, "base64url").toString("hex");
+}
+
+/** The id of the second row, which has a hash of the request. */
+export function fingerprintRowIdOf(address: RecordAddress): string {
+  return createHash("sha256").update(`fingerprint:${effectIdOf(address)}`).digest("hex");
 }
 
 /** What lets the effect run again there. */
