@@ -72,6 +72,28 @@ function messages(): DrillMessage[] {
   return ids.map((id) => ({ id, lane: numberOf(id) % LANES, body: JSON.stringify({ id }) }));
 }
 
+/** For a consumer whose transactions have many rows, and could skip a gate: sends the orders one gate at a time. */
+export function inWaves(queue: DrillQueue): DrillQueue {
+  const waves: DrillMessage[][] = [];
+  return {
+    ...queue,
+    async send(all) {
+      let newest = 0;
+      const waveOf = ({ id }: DrillMessage) => {
+        newest = Math.max(newest, numberOf(id));
+        return Math.floor((newest + 1) / ROWS_PER_KILL);
+      };
+      waves.push(...Map.groupBy(all, waveOf).values());
+    },
+    async backlog() {
+      const backlog = await queue.backlog();
+      const next = backlog === 0 ? waves.shift() : undefined;
+      if (next !== undefined) await queue.send(next);
+      return backlog + (next?.length ?? 0) + waves.flat().length;
+    },
+  };
+}
+
 /** Runs the drill to its end. Rejects if a consumer exits without having been killed. */
 export async function runKillDrill(queue: DrillQueue, program: Program) {
   const deadline = performance.now() + DRILL_MS_MAX - 60_000;

@@ -1,4 +1,5 @@
 /** Sends to a test broker, and reads what its consumers have left there. */
+import { randomUUID } from "node:crypto";
 import { Admin, Consumer, Producer, stringSerializers } from "@platformatic/kafka";
 import { expect } from "vitest";
 import { startKafka } from "../../support/kafka.ts";
@@ -38,17 +39,28 @@ export async function openBroker() {
     async send(topic: string, messages: readonly Outgoing[]): Promise<void> {
       await producer.send({ messages: messages.map((message) => ({ topic, partition: 0, ...message })) });
     },
-    async sendAborted(topic: string, message: Outgoing): Promise<void> {
+    /** Sends a record whose `idempotency-key` is not text. */
+    async sendBinaryKey(topic: string, partition: number, value: string, key: Buffer): Promise<void> {
+      const own = new Producer({ ...options, idempotent: true });
+      const headers = new Map([[Buffer.from("idempotency-key"), key]]);
+      await own.send({ messages: [{ topic, partition, value: Buffer.from(value), headers }] });
+      await own.close();
+    },
+    async sendInTransaction(topic: string, message: Outgoing, end: "commit" | "abort"): Promise<void> {
       const own = new Producer({
         ...options,
         serializers: stringSerializers,
         idempotent: true,
-        transactionalId: topic,
+        transactionalId: randomUUID(),
       });
+      const endOffset = async () => (await ends(topic))?.[message.partition ?? 0] ?? 0n;
+      const before = await endOffset();
       const transaction = await own.beginTransaction();
       await transaction.send({ messages: [{ topic, ...message }] });
-      await transaction.abort();
+      await transaction[end]();
       await own.close();
+      // The broker writes the marker in the background.
+      await eventually(async () => expect(await endOffset()).toBe(before + 2n));
     },
     /** The records that the group has not committed, in one partition or in all. */
     async lag(topic: string, { group = topic, partition }: { group?: string; partition?: number } = {}) {

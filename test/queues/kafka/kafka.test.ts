@@ -2,14 +2,20 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { JAVA_MS_MAX } from "../../clients/java/java.ts";
 import { trace } from "../../support/traced.ts";
-import { DRILL_MS_MAX, IS_FULL_DRILL, PASSED, runKillDrill } from "../drill.ts";
+import { DRILL_MS_MAX, IS_FULL_DRILL, inWaves, PASSED, runKillDrill } from "../drill.ts";
 import { type Consumer, eventually } from "../lab.ts";
+import { batchCases, switchingCase } from "./batch-cases.ts";
 import { type Broker, drillQueue, openBroker } from "./broker.ts";
-import { ADAPTERS, CONTROL, RECIPES } from "./programs.ts";
+import { JAVA_CONSUMERS, javaCases, javaOutageCase, springCases } from "./java-cases.ts";
+import { ADAPTERS, CONTROL, JAVA_BATCHED, RECIPES } from "./programs.ts";
 import { type Context, casesWithoutSpring, deadLetterCases, keyCases, retryCases, stopCases } from "./record-cases.ts";
 import { order, type Setup, setUp } from "./setup.ts";
 
 const CONSUMERS = ["orders", "plain", "audit", "held", "keyed", "stopping", "uncopied", "wrong", "misspelt"];
+const MORE_CONSUMERS: Record<string, string[]> = {
+  java: [...JAVA_CONSUMERS, "batched"],
+  spring: [...JAVA_CONSUMERS, "payload"],
+};
 const TEST_MS_MAX = 300_000;
 const WAITING_FOR_ROW = "SELECT FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted";
 
@@ -91,8 +97,9 @@ ordinary.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX
   let consumer: Consumer;
   const context = () => ({ ...setup, broker });
   beforeAll(async () => {
-    setup = await setUp(broker, name, await program());
-    consumer = await setup.start(...CONSUMERS, ...(name === "spring" ? [] : ["ordered"]));
+    const more = MORE_CONSUMERS[name] ?? [];
+    setup = await setUp(broker, name, await program(), more);
+    consumer = await setup.start(...CONSUMERS, ...more, ...(name === "spring" ? [] : ["ordered"]));
   }, JAVA_MS_MAX);
   afterAll(async () => {
     await setup?.stop();
@@ -101,13 +108,19 @@ ordinary.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX
   describe("with records", () => {
     for (const cases of [keyCases, retryCases, deadLetterCases, stopCases]) cases(context);
     if (name !== "spring") casesWithoutSpring(context);
+    if (name !== "python") javaCases(context);
+    if (name === "java") batchCases(context);
+    if (name === "spring") springCases(context);
   });
 
   describe("under faults", { concurrent: false }, () => {
+    if (name !== "python") javaOutageCase(context);
     processCases(context, () => consumer);
     restartCases(context);
   });
 });
+
+ordinary("a Java group", { timeout: JAVA_MS_MAX }, () => switchingCase(() => broker));
 
 ordinary.each(Object.entries(RECIPES))("the %s recipe", { timeout: JAVA_MS_MAX }, (name, program) => {
   it("skips a duplicate, dead-letters what it cannot process, and continues a trace", async () => {
@@ -136,6 +149,11 @@ describe.concurrent("the kill drill", { timeout: JAVA_MS_MAX + DRILL_MS_MAX }, (
 
   it.each(Object.entries(programs))("passes with %s", { concurrent: false }, async (name, program) => {
     expect(await runKillDrill(await drillQueue(broker, `drill-${name}`), await program())).toEqual(PASSED);
+  });
+
+  it("passes with Java's runInTx", { concurrent: false }, async () => {
+    const queue = inWaves(await drillQueue(broker, "drill-java-batched"));
+    expect(await runKillDrill(queue, await JAVA_BATCHED())).toEqual(PASSED);
   });
 
   it.runIf(IS_FULL_DRILL)("fails with a consumer that passes over later", { concurrent: false }, async () => {

@@ -1,8 +1,9 @@
 /** Builds the consumers that the Kafka tests run. */
+import { globSync } from "node:fs";
 import { join } from "node:path";
 import { CACHE } from "../../../scripts/support/cache.ts";
 import { execute } from "../../clients/go/go.ts";
-import { maven, QUICK_JVM, ROOT } from "../../clients/java/java.ts";
+import { execute as executeIn, maven, QUICK_JVM, ROOT } from "../../clients/java/java.ts";
 import { CLIENT, pythonWithTools } from "../../clients/python/python.ts";
 import type { Program } from "../lab.ts";
 
@@ -32,6 +33,22 @@ export const ADAPTERS = {
     env: CLIENT,
   }),
 };
+
+export const JAVA_BATCHED = async (): Promise<Program> => ({ ...(await ADAPTERS.java()), env: { BATCHED: "1" } });
+
+/** Compiles the Java client and `PlainConsumers` of a release's tree, in that tree. */
+export async function releasedJava(tree: string): Promise<Program> {
+  await buildJava();
+  const folders = ["clients/java/onceward-client/src/main/java", "test/queues/kafka/java/src/main/java"];
+  const jars = globSync(join(import.meta.dirname, "java/target/lib/*.jar")).filter(
+    (jar) => !/onceward-client/.test(jar),
+  );
+  const [classes, name] = [join(tree, "classes"), "io.github.onceward.test.kafka.PlainConsumers"];
+  const source = `${folders[1]}/${name.replaceAll(".", "/")}.java`;
+  const options = ["-proc:none", "-cp", jars.join(":"), "-sourcepath", folders.join(":"), "-d", classes];
+  await executeIn(tree, {}, "java", ...QUICK_JVM, "com.sun.tools.javac.Main", ...options, source);
+  return { command: ["java", ...QUICK_JVM, "-Xmx192m", "-cp", [classes, ...jars].join(":"), name] };
+}
 
 export const RECIPES = {
   async go(): Promise<Program> {

@@ -9,8 +9,8 @@ import { LEASE_MS, order, type Setup } from "./setup.ts";
 
 export type Context = () => Setup & { readonly broker: Broker };
 
-const ids = (prefix: string, count: number) => Array.from({ length: count }, (_, n) => `${prefix}-${n}`);
-const body = (id: string, more = {}) => JSON.stringify({ id, ...more });
+export const ids = (prefix: string, count: number) => Array.from({ length: count }, (_, n) => `${prefix}-${n}`);
+export const body = (id: string, more = {}) => JSON.stringify({ id, ...more });
 
 export function keyCases(context: Context): void {
   it("applies records that share a record key, and applies them in a second group too", async () => {
@@ -39,6 +39,14 @@ export function keyCases(context: Context): void {
     expect(await rows(/^keyed/)).toEqual(ids("keyed", 2));
     await logged("function got BAD_MESSAGE: ");
     await logged("function got MISMATCH: ");
+  });
+
+  it("dead-letters a key that is reused with another body", async () => {
+    const { lane, rows, deadLetter } = context();
+    const reused = order("reused-1", { "idempotency-key": "reused-0" });
+    await lane("orders", 10).send(order("reused-0"), reused);
+    expect((await deadLetter(reused)).reason).toMatch(/^MISMATCH: /);
+    expect(await rows(/^reused/)).toEqual(["reused-0"]);
   });
 
   it("passes a null value to the handler", async () => {
@@ -83,9 +91,7 @@ export function retryCases(context: Context): void {
 
   it("does not apply the records of an aborted transaction", async () => {
     const { lane, rows, broker, topicOf } = context();
-    await broker.sendAborted(topicOf("orders"), { ...order("aborted-0"), partition: 14 });
-    // The broker writes the abort marker in the background.
-    await eventually(async () => expect(await lane("orders", 14).lag()).toBe(2));
+    await broker.sendInTransaction(topicOf("orders"), { ...order("aborted-0"), partition: 14 }, "abort");
     await lane("orders", 14).send(order("aborted-1"));
     await lane("orders", 14).drained();
     expect(await rows(/^aborted/)).toEqual(["aborted-1"]);
@@ -186,16 +192,8 @@ export function stopCases(context: Context): void {
   });
 }
 
-/** Spring sees only decoded values, handles one record at a time and has no ordering option. */
+/** Spring handles one record at a time, and has no ordering option. */
 export function casesWithoutSpring(context: Context): void {
-  it("dead-letters a key that is reused with another body", async () => {
-    const { lane, rows, deadLetter } = context();
-    const reused = order("reused-1", { "idempotency-key": "reused-0" });
-    await lane("orders", 10).send(order("reused-0"), reused);
-    expect((await deadLetter(reused)).reason).toMatch(/^MISMATCH: /);
-    expect(await rows(/^reused/)).toEqual(["reused-0"]);
-  });
-
   it("dead-letters a version that comes too early, and applies it when it is sent back", async () => {
     const { lane, rows, deadLetter } = context();
     const version = (n: number) => ({ key: "account", value: body(`version-${n}`, { version: n }) });

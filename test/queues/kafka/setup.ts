@@ -33,7 +33,7 @@ export function order(id: string, headers: Record<string, string> = {}): Outgoin
 
 export type Setup = Awaited<ReturnType<typeof setUp>>;
 
-export async function setUp(broker: Broker, prefix: string, program: Program) {
+export async function setUp(broker: Broker, prefix: string, program: Program, moreTopics: readonly string[] = []) {
   const collector = await startReceiver();
   const lab = await openLab({
     ONCEWARD_LEASE: `${LEASE_MS}ms`,
@@ -44,7 +44,7 @@ export async function setUp(broker: Broker, prefix: string, program: Program) {
   await lab.sql.query(TRIGGER);
   const topicOf = (name: string) => (name === "orders" ? prefix : `${prefix}.${name}`);
   await broker.create([prefix], PARTITIONS);
-  await broker.create([...NAMES, "dead"].map(topicOf));
+  await broker.create([...NAMES, ...moreTopics, "dead"].map(topicOf));
   const consumers: Consumer[] = [];
   // One query at a time, because concurrent tests share the connection.
   let last: Promise<unknown> = Promise.resolve();
@@ -68,6 +68,12 @@ export async function setUp(broker: Broker, prefix: string, program: Program) {
       drained: () => eventually(async () => expect(await lag()).toBe(0), DRAIN_MS_MAX),
     };
   };
+  const startWith = async (other: Program, ...names: string[]) => {
+    const env = { KAFKA_BROKERS: broker.address, TOPIC: prefix, CONSUMERS: names.join(), SESSION_MS: "6000" };
+    const consumer = await lab.startConsumer(other, env);
+    consumers.push(consumer);
+    return consumer;
+  };
   return {
     lab,
     collector,
@@ -78,12 +84,8 @@ export async function setUp(broker: Broker, prefix: string, program: Program) {
     logged: (text: string | RegExp) => eventually(() => expect(output()).toMatch(text)),
     /** The inserted IDs that match, in order. */
     rows: async (pattern: RegExp) => (await inTurn(lab.rows)).filter((id) => pattern.test(id)),
-    async start(...names: string[]) {
-      const env = { KAFKA_BROKERS: broker.address, TOPIC: prefix, CONSUMERS: names.join(), SESSION_MS: "6000" };
-      const consumer = await lab.startConsumer(program, env);
-      consumers.push(consumer);
-      return consumer;
-    },
+    start: (...names: string[]) => startWith(program, ...names),
+    startWith,
     /** Makes the effect of this ID wait in its insert. */
     async gate(id: string) {
       await query("SELECT pg_advisory_lock(1, abs(hashtext($1)))", id);

@@ -162,6 +162,10 @@ public final class Attempt {
    * idempotency key. Name the parts of an effect that calls several.
    */
   public String downstreamKey(String... part) {
+    return downstreamKeyOf(address, part);
+  }
+
+  static String downstreamKeyOf(RecordAddress address, String... part) {
     List<String> texts = new ArrayList<>();
     texts.add(address.getNamespace().isEmpty() ? "default" : address.getNamespace());
     texts.addAll(List.of(address.getOperation(), address.getStream(), address.getKey()));

@@ -47,6 +47,11 @@ final class Completion {
     return Caller.awaitAnyway(calls.beforeClose(stored));
   }
 
+  /** One more short try after {@link #store} has timed out. */
+  CompleteResponse storeAgain(CompleteRequest request) throws ExecutionException {
+    return Caller.awaitAnyway(ask(request, System.nanoTime() + Calls.CALL_TIMEOUT.toNanos()));
+  }
+
   /**
    * After a refusal for good it says less of the result: a proxy may find the message too long, and
    * that nobody runs the effect again matters more.

@@ -39,9 +39,35 @@ public abstract class ConsumerOptions<S extends ConsumerOptions<S>> extends Call
    * adapter schedules the retries.
    */
   protected final Handling handle(String operation, String key) {
-    Settings call =
-        settings.of(shortened(operation, Settings.OPERATION_MAX), shortened(key, Settings.KEY_MAX));
+    Settings call = settings.of(operationName(operation), keyName(key));
     return new Handling(calls, call).retryFor(Duration.ofNanos(1));
+  }
+
+  /**
+   * Whether the sidecar has a record for the call.
+   *
+   * @throws OncewardNotRunException if the sidecar is unavailable or the call is invalid
+   */
+  protected final boolean hasRecord(Handling call) {
+    return new Run(calls, call.settings, Result.class).get().getFound();
+  }
+
+  /**
+   * Reports an outcome that the sidecar did not receive in the previous try of this message.
+   * Returns the new verdict, or null if the call should run.
+   */
+  protected static Verdict completeAgain(Handling call, Verdict previous) {
+    return call.completeAgain(previous);
+  }
+
+  /** The operation as it is stored: itself, or its hash if it is too long. */
+  protected static String operationName(String operation) {
+    return shortened(operation, Settings.OPERATION_MAX);
+  }
+
+  /** The key as it is stored: itself, or its hash if it is too long. */
+  protected static String keyName(String key) {
+    return shortened(key, Settings.KEY_MAX);
   }
 
   /** The name of a stream, or its hash if it is too long. */

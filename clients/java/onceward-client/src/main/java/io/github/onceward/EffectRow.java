@@ -44,13 +44,17 @@ final class EffectRow {
     }
     this.tx = tx;
     this.id = id;
-    String database = tx.getMetaData().getDatabaseProductName();
-    isMysql = database.equals("MySQL") || database.equals("MariaDB");
-    isPostgres = database.equals("PostgreSQL");
+    isMysql = isMysql(tx);
+    isPostgres = isPostgres(tx);
     // Two pools of one database may differ in their URL parameters.
     String server =
         URL_PARAMETERS.matcher(String.valueOf(tx.getMetaData().getURL())).replaceAll("");
     key = new Key(server, tx.getCatalog(), id);
+  }
+
+  static boolean isMysql(Connection connection) throws SQLException {
+    String database = connection.getMetaData().getDatabaseProductName();
+    return database.equals("MySQL") || database.equals("MariaDB");
   }
 
   static boolean isPostgres(Connection connection) throws SQLException {

@@ -256,8 +256,11 @@ final class Execution {
     } catch (ExecutionException e) {
       Throwable error = e.getCause();
       Throwable cause = ending == null ? error : ending;
-      throw new OncewardNotStoredException(
-          Statuses.outcomeOf(error), value, Statuses.reasonOf(error), cause);
+      var notStored =
+          new OncewardNotStoredException(
+              Statuses.outcomeOf(error), value, Statuses.reasonOf(error), cause);
+      notStored.unsent = notStored.outcome() == Outcome.NO_ANSWER ? request.build() : null;
+      throw notStored;
     } finally {
       heartbeat.stop();
     }

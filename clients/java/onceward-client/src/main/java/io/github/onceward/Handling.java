@@ -1,9 +1,12 @@
 package io.github.onceward;
 
 import com.onceward.v1.BeginRequest;
+import com.onceward.v1.CompleteRequest;
+import com.onceward.v1.CompleteResponse;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.ExecutionException;
 
 /**
  * What a consumer does with a message of a queue. Unless it is told otherwise it does not wait for
@@ -80,12 +83,59 @@ public final class Handling extends CallOptions<Handling> {
         }
         // A long delay is taken in steps, because an operator may end it.
         caller.sleep(Collections.min(List.of(verdict.delay(), BACKOFF_MAX)));
-        verdict = runOnce(effect);
+        Verdict completed = completeAgain(verdict);
+        verdict = completed == null ? runOnce(effect) : completed;
       }
     } catch (Caller.LeftException cancelled) {
       // The last verdict applies.
     }
     return verdict;
+  }
+
+  /**
+   * Retries the Complete of an outcome that the sidecar has not received. A Begin would find the
+   * lease lapsed, and treat that outcome as unknown.
+   *
+   * @return the new verdict; null if the next step is a Begin
+   */
+  Verdict completeAgain(Verdict previous) {
+    OncewardNotStoredException notStored = unreportedIn(previous.error());
+    if (notStored == null) {
+      return null;
+    }
+    CompleteResponse response;
+    try {
+      response = new Completion(calls, settings.tracedBy()).storeAgain(notStored.unsent);
+    } catch (ExecutionException e) {
+      return Statuses.outcomeOf(e.getCause()) == Outcome.NO_ANSWER ? previous : null;
+    }
+    if (notStored.unsent.getKind() != CompleteRequest.Kind.SUCCEEDED) {
+      return notStored.getCause() instanceof FatalException failed
+          ? new Verdict(Verdict.Action.ACK, Duration.ZERO, failed)
+          : null;
+    }
+    Outcome problem = Completion.problemOf(response);
+    return new Verdict(
+        Verdict.Action.ACK,
+        Duration.ZERO,
+        problem == null ? null : new OncewardNotStoredException(problem, null, null, null));
+  }
+
+  /** A RetryableException has it as suppressed, and the effect may throw one for several keys. */
+  private OncewardNotStoredException unreportedIn(Exception error) {
+    List<Throwable> candidates =
+        error instanceof RetryableException
+            ? List.of(error.getSuppressed())
+            : Collections.singletonList(error);
+    OncewardNotStoredException last = null;
+    for (Throwable candidate : candidates) {
+      if (candidate instanceof OncewardNotStoredException notStored
+          && notStored.unsent != null
+          && notStored.unsent.getAddress().equals(settings.address.build())) {
+        last = notStored;
+      }
+    }
+    return last;
   }
 
   private static boolean isUnclassifiedError(Verdict verdict) {
@@ -110,8 +160,7 @@ public final class Handling extends CallOptions<Handling> {
         default -> later(e.retryAfter(), e);
       };
     } catch (OncewardNotStoredException e) {
-      // Without an answer nobody else would end the attempt, and those behind it in a stream wait
-      // for that.
+      // The message is kept until the outcome is stored, because its stream waits for that.
       return e.outcome() == Outcome.NO_ANSWER
           ? later(PAUSE, e)
           : new Verdict(Verdict.Action.ACK, Duration.ZERO, e);

@@ -1,5 +1,7 @@
 package io.github.onceward;
 
+import com.onceward.v1.CompleteRequest;
+
 /**
  * The effect has run, but its result was not stored for retries. If the effect failed permanently,
  * its own exception is the cause.
@@ -9,6 +11,9 @@ public final class OncewardNotStoredException extends OncewardException {
 
   private final Outcome outcome;
   private final transient Object result;
+
+  /** The Complete that got no response; null if it got one. */
+  transient CompleteRequest unsent;
 
   OncewardNotStoredException(Outcome outcome, Object result, String reason, Throwable cause) {
     super(

@@ -45,6 +45,11 @@ public final class DeadLetterTopic implements DeadLetters, AutoCloseable {
     config.putIfAbsent(ProducerConfig.COMPRESSION_TYPE_CONFIG, "gzip");
   }
 
+  /** The name of the topic. */
+  public String topic() {
+    return topic;
+  }
+
   @Override
   public void accept(ConsumerRecord<byte[], byte[]> record, String reason)
       throws ExecutionException, InterruptedException {

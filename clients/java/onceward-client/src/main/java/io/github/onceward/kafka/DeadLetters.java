@@ -16,8 +16,7 @@ public interface DeadLetters {
    * Returns once the record is stored durably. After an exception the record is not committed, and
    * is tried again. The same record may be passed more than once.
    *
-   * @param record the raw record, with the headers {@code idempotency-key} and {@code
-   *     onceward-reason} added
+   * @param record the raw record, with the headers that {@link KafkaRecords} names added
    */
   void accept(ConsumerRecord<byte[], byte[]> record, String reason) throws Exception;
 }

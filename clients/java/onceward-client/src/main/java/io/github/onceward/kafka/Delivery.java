@@ -1,18 +1,12 @@
 package io.github.onceward.kafka;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.github.onceward.OncewardNotRunException;
 import io.github.onceward.Verdict;
-import java.io.InterruptedIOException;
-import java.net.SocketException;
-import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
-import org.apache.kafka.common.errors.RetriableException;
 
 /**
  * Decides what to do with one record after each try, and dead-letters it. This is the part that
@@ -45,6 +39,8 @@ public final class Delivery {
   /** The sidecar does not store an exception with an unknown outcome, so it is kept here. */
   private Exception lastError;
 
+  private RecordCalls.Try lastTry;
+
   /**
    * @param position names the record in the log
    * @param original supplies the raw record, with headers that may be modified
@@ -66,8 +62,20 @@ public final class Delivery {
         && verdict.outcome() != Verdict.Outcome.REFUSED;
   }
 
+  /** The last try that this delivery has acted on; null before the first. */
+  RecordCalls.Try lastTry() {
+    return lastTry;
+  }
+
   /** Acts on the verdict of a try with this idempotency key. */
   public Duration after(String key, Verdict verdict) {
+    return after(new RecordCalls.Try(null, key, verdict));
+  }
+
+  /** Acts on the verdict of a try. */
+  public Duration after(RecordCalls.Try tried) {
+    lastTry = tried;
+    Verdict verdict = tried.verdict();
     if (isDone(verdict)) {
       if (verdict.error() != null && verdict.outcome() != Verdict.Outcome.STALE) {
         warn(verdict.reason());
@@ -86,7 +94,7 @@ public final class Delivery {
     String reason = outcome + ": " + describe(verdict.error());
     if (verdict.action() != Verdict.Action.LATER || isGapOver(outcome)) {
       boolean hasCause = outcome == Verdict.Outcome.UNRESOLVED && lastError != null;
-      return deadLetter(key, hasCause ? reason + "; last error: " + describe(lastError) : reason);
+      return deadLetter(tried, hasCause ? reason + "; last error: " + describe(lastError) : reason);
     }
     if (hasThrown) {
       return retry(reason, nextBackoff());
@@ -102,11 +110,11 @@ public final class Delivery {
   }
 
   /**
-   * Dead-letters a record that cannot be decoded or has no valid key. A network error, such as an
-   * unavailable schema registry, is retried instead.
+   * Dead-letters a record that cannot be decoded or has no valid key. A failure of a service, such
+   * as an unavailable schema registry, is retried instead.
    */
   public Duration afterBadRecord(Exception error) {
-    if (causesOf(error).anyMatch(Delivery::isNetworkError)) {
+    if (causesOf(error).anyMatch(TemporaryErrors::isTemporary)) {
       return afterError(error);
     }
     return deadLetter(null, "BAD_MESSAGE: " + describe(error));
@@ -115,13 +123,6 @@ public final class Delivery {
   /** Retries after an error that says nothing about the record. */
   public Duration afterError(Exception error) {
     return retry("ERROR: " + describe(error), nextBackoff());
-  }
-
-  private static boolean isNetworkError(Throwable error) {
-    return error instanceof RetriableException
-        || error instanceof SocketException
-        || error instanceof UnknownHostException
-        || error instanceof InterruptedIOException;
   }
 
   private boolean isGapOver(Verdict.Outcome outcome) {
@@ -138,15 +139,11 @@ public final class Delivery {
     return delay;
   }
 
-  private Duration deadLetter(String key, String fullReason) {
+  private Duration deadLetter(RecordCalls.Try tried, String fullReason) {
     String reason = fullReason.substring(0, Math.min(fullReason.length(), REASON_LENGTH_MAX));
     try {
       ConsumerRecord<byte[], byte[]> record = original.get();
-      String id = key == null ? defaultKeyOf(record) : key;
-      if (id != null) {
-        setHeader(record, KafkaRecords.KEY_HEADER, id);
-      }
-      setHeader(record, KafkaRecords.REASON_HEADER, reason);
+      DeadLetterHeaders.add(record, tried, reason);
       deadLetters.accept(record, reason);
     } catch (ConsumerStoppedException e) {
       throw e;
@@ -155,18 +152,6 @@ public final class Delivery {
     }
     warn("dead-lettered: " + reason);
     return Duration.ZERO;
-  }
-
-  private static String defaultKeyOf(ConsumerRecord<?, ?> record) {
-    try {
-      return KafkaRecords.keyOf(record);
-    } catch (IllegalArgumentException e) {
-      return null; // The invalid header stays as it is.
-    }
-  }
-
-  private static void setHeader(ConsumerRecord<?, ?> record, String name, String value) {
-    record.headers().remove(name).add(name, value.getBytes(UTF_8));
   }
 
   private Duration retry(String reason, Duration delay) {

@@ -1,10 +1,10 @@
 package io.github.onceward.kafka;
 
 import io.github.onceward.Attempt;
-import io.github.onceward.ConsumerOptions;
 import io.github.onceward.Handling;
 import io.github.onceward.Onceward;
-import io.github.onceward.Verdict;
+import io.github.onceward.TxBatch;
+import java.sql.Connection;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -16,9 +16,8 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
+import javax.sql.DataSource;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
-import org.apache.kafka.clients.consumer.KafkaConsumer;
-import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.Deserializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
@@ -29,13 +28,19 @@ import org.apache.kafka.common.serialization.StringDeserializer;
  * @param <K> the type of the record keys
  * @param <V> the type of the record values
  */
-public final class KafkaOnce<K, V> extends ConsumerOptions<KafkaOnce<K, V>>
-    implements AutoCloseable {
+public final class KafkaOnce<K, V> extends RecordCalls<KafkaOnce<K, V>> implements AutoCloseable {
   /** The effect of a record. It is called on several threads, one per partition at a time. */
   @FunctionalInterface
   public interface Handler<K, V> {
     /** An exception means what it means in {@link io.github.onceward.Effect#run}. */
     void handle(ConsumerRecord<K, V> record, Attempt attempt) throws Exception;
+  }
+
+  /** The effect of a record that consists only of writes to a transaction. */
+  @FunctionalInterface
+  public interface TxHandler<K, V> {
+    /** May run again after a rollback. It must not commit, roll back or close the connection. */
+    void handle(ConsumerRecord<K, V> record, Connection tx) throws Exception;
   }
 
   private final Map<String, Object> config = new HashMap<>();
@@ -159,14 +164,35 @@ public final class KafkaOnce<K, V> extends ConsumerOptions<KafkaOnce<K, V>>
    *     DeadLetters#STOP}
    */
   public void run(Handler<K, V> handler) {
+    consume(handler, null);
+  }
+
+  /**
+   * As {@link #run} with {@link #repeatable} and {@link Attempt#inTx}, but up to 50 records of a
+   * partition share a transaction, and need no call to the sidecar. After an error the transaction
+   * is rolled back, and its records are processed one by one.
+   */
+  public void runInTx(DataSource database, TxHandler<K, V> handler) {
+    Objects.requireNonNull(database);
+    repeatable();
+    consume(
+        (record, attempt) -> attempt.inTx(database, tx -> handler.handle(record, tx)),
+        new TxBatches(database, (batch, raw) -> addTo(batch, raw, handler)));
+  }
+
+  private void consume(Handler<K, V> handler, PartitionWorker.Batcher batcher) {
     checkOptions();
     require(!topics.isEmpty(), "call topics(...)");
     require(config.get("group.id") != null, "set group.id in the configuration");
     require(
         deadLetters != null || deadLetterTopic != null,
         "call deadLetters with a topic, a function or DeadLetters.STOP");
+    String target =
+        deadLetterTopic == null && deadLetters instanceof DeadLetterTopic given
+            ? given.topic()
+            : deadLetterTopic;
     require(
-        deadLetterTopic == null || !topics.contains(deadLetterTopic),
+        target == null || !topics.contains(target),
         "deadLetters must not be one of the consumed topics");
     require(!hasStarted.getAndSet(true), "this consumer has already run: create a new one");
     Thread hook = new Thread(this::closeAndWait, "onceward-kafka-shutdown");
@@ -174,9 +200,7 @@ public final class KafkaOnce<K, V> extends ConsumerOptions<KafkaOnce<K, V>>
     try (DeadLetterTopic copies =
         deadLetterTopic == null ? null : new DeadLetterTopic(deadLetterTopic, config)) {
       DeadLetters destination = copies == null ? deadLetters : copies;
-      var consumer =
-          new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer());
-      new PollLoop(consumer, raw -> taskOf(raw, handler, destination), concurrency)
+      new PollLoop(config, raw -> taskOf(raw, handler, destination), batcher, concurrency)
           .run(topics, () -> isClosed);
     } finally {
       ended.complete(null);
@@ -212,28 +236,58 @@ public final class KafkaOnce<K, V> extends ConsumerOptions<KafkaOnce<K, V>>
 
   private Duration tryRecord(
       ConsumerRecord<byte[], byte[]> raw, Handler<K, V> handler, Delivery delivery) {
-    ConsumerRecord<K, V> record;
-    String id;
-    Handling call;
+    Try tried;
     try {
-      record = decoder.decode(raw);
-      id = KafkaRecords.requireName("idempotency key", key.apply(record));
-      call = handle(operation == null ? config.get("group.id") + "/" + raw.topic() : operation, id);
-      Object value =
-          fingerprint == null ? KafkaRecords.fingerprintOf(raw.value()) : fingerprint.apply(record);
-      if (value != null) {
-        call.fingerprint(value);
-      }
-      ordering.accept(record, call);
+      ConsumerRecord<K, V> record = decoder.decode(raw);
+      tried =
+          tryOnce(
+              raw,
+              operationOf(raw),
+              keyOf(record),
+              delivery.lastTry(),
+              call -> setUp(call, raw, record),
+              attempt -> handler.handle(record, attempt));
     } catch (RuntimeException e) {
       return delivery.afterBadRecord(e);
     }
-    String traceparent = KafkaRecords.traceparentOf(raw);
-    if (traceparent != null) {
-      call.traceparent(() -> traceparent);
+    return delivery.after(tried);
+  }
+
+  private boolean addTo(
+      TxBatch batch, ConsumerRecord<byte[], byte[]> raw, TxHandler<K, V> handler) {
+    ConsumerRecord<K, V> record = decoder.decode(raw);
+    String id = keyOf(record);
+    Handling call = handle(operationOf(raw), id);
+    setUp(call, raw, record);
+    String releasedKey = KafkaRecords.releasedKeyOf(raw, id);
+    return batch.add(
+        call,
+        releasedKey == null ? null : handle(operationOf(raw), releasedKey),
+        tx ->
+            TraceScope.<Void, Exception>within(
+                raw.headers(),
+                () -> {
+                  handler.handle(record, tx);
+                  return null;
+                }));
+  }
+
+  private String operationOf(ConsumerRecord<?, ?> record) {
+    return operation == null ? config.get("group.id") + "/" + record.topic() : operation;
+  }
+
+  private String keyOf(ConsumerRecord<K, V> record) {
+    return KafkaRecords.requireName("idempotency key", key.apply(record));
+  }
+
+  private void setUp(
+      Handling call, ConsumerRecord<byte[], byte[]> raw, ConsumerRecord<K, V> record) {
+    Object value =
+        fingerprint == null ? KafkaRecords.fingerprintOf(raw.value()) : fingerprint.apply(record);
+    if (value != null) {
+      call.fingerprint(value);
     }
-    Verdict verdict = call.run(attempt -> handler.handle(record, attempt));
-    return delivery.after(id, verdict);
+    ordering.accept(record, call);
   }
 
   private String streamOf(

@@ -6,17 +6,30 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.Locale;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.common.header.Header;
 
 /** Reads the idempotency key, the fingerprint and the trace context of a record. */
 public final class KafkaRecords {
-  /** The header with a producer's ID for the record. Every dead letter has it. */
+  /** The header with a producer's ID for the record, in any case. */
   public static final String KEY_HEADER = "idempotency-key";
 
   /** The header that says why a record was dead-lettered. */
   public static final String REASON_HEADER = "onceward-reason";
+
+  /** The header with the topic, partition and offset of a dead letter's original, as JSON. */
+  public static final String ORIGIN_HEADER = "onceward-origin";
+
+  /** The header with the key of a dead letter's onceward record. */
+  public static final String RECORD_KEY_HEADER = "onceward-key";
+
+  /** The header with the operation of a dead letter's onceward record. */
+  public static final String OPERATION_HEADER = "onceward-operation";
+
+  private static final String NULL_FINGERPRINT = "\0onceward:null";
 
   /** Larger bodies are hashed here, so that no record exceeds the sidecar's message limit. */
   private static final int FINGERPRINT_BYTES_MAX = 1024 * 1024;
@@ -28,15 +41,69 @@ public final class KafkaRecords {
 
   /**
    * The {@code idempotency-key} header, or else the CloudEvents source and ID, or else the record's
-   * position. The timestamp in the position keeps the records of a re-created topic apart.
+   * position. The timestamp in the position keeps the records of a re-created topic apart. An
+   * {@code idempotency-key} that is not UTF-8, such as a binary UUID, is used in hex.
    *
-   * @throws IllegalArgumentException if a header that is used is empty or not UTF-8
+   * @throws IllegalArgumentException if a header that is used is empty, or a CloudEvents header is
+   *     not UTF-8
    */
   public static String keyOf(ConsumerRecord<?, ?> record) {
-    String key = textOf(record, KEY_HEADER);
-    if (key != null) {
-      return key;
+    byte[] key = valueOf(record, KEY_HEADER);
+    if (key != null && key.length == 0) {
+      throw new IllegalArgumentException("the header " + KEY_HEADER + " is empty");
     }
+    key = key == null ? otherSpellingOf(record) : key;
+    if (key == null) {
+      return fallbackKeyOf(record);
+    }
+    try {
+      return decode(key);
+    } catch (CharacterCodingException e) {
+      return HexFormat.of().formatHex(key);
+    }
+  }
+
+  /**
+   * The key that version 0.1.0, which read only a lower-case header, gave a record that has this
+   * key now. Null if it is the same.
+   */
+  static String releasedKeyOf(ConsumerRecord<?, ?> record, String key) {
+    if (valueOf(record, KEY_HEADER) != null
+        || otherSpellingOf(record) == null
+        || !key.equals(keyOf(record))) {
+      return null;
+    }
+    try {
+      String released = fallbackKeyOf(record);
+      return released.equals(key) ? null : released;
+    } catch (IllegalArgumentException e) {
+      return null; // That version did not run the record.
+    }
+  }
+
+  private static byte[] otherSpellingOf(ConsumerRecord<?, ?> record) {
+    byte[] last = null;
+    for (Header header : record.headers()) {
+      if (header.key().toLowerCase(Locale.ROOT).equals(KEY_HEADER)
+          && header.value() != null
+          && header.value().length > 0) {
+        last = header.value();
+      }
+    }
+    return last;
+  }
+
+  /** Whether the key is the record's position, which no other record has. */
+  public static boolean isPosition(ConsumerRecord<?, ?> record, String key) {
+    return key.equals(positionOf(record) + "/" + record.timestamp());
+  }
+
+  /** Whether the record is a dead letter that was sent back. */
+  static boolean isRedriven(ConsumerRecord<?, ?> record) {
+    return valueOf(record, REASON_HEADER) != null || valueOf(record, ORIGIN_HEADER) != null;
+  }
+
+  private static String fallbackKeyOf(ConsumerRecord<?, ?> record) {
     String id = textOf(record, "ce_id");
     String source = id == null ? null : textOf(record, "ce_source");
     return source == null ? positionOf(record) + "/" + record.timestamp() : source + " " + id;
@@ -53,8 +120,12 @@ public final class KafkaRecords {
     return record.topic() + "/" + record.partition() + "/" + record.offset();
   }
 
-  static byte[] fingerprintOf(byte[] body) {
-    if (body == null || body.length <= FINGERPRINT_BYTES_MAX) {
+  /** The default fingerprint of a record with this raw value, which may be null. */
+  public static byte[] fingerprintOf(byte[] body) {
+    if (body == null) {
+      return NULL_FINGERPRINT.getBytes(UTF_8);
+    }
+    if (body.length <= FINGERPRINT_BYTES_MAX) {
       return body;
     }
     try {
@@ -64,16 +135,25 @@ public final class KafkaRecords {
     }
   }
 
-  private static String textOf(ConsumerRecord<?, ?> record, String name) {
+  private static byte[] valueOf(ConsumerRecord<?, ?> record, String name) {
     Header header = record.headers().lastHeader(name);
-    if (header == null || header.value() == null) {
+    return header == null ? null : header.value();
+  }
+
+  private static String decode(byte[] text) throws CharacterCodingException {
+    return UTF_8.newDecoder().decode(ByteBuffer.wrap(text)).toString();
+  }
+
+  private static String textOf(ConsumerRecord<?, ?> record, String name) {
+    byte[] value = valueOf(record, name);
+    if (value == null) {
       return null;
     }
-    if (header.value().length == 0) {
+    if (value.length == 0) {
       throw new IllegalArgumentException("the header " + name + " is empty");
     }
     try {
-      return UTF_8.newDecoder().decode(ByteBuffer.wrap(header.value())).toString();
+      return decode(value);
     } catch (CharacterCodingException e) {
       throw new IllegalArgumentException("the header " + name + " is not UTF-8", e);
     }

@@ -25,20 +25,41 @@ final class PartitionWorker {
   /** Returns a task that tries the record, and returns the delay before a retry or zero. */
   interface Processor extends Function<ConsumerRecord<byte[], byte[]>, Supplier<Duration>> {}
 
+  /** Processes several records together, from the first one. */
+  interface Batcher extends Function<List<ConsumerRecord<byte[], byte[]>>, Progress> {
+    int RECORDS_MAX = 50;
+  }
+
+  /**
+   * What one step has achieved.
+   *
+   * @param finished how many records may be committed
+   * @param singles how many of the following records must be processed one by one
+   * @param delay how long to wait before the next step
+   */
+  record Progress(int finished, int singles, Duration delay) {}
+
   private final ScheduledExecutorService threads;
   private final Processor processor;
+  private final Batcher batcher;
   private final Consumer<Throwable> onFailure;
   private final Deque<ConsumerRecord<byte[], byte[]>> queue = new ArrayDeque<>();
   private long queuedBytes;
   private Supplier<Duration> current;
+  private int singles;
   private boolean isRunning;
   private boolean isStopped;
   private OffsetAndMetadata finished;
 
+  /** The batcher may be null. */
   PartitionWorker(
-      ScheduledExecutorService threads, Processor processor, Consumer<Throwable> onFailure) {
+      ScheduledExecutorService threads,
+      Processor processor,
+      Batcher batcher,
+      Consumer<Throwable> onFailure) {
     this.threads = threads;
     this.processor = processor;
+    this.batcher = batcher;
     this.onFailure = onFailure;
   }
 
@@ -62,6 +83,13 @@ final class PartitionWorker {
     return finished;
   }
 
+  /** If no record is unfinished, moves past transaction markers and aborted records too. */
+  synchronized void skipTo(long position) {
+    if (queue.isEmpty() && (finished == null || finished.offset() < position)) {
+      finished = new OffsetAndMetadata(position);
+    }
+  }
+
   /** Starts nothing new. A running effect continues. */
   synchronized void stop() {
     isStopped = true;
@@ -82,7 +110,7 @@ final class PartitionWorker {
   private void work() {
     long yieldAt = System.nanoTime() + TIME_SLICE_NANOS;
     try {
-      for (Supplier<Duration> task = start(); task != null; task = start()) {
+      for (Supplier<Progress> task = start(); task != null; task = start()) {
         if (!end(task.get(), System.nanoTime() - yieldAt > 0)) {
           return;
         }
@@ -97,22 +125,33 @@ final class PartitionWorker {
     }
   }
 
-  private synchronized Supplier<Duration> start() {
+  private synchronized Supplier<Progress> start() {
     if (isStopped) {
       return null;
+    }
+    isRunning = true;
+    if (batcher != null && singles == 0) {
+      var records = queue.stream().limit(Batcher.RECORDS_MAX).toList();
+      return () -> batcher.apply(records);
     }
     if (current == null) {
       current = processor.apply(queue.element());
     }
-    isRunning = true;
-    return current;
+    Supplier<Duration> task = current;
+    int left = Math.max(singles, 1);
+    return () -> {
+      Duration delay = task.get();
+      return delay.isZero() ? new Progress(1, left - 1, delay) : new Progress(0, left, delay);
+    };
   }
 
   /** Returns whether this thread continues with the next record. */
-  private synchronized boolean end(Duration delay, boolean mustYield) {
+  private synchronized boolean end(Progress progress, boolean mustYield) {
     isRunning = false;
     notifyAll();
-    if (delay.isZero()) {
+    singles = progress.singles;
+    Duration delay = progress.delay;
+    for (int count = 0; count < progress.finished; count++) {
       ConsumerRecord<byte[], byte[]> record = queue.remove();
       queuedBytes -= sizeOf(record);
       finished = new OffsetAndMetadata(record.offset() + 1, record.leaderEpoch(), "");

@@ -13,10 +13,13 @@ import java.util.function.BooleanSupplier;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.InterruptException;
+import org.apache.kafka.common.errors.TimeoutException;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /** Keeps polling while workers run the effects, and commits what they have finished. */
 final class PollLoop implements ConsumerRebalanceListener {
@@ -28,6 +31,8 @@ final class PollLoop implements ConsumerRebalanceListener {
 
   private final Consumer<byte[], byte[]> consumer;
   private final PartitionWorker.Processor processor;
+  private final PartitionWorker.Batcher batcher;
+  private final TopicIds topicIds;
   private final ScheduledThreadPoolExecutor threads;
   private final Map<TopicPartition, PartitionWorker> workers = new HashMap<>();
   private final Map<TopicPartition, OffsetAndMetadata> committed = new HashMap<>();
@@ -35,10 +40,17 @@ final class PollLoop implements ConsumerRebalanceListener {
   private boolean isCommitting;
   private long committedAt = System.nanoTime();
 
+  /** The batcher may be null. */
   PollLoop(
-      Consumer<byte[], byte[]> consumer, PartitionWorker.Processor processor, int concurrency) {
-    this.consumer = consumer;
+      Map<String, Object> config,
+      PartitionWorker.Processor processor,
+      PartitionWorker.Batcher batcher,
+      int concurrency) {
+    consumer =
+        new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+    topicIds = new TopicIds(config, () -> {});
     this.processor = processor;
+    this.batcher = batcher;
     threads =
         new ScheduledThreadPoolExecutor(concurrency, task -> new Thread(task, "onceward-kafka"));
     threads.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
@@ -49,6 +61,7 @@ final class PollLoop implements ConsumerRebalanceListener {
     try {
       consumer.subscribe(topics, this);
       while (!isClosed.getAsBoolean() && failure.get() == null) {
+        rewindRecreated();
         dispatch(consumer.poll(POLL_TIMEOUT));
         commitInBackground();
       }
@@ -58,6 +71,7 @@ final class PollLoop implements ConsumerRebalanceListener {
       boolean wasInterrupted = Thread.interrupted();
       onPartitionsRevoked(List.copyOf(workers.keySet()));
       threads.shutdown();
+      topicIds.close();
       try {
         consumer.close();
       } catch (KafkaException e) {
@@ -72,6 +86,18 @@ final class PollLoop implements ConsumerRebalanceListener {
     }
     if (failure.get() instanceof RuntimeException exception) {
       throw exception;
+    }
+  }
+
+  private void rewindRecreated() {
+    for (String topic : topicIds.forgetRecreated()) {
+      List<TopicPartition> partitions =
+          consumer.assignment().stream().filter(one -> one.topic().equals(topic)).toList();
+      if (!partitions.isEmpty()) { // An empty list would rewind every partition.
+        onPartitionsLost(partitions);
+        onPartitionsAssigned(partitions);
+        consumer.seekToBeginning(partitions);
+      }
     }
   }
 
@@ -92,7 +118,8 @@ final class PollLoop implements ConsumerRebalanceListener {
   }
 
   private PartitionWorker newWorker() {
-    return new PartitionWorker(threads, processor, error -> failure.compareAndSet(null, error));
+    return new PartitionWorker(
+        threads, processor, batcher, error -> failure.compareAndSet(null, error));
   }
 
   private Map<TopicPartition, OffsetAndMetadata> uncommitted(
@@ -100,8 +127,11 @@ final class PollLoop implements ConsumerRebalanceListener {
     Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
     for (TopicPartition partition : partitions) {
       OffsetAndMetadata finished = workers.get(partition).finished();
-      if (finished != null && !finished.equals(committed.get(partition))) {
-        offsets.put(partition, finished);
+      OffsetAndMetadata last = committed.get(partition);
+      if (finished != null && (last == null || last.offset() != finished.offset())) {
+        String metadata = topicIds.metadataOf(List.of(partition.topic()));
+        offsets.put(
+            partition, new OffsetAndMetadata(finished.offset(), finished.leaderEpoch(), metadata));
       }
     }
     return offsets;
@@ -112,6 +142,7 @@ final class PollLoop implements ConsumerRebalanceListener {
       return;
     }
     committedAt = System.nanoTime();
+    consumer.assignment().stream().filter(workers::containsKey).forEach(this::skipToPosition);
     Map<TopicPartition, OffsetAndMetadata> offsets = uncommitted(workers.keySet());
     if (offsets.isEmpty()) {
       return;
@@ -130,6 +161,15 @@ final class PollLoop implements ConsumerRebalanceListener {
         });
   }
 
+  /** Otherwise the marker that ends a producer's transaction would count as lag. */
+  private void skipToPosition(TopicPartition partition) {
+    try {
+      workers.get(partition).skipTo(consumer.position(partition, Duration.ZERO));
+    } catch (TimeoutException e) {
+      // The position is not known yet.
+    }
+  }
+
   private static void logFailedCommit(Exception error) {
     Delivery.LOGGER.log(
         System.Logger.Level.WARNING,
@@ -139,6 +179,8 @@ final class PollLoop implements ConsumerRebalanceListener {
   @Override
   public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
     committed.keySet().removeAll(partitions);
+    partitions.forEach(partition -> workers.computeIfAbsent(partition, ignored -> newWorker()));
+    topicIds.assigned(consumer, partitions);
   }
 
   @Override

@@ -2,10 +2,10 @@ package io.github.onceward.kafka;
 
 import io.opentelemetry.api.trace.propagation.W3CTraceContextPropagator;
 import io.opentelemetry.context.Context;
+import io.opentelemetry.context.Scope;
 import io.opentelemetry.context.propagation.TextMapGetter;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.function.Supplier;
 import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.header.Headers;
 
@@ -16,16 +16,23 @@ final class TraceScope {
 
   private TraceScope() {}
 
-  static <T> T within(Headers headers, Supplier<T> work) {
-    return HAS_OPENTELEMETRY ? Propagation.within(headers, work) : work.get();
+  interface Work<T, X extends Exception> {
+    T run() throws X;
+  }
+
+  static <T, X extends Exception> T within(Headers headers, Work<T, X> work) throws X {
+    return HAS_OPENTELEMETRY ? Propagation.within(headers, work) : work.run();
   }
 
   private static final class Propagation implements TextMapGetter<Headers> {
-    static <T> T within(Headers headers, Supplier<T> work) {
-      return W3CTraceContextPropagator.getInstance()
-          .extract(Context.root(), headers, new Propagation())
-          .wrapSupplier(work)
-          .get();
+    static <T, X extends Exception> T within(Headers headers, Work<T, X> work) throws X {
+      Scope scope =
+          W3CTraceContextPropagator.getInstance()
+              .extract(Context.root(), headers, new Propagation())
+              .makeCurrent();
+      try (scope) {
+        return work.run();
+      }
     }
 
     @Override

@@ -1,12 +1,16 @@
 package io.github.onceward.spring;
 
-import io.github.onceward.ConsumerOptions;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.github.onceward.Handling;
 import io.github.onceward.Onceward;
 import io.github.onceward.Verdict;
 import io.github.onceward.kafka.ConsumerStoppedException;
 import io.github.onceward.kafka.KafkaRecords;
+import io.github.onceward.kafka.RecordCalls;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -15,22 +19,20 @@ import org.springframework.expression.spel.SpelMessage;
 import org.springframework.kafka.support.KafkaUtils;
 
 /** Runs a Kafka listener's method for one record, and tells its error handler what remains. */
-final class ListenerCalls extends ConsumerOptions<ListenerCalls> {
+final class ListenerCalls extends RecordCalls<ListenerCalls> {
   /** Errors of an expression that no record can cause. */
   private static final Set<SpelMessage> MISSPELT =
       Set.of(SpelMessage.PROPERTY_OR_FIELD_NOT_READABLE, SpelMessage.METHOD_NOT_FOUND);
 
-  /** The record must not be committed yet. It has a verdict, or else the record is invalid. */
+  /** The record must not be committed yet. It was tried, or else the record is invalid. */
   static final class UnfinishedException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
-    final String key;
-    final transient Verdict verdict;
+    final transient Try tried;
 
-    UnfinishedException(String key, Verdict verdict, Exception cause) {
+    UnfinishedException(Try tried, Exception cause) {
       super(cause.getMessage(), cause, false, false);
-      this.key = key;
-      this.verdict = verdict;
+      this.tried = tried;
     }
   }
 
@@ -50,23 +52,33 @@ final class ListenerCalls extends ConsumerOptions<ListenerCalls> {
       Supplier<String> key,
       Supplier<Object> fingerprint,
       Handling.MessageEffect effect) {
+    // Only a method with a key and an operation can do without the record.
     ConsumerRecord<?, ?> record =
         (ConsumerRecord<?, ?>)
             Arrays.stream(arguments)
                 .filter(ConsumerRecord.class::isInstance)
                 .findFirst()
-                .orElseThrow();
+                .orElse(null);
     String name = operation.isEmpty() ? groupId() + "/" + record.topic() : operation;
-    String id;
-    Handling call;
+    ListenerThread thread = ListenerThread.current();
+    Try tried;
     try {
-      id =
+      String id =
           KafkaRecords.requireName(
               "idempotency key", key == null ? KafkaRecords.keyOf(record) : key.get());
-      call = handle(name, id);
-      Object value = fingerprint == null ? null : fingerprint.get();
-      if (value != null) {
-        call.fingerprint(value);
+      Object value = fingerprint == null ? rawFingerprintOf(record, id, thread) : fingerprint.get();
+      Object delivered =
+          record == null ? id : List.of(id, record.topic(), record.partition(), record.offset());
+      tried =
+          tryOnce(
+              record,
+              name,
+              id,
+              thread == null ? null : thread.take(delivered),
+              call -> Optional.ofNullable(value).ifPresent(call::fingerprint),
+              effect);
+      if (thread != null && tried.verdict().action() == Verdict.Action.LATER) {
+        thread.keep(delivered, tried);
       }
     } catch (RuntimeException e) {
       if (e instanceof OnceMethod.InvalidAnnotationException
@@ -74,16 +86,29 @@ final class ListenerCalls extends ConsumerOptions<ListenerCalls> {
               && MISSPELT.contains(spel.getMessageCode())) {
         throw new ConsumerStoppedException("@Once has an invalid expression: " + e.getMessage(), e);
       }
-      throw new UnfinishedException(null, null, e);
+      throw new UnfinishedException(null, e);
     }
-    String traceparent = KafkaRecords.traceparentOf(record);
-    if (traceparent != null) {
-      call.traceparent(() -> traceparent);
-    }
-    Verdict verdict = call.run(effect);
+    Verdict verdict = tried.verdict();
     if (verdict.error() != null && verdict.outcome() != Verdict.Outcome.DONE) {
-      throw new UnfinishedException(id, verdict, verdict.error());
+      throw new UnfinishedException(tried, verdict.error());
     }
+  }
+
+  /** The default fingerprint; null if the raw value is unavailable, or is not worth a fetch. */
+  private static byte[] rawFingerprintOf(
+      ConsumerRecord<?, ?> record, String key, ListenerThread thread) {
+    if (record == null || thread == null) {
+      return null;
+    }
+    if (record.value() == null && record.serializedValueSize() < 0) {
+      return KafkaRecords.fingerprintOf(null);
+    }
+    Object value = record.value() instanceof String text ? text.getBytes(UTF_8) : record.value();
+    if (value instanceof byte[] bytes && bytes.length == record.serializedValueSize()) {
+      return KafkaRecords.fingerprintOf(bytes);
+    }
+    var raw = KafkaRecords.isPosition(record, key) ? null : thread.rawRecords.find(record);
+    return raw == null ? null : KafkaRecords.fingerprintOf(raw.value());
   }
 
   private static String groupId() {

@@ -43,8 +43,8 @@ public @interface Once {
 
   /**
    * Where a {@code @KafkaListener} puts records that it cannot process: a topic, {@code @name} of a
-   * {@link io.github.onceward.kafka.DeadLetters} bean, or {@link #STOP}. Without a key it defaults
-   * to the property {@code onceward.kafka.dead-letters}.
+   * {@link io.github.onceward.kafka.DeadLetters} bean, or {@link #STOP}. It defaults to the
+   * property {@code onceward.kafka.dead-letters}.
    *
    * <p>Such a listener commits a record only after it has been processed or dead-lettered. Its key
    * and operation default to those of {@link io.github.onceward.kafka.KafkaOnce}.

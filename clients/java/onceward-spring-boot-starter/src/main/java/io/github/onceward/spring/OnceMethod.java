@@ -64,7 +64,8 @@ final class OnceMethod {
     require(
         (method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL)) == 0,
         "Spring cannot intercept a private, static or final method");
-    boolean isListener = isListener(once, method);
+    boolean hasListener = hasListener(method);
+    boolean isListener = hasListener && !worksAlone(once);
     if (!isListener) {
       require(once.deadLetters().isEmpty(), "deadLetters needs @KafkaListener on the same method");
       require(key == null || !once.operation().isEmpty(), "set operation");
@@ -87,16 +88,25 @@ final class OnceMethod {
     transaction = once.inTx() ? new OnceTransaction(method, owner, beans) : null;
     client = SingletonSupplier.of(() -> beans.getBean(Onceward.class));
     listener =
-        isListener ? SingletonSupplier.of(() -> new ListenerCalls(client.get(), once)) : null;
+        hasListener ? SingletonSupplier.of(() -> new ListenerCalls(client.get(), once)) : null;
   }
 
   /**
-   * A listener with a key and no dead letters is an ordinary method, with its own error handler.
+   * With a key and no dead letters, a listener is an ordinary method unless {@link OnceListeners}
+   * could configure its container.
    */
-  static boolean isListener(Once once, Method method) {
-    return (once.key().isEmpty() || !once.deadLetters().isEmpty())
-        && MergedAnnotations.from(method, MergedAnnotations.SearchStrategy.TYPE_HIERARCHY)
-            .isPresent("org.springframework.kafka.annotation.KafkaListener");
+  static boolean worksAlone(Once once) {
+    return !once.key().isEmpty() && once.deadLetters().isEmpty();
+  }
+
+  private static boolean hasListener(Method method) {
+    return MergedAnnotations.from(method, MergedAnnotations.SearchStrategy.TYPE_HIERARCHY)
+        .isPresent("org.springframework.kafka.annotation.KafkaListener");
+  }
+
+  private boolean isCalledByContainer() {
+    ListenerThread thread = ListenerThread.current();
+    return thread != null && thread.method.equals(method);
   }
 
   private void require(boolean condition, String fix) {
@@ -110,7 +120,7 @@ final class OnceMethod {
   }
 
   Object invoke(MethodInvocation call) throws Exception {
-    if (listener != null) {
+    if (listener != null && (!worksAlone(once) || isCalledByContainer())) {
       listener
           .get()
           .run(

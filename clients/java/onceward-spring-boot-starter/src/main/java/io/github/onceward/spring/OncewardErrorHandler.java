@@ -16,7 +16,6 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
-import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.RecordDeserializationException;
@@ -46,12 +45,12 @@ final class OncewardErrorHandler implements CommonErrorHandler {
   private record Blocked(long offset, Delivery delivery) {}
 
   private final DeadLetters deadLetters;
-  private final RawRecords rawRecords;
+  private final RecreatedTopics topics;
   private final Map<TopicPartition, Blocked> blocked = new ConcurrentHashMap<>();
 
-  OncewardErrorHandler(DeadLetters deadLetters, RawRecords rawRecords) {
+  OncewardErrorHandler(DeadLetters deadLetters, RecreatedTopics topics) {
     this.deadLetters = deadLetters;
-    this.rawRecords = rawRecords;
+    this.topics = topics;
   }
 
   @Override
@@ -110,9 +109,9 @@ final class OncewardErrorHandler implements CommonErrorHandler {
             .limit(CAUSES_MAX)
             .toList()) {
       if (cause instanceof ListenerCalls.UnfinishedException unfinished) {
-        return unfinished.verdict == null
+        return unfinished.tried == null
             ? delivery.afterBadRecord(unfinished)
-            : delivery.after(unfinished.key, unfinished.verdict);
+            : delivery.after(unfinished.tried);
       }
       if (cause instanceof ConsumerStoppedException stopped) {
         throw stopped;
@@ -158,7 +157,7 @@ final class OncewardErrorHandler implements CommonErrorHandler {
       Delivery delivery =
           new Delivery(
               position,
-              () -> rawRecords.read(partition, offset),
+              () -> ListenerThread.current().rawRecords.read(partition, offset),
               deadLetters,
               Delivery.GAP_TIMEOUT);
       known = new Blocked(offset, delivery);
@@ -167,9 +166,9 @@ final class OncewardErrorHandler implements CommonErrorHandler {
     return known.delivery;
   }
 
-  private static void commit(Consumer<?, ?> consumer, TopicPartition partition, long offset) {
+  private void commit(Consumer<?, ?> consumer, TopicPartition partition, long offset) {
     try {
-      consumer.commitSync(Map.of(partition, new OffsetAndMetadata(offset)));
+      consumer.commitSync(Map.of(partition, topics.commitOf(offset)));
     } catch (KafkaException e) {
       LOGGER.log(System.Logger.Level.WARNING, "cannot commit " + partition + ": " + e);
     }

@@ -11,10 +11,14 @@ import com.onceward.v1.Record;
 import com.onceward.v1.RecordAddress;
 import com.onceward.v1.SessionRequest;
 import com.onceward.v1.SessionResponse;
+import io.github.onceward.FatalException;
+import io.github.onceward.Handling;
 import io.github.onceward.Once;
 import io.github.onceward.Onceward;
 import io.github.onceward.OncewardNotStoredException;
 import io.github.onceward.Outcome;
+import io.github.onceward.RetryableException;
+import io.github.onceward.Verdict;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -29,7 +33,10 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -145,6 +152,50 @@ class OutageTest extends ClientTestBase {
     endAfterTheLease();
     awaitState(Record.State.SUCCEEDED);
     assertEquals("receipt", charge().run(attempt -> "a second charge"));
+  }
+
+  /** Drops every Complete until the first attempt's lease has lapsed. */
+  private void expectHandled(Verdict.Outcome outcome, int begins, RuntimeException firstError)
+      throws Exception {
+    Set<String> attemptIds = ConcurrentHashMap.newKeySet();
+    AtomicBoolean hasLapsed = new AtomicBoolean();
+    isDropped =
+        request -> {
+          if (request.hasBegin()) {
+            attemptIds.add(request.getBegin().getAttemptId());
+          }
+          return request.hasComplete() && !hasLapsed.get();
+        };
+    Handling handling = client.handle(id, "order").retryFor(Duration.ofMinutes(2));
+    var verdict =
+        CompletableFuture.supplyAsync(
+            () ->
+                handling.run(
+                    attempt -> {
+                      if (firstError != null && !hasLapsed.get()) {
+                        throw firstError;
+                      }
+                    }));
+    awaitState(Record.State.UNKNOWN);
+    hasLapsed.set(true);
+    assertEquals(outcome, verdict.get().outcome());
+    assertEquals(begins, attemptIds.size());
+  }
+
+  @Test
+  void aConsumerDoesNotBeginAgainAfterASuccess() throws Exception {
+    expectHandled(Verdict.Outcome.DONE, 1, null);
+  }
+
+  @Test
+  void aConsumerDoesNotBeginAgainAfterAFatalError() throws Exception {
+    expectHandled(Verdict.Outcome.FAILED, 1, new FatalException("declined"));
+  }
+
+  @Test
+  void aConsumerReportsARetryableErrorBeforeItBeginsAgain() throws Exception {
+    expectHandled(
+        Verdict.Outcome.DONE, 2, new RetryableException("busy", null, Duration.ofMillis(1)));
   }
 
   @Test

@@ -20,10 +20,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
-import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
-import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
@@ -55,7 +54,8 @@ public final class Throughput {
       double result =
           switch (words[0]) {
             case "fill" -> fill(words[1], count);
-            case "heap" -> bench.heapMb(words[1], words[3]);
+            case "heap" -> bench.heapMb(false, words[1], words[3]);
+            case "batched-heap" -> bench.heapMb(true, words[1], words[3]);
             default -> bench.recordsPerSecond(words[0], words[1], count, words[3]);
           };
       System.out.println("result " + result);
@@ -106,9 +106,7 @@ public final class Throughput {
             times[n == 1 ? 0 : 1] = System.nanoTime();
           }
         };
-    if (variant.equals("plain") || variant.equals("serial")) {
-      var consumer =
-          new KafkaConsumer<>(newGroup(), new ByteArrayDeserializer(), new ByteArrayDeserializer());
+    if (List.of("plain", "serial", "plain-batched").contains(variant)) {
       PartitionWorker.Processor processor =
           record ->
               () -> {
@@ -116,11 +114,13 @@ public final class Throughput {
                 tick.run();
                 return Duration.ZERO;
               };
-      new PollLoop(consumer, processor, variant.equals("plain") ? PARTITIONS : 1)
+      PartitionWorker.Batcher batcher =
+          variant.equals("plain-batched") ? records -> insertAll(records, tick) : null;
+      new PollLoop(newGroup(), processor, batcher, variant.equals("serial") ? 1 : PARTITIONS)
           .run(List.of(topic), () -> done.get() >= count);
     } else {
       consumeOnce(
-          variant.equals("in-tx"),
+          variant,
           topic,
           sidecar,
           () -> {
@@ -137,9 +137,37 @@ public final class Throughput {
     return (count - 1) * 1e9 / (times[1] - times[0]);
   }
 
-  private void consumeOnce(boolean inTx, String topic, String sidecar, BooleanSupplier isLast) {
+  /** One insert per record and one commit, as runInTx does but without its rows. */
+  private PartitionWorker.Progress insertAll(
+      List<ConsumerRecord<byte[], byte[]>> records, Runnable tick) {
+    try (Connection tx = database.getConnection()) {
+      tx.setAutoCommit(false);
+      for (ConsumerRecord<byte[], byte[]> record : records) {
+        insert(tx, new String(record.value(), UTF_8));
+        tick.run();
+      }
+      tx.commit();
+    } catch (SQLException e) {
+      throw new IllegalStateException(e);
+    }
+    return new PartitionWorker.Progress(records.size(), 0, Duration.ZERO);
+  }
+
+  private void consumeOnce(String variant, String topic, String sidecar, BooleanSupplier isLast) {
     try (Onceward client = Onceward.builder().address(sidecar).build()) {
       var consumer = KafkaOnce.of(client, newGroup()).topics(topic).deadLetters(DeadLetters.STOP);
+      if (variant.equals("batched")) {
+        consumer.runInTx(
+            database,
+            (record, tx) -> {
+              insert(tx, record.value());
+              if (isLast.getAsBoolean()) {
+                consumer.close();
+              }
+            });
+        return;
+      }
+      boolean inTx = variant.equals("in-tx");
       (inTx ? consumer.repeatable() : consumer)
           .run(
               (record, attempt) -> {
@@ -156,13 +184,13 @@ public final class Throughput {
   }
 
   /** The live heap while every partition's effect is stuck and the buffers have filled. */
-  private double heapMb(String topic, String sidecar) throws Exception {
+  private double heapMb(boolean isBatched, String topic, String sidecar) throws Exception {
     CountDownLatch stuck = new CountDownLatch(PARTITIONS);
     CompletableFuture<Double> heap = new CompletableFuture<>();
     try (Onceward client = Onceward.builder().address(sidecar).build()) {
       var consumer = KafkaOnce.of(client, newGroup()).topics(topic).deadLetters(DeadLetters.STOP);
-      consumer.run(
-          (record, attempt) -> {
+      KafkaOnce.TxHandler<String, String> effect =
+          (record, tx) -> {
             stuck.countDown();
             stuck.await();
             if (record.partition() == 0 && !heap.isDone()) {
@@ -173,7 +201,12 @@ public final class Throughput {
                   ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed() / 1e6);
             }
             heap.join();
-          });
+          };
+      if (isBatched) {
+        consumer.runInTx(database, effect);
+      } else {
+        consumer.run((record, attempt) -> effect.handle(record, null));
+      }
     }
     return heap.join();
   }

@@ -33,6 +33,14 @@ public final class PlainConsumers {
     }
   }
 
+  private static String topicOf(String name, String group) {
+    return switch (name) {
+      case "audit" -> TOPIC + ".plain";
+      case "billing" -> TOPIC + ".shared";
+      default -> group;
+    };
+  }
+
   private static void consume(String name, Onceward onceward, HikariDataSource database) {
     String group = name.equals("orders") ? TOPIC : TOPIC + "." + name;
     Map<String, Object> config =
@@ -51,13 +59,14 @@ public final class PlainConsumers {
             5000);
     var consumer =
         KafkaOnce.of(onceward, config, new StringDeserializer(), new Order.Reader())
-            .topics(name.equals("audit") ? TOPIC + ".plain" : group)
+            .topics(topicOf(name, group))
             .deadLetters(TOPIC + ".dead");
     switch (name) {
       case "keyed" ->
           consumer
               .key(record -> record.value().id())
               .deadLetters((record, reason) -> System.out.println("function got " + reason));
+      case "billing" -> consumer.key(record -> record.value().id());
       case "ordered" ->
           consumer
               .inOrder(record -> record.key(), record -> record.value().version())
@@ -68,15 +77,17 @@ public final class PlainConsumers {
       case "misspelt" -> consumer.maxAttempts(-1);
       default -> {}
     }
-    if (name.equals("held")) {
+    if (name.equals("held") || name.equals("failing")) {
       consumer.run(
           (record, attempt) -> {
             try (Connection connection = database.getConnection()) {
               Order.insert(connection, "", record);
             }
           });
+    } else if (name.equals("batched") || System.getenv("BATCHED") != null) {
+      consumer.runInTx(database, (record, tx) -> Order.insert(tx, "", record));
     } else {
-      String prefix = name.equals("audit") ? "audit-" : "";
+      String prefix = Map.of("audit", "audit-", "billing", "fatal-").getOrDefault(name, "");
       consumer
           .repeatable()
           .run((record, attempt) -> attempt.inTx(database, tx -> Order.insert(tx, prefix, record)));

@@ -52,6 +52,8 @@ public class SpringConsumers {
 
     @KafkaListener(id = "${TOPIC}", topics = "${TOPIC}")
     @KafkaListener(id = "${TOPIC}.plain", topics = "${TOPIC}.plain")
+    @KafkaListener(id = "${TOPIC}.shared", topics = "${TOPIC}.shared")
+    @KafkaListener(id = "${TOPIC}.recreated", topics = "${TOPIC}.recreated")
     @Once(inTx = true)
     void orders(ConsumerRecord<String, Order> record) {
       insert("", record);
@@ -64,9 +66,23 @@ public class SpringConsumers {
     }
 
     @KafkaListener(id = "${TOPIC}.held", topics = "${TOPIC}.held")
+    @KafkaListener(id = "${TOPIC}.failing", topics = "${TOPIC}.failing")
     @Once
     void held(ConsumerRecord<String, Order> record) {
       insert("", record);
+    }
+
+    @KafkaListener(id = "${TOPIC}.billing", topics = "${TOPIC}.shared")
+    @Once(inTx = true, key = "#record.value().id", deadLetters = "${TOPIC}.dead")
+    void billing(ConsumerRecord<String, Order> record) {
+      insert("fatal-", record);
+    }
+
+    /** Has only the property for its dead letters, and does not take the record. */
+    @KafkaListener(id = "${TOPIC}.payload", topics = "${TOPIC}.payload")
+    @Once(inTx = true, operation = "payload", key = "#order.id")
+    void payload(Order order) {
+      jdbc.update("INSERT INTO orders (id) VALUES (?)", order.id());
     }
 
     @KafkaListener(id = "${TOPIC}.keyed", topics = "${TOPIC}.keyed")

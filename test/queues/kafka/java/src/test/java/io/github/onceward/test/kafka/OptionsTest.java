@@ -6,20 +6,27 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.onceward.Onceward;
+import io.github.onceward.kafka.DeadLetterTopic;
 import io.github.onceward.kafka.KafkaOnce;
 import io.github.onceward.spring.Once;
 import io.github.onceward.spring.OncewardAutoConfiguration;
 import io.github.onceward.testing.InMemory;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.logging.Logger;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.NestedExceptionUtils;
+import org.springframework.core.env.MapPropertySource;
 import org.springframework.kafka.annotation.EnableKafka;
+import org.springframework.kafka.annotation.KafkaHandler;
 import org.springframework.kafka.annotation.KafkaListener;
+import org.springframework.kafka.annotation.TopicPartition;
 import org.springframework.kafka.config.ConcurrentKafkaListenerContainerFactory;
 import org.springframework.kafka.config.KafkaListenerEndpointRegistry;
 import org.springframework.kafka.core.DefaultKafkaConsumerFactory;
@@ -29,6 +36,14 @@ import org.springframework.kafka.support.Acknowledgment;
 /** Mistakes that are rejected before a consumer connects. */
 class OptionsTest {
   private static final Onceward CLIENT = InMemory.builder().build();
+
+  private final Logger logger = Logger.getLogger("io.github.onceward.kafka");
+  private final List<String> warnings = new ArrayList<>();
+
+  @BeforeEach
+  void collectWarnings() {
+    logger.setFilter(entry -> !warnings.add(entry.getMessage()));
+  }
 
   private static void rejected(String fix, Executable call) {
     Throwable cause =
@@ -46,6 +61,9 @@ class OptionsTest {
     rejected("call deadLetters", () -> consumer().run(none));
     rejected("call topics", () -> consumer().topics().deadLetters("dead").run(none));
     rejected("consumed topics", () -> consumer().deadLetters("orders").run(none));
+    rejected(
+        "consumed topics",
+        () -> consumer().deadLetters(new DeadLetterTopic("orders", Map.of())).run(none));
     rejected("not a valid topic name", () -> consumer().deadLetters("dead letters").run(none));
     rejected("set group.id", () -> KafkaOnce.of(CLIENT, Map.of()).topics("orders").run(none));
     rejected(
@@ -103,12 +121,39 @@ class OptionsTest {
     void apply(ConsumerRecord<String, String> record) {}
   }
 
+  @KafkaListener(topics = "orders")
+  static class ClassLevel {
+    @KafkaHandler
+    @Once(inTx = true)
+    void apply(String value) {}
+  }
+
+  static class OwnPattern {
+    @KafkaListener(topicPattern = "orders.*")
+    @Once(deadLetters = "orders.dead")
+    void apply(ConsumerRecord<String, String> record) {}
+  }
+
+  static class OwnPartition {
+    @KafkaListener(topicPartitions = @TopicPartition(topic = "dead", partitions = "0"))
+    @Once(deadLetters = "dead")
+    void apply(ConsumerRecord<String, String> record) {}
+  }
+
+  @Test
+  void aListenerThatWouldConsumeItsDeadLettersFailsTheStartup() {
+    rejected(
+        "topicPattern matches the dead-letter topic orders.dead", () -> start(OwnPattern.class));
+    rejected("consumed topics", () -> start(OwnPartition.class));
+  }
+
   @Test
   void aListenerThatCouldLoseRecordsFailsTheStartup() {
     rejected("set deadLetters", () -> start(WithoutDeadLetters.class));
     rejected("cannot take a batch", () -> start(Batch.class));
     rejected("remove the Acknowledgment", () -> start(Manual.class));
     rejected("remove errorHandler", () -> start(Swallowing.class));
+    rejected("move @KafkaListener from the class", () -> start(ClassLevel.class));
     rejected("needs @KafkaListener", () -> start(NoListener.class));
   }
 
@@ -132,6 +177,50 @@ class OptionsTest {
       assertNull(handlerOf(context, "plain"));
       assertNull(handlerOf(context, "keyed"));
     }
+    assertWarned("keyed", "set deadLetters or onceward.kafka.dead-letters");
+  }
+
+  @KafkaListener(id = "class", topics = "orders")
+  static class Keyed {
+    @KafkaHandler
+    @Once(operation = "apply", key = "#value")
+    void handler(String value) {}
+
+    @KafkaListener(id = "keyed", topicPattern = "orders")
+    @Once(operation = "apply", key = "#value")
+    void keyed(String value) {}
+
+    @KafkaListener(id = "batch", topics = "orders", batch = "true")
+    @Once(operation = "apply", key = "#values[0]")
+    void batch(List<String> values) {}
+
+    @KafkaListener(id = "dead", topics = "orders.dead")
+    @Once(operation = "apply", key = "#value")
+    void dead(String value) {}
+  }
+
+  @Test
+  void aListenerWithAKeyUsesThePropertyOrWarns() {
+    try (var context = new AnnotationConfigApplicationContext()) {
+      context
+          .getEnvironment()
+          .getPropertySources()
+          .addFirst(
+              new MapPropertySource("test", Map.of("onceward.kafka.dead-letters", "orders.dead")));
+      context.register(Application.class, OncewardAutoConfiguration.class, Keyed.class);
+      context.refresh();
+      assertEquals("OncewardErrorHandler", handlerOf(context, "keyed").getClass().getSimpleName());
+      List.of("class", "batch", "dead").forEach(id -> assertNull(handlerOf(context, id)));
+    }
+    assertWarned("handler", "move @KafkaListener");
+    assertWarned("batch", "cannot take a batch");
+    assertWarned("dead", "consumed topics");
+  }
+
+  private void assertWarned(String method, String fix) {
+    assertTrue(
+        warnings.stream().anyMatch(text -> text.contains("." + method + "(") && text.contains(fix)),
+        warnings::toString);
   }
 
   private static Object handlerOf(AnnotationConfigApplicationContext context, String id) {

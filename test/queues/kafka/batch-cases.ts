@@ -1,0 +1,84 @@
+/** Java's runInTx, and a group that moves between it, single records and the last release. */
+import { expect, it } from "vitest";
+import { LATEST_RELEASE } from "../../contract/releases.ts";
+import { treeOf } from "../../contract/tree.ts";
+import { trace } from "../../support/traced.ts";
+import { eventually, kill, type Program } from "../lab.ts";
+import type { Broker, Outgoing } from "./broker.ts";
+import { ADAPTERS, JAVA_BATCHED, releasedJava } from "./programs.ts";
+import { body, type Context, ids } from "./record-cases.ts";
+import { order, setUp } from "./setup.ts";
+
+const orders = (prefix: string, count: number) => ids(prefix, count).map((id) => order(id));
+
+export function batchCases(context: Context): void {
+  it("shares transactions, skips duplicates, and dead-letters reused keys and poison inside a batch", async () => {
+    const { lane, rows, query, deadLetter, logged } = context();
+    const { traceId, metadata } = trace();
+    const clean = orders("batch", 120);
+    await lane("batched").send(...clean.flatMap((record, n) => [record, ...clean.slice(n - 3, n % 9 ? 0 : n)]));
+    await lane("batched").drained();
+    const shared = await query("SELECT DISTINCT xmin::text FROM orders WHERE id LIKE 'batch-%'");
+    expect(shared.rowCount).toBeLessThan(100);
+
+    const reused = (id: string, key: string) => order(id, { "idempotency-key": key });
+    const bad: [Outgoing, RegExp][] = [
+      [reused("mixed-old", "batch-7"), /^MISMATCH/],
+      [reused("mixed-new", "mixed-1"), /^MISMATCH/],
+      [order("fatal-mixed"), /^FAILED/],
+      [order("poison-mixed"), /^UNRESOLVED/],
+      [order("poison-caught"), /^UNRESOLVED/],
+      [{ value: "{mixed" }, /^BAD_MESSAGE/],
+    ];
+    // One batch for each, so that no failure hides another.
+    for (const [n, [record, reason]] of bad.entries()) {
+      await lane("batched").send(order(`mixed-${n}`), record, order(`mixed-${n}`), order(`then-${n}`));
+      expect((await deadLetter(record)).reason).toMatch(reason);
+      await lane("batched").drained();
+    }
+    await lane("batched").send(order("committing"), order("fatal-mixed"), order("in-trace", metadata), ...clean);
+    await lane("batched").drained();
+    await logged(`trace ${traceId}`);
+    const mixed = bad.flatMap((_, n) => [`mixed-${n}`, `then-${n}`]);
+    expect(await rows(/^batch|mixed|^then|caught|^committing/)).toEqual([...ids("batch", 120), ...mixed, "committing"]);
+  });
+}
+
+export function switchingCase(brokerOf: () => Broker): void {
+  it("repeats no effect from the last release to runInTx, to single records and back", async ({ skip }) => {
+    const tree = (LATEST_RELEASE && treeOf(LATEST_RELEASE)) ?? skip("the clone has no history");
+    const broker = brokerOf();
+    const { lane, rows, startWith, topicOf, stop } = await setUp(broker, "switching", await JAVA_BATCHED());
+    const expected: string[] = [];
+    /** Each program reads the topic from its beginning. */
+    const consume = async (name: string, program: Program, ...more: Outgoing[]) => {
+      const spelt = { value: body(`${name}-spelt`), headers: { "Idempotency-Key": `${name}-spelt` } };
+      await lane("plain").send(order(name), spelt, { key: name }, { value: body(`${name}-position`) }, ...more);
+      expected.push(name, `${name}-spelt`, `null-${name}`, `${name}-position`);
+      const consumer = await startWith(program, "plain");
+      await lane("plain").drained();
+      await kill(consumer);
+      await eventually(() => broker.admin.deleteGroups({ groups: [topicOf("plain")] }));
+      expect(await rows(/./)).toEqual(expected);
+    };
+    try {
+      const failing = { value: body("fatal"), headers: { "Idempotency-Key": "failing" } };
+      await consume("released", await releasedJava(tree.path), failing);
+      const [released = {}] = await broker.read(topicOf("dead"));
+      await consume("batched", await JAVA_BATCHED(), released);
+      await consume("single", await ADAPTERS.java());
+      await consume("spring", await ADAPTERS.spring());
+      await consume("again", await JAVA_BATCHED());
+      const [, ...copies] = (await broker.read(topicOf("dead"))).map(({ headers }) => headers);
+      const key = released.headers?.["idempotency-key"];
+      expect(copies.length).toBeGreaterThanOrEqual(8);
+      for (const copy of copies) {
+        expect(copy).toMatchObject({ "idempotency-key": key, "onceward-key": key });
+        expect(copy?.["onceward-reason"]).toContain("an earlier attempt failed permanently");
+      }
+    } finally {
+      await stop();
+      tree.remove();
+    }
+  });
+}
