@@ -23,9 +23,11 @@ const VARIANTS = [
   { name: "KafkaOnce, Redis", mode: "once", store: "redis", delayMs: 0, base: 0 },
   { name: "KafkaOnce, embedded store", mode: "once", store: "embedded", delayMs: 0, base: 0 },
   { name: "KafkaOnce with inTx, Redis", mode: "in-tx", store: "redis", delayMs: 0, base: 0 },
+  { name: "KafkaOnce.runInTx", mode: "batched", store: "redis", delayMs: 0, base: 0 },
+  { name: "without deduplication, 50 per commit", mode: "plain-batched", store: "redis", delayMs: 0, base: 0 },
   { name: "without deduplication, one thread", mode: "serial", store: "redis", delayMs: 0, base: 0 },
-  { name: "5 ms effect, without deduplication", mode: "plain", store: "redis", delayMs: 5, base: 5 },
-  { name: "5 ms effect, KafkaOnce, Redis", mode: "once", store: "redis", delayMs: 5, base: 5 },
+  { name: "5 ms effect, without deduplication", mode: "plain", store: "redis", delayMs: 5, base: 7 },
+  { name: "5 ms effect, KafkaOnce, Redis", mode: "once", store: "redis", delayMs: 5, base: 7 },
 ] as const;
 
 type Command = (...words: readonly (string | number)[]) => Promise<number>;
@@ -52,13 +54,17 @@ export async function kafka({ size, suite }: Options, deps: SuiteDeps): Promise<
   for (const backlog of [50_000, Math.max(5 * size.backlog, 200_000)]) {
     progress.show(`a backlog of ${whole(backlog)} records`);
     await command("fill", `backlog-${backlog}`, backlog);
-    heaps.push({ backlog, heapMb: await command("heap", `backlog-${backlog}`, backlog, sidecars.redis) });
+    const heap = (mode: string) => command(mode, `backlog-${backlog}`, backlog, sidecars.redis);
+    heaps.push({ backlog, heapMb: await heap("heap"), batchedHeapMb: await heap("batched-heap") });
   }
   const variants = VARIANTS.map(({ name, base }, index) => {
     const own = rates[index] ?? [];
     return { name, perSecond: spread(own), share: spread(pairedRatios(own, rates[base] ?? [])) };
   });
-  const budgets: Checked[] = [{ id: "P15", measured: variants[1]?.share ?? spread([]) }];
+  const budgets: Checked[] = [
+    { id: "P15", measured: variants[1]?.share ?? spread([]) },
+    { id: "P15-batched", measured: variants[4]?.share ?? spread([]) },
+  ];
   return {
     heading: [...machineLines(machine), `kafka     ${size.rounds} alternating rounds of ${whole(records)} records`],
     tables: [
@@ -67,8 +73,8 @@ export async function kafka({ size, suite }: Options, deps: SuiteDeps): Promise<
         variants.map(({ name, perSecond, share }) => [name, whole(perSecond.median), ratio(share)]),
       ),
       table(
-        ["backlog, records", "live heap, MB"],
-        heaps.map(({ backlog, heapMb }) => [whole(backlog), whole(heapMb)]),
+        ["backlog, records", "live heap with run, MB", "with runInTx, MB"],
+        heaps.map(({ backlog, heapMb, batchedHeapMb }) => [backlog, heapMb, batchedHeapMb].map((one) => whole(one))),
       ),
       budgetTable(budgets),
     ],
