@@ -34,6 +34,8 @@ const NATS: Step = { name: "a NATS server to test with", command: "node", args: 
 
 const JAVA: Step = { name: "a JDK and Maven to test with", command: "node", args: ["scripts/ensure-java.ts"] };
 
+const PHP: Step = { name: "a PHP to test with", command: "node", args: ["scripts/ensure-php.ts"] };
+
 const KAFKA: Step = { name: "a Kafka broker to test with", command: "node", args: ["scripts/ensure-kafka.ts"] };
 
 const RABBITMQ: Step = { name: "a RabbitMQ to test with", command: "node", args: ["scripts/ensure-rabbitmq.ts"] };
@@ -123,8 +125,8 @@ const PARTS = {
   quick: { prepare: [], covers: "logic that needs no server" },
   servers: { prepare: [REDIS], covers: "the running sidecar and the TypeScript client (needs redis-server 7)" },
   extended: {
-    prepare: [REDIS, REDIS_8, POSTGRES, MARIADB, NATS, JAVA, KAFKA, RABBITMQ, ELASTICMQ, GO, CHROMIUM, PROMETHEUS],
-    covers: "the other clients, installation, examples, drills and slow tests (needs Python, Go, Java and databases)",
+    prepare: [REDIS, REDIS_8, POSTGRES, MARIADB, NATS, JAVA, KAFKA, RABBITMQ, ELASTICMQ, GO, PHP, CHROMIUM, PROMETHEUS],
+    covers: "the other clients, installation, examples and slow tests (needs Python, Go, Java, PHP and databases)",
   },
   chart: { prepare: [KUBERNETES], covers: "the Helm charts (downloads Helm and kubectl)" },
   proxy: { prepare: [REDIS, PROXIES], covers: "load balancers (downloads nginx, HAProxy and Envoy)" },

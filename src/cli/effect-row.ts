@@ -13,7 +13,9 @@ export function effectIdOf(address: RecordAddress): string {
 
 /** The id of the second row, which has a hash of the request. */
 export function fingerprintRowIdOf(address: RecordAddress): string {
-  return createHash("sha256").update(`fingerprint:${effectIdOf(address)}`).digest("hex");
+  return createHash("sha256")
+    .update(`fingerprint:${effectIdOf(address)}`)
+    .digest("hex");
 }
 
 /** What lets the effect run again there. */
