@@ -16,6 +16,7 @@ const QUICK = [
 /** Tests that need Python, Go, Java or a database server, download other programs, or take minutes. */
 const EXTENDED = [
   "test/clients/{go,java,python}/**/*.test.ts",
+  "test/clients/typescript/{orms,next}.test.ts",
   "test/clients/released.test.ts",
   "test/contract/{go-client,java,python,upgrade}.test.ts",
   "test/copy/*.test.ts",

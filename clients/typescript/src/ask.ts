@@ -54,7 +54,7 @@ export async function isSettled({ client, address, options, encoding }: Asking, 
   };
   const { signal = new AbortController().signal, tombstoneRetentionMs } = options;
   const checkpoint = (name: string) => client.checkpoint(address, { token, name });
-  const scope = { ...encoding, canRetry: false, ledger: undefined };
+  const scope = { ...encoding, canRetry: false, startedAt: performance.now(), ledger: undefined };
   const fate = await fateOf(ask, onceAttempt(address, { token, attempt, signal, checkpoint }, scope), encoding);
   const ending = { client, address, attempt, tombstoneRetentionMs };
   await completed(ending, { ...fate, token }).catch((error: unknown) => {

@@ -3,7 +3,7 @@ import type { Fingerprint } from "./arguments.ts";
 import { inheritedFields, isPlain, kindOf } from "./objects.ts";
 
 export interface Fingerprints {
-  readonly current?: Fingerprint;
+  readonly current?: Extract<Fingerprint, { readonly payload: unknown }>;
   /** What earlier releases sent for the value, if that differs: they ignored getters and inherited fields. */
   readonly released?: Fingerprint | undefined;
   /** The path of an object whose content cannot be read, so that different requests look the same. */

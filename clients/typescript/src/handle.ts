@@ -46,7 +46,9 @@ async function handleOnce(client: IdempotencyCalls, call: OnceCall<unknown>): Pr
     await once(client, { ...call, effect, options: { waitMs: 0, ...call.options } });
     return handled("done", { action: "ack" });
   } catch (error) {
-    if (thrown !== undefined) return thrown.isInner ? later("unknown", error) : ofEffect(error);
+    // `once` replaces the effect's error if the effect's row belongs to another message.
+    if (thrown !== undefined && thrown.error === error)
+      return thrown.isInner ? later("unknown", error) : ofEffect(error);
     if (error instanceof NotStored) return ofStoring(error);
     return error instanceof NotRun ? ofNotRun(error) : later("unknown", error);
   }

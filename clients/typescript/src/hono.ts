@@ -18,20 +18,32 @@ export function idempotencyKey(
   checkGuard(guard);
   return async (context, next) => {
     if (!isGuarded(context.req.raw, options) || attempts.has(context)) return next();
+    const headers = new Headers(context.newResponse(null).headers);
+    let own: Response | undefined;
     const response = await serveWeb(guard, {
       asked: context,
       request: context.req.raw,
-      headers: new Headers(context.newResponse(null).headers),
+      headers,
       consumedBody: () => cachedBody(context),
       async proceed(attempt) {
         attempts.set(context, attempt); // later middleware may replace `req.raw`
         await next();
         // Without this check, `context.res` would be an empty 200.
         if (!context.finalized) throw new Error("the handler did not return a Response");
-        return { response: context.res, error: context.error };
+        own = context.res;
+        return { response: own, error: context.error };
       },
     });
-    if (attempts.has(context)) return undefined;
+    if (response === own) return undefined;
+    if (own !== undefined) {
+      // Hono would copy the headers of the handler's response to its replacement.
+      context.res = undefined;
+      context.res = new Response(response.body, {
+        status: response.status,
+        headers: [...headers, ...response.headers],
+      });
+      return undefined;
+    }
     for (const [name, value] of response.headers) context.header(name, value);
     return context.newResponse(response.body, response);
   };

@@ -77,7 +77,7 @@ export type {
   StreamName,
   StreamPosition,
 } from "./sequences.ts";
-export type { Database, OrmTx, SyncTx, TransactionOf, Tx } from "./sql/databases.ts";
+export type { Database, OrmTransaction, OrmTx, SyncTx, TransactionOf, Tx } from "./sql/databases.ts";
 export { SCHEMA } from "./sql/effect-row.ts";
 export type { Traceparent } from "./trace.ts";
 export type { Handled, Verdict, VerdictOutcome } from "./verdict.ts";

@@ -20,6 +20,11 @@ export function noteThrown(error: unknown): void {
   thrownAnywhere.add(Object(error));
 }
 
+/** Whether a run within the current effect has thrown such an error, whoever has caught it. */
+export function hasInnerError(matches: (error: unknown) => boolean): boolean {
+  return thrown.getStore()?.values().some(matches) === true;
+}
+
 /** Whether any run has thrown the error. This works even behind middleware that loses the async context. */
 export function isOfAnyRun(error: object): boolean {
   return thrownAnywhere.has(error);

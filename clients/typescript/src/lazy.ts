@@ -1,13 +1,20 @@
-/** Query builders and Observables do nothing until they are awaited or subscribed to. */
+/** Query builders, Observables and generators do nothing until they are awaited, subscribed to or iterated. */
 import type { Maybe } from "./maybe.ts";
 
 interface Observable<T> {
   subscribe(observer: { next(value: T): void; error(error: unknown): void; complete(): void }): unknown;
 }
 
-/** Awaits a thenable and takes the last value of an Observable. Returns any other value synchronously. */
+const GENERATOR =
+  "the effect returned a generator, whose body has not run: iterate it inside the effect, for example with Array.fromAsync";
+
+/**
+ * Awaits a thenable and takes the last value of an Observable. Returns any other value synchronously.
+ * @throws {TypeError} for a generator, which may be endless.
+ */
 export function force<T>(value: T | PromiseLike<T>): Maybe<T> {
   if (hasMethod(value, "then")) return Promise.resolve(value).then<T>(force);
+  if (isGenerator(value)) throw new TypeError(GENERATOR);
   return isObservable<T>(value) ? lastValueOf(value).then(force) : (value as T);
 }
 
@@ -15,8 +22,17 @@ export function hasMethod(value: unknown, name: PropertyKey): boolean {
   return typeof (value as Record<PropertyKey, unknown> | undefined)?.[name] === "function";
 }
 
+/** Whether an awaited value still needs {@link force}. */
+export function isLazy(value: unknown): boolean {
+  return isObservable(value) || isGenerator(value);
+}
+
+function isGenerator(value: unknown): boolean {
+  return hasMethod(value, "throw") && /Generator$/.test(Object(value)[Symbol.toStringTag]);
+}
+
 /** `subscribe` alone is not enough: an entity such as a customer may have a method of that name. */
-export function isObservable<T>(value: unknown): value is Observable<T> {
+function isObservable<T>(value: unknown): value is Observable<T> {
   if (!hasMethod(value, "subscribe")) return false;
   return hasMethod(value, "@@observable") || hasMethod(value, Reflect.get(Symbol, "observable") ?? "@@observable");
 }

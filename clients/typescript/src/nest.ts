@@ -12,9 +12,19 @@ import type { Answer } from "./http/stored-answer.ts";
 import type { OnceAttempt } from "./once-attempt.ts";
 import { stringify } from "./once-json.ts";
 import type { Onceward } from "./onceward.ts";
+import { warnOnce } from "./warnings.ts";
 
 /** The timeout interceptor from the NestJS documentation sends this status, and the handler keeps running. */
 const REQUEST_TIMEOUT = 408;
+
+const NOT_HTTP =
+  "a request has an Idempotency-Key header, but idempotencyKey guards only HTTP controllers, so a retry runs again. " +
+  "Call onceward.once in the resolver.";
+
+/** The context argument of a GraphQL resolver holds the HTTP request. */
+function hasKeyHeader(argument: unknown): boolean {
+  return Object(argument).req?.headers?.["idempotency-key"] !== undefined;
+}
 
 /**
  * For POST and PATCH requests with an `Idempotency-Key` header, runs the handler once per key and replays its response
@@ -31,7 +41,10 @@ export function idempotencyKey<Request extends object = any>(
   checkGuard(guard);
   return {
     intercept(context, next) {
-      if (context.getType() !== "http") return next.handle();
+      if (context.getType() !== "http") {
+        if (context.getArgs().some(hasKeyHeader)) warnOnce(context.getType(), "unguarded", NOT_HTTP);
+        return next.handle();
+      }
       const asked = context.switchToHttp().getRequest<Request>();
       const reply = context.switchToHttp().getResponse<ServerResponse | Reply>();
       const request = rawOf(asked);

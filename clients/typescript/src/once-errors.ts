@@ -86,6 +86,20 @@ export class NotRun extends Error {
 }
 brand(NotRun, "NotRun");
 
+/** The effect's row in the database was written for a request with another fingerprint. */
+export class RowMismatch extends NotRun {
+  constructor() {
+    super("mismatch", { cause: "its row in onceward_effects has another fingerprint" });
+  }
+}
+
+const FINAL: ReadonlySet<NotRunOutcome> = new Set(["mismatch", "failed", "resultGone", "stale", "conflict", "refused"]);
+
+/** Whether the error is a `NotRun` that a later call may not get. */
+export function isTemporary(error: unknown): boolean {
+  return error instanceof NotRun && !FINAL.has(error.outcome);
+}
+
 /** The effect ran, and its result is not what later callers get. */
 export class NotStored extends Error {
   readonly outcome: NotStoredOutcome;

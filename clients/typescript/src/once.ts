@@ -3,10 +3,11 @@ import type { Address, Fingerprint, ResultInput } from "./arguments.ts";
 import { type Ask, isSettled } from "./ask.ts";
 import { type Fingerprints, fingerprintsOf } from "./fingerprint.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
-import { force, hasMethod, isObservable } from "./lazy.ts";
+import { noteThrown } from "./inner-runs.ts";
+import { force, hasMethod, isLazy } from "./lazy.ts";
 import { StillRunning } from "./leaving.ts";
 import { type OnceAttempt, onceAttempt } from "./once-attempt.ts";
-import { NotRun, NotStored, notRun, notStored } from "./once-errors.ts";
+import { NotRun, NotStored, notRun, notStored, RowMismatch } from "./once-errors.ts";
 import { type Codec, type Encoding, fromJson, toJson } from "./once-json.ts";
 import { type Effect, RunError, type RunHooks, type RunOptions, type RunResult, run } from "./run.ts";
 import { type Ledger, RolledBack } from "./sql/ledger.ts";
@@ -49,7 +50,9 @@ export interface OnceCall<T> {
   readonly options: OnceOptions;
 }
 
-interface StoredCall extends OnceCall<ResultInput>, Pick<TransactionScope, "hasResponded"> {
+interface StoredCall
+  extends OnceCall<ResultInput>,
+    Pick<TransactionScope, "hasResponded" | "onMismatch" | "onRollback"> {
   /** Whether a result is an error response, which may be stored even though the transaction was rolled back. */
   readonly isFailure?: (result: ResultInput) => boolean;
 }
@@ -60,7 +63,7 @@ const PATH_BYTES_MAX = 256;
 
 /** `once` for an effect that says itself how its result is stored. Rejects as `run` does. */
 export async function onceStored(client: IdempotencyCalls, call: StoredCall): Promise<RunResult> {
-  const { operation, hasResponded } = call;
+  const { operation, hasResponded, onMismatch, onRollback } = call;
   const { namespace, stream, fingerprint, repeatable, ask, codec, ...options } = call.options;
   if (codec !== undefined && !hasMethod(codec, "parse")) {
     throw new NotRun("refused", { cause: "codec must have a parse(text) method, and may have stringify(result)" });
@@ -68,16 +71,35 @@ export async function onceStored(client: IdempotencyCalls, call: StoredCall): Pr
   const address: Address = { namespace, stream, operation, key: idText(call.key) };
   const lapsePolicy = repeatable ? "takeOver" : "hold";
   const { current, released, opaque } = asked(fingerprint);
-  const scope: TransactionScope = { operation, codec, canRetry: Boolean(repeatable), ledger: undefined, hasResponded };
+  const scope: TransactionScope = {
+    operation,
+    codec,
+    canRetry: Boolean(repeatable),
+    startedAt: 0,
+    fingerprint: current?.payload,
+    mismatch: undefined,
+    ledger: undefined,
+    hasResponded,
+    onMismatch,
+    onRollback,
+  };
   const hooks: RunHooks = {
     // With `ask`, a request that timed out needs the rest of the lease to arrive before the provider is queried.
     endsLease: (error) => scope.canRetry && ask === undefined && !(error instanceof StillRunning),
+    releases: (error) => scope.canRetry && error !== undefined && error === scope.mismatch,
     defer: undefined,
   };
   let hasRun = false;
   const effect: Effect = async (context) => {
     hasRun = true;
-    const result = await call.effect(onceAttempt(address, context, scope));
+    scope.startedAt = performance.now();
+    let result: ResultInput;
+    try {
+      result = await call.effect(onceAttempt(address, context, scope));
+    } catch (error) {
+      throw scope.mismatch ?? error;
+    }
+    if (scope.mismatch !== undefined) throw scope.mismatch;
     if (scope.ledger !== undefined) hooks.defer = await deferral(call, scope.ledger, result);
     return opaque === undefined ? result : unreplayable(call, result, opaque);
   };
@@ -154,7 +176,7 @@ export async function once<T>(client: IdempotencyCalls, call: OnceCall<T>): Prom
   const effect: OnceCall<ResultInput>["effect"] = async (attempt) => {
     try {
       const value = await call.effect(attempt);
-      course.returned = { value: isObservable(value) ? await force<T>(value) : value };
+      course.returned = { value: isLazy(value) ? await force<T>(value) : value };
     } catch (error) {
       course.hasThrown = true;
       throw error;
@@ -162,13 +184,20 @@ export async function once<T>(client: IdempotencyCalls, call: OnceCall<T>): Prom
     return resultOf(course, course.returned.value, encoding);
   };
   const ended = await onceStored(client, { ...call, effect }).catch((error: unknown) => {
-    if (course.hasThrown || error instanceof RolledBack) throw error;
-    if (course.returned === undefined) throw notRun(error);
-    throw notStored(course.noJson ?? error, course.returned.value);
+    const thrown = errorOf(course, error);
+    if (thrown instanceof NotRun) noteThrown(thrown);
+    throw thrown;
   });
   if (course.returned === undefined) return replayed(ended, encoding);
   if (course.noJson === undefined) return course.decoded as T;
   throw new NotStored("refused", { cause: course.noJson, result: course.returned.value });
+}
+
+function errorOf(course: Course<unknown>, error: unknown): unknown {
+  // A copy, so that an enclosing call cannot take it for a mismatch of its own row.
+  if (error instanceof RowMismatch) return new NotRun("mismatch", { cause: error.cause });
+  if (course.hasThrown || error instanceof RolledBack) return error;
+  return course.returned === undefined ? notRun(error) : notStored(course.noJson ?? error, course.returned.value);
 }
 
 /** What has become of the effect. */

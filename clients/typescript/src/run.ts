@@ -8,7 +8,7 @@ import { completed, type Ending } from "./complete.ts";
 import { Fatal, noteUnrecorded, Retryable } from "./effect-errors.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { isOfInnerRun, noteInnerRuns, noteThrown } from "./inner-runs.ts";
-import { force, isObservable } from "./lazy.ts";
+import { force, isLazy } from "./lazy.ts";
 import type { Attempt, BeginOutcome, CheckpointOutcome, CompleteOutcome, OncewardRecord, Result } from "./outcomes.ts";
 import { abandon, release } from "./release.ts";
 import { resultOf } from "./result.ts";
@@ -49,10 +49,12 @@ export interface RunResult {
   readonly completion: CompleteOutcome | undefined;
 }
 
-/** How `once` changes the end of a run. Both fields are read after the effect has ended. */
+/** How `once` changes the end of a run. The fields are read after the effect has ended. */
 export interface RunHooks {
   /** Whether an unknown outcome ends the lease instead of letting it expire. */
   endsLease(error?: unknown): boolean;
+  /** Whether the error means that nothing was executed, so that the attempt is released. */
+  releases(error: unknown): boolean;
   /** Set if success must not be stored yet. It receives the function that stores it. */
   defer: ((complete: () => Promise<void>) => void) | undefined;
 }
@@ -242,7 +244,7 @@ async function performed(running: Running, effect: Effect): Promise<ResultInput 
       signal,
       checkpoint: (name, data) => heartbeat.checkpoint(name, data),
     });
-    return isObservable(given) ? await force(given) : given;
+    return isLazy(given) ? await force(given) : given;
   } catch (error) {
     // The caller gets what the effect threw. If this is not recorded, the lease lapses: still the safe side.
     const isOwn = !isOfInnerRun(error);
@@ -252,6 +254,8 @@ async function performed(running: Running, effect: Effect): Promise<ResultInput 
     } else if (isOwn && error instanceof Fatal) {
       const { message, result } = error;
       await completed(running, { kind: "failed", token, error: message, result }).catch(() => noteUnrecorded(error));
+    } else if (running.hooks?.releases(error)) {
+      if (!attempt.unguarded) await release(running.client, running.address, token).catch(ignore);
     } else if (running.hooks?.endsLease(error)) {
       await heartbeat.endLease();
     }

@@ -2,7 +2,13 @@
 const WARNINGS_MAX = 1000;
 const emitted = new Set<string>();
 
-const TYPES = { result: "ReplayDiffers", fingerprint: "ReplayDiffers", transaction: "OpenTransaction" } as const;
+const TYPES = {
+  result: "ReplayDiffers",
+  fingerprint: "ReplayDiffers",
+  transaction: "OpenTransaction",
+  connection: "OutsideTransaction",
+  unguarded: "NotGuarded",
+} as const;
 
 /** Emits a process warning, once per operation and topic. */
 export function warnOnce(operation: string, topic: keyof typeof TYPES, message: string): void {

@@ -116,7 +116,14 @@ async function openLab(app: AppCommand, closing: (() => unknown)[]): Promise<Lab
   return lab;
 }
 
-export function faultMatrix(stack: string, options: { skip?: boolean; prepare(): Promise<AppCommand> }): void {
+interface MatrixOptions {
+  readonly skip?: boolean;
+  prepare(): Promise<AppCommand>;
+  /** Defines further tests on the same application. */
+  more?(lab: () => Lab): void;
+}
+
+export function faultMatrix(stack: string, options: MatrixOptions): void {
   describe.skipIf(options.skip)(`${stack} pays once, and its control twice`, { timeout: TEST_MS_MAX }, () => {
     const closing: (() => unknown)[] = [];
     let lab: Lab;
@@ -146,6 +153,8 @@ export function faultMatrix(stack: string, options: { skip?: boolean; prepare():
       await inject(lab, payment);
       await retryAndCheck(lab, payment);
     });
+
+    options.more?.(() => lab);
 
     it("SIGKILL before and after the commit", () => crash(lab));
   });

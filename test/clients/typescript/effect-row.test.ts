@@ -1,6 +1,7 @@
 import { DatabaseSync } from "node:sqlite";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { Fatal, type OnceAttempt, openOnceward, Retryable, SCHEMA } from "../../../clients/typescript/src/index.ts";
+import { fingerprintRow } from "../../../clients/typescript/src/sql/effect-row.ts";
 import { SECOND } from "../../support/commands.ts";
 import type { DatabaseKind } from "../../support/database.ts";
 import { hasTool } from "../../support/tools.ts";
@@ -187,7 +188,6 @@ describe("an effect that charges at a provider, too, and says so", () => {
         attempt.ambiguousFromHere();
         return mail();
       };
-      const database = { query: async () => ({ rowCount: 1, rows: [] }) };
       const outer = (attempt: OnceAttempt) => attempt.inTx(database, () => charge(attempt));
       await expect(lab.client.once("charge", `inner ${error.name}`, outer)).rejects.toBe(error);
       await lab.advance(300 * SECOND);
@@ -220,13 +220,34 @@ describe("a transaction of the client's", () => {
     database.close();
   });
 
-  it("rejects an unknown driver before it writes, and an unknown row count", async () => {
-    const query = vi.fn(async () => []);
-    const unknown = lab.client.once("charge", "driver", (attempt) => attempt.inTx({ query }, () => 1), REPEATABLE);
-    await expect(unknown).rejects.toThrow(TypeError);
-    expect(query.mock.calls).toEqual([["SELECT 1"]]);
-    const tx = { query: async () => ({ rowCount: null }) };
-    await expect(lab.client.once("charge", "count", (attempt) => attempt.firstTime(tx))).rejects.toThrow("Use pg");
+  it.each([[[]], [{ rowCount: 1, rows: [] }], [{ rowCount: null }]])(
+    "rejects a driver that responds with %j before it writes",
+    async (response) => {
+      const [query, effect] = [vi.fn(async () => response), vi.fn()];
+      const unknown = lab.client.once("charge", "driver", (attempt) => attempt.inTx({ query }, effect), REPEATABLE);
+      await expect(unknown).rejects.toThrow("did not return the rows");
+      expect([query.mock.calls.length, effect.mock.calls.length]).toEqual([1, 0]);
+    },
+  );
+
+  it("accepts a query object for another database, and detects a mismatch in SQLite", async () => {
+    const database = new DatabaseSync(":memory:");
+    database.exec(SCHEMA);
+    const query = async (sql: string, values: string[] = []) => database.prepare(sql.replace("$1", "?")).all(...values);
+    const options = { ...REPEATABLE, retentionMs: SECOND, tombstoneRetentionMs: SECOND };
+    const request = (fingerprint: number) =>
+      lab.client.handle("charge", "other", (attempt) => attempt.inTx({ query }, () => 1), { ...options, fingerprint });
+    expect((await request(1)).outcome).toBe("done");
+    await lab.advance(2 * SECOND);
+    expect(await request(999)).toMatchObject({ action: "dead", outcome: "mismatch" });
+    expect((await request(1)).outcome).toBe("done");
+  });
+
+  it("computes the fingerprint row as the other clients do", () => {
+    expect(fingerprintRow("a".repeat(64), "1")).toEqual({
+      id: "f9eeadc23f9ccafdfe201ed4a374bddb2c4ead527a69525cf283b9f5bd7af26d",
+      digest: "6408a61bd6a5d24b6d5774229e03aec90a3ac2fb8271bca2d39767e08e732be3",
+    });
   });
 });
 

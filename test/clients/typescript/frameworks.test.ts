@@ -4,15 +4,17 @@ import { request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { DatabaseSync } from "node:sqlite";
 import { RequestTimeoutException } from "@nestjs/common";
+import { ExecutionContextHost } from "@nestjs/core/helpers/execution-context-host.js";
 import { Hono } from "hono";
 import { HTTPException } from "hono/http-exception";
 import { validator } from "hono/validator";
-import { defer } from "rxjs";
+import { defer, of } from "rxjs";
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import * as forFetch from "../../../clients/typescript/src/fetch.ts";
 import * as forHono from "../../../clients/typescript/src/hono.ts";
-import { Retryable, SCHEMA } from "../../../clients/typescript/src/index.ts";
-import { FRAMEWORKS, type Handler, type Options } from "./frameworks.ts";
+import { Fatal, Retryable, SCHEMA } from "../../../clients/typescript/src/index.ts";
+import * as forNest from "../../../clients/typescript/src/nest.ts";
+import { AppError, FRAMEWORKS, type Handler, type Options } from "./frameworks.ts";
 import { openLab } from "./lab.ts";
 
 const lab = await openLab();
@@ -67,14 +69,48 @@ describe.each(Object.keys(FRAMEWORKS))("%s", (name) => {
 
   const busy = () => Promise.reject(new Retryable("busy"));
   const broken = () => Promise.reject(new Error("injected"));
+  const mapped = (status: number) => () => Promise.reject(new AppError(status));
+  /** Rejects with the `NotRun` that follows the error. */
+  const retryAfter = (error: Error) => {
+    const key = randomUUID();
+    const call = () => lab.client.once("order", key, () => Promise.reject(error));
+    return call().catch(() => call());
+  };
+  const waiting = () => retryAfter(new Retryable("busy", { retryAfterMs: 60_000 }));
+  const failed = () => retryAfter(new Fatal("declined"));
   it.each<[string, Handler, boolean, number[]]>([
     ["runs the retry after Retryable", busy, false, [500, 201, 2]],
     ["holds the key after another error", broken, false, [500, 409, 1]],
     ["holds the key after an inner Retryable", () => lab.client.once("mail", name, busy), false, [500, 409, 1]],
     ["runs a repeatable retry immediately", broken, true, [500, 201, 2]],
     ["runs the retry after a repeatable inTx fails", ({ inTx }) => inTx(database, broken), true, [500, 201, 2]],
+    ["stores the 402 for an exception in inTx", ({ inTx }) => inTx(database, mapped(402)), true, [402, 402, 1]],
+    ["runs the retry after a 503 for one", ({ inTx }) => inTx(database, mapped(503)), true, [503, 201, 2]],
+    ["stores no 409 for an inner once that must wait", () => waiting().catch(mapped(409)), true, [409, 201, 2]],
+    ["holds the key after it unless repeatable", () => waiting().catch(mapped(400)), false, [400, 409, 1]],
+    ["stores a success after it", () => waiting().catch(() => "later"), true, [201, 201, 1]],
+    ["stores the 409 for an inner once that has failed", () => failed().catch(mapped(409)), true, [409, 409, 1]],
   ])("%s", async (_, first, repeatable, expected) => {
     expect(await (await serve(name, first, { repeatable })).twice()).toEqual(expected);
+  });
+
+  it("responds with 422 to another request that finds the effect's row", async () => {
+    const { post, handler } = await serve(name, undefined, {
+      repeatable: true,
+      retentionMs: 1000,
+      tombstoneRetentionMs: 1000,
+    });
+    handler.mockImplementation(({ inTx }, body) => inTx(database, () => body));
+    const { status, body } = await post();
+    await lab.advance(2000);
+    const rejected = await post({ body: '{"amount":999}' });
+    expect([rejected.status, JSON.parse(rejected.body).detail]).toEqual([
+      422,
+      expect.stringContaining("different request"),
+    ]);
+    expect(rejected.headers["content-type"]).toBe("application/problem+json");
+    if (name === "Hono") expect(rejected.headers["access-control-allow-origin"]).toBe("*");
+    expect([status, await post()]).toMatchObject([201, { status, body }]);
   });
 
   it("stores the response after the client disconnects", async () => {
@@ -116,6 +152,14 @@ describe.each(["Express", "Fastify", "Hono", "fetch"])("body limits in %s", (nam
 });
 
 describe("NestJS", () => {
+  it("warns that it does not guard a GraphQL request with a key", () => {
+    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    const context = new ExecutionContextHost([{}, {}, { req: { headers: { "idempotency-key": "k" } } }, {}]);
+    context.setType("graphql");
+    void forNest.idempotencyKey(lab.client, () => "u1").intercept(context, { handle: () => of(1) });
+    expect(warn.mock.calls).toEqual([[expect.stringContaining("onceward.once"), "NotGuarded"]]);
+  });
+
   it("runs an Observable once", async () => {
     const charge = vi.fn(async () => "paid");
     expect(await (await serve("NestJS on Express", () => defer(charge))).twice()).toEqual([201, 201, 1]);
@@ -149,6 +193,17 @@ it("Hono fingerprints a form that a validator has read, and stores no 200 for a 
   };
   expect([await post("/pay", "1"), await post("/pay", "1"), await post("/pay", "9")]).toEqual([204, 204, 422]);
   expect([await post("/nothing", "1"), await post("/nothing", "1")]).toEqual([500, 409]);
+});
+
+it.each([
+  ["a Response", Response.redirect("http://localhost/receipts/1", 303)],
+  ["a redirect object", { status: 303, location: "http://localhost/receipts/1" }],
+])("a fetch handler that throws %s has it rethrown and replayed", async (name, thrown) => {
+  const handler = forFetch.idempotencyKey(lab.client, () => "u1")(() => Promise.reject(thrown));
+  const post = () => handler(new Request("http://localhost/pay", keyed(name.replaceAll(" ", "-"))));
+  await expect(post()).rejects.toBe(thrown);
+  const { status, headers } = await post();
+  expect([status, headers.get("location")]).toEqual([303, "http://localhost/receipts/1"]);
 });
 
 it("a fetch handler streams its response while it is recorded", async () => {

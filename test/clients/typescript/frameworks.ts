@@ -3,10 +3,10 @@ import { once } from "node:events";
 import type { Server } from "node:http";
 import { createAdaptorServer } from "@hono/node-server";
 import { HttpException } from "@nestjs/common";
-import { type AbstractHttpAdapter, NestFactory } from "@nestjs/core";
+import { type AbstractHttpAdapter, BaseExceptionFilter, NestFactory } from "@nestjs/core";
 import { ExpressAdapter } from "@nestjs/platform-express";
 import { FastifyAdapter } from "@nestjs/platform-fastify";
-import express, { type Request as ExpressRequest } from "express";
+import express, { type ErrorRequestHandler, type Request as ExpressRequest } from "express";
 import { fastify } from "fastify";
 import { Hono } from "hono";
 import { cors } from "hono/cors";
@@ -23,6 +23,16 @@ import { AUTHENTICATION, moduleOf } from "./nest-module.ts";
 
 /** Its value is sent as `{ data }` with status 201. */
 export type Handler = (attempt: OnceAttempt, body: unknown) => unknown;
+/** The application's own exception. Its error handler, which knows nothing of onceward, responds with `code`. */
+export class AppError extends Error {
+  readonly code: number;
+
+  constructor(code: number) {
+    super("mapped by the application");
+    this.code = code;
+  }
+}
+
 export type Options = IdempotencyOptions<unknown>;
 
 interface Framework {
@@ -46,6 +56,14 @@ const nest = (adapter: () => AbstractHttpAdapter): Framework => ({
     const routes = moduleOf({ pay: (request) => handler(forNest.attemptOf(request)!, request.body) });
     const app = await NestFactory.create(routes, adapter(), { logger: false });
     const guard = () => forNest.idempotencyKey<{ user: { id: string } }>(client, ({ user }) => user.id, options);
+    const http = app.getHttpAdapter();
+    const standard = new BaseExceptionFilter(http);
+    app.useGlobalFilters({
+      catch: (error, host) =>
+        error instanceof AppError
+          ? http.reply(host.switchToHttp().getResponse(), {}, error.code)
+          : standard.catch(error, host),
+    });
     app.useGlobalGuards(AUTHENTICATION);
     app.useGlobalInterceptors(
       { intercept: (_, next) => next.handle().pipe(map((data) => ({ data }))) },
@@ -69,7 +87,9 @@ export const FRAMEWORKS: Readonly<Record<string, Framework>> = {
       app.post("/pay", express.json(), guard(), async (request, response) => {
         response.status(201).json({ data: await handler(forExpress.attemptOf(request)!, request.body) });
       });
-      return listening(app.use(forExpress.idempotencyErrors).listen(0, "127.0.0.1"));
+      const mapped: ErrorRequestHandler = (error, _request, response, next) =>
+        error instanceof AppError ? response.sendStatus(error.code) : next(error);
+      return listening(app.use(forExpress.idempotencyErrors, mapped).listen(0, "127.0.0.1"));
     },
   },
   Fastify: {
@@ -77,6 +97,9 @@ export const FRAMEWORKS: Readonly<Record<string, Framework>> = {
     async listen(client, handler, options) {
       const guard = () => forFastify.idempotencyKey(client, ({ headers }) => headers["x-user"]?.toString(), options);
       const app = fastify();
+      app.setErrorHandler((error, _request, reply) =>
+        error instanceof AppError ? reply.code(error.code).send() : reply.send(error),
+      );
       await app.register(guard()).register(guard());
       app.post("/pay", async (request, reply) => {
         reply.code(201);
@@ -96,6 +119,10 @@ export const FRAMEWORKS: Readonly<Record<string, Framework>> = {
       app.post("/pay", guard(), async (c) =>
         c.json({ data: await handler(forHono.attemptOf(c)!, await c.req.json()) }, 201),
       );
+      app.onError((error) => {
+        if (error instanceof HTTPException) return error.getResponse();
+        return new Response(null, { status: error instanceof AppError ? error.code : 500 });
+      });
       return serveFetch(app.fetch);
     },
   },
@@ -104,7 +131,11 @@ export const FRAMEWORKS: Readonly<Record<string, Framework>> = {
       const guard = forFetch.idempotencyKey(client, (request) => request.headers.get("x-user"), options);
       const pay = async (request: Request) =>
         Response.json({ data: await handler(forFetch.attemptOf(request)!, await request.json()) }, { status: 201 });
-      return serveFetch(guard(guard(pay)));
+      const mapped = (request: Request) =>
+        pay(request).catch((error) =>
+          error instanceof AppError ? new Response(null, { status: error.code }) : Promise.reject(error),
+        );
+      return serveFetch(guard(guard(mapped)));
     },
   },
 };

@@ -51,6 +51,26 @@ describe("a gRPC server", () => {
     }
   });
 
+  it("stores no status that an inner once caused by having to wait", async () => {
+    await lab.client.begin({ operation: "order", key: "busy" }, { leaseMs: 60_000 });
+    const charges = await serveCharges(
+      lab.client,
+      (_call, done) => {
+        lab.client
+          .once("order", "busy", () => "paid", { waitMs: 0, repeatable: true })
+          .then(
+            (value) => done(null, { value }),
+            () => done({ code: status.ALREADY_EXISTS }),
+          );
+      },
+      { repeatable: true },
+    );
+    closing.push(charges.close);
+    expect((await charges.ask("inner")).code).toBe("ALREADY_EXISTS");
+    await lab.advance(60_000);
+    expect((await charges.ask("inner")).returns).toBe("paid");
+  });
+
   it("keeps the answers of its callers apart", async () => {
     const counter = await openCounter();
     const [ada, bob] = [await counter.ask("order-1"), await counter.ask("order-1", "bob")];

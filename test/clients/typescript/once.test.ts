@@ -160,3 +160,20 @@ describe("the attempt of an effect", () => {
     expect(await thrownBy(slow)).toBeInstanceOf(LeaseLost);
   });
 });
+
+describe("an effect that does not end with a value or an Error", () => {
+  it("is not stored as a success if it returns a generator", async () => {
+    async function* charge() {
+      yield "never reached";
+    }
+    await expect(lab.client.once("charge", "generator", charge)).rejects.toThrow("returned a generator");
+    expect(await lab.client.handle("charge", "generator-message", charge)).toMatchObject({ outcome: "unknown" });
+  });
+
+  it.each([undefined, "time limit", AbortSignal.abort().reason])("ends its lease if it throws %s", async (thrown) => {
+    const call = (effect: () => unknown) =>
+      lab.client.once("charge", `thrown ${thrown}`, effect, { repeatable: true, waitMs: 0 });
+    await expect(call(() => Promise.reject(thrown))).rejects.toBe(thrown);
+    expect(await call(() => "receipt")).toBe("receipt");
+  });
+});

@@ -1,13 +1,23 @@
-import { randomUUID } from "node:crypto";
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { hash, randomUUID } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { type OnceAttempt, Retryable, type Tx } from "../../../clients/typescript/src/index.ts";
+import { page } from "../../docs/followed.ts";
 import { SECOND } from "../../support/commands.ts";
+import { DATABASE } from "../../support/database.ts";
 import { hasTool } from "../../support/tools.ts";
 import { openLab, stateOf } from "./lab.ts";
+import { LIBRARIES_MS_MAX, openLibraries, runIn } from "./libraries.ts";
 import { openStacks, type Stack } from "./stacks.ts";
 
 const lab = await openLab();
 afterAll(() => lab.stop());
+let libraries: Awaited<ReturnType<typeof openLibraries>>;
+beforeAll(async () => {
+  libraries = await openLibraries();
+  return libraries.remove;
+}, LIBRARIES_MS_MAX);
 const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
 
 /** Also the operation, because warnings are emitted once per operation. */
@@ -20,17 +30,18 @@ const once = <T>(effect: (attempt: OnceAttempt) => Promise<T>, repeatable = true
   lab.client.once(key, key, effect, { repeatable, waitMs: 0 });
 const state = () => stateOf(lab.client, { operation: key, key });
 const fail = () => Promise.reject(new Error("injected"));
+const SHORT_LIVED = { retentionMs: SECOND, tombstoneRetentionMs: SECOND };
 const RECEIPT = "it's $1 ? \\ 💶";
-const NAMES = ["pool", "TypeORM", "Knex", "Drizzle"];
+const NAMES = ["pool", "TypeORM", "Knex", "Drizzle", "Prisma", "Kysely", "Sequelize"];
 
 for (const [kind, tool, names] of [
-  ["postgres", "postgres", [...NAMES, "Drizzle with Postgres.js", "pg 8.16"]],
-  ["mariadb", "mariadbd", NAMES],
+  ["postgres", "postgres", [...NAMES, "Drizzle with Postgres.js", "pg 8.16", "Prisma with an extension"]],
+  ["mariadb", "mariadbd", [...NAMES, "Sequelize with mysql2", "MariaDB Connector"]],
 ] as const) {
   describe.skipIf(!hasTool(tool))(kind, () => {
     let db: Awaited<ReturnType<typeof openStacks>>;
     beforeAll(async () => {
-      db = await openStacks(kind);
+      db = await openStacks(kind, libraries.path);
     });
     afterAll(() => db?.stop());
 
@@ -56,6 +67,18 @@ for (const [kind, tool, names] of [
         await expect(once((attempt) => stack.inTx(attempt, fail), false)).rejects.toMatchObject({ name: "Error" });
         await lab.advance(300 * SECOND);
         await expect(once(charge, false)).rejects.toMatchObject({ outcome: "unresolved" });
+      });
+
+      it("rejects another request that finds the row after its record is gone", async () => {
+        const request = (fingerprint: unknown, effect = charge) =>
+          lab.client.once(key, key, effect, { repeatable: true, fingerprint, ...SHORT_LIVED });
+        await request(1);
+        await lab.advance(2 * SECOND);
+        await expect(request(999)).rejects.toMatchObject({ name: "NotRun", outcome: "mismatch" });
+        const swallow = (attempt: OnceAttempt) =>
+          stack.transaction((tx) => attempt.firstTime(tx)).then(String, () => "swallowed");
+        await expect(request(999, swallow)).rejects.toMatchObject({ name: "NotRun", outcome: "mismatch" });
+        expect([await request(1), await db.rows(key)]).toEqual([RECEIPT, 1]);
       });
 
       it("runs a query that the effect returns without awaiting it", async () => {
@@ -108,7 +131,8 @@ for (const [kind, tool, names] of [
         expect([await once(charge), await db.rows(key)]).toEqual([RECEIPT, 1]);
       });
 
-      if (kind !== "postgres") return;
+      // Prisma reports such a COMMIT as a success, and its transaction offers no other connection to ask on.
+      if (kind !== "postgres" || name.startsWith("Prisma")) return;
       it("reports no success when a caught SQL error turns COMMIT into a rollback", async () => {
         const swallow = (attempt: OnceAttempt) =>
           stack.transaction(async (tx, pay) => {
@@ -122,6 +146,39 @@ for (const [kind, tool, names] of [
       });
     });
 
+    it("accepts any request for a row without a digest, and replaces the digest of a deleted row", async () => {
+      let id = "";
+      const request = async (fingerprint: unknown) => {
+        await lab.advance(2 * SECOND);
+        const effect = (attempt: OnceAttempt) => {
+          id = attempt.downstreamKey;
+          return db.stacks.pool!.inTx(attempt, (pay) => pay(key).then(() => `paid ${fingerprint}`));
+        };
+        return lab.client.once(key, key, effect, { repeatable: true, fingerprint, ...SHORT_LIVED });
+      };
+      expect([await request(undefined), await request(1), await request(2)]).toEqual(Array(3).fill("paid undefined"));
+      await db.sql(`DELETE FROM onceward_effects WHERE id = '${id}'`);
+      expect([await request(3), await request(3), await request(undefined)]).toEqual(Array(3).fill("paid 3"));
+      const digests = await db.sql(
+        `SELECT result FROM onceward_effects WHERE id = '${hash("sha256", `fingerprint:${id}`)}'`,
+      );
+      expect(digests).toEqual([{ result: hash("sha256", `${id}3`) }]);
+    });
+
+    it("warns after a rollback if the effect ignores its transaction", async () => {
+      await expect(once((attempt) => attempt.inTx(db.typeorm, fail))).rejects.toThrow("injected");
+      expect(warn.mock.calls).toEqual([[expect.stringContaining("takes no transaction"), "OutsideTransaction"]]);
+    });
+
+    it.each(["Prisma", "Kysely", "Sequelize"])("%s: stores no result after the effect rolled back", async (name) => {
+      const swallow = (attempt: OnceAttempt) =>
+        db.stacks[name]!.transaction((tx) => attempt.firstTime(tx).then(fail)).catch(() => "receipt");
+      await expect(once(swallow)).rejects.toThrow("rolled back");
+      expect(await state()).toBe("unknown");
+    });
+
+    if (kind === "postgres") describe("a query object", () => adapterCases(() => db));
+
     it("does not complete when TypeORM commits after rolling back the row's savepoint", async () => {
       await db.typeorm.transaction(async (outer) => {
         const inner = outer.transaction((tx) => once((attempt) => attempt.onceIn(tx, () => 1)).then(fail));
@@ -131,3 +188,116 @@ for (const [kind, tool, names] of [
     });
   });
 }
+
+interface PrismaTx {
+  $queryRawUnsafe(sql: string, ...values: string[]): Promise<unknown[]>;
+  $executeRawUnsafe(sql: string, ...values: string[]): Promise<number>;
+}
+
+/** Adapters that users have written, each of which loses a part of the response. */
+const ADAPTERS: Readonly<Record<string, (tx: PrismaTx) => Tx>> = {
+  "counts the returned rows": (tx) => ({
+    query: (sql, values = []) => tx.$queryRawUnsafe(sql, ...values).then((rows) => ({ rows, rowCount: rows.length })),
+  }),
+  "returns rows only for SELECT, and no count": (tx) => ({
+    query: (sql, values = []) =>
+      sql.startsWith("SELECT")
+        ? tx.$queryRawUnsafe(sql, ...values)
+        : tx.$executeRawUnsafe(sql, ...values).then(() => []),
+  }),
+};
+
+function adapterCases(database: () => Awaited<ReturnType<typeof openStacks>>): void {
+  it.each(Object.entries(ADAPTERS))("that %s pays once", async (_, adapt) => {
+    const charge = (attempt: OnceAttempt) =>
+      database().stacks.Prisma!.transaction(
+        async (tx, pay) => (await attempt.firstTime(adapt(tx as never))) && pay(key),
+      );
+    await expect(once((attempt) => charge(attempt).then(fail))).rejects.toThrow("injected");
+    expect([await once(charge), await database().rows(key), await state()]).toEqual([false, 1, "succeeded"]);
+  });
+
+  it.each(["Kysely", "Sequelize"])(
+    "from the manual of 0.1.0 stores success only after the commit: %s",
+    async (name) => {
+      const { stacks, installed, rows } = database();
+      const { transaction, database: orm } = stacks[name]!;
+      const charge = (attempt: OnceAttempt, tx: object, pay: (ref: string) => PromiseLike<unknown>) =>
+        attempt.onceIn(installed.releasedAdapters[name](tx, orm) as Tx, () => pay(key).then(() => RECEIPT));
+      const around = transaction((tx, pay) => once((attempt) => charge(attempt, tx, pay)).then(fail));
+      await expect(around).rejects.toThrow("injected");
+      expect([await rows(key), await state()]).toEqual([0, "unknown"]);
+      const receipt = await once((attempt) => transaction((tx, pay) => charge(attempt, tx, pay)));
+      expect([receipt, await rows(key), await state()]).toEqual([RECEIPT, 1, "succeeded"]);
+    },
+  );
+
+  type PgPromise = Tx & { tx<T>(work: (tx: Tx) => Promise<T>): Promise<T>; $pool: { end(): Promise<void> } };
+  function openPgPromise(): PgPromise {
+    const db: PgPromise = database().installed.openPgPromise(database().host, DATABASE);
+    onTestFinished(() => db.$pool.end());
+    return db;
+  }
+  const charge = (attempt: OnceAttempt, tx: Tx) =>
+    attempt.onceIn(tx, () => tx.query("INSERT INTO payments VALUES ($1)", [key]).then(() => RECEIPT));
+
+  it("of pg-promise pays once, and stores no success before the commit", async () => {
+    const db = openPgPromise();
+    await expect(db.tx((tx) => once((attempt) => charge(attempt, tx)).then(fail))).rejects.toThrow("injected");
+    expect([await database().rows(key), await state()]).toEqual([0, "unknown"]);
+    const inside = (attempt: OnceAttempt) => db.tx((tx) => charge(attempt, tx));
+    await expect(once((attempt) => inside(attempt).then(fail))).rejects.toThrow("injected");
+    expect([await once(inside), await database().rows(key), await state()]).toEqual([RECEIPT, 1, "succeeded"]);
+  });
+
+  it("that is a pool is rejected before the effect runs", async () => {
+    const [db, effect] = [openPgPromise(), vi.fn()];
+    await expect(once((attempt) => attempt.inTx(db, effect))).rejects.toThrow("several connections");
+    await expect(once((attempt) => attempt.onceIn(db, effect))).rejects.toThrow("need an open transaction");
+    expect(effect).not.toHaveBeenCalled();
+  });
+
+  it("whose connection is lost in an enclosing transaction stores no success", async () => {
+    await openPgPromise().tx(async (tx) => {
+      await tx.query("SELECT pg_sleep(1)"); // clearly older than the effect, even on a busy machine
+      const adapter = { query: (sql: string, values?: string[]) => tx.query(sql, values) };
+      await once(async (attempt) => {
+        await charge(attempt, adapter);
+        adapter.query = () => Promise.reject(new Error("Connection terminated unexpectedly"));
+      });
+    });
+    expect(await state()).toBe("unknown");
+  });
+}
+
+/** What the endpoints of databases.md take for granted. */
+const ENDPOINT_CONTEXT = `
+import { openOnceward } from "@onceward/client";
+import { attemptOf, idempotencyKey } from "@onceward/client/fetch";
+import type { Generated, Kysely } from "kysely";
+import type { Model, ModelStatic, Sequelize } from "sequelize";
+import type { PrismaClient } from "../postgresql/client.ts";
+type Order = { ref: string; cents: number };
+declare const prisma: PrismaClient;
+declare const db: Kysely<{ payments: Order & { id: Generated<number> } }>;
+declare const sequelize: Sequelize;
+declare const Payment: ModelStatic<Model<Order>>;
+declare const userOf: (request: Request) => string;
+const onceward = openOnceward();
+`;
+
+it(
+  "infers each ORM's transaction type, and the documented endpoints compile and take at most 8 lines",
+  () => {
+    const endpoints = [
+      ...page("clients/typescript/databases.md").matchAll(/<!-- compiled: (\w+) -->\n```ts\n(.*?)\n```/gs),
+    ];
+    expect(endpoints.map(([, name]) => name)).toEqual(["prisma", "kysely", "sequelize"]);
+    for (const [, name, code = ""] of endpoints) {
+      expect(code.split("\n").length).toBeLessThanOrEqual(8);
+      writeFileSync(join(libraries.path, `${name}-endpoint.ts`), ENDPOINT_CONTEXT + code);
+    }
+    runIn(libraries.path, "tsc");
+  },
+  LIBRARIES_MS_MAX,
+);

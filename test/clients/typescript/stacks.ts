@@ -118,14 +118,31 @@ function onMariadb(folder: string) {
   };
 }
 
-export async function openStacks(kind: "postgres" | "mariadb") {
+/** What libraries/stacks.ts returns for each library. It is type-checked where its libraries are installed. */
+interface Library {
+  readonly database: Database;
+  readonly begin: Parameters<typeof stack<Database>>[1];
+  readonly pay: Parameters<typeof stack<Database>>[2];
+  close(): unknown;
+}
+
+/** `folder` is the path from `openLibraries`. */
+export async function openStacks(kind: "postgres" | "mariadb", folder: string) {
   const { place, stop } = await startDatabase(kind);
+  const installed = require(join(folder, "stacks.ts"));
+  const libraries: Readonly<Record<string, Library>> =
+    kind === "postgres"
+      ? installed.postgres(place.path, DATABASE)
+      : installed.mysql(join(place.path, "socket"), DATABASE);
   const { typeorm, builder, stacks, close } = (kind === "postgres" ? onPostgres : onMariadb)(place.path);
   await typeorm.initialize();
   await typeorm.query(kind === "postgres" ? SCHEMA : `${SCHEMA} CHARACTER SET utf8mb4`);
   await typeorm.query("CREATE TABLE payments (ref VARCHAR(40))");
   const all: Readonly<Record<string, Stack>> = {
     ...stacks,
+    ...Object.fromEntries(
+      Object.entries(libraries).map(([name, { database, begin, pay }]) => [name, stack(database, begin, pay)]),
+    ),
     TypeORM: stack(
       typeorm,
       (work) => typeorm.transaction(work),
@@ -140,9 +157,13 @@ export async function openStacks(kind: "postgres" | "mariadb") {
   return {
     stacks: all,
     typeorm,
+    host: place.path,
+    installed,
+    sql: (statement: string) => typeorm.query(statement),
     rows: async (ref: string) => (await builder("payments").where({ ref })).length,
     async stop() {
       await Promise.all([typeorm.destroy(), builder.destroy(), close()]);
+      await Promise.all(Object.values(libraries).map((library) => library.close()));
       await stop();
     },
   };

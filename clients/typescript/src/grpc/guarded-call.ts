@@ -9,7 +9,7 @@ import { giveUpLater } from "../leaving.ts";
 import type { Maybe } from "../maybe.ts";
 import { onceStored } from "../once.ts";
 import type { OnceAttempt } from "../once-attempt.ts";
-import { notRun } from "../once-errors.ts";
+import { notRun, RowMismatch } from "../once-errors.ts";
 import type { Onceward } from "../onceward.ts";
 import { shared } from "../shared.ts";
 import { RolledBack } from "../sql/ledger.ts";
@@ -107,6 +107,7 @@ export class GuardedCall {
     const refusal = await this.#runOnce().catch((error: unknown) => error);
     this.#isReleased = true;
     if (refusal instanceof RolledBack) this.#call.sendStatus({ code: status.INTERNAL, details: refusal.message });
+    else if (refusal instanceof RowMismatch) this.#call.sendStatus(refusalOf(refusal));
     // Whether or not it was stored: the handler has done what it says.
     else if (this.#send !== undefined) this.#send();
     else if (refusal instanceof BadCall) this.#call.sendStatus(refusal.status);

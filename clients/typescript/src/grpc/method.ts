@@ -3,8 +3,9 @@ import { createHash } from "node:crypto";
 import { type MethodDefinition, status } from "@grpc/grpc-js";
 import type { ResultInput } from "../arguments.ts";
 import { Retryable } from "../effect-errors.ts";
+import { hasInnerError } from "../inner-runs.ts";
 import type { OnceOptions } from "../once.ts";
-import { NotRun } from "../once-errors.ts";
+import { isTemporary, NotRun } from "../once-errors.ts";
 import type { RunResult } from "../run.ts";
 import { fromStatusBytes, STATUS_TYPE, type Status, toStatusBytes } from "./status.ts";
 
@@ -106,10 +107,12 @@ export function judged({ definition, options }: GuardedMethod, answer: Answer): 
   }
   const { code = status.UNKNOWN, details } = answer.failure;
   const failed = details || `the handler ended with ${status[code ?? status.UNKNOWN]}`;
-  if (NOTHING_HAPPENED.has(code) || (NOBODY_KNOWS.has(code) && ambiguous === "retry")) {
+  // The status may only reflect that an inner `once` has to wait, so it is never stored.
+  const mayChange = hasInnerError(isTemporary);
+  if (NOTHING_HAPPENED.has(code) || ((mayChange || NOBODY_KNOWS.has(code)) && ambiguous === "retry")) {
     throw new Retryable(failed, { retryAfterMs: 1 });
   }
-  if (NOBODY_KNOWS.has(code) && ambiguous === "hold") throw new Error(failed);
+  if (mayChange || (NOBODY_KNOWS.has(code) && ambiguous === "hold")) throw new Error(failed);
   return { body: toStatusBytes(answer.failure), contentType: CONTENT_TYPE, metadata: { [TYPE]: STATUS_TYPE } };
 }
 

@@ -2,11 +2,12 @@
 import { createHash } from "node:crypto";
 import type { ResultInput } from "../arguments.ts";
 import { Fatal, Retryable } from "../effect-errors.ts";
-import { isOfAnyRun } from "../inner-runs.ts";
+import { messageOf } from "../errors.ts";
+import { hasInnerError, isOfAnyRun } from "../inner-runs.ts";
 import type { Maybe } from "../maybe.ts";
 import { idText, isMismatch, type OnceOptions, onceStored } from "../once.ts";
 import type { OnceAttempt } from "../once-attempt.ts";
-import { notRun } from "../once-errors.ts";
+import { isTemporary, notRun, RowMismatch } from "../once-errors.ts";
 import type { Onceward } from "../onceward.ts";
 import { shared } from "../shared.ts";
 import { RolledBack } from "../sql/ledger.ts";
@@ -41,6 +42,8 @@ export interface Handled {
   readonly answer: HandledAnswer;
   /** The error that the framework turned into this response, if any. */
   readonly error?: unknown;
+  /** The error itself stands for the response, like `redirect()` in Next.js. */
+  readonly isThrown?: boolean;
   /** The outcome is unknown although the status is below 500. */
   readonly isAmbiguous?: boolean;
 }
@@ -57,6 +60,8 @@ export interface Exchange<Request> {
   handle(attempt: OnceAttempt): Promise<Handled>;
   /** For frameworks in which a handler responds before it returns. */
   readonly hasResponded?: () => boolean;
+  /** Called when it turns out, while the handler runs, that its response will be replaced. */
+  readonly onMismatch?: () => void;
 }
 
 /** What a service gives to its middleware. */
@@ -89,7 +94,7 @@ export function needsGuard(method: string | undefined, hasKey: boolean, required
 }
 
 /**
- * Resolves to the response to send instead of running the handler, or to undefined once the handler has run. Rejects
+ * Resolves to the response to send instead of the handler's, or to undefined if the handler's response stands. Rejects
  * if the guard is misconfigured, and with `RolledBack` if the handler's response must not be sent.
  */
 export async function serveOnce<Request>(
@@ -123,26 +128,30 @@ async function runOnce<Request>(
   keyed: Keyed,
 ): Promise<Answer | undefined> {
   const { required: _, bodyMemoryBytes: __, bodyTimeoutMs: ___, ambiguous = "hold", ...given } = guard.options;
-  const { head, signal, hasResponded } = exchange;
+  const { head, signal, hasResponded, onMismatch } = exchange;
   const left = new AbortController();
   let hasRun = false;
   const leave = () => hasRun || left.abort(new Error("the client disconnected"));
   signal.addEventListener("abort", leave);
   if (signal.aborted) leave();
+  const rollbacks: Rollbacks = new Map();
+  const onRollback = (error: unknown, canRetry: boolean) => void rollbacks.set(error, canRetry);
   const effect = async (attempt: OnceAttempt): Promise<ResultInput> => {
     hasRun = true;
     const handled = await exchange.handle(attempt).catch((error: unknown) => {
-      if (error instanceof Retryable && !isOfAnyRun(error)) return { answer: BROKEN_OFF, error };
+      if (rollbacks.get(error) || (error instanceof Retryable && !isOfAnyRun(error)))
+        return { answer: BROKEN_OFF, error };
       if (ambiguous === "hold" || isOwn(error)) throw error;
       return { answer: BROKEN_OFF };
     });
+    checkRollback(handled, rollbacks);
     return judged(handled, ambiguous);
   };
   const options = { ...given, fingerprint: keyed.fingerprint, signal: left.signal };
   try {
     for await (const key of hopKeys(guard.onceward, head, keyed, options)) {
       // The path is in the fingerprint. What a router calls it would change with the place of the middleware.
-      const call = { operation: head.method, key, effect, options, isFailure, hasResponded };
+      const call = { operation: head.method, key, effect, options, isFailure, hasResponded, onMismatch, onRollback };
       const ended = await onceStored(guard.onceward, call).catch((error: unknown) => {
         if (hasRun || !isMismatch(error)) throw error;
       });
@@ -152,6 +161,7 @@ async function runOnce<Request>(
     return refusalOf({ outcome: "mismatch", retryAfterMs: undefined });
   } catch (error) {
     if (error instanceof RolledBack) throw error;
+    if (error instanceof RowMismatch) return refusalOf(error);
     // Whether or not it was stored: the handler has done what it says.
     if (hasRun) return undefined;
     const why = notRun(error);
@@ -172,6 +182,18 @@ const BROKEN_OFF: HandledAnswer = { status: 500, headers: {}, body: Buffer.alloc
 /** After these the next request runs the handler: whoever answers so says that nothing has happened. */
 const NOTHING_HAPPENED = new Set([401, 408, 425, 429]);
 
+/** The application's errors that rolled back an `inTx`, each with whether the handler may run again. */
+type Rollbacks = Map<unknown, boolean>;
+
+/** After a rollback, only a 4xx is the request's final response. @throws for any other. */
+function checkRollback({ answer: { status }, error, isThrown, isAmbiguous }: Handled, rollbacks: Rollbacks): void {
+  if (error === undefined || !rollbacks.has(error)) return;
+  if (status < 400 && isThrown) throw new RolledBack("a redirect was thrown inside inTx: throw it after inTx returns");
+  if (status >= 400 && status < 500 && !isAmbiguous) return;
+  if (rollbacks.get(error)) throw new Retryable(messageOf(error), { retryAfterMs: 1 });
+  if (status < 400) throw new Error(`the handler responded with ${status} after a rollback`);
+}
+
 function judged({ answer, error, isAmbiguous }: Handled, ambiguous: "hold" | "store" | "retry"): ResultInput {
   const isUnknown = answer.status >= 500 || isAmbiguous === true;
   if (error instanceof Retryable && !isOfAnyRun(error)) {
@@ -185,5 +207,9 @@ function judged({ answer, error, isAmbiguous }: Handled, ambiguous: "hold" | "st
     throw new Retryable(failed, { retryAfterMs: 1 }); // when to come is said in the answer, if at all
   }
   if (isUnknown && ambiguous === "hold") throw new Error(failed);
+  // The response may only reflect that an inner `once` has to wait. The handler may have had other effects.
+  if (answer.status >= 400 && (isTemporary(error) || hasInnerError(isTemporary))) {
+    throw ambiguous === "retry" ? new Retryable(failed, { retryAfterMs: 1 }) : new Error(failed);
+  }
   return toStored(answer);
 }

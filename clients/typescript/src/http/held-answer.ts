@@ -21,6 +21,7 @@ export class HeldAnswer {
   #hasLeft = false;
   #sendEnd: (() => void) | undefined;
   #isReleased = false;
+  #isDiscarding = false;
 
   /** `before` are the headers that the answer had before the handler. */
   constructor(response: ServerResponse, before: Headers) {
@@ -44,6 +45,24 @@ export class HeldAnswer {
     return this.#sendEnd !== undefined;
   }
 
+  /** Ignores what the handler writes from now on, so that another response can be sent instead. */
+  discard(): void {
+    this.#isDiscarding = true;
+  }
+
+  /** Restores the headers from before the handler. False if it is too late for another response. */
+  reset(): boolean {
+    const response = this.#response;
+    this.#isDiscarding = false;
+    this.#isReleased = true;
+    this.#sendEnd = undefined;
+    if (response.headersSent) return false;
+    response.statusMessage = "";
+    for (const name of response.getHeaderNames()) response.removeHeader(name);
+    setHeaders(response, this.#before);
+    return true;
+  }
+
   /** Sends the end, and from then on whatever comes. */
   release(): void {
     this.#isReleased = true;
@@ -55,6 +74,7 @@ export class HeldAnswer {
     const response = this.#response;
     const writeHead: (status: number, reason?: string) => ServerResponse = response.writeHead.bind(response);
     const held = (status: number, ...given: readonly unknown[]) => {
+      if (this.#isDiscarding) return response;
       const reason = typeof given[0] === "string" ? [given[0]] : [];
       const headers = given.at(-1);
       if (typeof headers === "object" && headers !== null) setHeaders(response, headers);
@@ -80,7 +100,7 @@ export class HeldAnswer {
       if (this.#isReleased) return write(...given);
       if (!response.headersSent) response.writeHead(response.statusCode);
       this.#copy(given);
-      if (!this.#hasLeft) return write(...given);
+      if (!this.#hasLeft && !this.#isDiscarding) return write(...given);
       const done = given.find((one) => typeof one === "function");
       if (done !== undefined) process.nextTick(done);
       return true;

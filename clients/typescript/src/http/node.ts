@@ -66,8 +66,23 @@ export async function serveNode<Request>(guard: Guard<Request>, exchange: NodeEx
   };
   try {
     const head = headOf(request);
-    const answer = await serveOnce(guard, { asked, digest, head, signal: left.signal, handle, hasResponded });
-    if (answer !== undefined) exchange.send(answer);
+    const onMismatch = () => held?.discard();
+    const answer = await serveOnce(guard, {
+      asked,
+      digest,
+      head,
+      signal: left.signal,
+      handle,
+      hasResponded,
+      onMismatch,
+    });
+    if (answer !== undefined && held === undefined) exchange.send(answer);
+    else if (answer !== undefined) {
+      // The response also reports the handler's error, if it threw one.
+      running = running?.catch(() => {});
+      if (held?.reset()) send(response, answer);
+      else response.destroy();
+    }
   } catch (error) {
     if (held === undefined || !(error instanceof RolledBack)) throw error;
     // The status can no longer be changed. A broken connection makes the client retry.

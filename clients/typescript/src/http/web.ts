@@ -6,6 +6,7 @@ import { BodyBuffer, bodyIncomplete, bodyTimedOut } from "./body.ts";
 import { attempts, type Guard, type Handled, needsGuard, serveOnce } from "./guard.ts";
 import { digestOf, type RequestHead } from "./request.ts";
 import { ANSWER_BYTES_MAX, type HandledAnswer } from "./stored-answer.ts";
+import { responseOf } from "./thrown-response.ts";
 
 export interface WebExchange<Asked> {
   readonly asked: Asked;
@@ -46,11 +47,18 @@ export function serveWeb<Asked>(guard: Guard<Asked>, exchange: WebExchange<Asked
   const handle = async (attempt: OnceAttempt): Promise<Handled> => {
     attempts.set(request, attempt);
     running = exchange.proceed(attempt);
-    const { response, error } = await running;
-    const timer = setTimeout(() => streaming.resolve(response), HOLD_MS_MAX);
+    const { response, error, isThrown } = await running.then(
+      (returned) => ({ error: undefined, ...returned, isThrown: false }),
+      (thrown: unknown) => {
+        const meant = responseOf(thrown);
+        if (meant === undefined) throw thrown;
+        return { response: meant, error: thrown, isThrown: true };
+      },
+    );
+    const timer = isThrown ? undefined : setTimeout(() => streaming.resolve(response), HOLD_MS_MAX);
     const answer = await readResponse(response, exchange.headers).finally(() => clearTimeout(timer));
     // A timeout middleware may throw a 408 while the handler keeps running.
-    return { answer, error, isAmbiguous: answer.status === 408 && error !== undefined };
+    return { answer, error, isThrown, isAmbiguous: answer.status === 408 && error !== undefined };
   };
   const served = serveOnce(guard, { asked, head, signal: request.signal, digest, handle }).then(async (answer) => {
     if (answer === undefined) return (await running).response;

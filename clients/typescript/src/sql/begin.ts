@@ -3,9 +3,9 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { EventEmitter } from "node:events";
 import { andThen, type Maybe, orElse, within } from "../maybe.ts";
 import { shared } from "../shared.ts";
-import { connectionOf, isSqlite, type Orm, ormOf, sessionOf } from "./drivers.ts";
+import { connectionOf, isSqlite, ormOf, sessionOf } from "./drivers.ts";
 import { isPgOpen, type PgClient } from "./postgres.ts";
-import { type Session, UsageError, unsupported } from "./session.ts";
+import { type Orm, type Session, UsageError, unsupported } from "./session.ts";
 
 /** `tx` is the pooled connection or the ORM's transaction; it is absent if the caller passed a connection. */
 export type Work<T> = (session: Session, tx?: object) => Maybe<T>;
@@ -35,10 +35,12 @@ export function transaction<T>(database: object, work: Work<T>, isAsync: boolean
   };
   const orm = ormOf(database);
   return andThen(sessionOf(connection), (session) => {
-    if (session === undefined) return orm ? inOrm(orm, tracked) : inPool(database as Pool, tracked);
+    if (session === undefined) return orm ? inOrm(orm, database, tracked) : inPool(database as Pool, tracked);
+    if (session.isTransaction) throw new UsageError(NESTED);
     if (isSqlite(connection) && !isAsync && queues.has(connection)) throw new Error(BUSY);
-    const begin = () => (orm ? inOrm(orm, tracked) : inSession(session, tracked));
-    return inTurn(connection, () => andThen(requireIdle(session), begin));
+    const begin = () => (orm ? inOrm(orm, database, tracked) : inSession(session, tracked));
+    const check = () => andThen(session.requireOneConnection?.(), () => requireIdle(session));
+    return inTurn(connection, () => andThen(check(), begin));
   });
 }
 
@@ -94,10 +96,10 @@ function inSession<T>(session: Session, work: Work<T>, tx?: object): Maybe<T> {
   return andThen(begun, () => orElse(() => andThen(work(session, tx), commit), rollBack));
 }
 
-async function inOrm<T>(orm: Orm, work: Work<T>): Promise<T> {
+async function inOrm<T>(orm: Orm, instance: object, work: Work<T>): Promise<T> {
   let result: Promise<T> | undefined;
   await orm.transaction((tx) => {
-    result = requireSession(tx).then((session) => work(session, tx));
+    result = requireSession(tx, instance).then((session) => work(session, tx));
     return result;
   });
   // Knex resolves early, without an error, if the work itself commits or rolls back.
@@ -119,8 +121,8 @@ async function inPool<T>(pool: Pool, work: Work<T>): Promise<T> {
   }
 }
 
-async function requireSession(tx: object): Promise<Session> {
-  const session = await sessionOf(tx);
+async function requireSession(tx: object, instance?: object): Promise<Session> {
+  const session = await sessionOf(tx, instance);
   if (session === undefined) throw unsupported("the database did not provide a transaction");
   return session;
 }

@@ -1,8 +1,8 @@
 /** What `inTx`, `onceIn` and `firstTime` accept. The types are structural, so the client depends on no driver. */
 
 /**
- * A connection of `pg` or `mysql2/promise`, or a TypeORM `EntityManager` or `QueryRunner`. For another driver, write a
- * `query` that resolves to `{ rowCount, rows }`, as `pg` does.
+ * A connection of `pg` or `mysql2/promise`, a TypeORM `EntityManager` or `QueryRunner`, or any other connection or
+ * transaction whose `query` resolves to the rows, `[rows, metadata]` or `{ rows }`.
  */
 export interface Tx {
   query(sql: string, values?: string[]): Promise<unknown>;
@@ -22,16 +22,35 @@ export interface OrmTx {
   rollback(): unknown;
 }
 
-/** A pool of `pg` or `mysql2/promise`, a TypeORM `DataSource`, or a Knex or Drizzle instance. */
+/** A transaction of any supported ORM: Knex, Drizzle, Prisma, Kysely or Sequelize. */
+export type OrmTransaction =
+  | OrmTx
+  | { readonly $queryRawUnsafe: unknown; readonly $connect?: never }
+  | { readonly isTransaction: true; readonly executeQuery: unknown }
+  | { readonly afterCommit: unknown };
+
+/** A pool of `pg` or `mysql2/promise`, a TypeORM `DataSource`, or a Prisma, Kysely, Sequelize, Knex or Drizzle instance. */
 export type Database =
   | { readonly totalCount: number }
   | { readonly getConnection: unknown }
   | { readonly manager: unknown }
+  | { readonly $transaction: unknown; readonly $connect: unknown }
   // better-sqlite3 has a `transaction` method too, but is synchronous.
   | { readonly transaction: unknown; readonly prepare?: never };
 
 /** What `inTx` passes to the effect: the pooled connection, or the ORM's transaction. */
-export type TransactionOf<Source> = Source extends { readonly manager: infer Manager }
+export type TransactionOf<Source> = Source extends { $transaction(work: (tx: infer Prisma) => never): unknown }
+  ? Prisma
+  : Source extends {
+        readonly selectFrom: unknown;
+        transaction(): { execute(work: (tx: infer Kysely) => never): unknown };
+      }
+    ? Kysely
+    : Source extends { readonly getDialect: unknown; transaction(): Promise<infer Sequelize> }
+      ? Sequelize
+      : ConnectionOf<Source>;
+
+type ConnectionOf<Source> = Source extends { readonly manager: infer Manager }
   ? Manager
   : Source extends { getConnection(): Promise<infer Connection> }
     ? Connection

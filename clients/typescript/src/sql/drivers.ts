@@ -1,24 +1,24 @@
 /** Recognizes drivers and ORMs by their public methods. */
 import { hasMethod } from "../lazy.ts";
 import type { Maybe } from "../maybe.ts";
+import { adapterSession } from "./adapter.ts";
 import type { SyncTx, Tx } from "./databases.ts";
 import { mysqlSession } from "./mysql.ts";
-import { askPgOpen, isPg, type PgClient, transactionId, watchByQuery, watchPg } from "./postgres.ts";
+import { instanceOf, ormSession } from "./orms.ts";
+import { askPgOpen, hasConstantId, isPg, type PgClient, watchByQuery, watchPg } from "./postgres.ts";
 import {
   type Dialect,
   dialectNamed,
   idOf,
+  type Orm,
   type Run,
   replyOf,
   type Session,
   unsupported,
+  valuesOf,
   withPlaceholder,
 } from "./session.ts";
 import { managerOf, typeormSession } from "./typeorm.ts";
-
-export interface Orm {
-  transaction(work: (tx: object) => Promise<unknown>): Promise<unknown>;
-}
 
 interface Knex extends Orm {
   readonly client: { readonly dialect: string; acquireConnection(): Promise<PgClient> };
@@ -46,7 +46,7 @@ function isPool(value: object): boolean {
 }
 
 export function ormOf(value: object): Orm | undefined {
-  return isKnex(value) || isDrizzle(value) ? value : managerOf(value);
+  return instanceOf(value) ?? (isKnex(value) || isDrizzle(value) ? value : managerOf(value));
 }
 
 /** The single connection that an ORM is bound to, if there is one; otherwise the value itself. */
@@ -66,9 +66,15 @@ function promised(connection: object): object {
   return wrapper;
 }
 
-/** Undefined for a pool or an ORM outside a transaction. @throws {TypeError} for an unknown driver. */
-export function sessionOf(value: object): Maybe<Session | undefined> {
+/**
+ * Undefined for a pool or an ORM outside a transaction. `instance` is the ORM that began the transaction, if known.
+ * @throws {TypeError} for an unknown driver.
+ */
+export function sessionOf(value: object, instance?: object): Maybe<Session | undefined> {
   if (Object(value) !== value) throw unsupported(`the transaction is ${value}`);
+  if (instanceOf(value) !== undefined) return undefined;
+  const session = ormSession(value, instance);
+  if (session !== undefined) return session;
   if (isKnex(value)) return value.isTransaction ? knexSession(value) : undefined;
   if (isDrizzle(value)) return hasMethod(value, "rollback") ? drizzleSession(value) : undefined;
   const manager = managerOf(value);
@@ -106,21 +112,14 @@ function unlessClosed(isOpen: () => boolean | undefined): boolean | undefined {
 }
 
 async function connectionSession(connection: Tx & PgClient): Promise<Session> {
-  const dialect = await dialectOf(connection);
+  const isMysql2 = hasMethod(connection, "escapeId") && hasMethod(connection, "unprepare");
+  if (!isMysql2 && !isPg(connection)) return adapterSession(connection);
+  const dialect: Dialect = isMysql2 ? "mysql" : "postgres";
   const run: Run = async (sql, text) =>
     replyOf(await connection.query(withPlaceholder(sql, dialect), text === undefined ? text : [text]), dialect);
   if (dialect === "mysql") return mysqlSession(run);
-  return { dialect, run, isOpen: () => askPgOpen(connection, run), watch: () => watchPg(connection) };
-}
-
-/** Tests an unknown driver with a read, so that an unsupported one is rejected before it writes anything. */
-async function dialectOf(connection: Tx): Promise<Dialect> {
-  if (isPg(connection)) return "postgres";
-  if (hasMethod(connection, "escapeId")) return "mysql";
-  const response = Object(await connection.query("SELECT 1"));
-  if ("rowCount" in response) return "postgres";
-  if (Array.isArray(response) && response.length > 0 && response.every(Array.isArray)) return "mysql";
-  throw unsupported("the driver's response has no row count");
+  const watch: Session["watch"] = (row) => watchPg(connection) ?? watchByQuery(run, row);
+  return { dialect, run, isOpen: () => askPgOpen(connection, run), watch };
 }
 
 function knexSession(trx: Knex): Session {
@@ -149,13 +148,5 @@ function drizzleSession(tx: Drizzle): Session {
     return replyOf(await tx.execute(sql.replace("?", literal)), dialect);
   };
   if (dialect === "mysql") return mysqlSession(run);
-  const isOpen = async () => {
-    const first = await transactionId(run);
-    return first === (await transactionId(run));
-  };
-  return { dialect, run, isOpen, watch: () => watchByQuery(run) };
-}
-
-function valuesOf(text: string | undefined): string[] {
-  return text === undefined ? [] : [text];
+  return { dialect, run, isOpen: () => hasConstantId(run), watch: (row) => watchByQuery(run, row) };
 }

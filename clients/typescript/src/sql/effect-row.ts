@@ -1,4 +1,5 @@
 /** A row for an effect, written in the transaction of the effect: both are there or neither. */
+import { hash, randomUUID } from "node:crypto";
 import { messageOf } from "../errors.ts";
 import { andThen, type Maybe, orElse } from "../maybe.ts";
 import { type Dialect, type Reply, type Session, UsageError, unsupported } from "./session.ts";
@@ -15,6 +16,8 @@ export interface StoredRow {
   readonly result: string | undefined;
   /** Distinguishes rows with the same id in different databases. */
   readonly origin: string;
+  /** The row was written for a request with another fingerprint. */
+  readonly isMismatch?: boolean;
 }
 
 /** The row of one effect in one transaction. What SQLite answers at once is no promise. */
@@ -42,34 +45,60 @@ const ORIGINS: Readonly<Record<Dialect, string>> = {
   sqlite: "(SELECT file FROM pragma_database_list WHERE name = 'main')",
 };
 
-/** `id` is hex, and needs no placeholder. */
-export function effectRow({ dialect, run }: Session, id: string, undone: Undone): EffectRow {
+/** A second row that records which request the effect's row belongs to. Every client computes it in the same way. */
+export function fingerprintRow(effectId: string, fingerprint: Uint8Array | string) {
+  const digest = hash("sha256", Buffer.concat([Buffer.from(effectId), Buffer.from(fingerprint)]));
+  return { id: hash("sha256", `fingerprint:${effectId}`), digest };
+}
+
+type Query = (sql: string, text?: string) => Maybe<Reply>;
+
+/** Ids and digests are hex, and need no placeholder. */
+interface Rows {
+  readonly id: string;
+  readonly fingerprint: ReturnType<typeof fingerprintRow> | undefined;
+  readonly dialect: Dialect;
+  readonly query: Query;
+}
+
+export function effectRow(
+  session: Session,
+  { id, fingerprint }: Pick<Rows, "id" | "fingerprint">,
+  undone: Undone,
+): EffectRow {
   const fail = (cause: unknown): never => {
     const message = `cannot read or write onceward_effects (SCHEMA creates the table): ${messageOf(cause)}`;
     throw undone(new Error(message, { cause }));
   };
-  const query = (sql: string, text?: string) => orElse(() => run(sql, text), fail);
-  const into = `INTO onceward_effects (id) VALUES ('${id}')`;
-  const insert = dialect === "mysql" ? `INSERT IGNORE ${into}` : `INSERT ${into} ON CONFLICT (id) DO NOTHING`;
-  // The row may be younger than what a transaction of MySQL sees of the table.
-  const lock = dialect === "mysql" ? " LOCK IN SHARE MODE" : "";
-  const select = `SELECT result, ${ORIGINS[dialect]} AS origin FROM onceward_effects WHERE id = '${id}'${lock}`;
-  const read = () => andThen(query(select), storedRowOf);
+  const query: Query = (sql, text) => orElse(() => session.run(sql, text), fail);
+  const rows = { id, fingerprint, dialect: session.dialect, query };
+  const read = () => readRow(rows);
   let saved: string | undefined;
   return {
     id,
-    insert: () => andThen(query(insert), wasInserted),
-    save: (result) =>
-      andThen(
-        query(`UPDATE onceward_effects SET result = ? WHERE id = '${id}' AND result IS NULL`, result),
-        (reply) => {
-          if (reply.count === 0) throw new UsageError(ENDED_EARLY);
-          saved = result;
-        },
-      ),
+    insert() {
+      if (!session.isAdapter && session.dialect === "postgres") return insertReturning(rows);
+      const inserted = session.isAdapter ? insertMarked(rows) : andThen(query(insertion(rows, "NULL")), wasInserted);
+      return andThen(inserted, (isNew) => isNew && andThen(upsertFingerprint(rows), () => true));
+    },
+    save(result) {
+      const updated = query(`UPDATE onceward_effects SET result = ? WHERE id = '${id}' AND result IS NULL`, result);
+      const isSaved = andThen(updated, ({ count }) =>
+        session.isAdapter ? andThen(read(), (row) => row?.result === result) : count !== 0,
+      );
+      return andThen(isSaved, (isDone) => {
+        if (!isDone) throw new UsageError(ENDED_EARLY);
+        saved = result;
+      });
+    },
     read,
     isIntact: () => andThen(read(), (row) => row !== undefined && row.result === saved),
   };
+}
+
+function insertion({ id, dialect }: Rows, result: string, moreRows = ""): string {
+  const into = `INTO onceward_effects (id, result) VALUES ('${id}', ${result})${moreRows}`;
+  return dialect === "mysql" ? `INSERT IGNORE ${into}` : `INSERT ${into} ON CONFLICT (id) DO NOTHING`;
 }
 
 function wasInserted({ count }: Reply): boolean {
@@ -77,7 +106,58 @@ function wasInserted({ count }: Reply): boolean {
   return count === 1;
 }
 
-function storedRowOf({ rows }: Reply): StoredRow | undefined {
-  const row = rows?.[0];
-  return row && { result: row.result?.toString(), origin: String(row.origin) };
+/** Inserts both rows in one statement. */
+async function insertReturning(rows: Rows): Promise<boolean> {
+  const { id, fingerprint, query } = rows;
+  const second = fingerprint === undefined ? "" : `, ('${fingerprint.id}', '${fingerprint.digest}')`;
+  const returned = (await query(`${insertion(rows, "NULL", second)} RETURNING id`)).rows;
+  if (returned === undefined) throw unsupported("the driver did not return the inserted rows");
+  const isNew = (rowId: string) => returned.some((row) => row.id === rowId);
+  if (fingerprint !== undefined && isNew(id) !== isNew(fingerprint.id)) {
+    // Either an operator deleted only the effect's row, or that row was written without a digest.
+    const digest = isNew(id) ? `'${fingerprint.digest}'` : "NULL";
+    await query(`UPDATE onceward_effects SET result = ${digest} WHERE id = '${fingerprint.id}'`);
+  }
+  return isNew(id);
+}
+
+/**
+ * An adapter may drop the count or the rows of an INSERT. So the new row gets a random mark, and a SELECT shows whose
+ * row it is. This also proves, before the effect runs, that the adapter can write and read a result.
+ */
+async function insertMarked(rows: Rows): Promise<boolean> {
+  const mark = JSON.stringify(randomUUID());
+  await rows.query(insertion(rows, "?"), mark);
+  const found = await readRow(rows);
+  if (found === undefined) throw unsupported("the row that query inserted cannot be read back");
+  if (!found.result?.includes(mark.slice(1, -1))) return false;
+  if (found.result !== mark) throw unsupported("query changed the text of a value");
+  await rows.query(`UPDATE onceward_effects SET result = NULL WHERE id = '${rows.id}'`);
+  return true;
+}
+
+function upsertFingerprint({ fingerprint, dialect, query }: Rows): Maybe<unknown> {
+  if (fingerprint === undefined) return undefined;
+  const { id, digest } = fingerprint;
+  const orUpdate = dialect === "mysql" ? "ON DUPLICATE KEY UPDATE" : "ON CONFLICT (id) DO UPDATE SET";
+  return query(
+    `INSERT INTO onceward_effects (id, result) VALUES ('${id}', '${digest}') ${orUpdate} result = '${digest}'`,
+  );
+}
+
+function readRow({ id, fingerprint, dialect, query }: Rows): Maybe<StoredRow | undefined> {
+  // The row may be newer than the snapshot of a MySQL transaction.
+  const lock = dialect === "mysql" ? " LOCK IN SHARE MODE" : "";
+  const from = (rowId: string) => `FROM onceward_effects WHERE id = '${rowId}'${lock}`;
+  const more = fingerprint === undefined ? "" : `, (SELECT result ${from(fingerprint.id)}) AS digest`;
+  return andThen(query(`SELECT result, ${ORIGINS[dialect]} AS origin${more} ${from(id)}`), ({ rows: [row] = [] }) => {
+    const digest = textOf(row?.digest);
+    const isMismatch = digest !== undefined && digest !== fingerprint?.digest;
+    return row && { result: textOf(row.result), origin: String(row.origin), isMismatch };
+  });
+}
+
+/** With a binary collation, drivers return bytes. */
+function textOf(value: unknown): string | undefined {
+  return value instanceof Uint8Array ? Buffer.from(value).toString() : value?.toString();
 }

@@ -17,11 +17,8 @@ export interface Entry {
 
 /** The effect returned normally although its transaction was rolled back. */
 export class RolledBack extends Error {
-  constructor() {
-    super(
-      "the effect returned a result, but its transaction was rolled back, so the result was not stored: let SQL " +
-        "errors propagate, await inTx, and throw Fatal or Retryable to report a failure",
-    );
+  constructor(fix = "let SQL errors propagate, await inTx, and throw Fatal or Retryable to report a failure") {
+    super(`the effect returned a result, but its transaction was rolled back, so the result was not stored: ${fix}`);
     this.name = "RolledBack";
   }
 }
@@ -43,10 +40,13 @@ const LEFT_OPEN_MAX = 50_000;
 export class Ledger {
   readonly #entries = new Map<string, Entry[]>();
   readonly #running = new Set<Promise<TransactionState>>();
+  readonly #startedAt: number;
   readonly #hasResponded: () => boolean;
   #failedAfterResponse = false;
 
-  constructor(hasResponded = () => false) {
+  /** `startedAt` is when the effect started, by `performance.now()`. */
+  constructor(startedAt: number, hasResponded = () => false) {
+    this.#startedAt = startedAt;
     this.#hasResponded = hasResponded;
   }
 
@@ -66,7 +66,7 @@ export class Ledger {
     });
     return andThen(claimed, (entry) => {
       if (callers === undefined || (entry.found !== undefined && !leftOpen.has(id))) return entry;
-      return andThen(callers.watch(row.isIntact), (watch) => {
+      return andThen(callers.watch({ hasRow: row.isIntact, startedAt: this.#startedAt }), (watch) => {
         if (entry.found === undefined || leftOpen.get(id) === watch?.id) entry.watch = watch;
         return entry;
       });

@@ -1,5 +1,6 @@
 /** Tracks MySQL and MariaDB transactions. `mysql2` keeps no transaction state, so the server is queried. */
-import { errorCode, type Run, type Session, unsupported } from "./session.ts";
+import { messageOf } from "../errors.ts";
+import { type Run, type Session, stateAfter, unsupported, type Watch } from "./session.ts";
 
 /** Status flags of the MySQL protocol. */
 const IN_TRANSACTION = 1;
@@ -18,18 +19,29 @@ export function mysqlSession(run: Run): Session {
       // Without autocommit, every statement is in a transaction, whether or not the caller began one.
       return (status & AUTOCOMMIT) === 0 ? undefined : (status & IN_TRANSACTION) !== 0;
     },
-    async watch() {
-      const id = await counters(run).catch(() => ""); // a proxy may not support the statement
-      if (id === "") return undefined;
-      const state = () =>
-        counters(run).then(
-          (now) => (now === id ? "open" : "ended"),
-          // Server and network errors have a code. A connection that the effect has closed reports none.
-          (error) => (errorCode(error) === undefined ? "ended" : "open"),
-        );
-      return { id, state };
-    },
+    watch: () => watchMysql(run),
   };
+}
+
+export async function watchMysql(run: Run): Promise<Watch | undefined> {
+  const id = await counters(run).catch(() => ""); // a proxy may not support the statement
+  if (id === "") return undefined;
+  return { id, state: () => counters(run).then((now) => (now === id ? "open" : "ended"), stateAfter) };
+}
+
+const SAVEPOINT = "onceward_probe";
+
+/** For a driver that does not report the status flags. A savepoint outlives its statement only within a transaction. */
+export async function askMysqlOpen(run: Run): Promise<boolean | undefined> {
+  if (Number((await run("SELECT @@autocommit AS autocommit")).rows?.[0]?.autocommit) === 0) return undefined;
+  await run(`SAVEPOINT ${SAVEPOINT}`);
+  try {
+    await run(`RELEASE SAVEPOINT ${SAVEPOINT}`);
+    return true;
+  } catch (error) {
+    if (messageOf(error).includes(`${SAVEPOINT} does not exist`)) return false;
+    throw error;
+  }
 }
 
 async function counters(run: Run): Promise<string> {

@@ -3,7 +3,15 @@ import type { EventEmitter } from "node:events";
 import { hasMethod } from "../lazy.ts";
 import type { Maybe } from "../maybe.ts";
 import { shared } from "../shared.ts";
-import { errorCode, idOf, type Run, type TransactionState, type Watch } from "./session.ts";
+import {
+  errorCode,
+  idOf,
+  type Run,
+  stateAfter,
+  type TransactionState,
+  type Watch,
+  type WatchedRow,
+} from "./session.ts";
 
 export interface PgClient {
   /** `I` is idle, `T` in a transaction, `E` in a failed transaction. `pg` has this method since 8.21. */
@@ -27,15 +35,20 @@ export function isPgOpen(client: PgClient): boolean | undefined {
 
 /** Like {@link isPgOpen}, but asks the server if `pg` is too old to know. */
 export function askPgOpen(client: PgClient, run: Run): Maybe<boolean | undefined> {
-  return client.getTransactionStatus === undefined && isPg(client) ? hasConstantTime(run) : isPgOpen(client);
+  return client.getTransactionStatus === undefined && isPg(client) ? isConstant(run, "now()") : isPgOpen(client);
 }
 
-/** `now()` is constant only within a transaction. */
-async function hasConstantTime(run: Run): Promise<boolean> {
-  const now = async () => (await run("SELECT now()::text AS at")).rows?.[0]?.at;
+/** Whether a transaction is open, for a driver that cannot tell. */
+export function hasConstantId(run: Run): Promise<boolean> {
+  return isConstant(run, "txid_current()");
+}
+
+/** The expression is constant only within a transaction. */
+async function isConstant(run: Run, expression: string): Promise<boolean> {
+  const read = async () => (await run(`SELECT ${expression}::text AS value`)).rows?.[0]?.value;
   try {
-    const first = await now();
-    return first === (await now());
+    const first = await read();
+    return first === (await read());
   } catch (error) {
     if (errorCode(error) === IN_FAILED_TRANSACTION) return true;
     throw error;
@@ -76,26 +89,29 @@ export function watchPg(client: PgClient): Watch | undefined {
   return watch;
 }
 
-export async function transactionId(run: Run): Promise<bigint> {
-  const { rows } = await run("SELECT txid_current()::text AS id");
-  return BigInt(String(rows?.[0]?.id));
-}
+const TRANSACTION =
+  "SELECT txid_current()::text AS id, (EXTRACT(EPOCH FROM clock_timestamp() - now()) * 1000)::text AS age";
+/** Allows for the database's clock running faster than this process's. */
+const CLOCK_RATE_MAX = 1.01;
 
-/** Asks the server, for an ORM that exposes neither its connection nor the state of its transaction. */
-export async function watchByQuery(run: Run): Promise<Watch> {
-  const id = await transactionId(run);
-  return {
-    id: String(id),
-    async state() {
-      try {
-        const status = (await run(`SELECT txid_status(${id}) AS status`)).rows?.[0]?.status;
-        if (status === "committed") return "ended";
-        return status === "aborted" ? "rolledBack" : "open";
-      } catch (error) {
-        // Postgres.js rejects queries on a finished transaction, and itself throws if COMMIT was a rollback.
-        if (errorCode(error) === "UNSAFE_TRANSACTION") return "ended";
-        throw error;
-      }
-    },
+/**
+ * Asks the server, for a library that exposes neither its connection nor the state of its transaction. Most reject
+ * queries once the transaction has ended. Then the server is asked on `otherConnection`, if there is one.
+ */
+export async function watchByQuery(run: Run, { startedAt }: WatchedRow, otherConnection?: Run): Promise<Watch> {
+  const row = (await run(TRANSACTION)).rows?.[0];
+  const id = BigInt(String(row?.id));
+  const enclosesEffect = Number(row?.age) > (performance.now() - startedAt) * CLOCK_RATE_MAX;
+  const ask = async (on: Run): Promise<TransactionState> => {
+    const status = (await on(`SELECT txid_status(${id}) AS status`)).rows?.[0]?.status;
+    if (status === "committed") return "ended";
+    return status === "aborted" ? "rolledBack" : "open";
   };
+  const afterError = (error: unknown) => {
+    const state = stateAfter(error);
+    if (state !== "open" && otherConnection !== undefined) return ask(otherConnection);
+    // A transaction that began before the effect should still be open, so its connection was probably lost.
+    return state === "ended" && enclosesEffect ? "open" : state;
+  };
+  return { id: String(id), state: () => ask(run).catch(afterError) };
 }

@@ -1,5 +1,6 @@
 /** The interface that every supported driver and ORM is adapted to. */
 import { randomUUID } from "node:crypto";
+import { messageOf } from "../errors.ts";
 import type { Maybe } from "../maybe.ts";
 import { shared } from "../shared.ts";
 
@@ -16,13 +17,31 @@ export interface Reply {
 /** Runs a statement. `text` is the value of its only `?`. */
 export type Run = (sql: string, text?: string) => Maybe<Reply>;
 
+export interface Orm {
+  transaction(work: (tx: object) => Promise<unknown>): Promise<unknown>;
+}
+
+/** The effect's row in a transaction that the caller owns. */
+export interface WatchedRow {
+  /** Checks that the transaction still contains the row. */
+  hasRow(): Maybe<boolean>;
+  /** When the effect started, by `performance.now()`. */
+  readonly startedAt: number;
+}
+
 export interface Session {
   readonly dialect: Dialect;
   readonly run: Run;
+  /** The driver is unknown, so only the rows of a SELECT can be trusted. */
+  readonly isAdapter?: true;
+  /** The object exists only for one transaction. */
+  readonly isTransaction?: true;
+  /** Rejects if the driver is a pool. Absent if it is known not to be one. */
+  requireOneConnection?(): Promise<void>;
   /** Whether a transaction is open. Undefined if the driver cannot tell. */
   isOpen(): Maybe<boolean | undefined>;
-  /** Tracks the open transaction, if the driver allows it. `hasRow` checks that it still contains the effect's row. */
-  watch(hasRow: () => Maybe<boolean>): Maybe<Watch | undefined>;
+  /** Tracks the open transaction, if the driver allows it. */
+  watch(row: WatchedRow): Maybe<Watch | undefined>;
 }
 
 /** `ended` is a commit, or an explicit rollback on a driver that does not report the difference. */
@@ -42,8 +61,8 @@ export class UsageError extends TypeError {}
 
 export function unsupported(problem: string): UsageError {
   return new UsageError(
-    `${problem}. Use pg, mysql2/promise, node:sqlite or better-sqlite3; TypeORM, Knex or Drizzle on PostgreSQL, ` +
-      "MySQL or MariaDB; or an object whose query(sql, values) resolves to { rowCount, rows }",
+    `${problem}. Use pg, mysql2/promise, node:sqlite or better-sqlite3; Prisma, Kysely, Sequelize, TypeORM, Knex or ` +
+      "Drizzle on PostgreSQL, MySQL or MariaDB; or a connection whose query(sql, values) resolves to the rows",
   );
 }
 
@@ -52,6 +71,22 @@ export function dialectNamed(name: string): Dialect {
   if (/^(postgres|cockroach)/.test(name)) return "postgres";
   if (/^(mysql|mariadb)/.test(name)) return "mysql";
   throw unsupported(`the ORM's database type ${name} is not supported`);
+}
+
+/** Asks the database what it is. Undefined if the driver does not return the rows. */
+export async function askProduct(run: Run): Promise<"postgres" | "mysql" | "other" | undefined> {
+  const select = async (value: string) => (await run(`SELECT ${value} AS version`)).rows?.[0]?.version;
+  const version = await select("version()").catch((error: unknown) =>
+    // If this works, the database lacks the function. Otherwise the connection or its transaction has failed.
+    select("'other'").catch(() => Promise.reject(error)),
+  );
+  if (typeof version !== "string") return undefined;
+  if (version.startsWith("PostgreSQL")) return "postgres";
+  return /^\d+\.\d+/.test(version) ? "mysql" : "other";
+}
+
+export function valuesOf(text: string | undefined): string[] {
+  return text === undefined ? [] : [text];
 }
 
 export function withPlaceholder(sql: string, dialect: Dialect): string {
@@ -65,10 +100,25 @@ export function replyOf(response: unknown, dialect: Dialect): Reply {
   return Array.isArray(first) ? { rows: first } : { count: first?.affectedRows, status: first?.serverStatus };
 }
 
-/** The driver's error code. Drizzle wraps the driver's error. */
+/** Finds the rows in `rows`, `[rows, metadata]` or `{ rows }`. */
+export function rowsOf(response: unknown): Reply["rows"] {
+  const { 0: first, rows = Array.isArray(first) ? first : response } = Object(response);
+  return Array.isArray(rows) ? rows : undefined;
+}
+
+/** The driver's error code. Drizzle and Sequelize wrap the driver's error. */
 export function errorCode(error: unknown): unknown {
-  const { code, cause } = Object(error);
-  return code ?? cause?.code;
+  const { code, cause, original } = Object(error);
+  return code ?? cause?.code ?? original?.code;
+}
+
+/** How Postgres.js and Prisma reject a query on a finished transaction. Other libraries set no code. */
+const FINISHED: ReadonlySet<unknown> = new Set([undefined, "UNSAFE_TRANSACTION", "P2028"]);
+
+/** The state of a transaction whose library rejected a query. Server and network errors leave it unknown. */
+export function stateAfter(error: unknown): TransactionState {
+  if (!FINISHED.has(errorCode(error))) return "open";
+  return /roll(ed )?back|expired|aborted/i.test(messageOf(error)) ? "rolledBack" : "ended";
 }
 
 const ids = shared("objectIds", () => new WeakMap<object, string>());

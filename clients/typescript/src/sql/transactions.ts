@@ -5,11 +5,13 @@ import { isOfInnerRun } from "../inner-runs.ts";
 import { force, hasMethod } from "../lazy.ts";
 import { andThen, type Maybe, orElse } from "../maybe.ts";
 import { kindOf } from "../objects.ts";
+import { RowMismatch } from "../once-errors.ts";
 import { type Encoding, fromJson, toJson } from "../once-json.ts";
+import { warnOnce } from "../warnings.ts";
 import { transaction, type Work } from "./begin.ts";
-import type { Database, OrmTx, SyncTx, TransactionOf, Tx } from "./databases.ts";
+import type { Database, OrmTransaction, SyncTx, TransactionOf, Tx } from "./databases.ts";
 import { sessionOf } from "./drivers.ts";
-import { type EffectRow, ENDED_EARLY, effectRow, type StoredRow } from "./effect-row.ts";
+import { type EffectRow, ENDED_EARLY, effectRow, fingerprintRow, type StoredRow } from "./effect-row.ts";
 import { type Entry, Ledger } from "./ledger.ts";
 import { type Session, UsageError } from "./session.ts";
 
@@ -20,8 +22,9 @@ export interface Transactions {
    * Given a pool or an ORM, it passes the transaction to the effect: run every query on that argument.
    *
    * Any error rolls the transaction back. Under `repeatable` the error is rethrown as `Retryable` (but see
-   * `ambiguousFromHere`); otherwise the outcome is unknown. After `Fatal`, no attempt runs the effect again. If an
-   * effect has several transactions, give each its own `part`.
+   * `ambiguousFromHere`); otherwise the outcome is unknown. In an HTTP integration, the effect's own error is rethrown
+   * unchanged. After `Fatal`, no attempt runs the effect again. If an effect has several transactions, give each its
+   * own `part`. Throws `NotRun` with `mismatch` if the row belongs to a request with another fingerprint.
    */
   inTx<Source extends Database, T>(
     database: Source,
@@ -32,14 +35,14 @@ export interface Transactions {
   inTx<T>(connection: Tx, effect: () => PromiseLike<T> | T, part?: string): Promise<T>;
   /** The same in a transaction of the caller's, which has to be rolled back where this throws. */
   onceIn<T>(tx: SyncTx, effect: () => T, part?: string): T;
-  onceIn<T>(tx: Tx | OrmTx, effect: () => PromiseLike<T> | T, part?: string): Promise<T>;
+  onceIn<T>(tx: Tx | OrmTransaction, effect: () => PromiseLike<T> | T, part?: string): Promise<T>;
   /**
    * Whether the effect has not happened yet. Notes in the transaction that it has: both are committed or neither. Ask
    * first of all in the transaction, and where the answer is false, leave the effect out. A second attempt waits for
    * the transaction of the first.
    */
   firstTime(tx: SyncTx, part?: string): boolean;
-  firstTime(tx: Tx | OrmTx, part?: string): Promise<boolean>;
+  firstTime(tx: Tx | OrmTransaction, part?: string): Promise<boolean>;
   /**
    * From here on an error means that nobody knows whether the effect has happened, even where its transaction is
    * undone: it is thrown as it is rather than as `Retryable`. Say it right before what no rollback undoes, such as a
@@ -52,6 +55,15 @@ export interface Transactions {
 export interface TransactionScope extends Encoding {
   /** True under `repeatable`, until the effect calls `ambiguousFromHere`. */
   canRetry: boolean;
+  /** When the effect started, by `performance.now()`. */
+  startedAt: number;
+  /** The bytes of the call's fingerprint. */
+  readonly fingerprint?: Uint8Array | string | undefined;
+  /** Set when a row belongs to another request. It ends the call, even if the effect catches it. */
+  mismatch?: RowMismatch | undefined;
+  readonly onMismatch?: (() => void) | undefined;
+  /** If set, the effect's errors are reported here and rethrown unchanged, so that a framework can map them. */
+  readonly onRollback?: ((error: unknown, canRetry: boolean) => void) | undefined;
   /** Created by the first transaction. */
   ledger: Ledger | undefined;
   /** Whether the handler has already produced its response, which it can do before it returns. */
@@ -61,10 +73,13 @@ export interface TransactionScope extends Encoding {
 /** One call of `inTx`, `onceIn` or `firstTime`. */
 interface Use {
   readonly id: string;
+  readonly scope: TransactionScope;
   readonly encoding: Encoding;
   readonly ledger: Ledger;
   undone(error: unknown): unknown;
   entry?: Entry;
+  /** What the effect of `inTx` threw. */
+  thrown?: unknown;
 }
 
 type TxEffect = (tx?: object) => unknown;
@@ -72,10 +87,10 @@ type TxEffect = (tx?: object) => unknown;
 /** `idOf` gives the id of an effect, or of its part. */
 export function openTransactions(scope: TransactionScope, idOf: (part?: string) => string): Transactions {
   const use = (part: string | undefined): Use => {
-    scope.ledger ??= new Ledger(scope.hasResponded);
+    scope.ledger ??= new Ledger(scope.startedAt, scope.hasResponded);
     // The codec describes the result of the whole effect.
     const encoding = part === undefined ? scope : { operation: scope.operation };
-    return { id: idOf(part), encoding, ledger: scope.ledger, undone: (error) => undone(scope, error) };
+    return { id: idOf(part), scope, encoding, ledger: scope.ledger, undone: (error) => undone(scope, error) };
   };
   return {
     inTx: (database: object, effect: TxEffect, part?: string) => inTx(use(part), database, effect),
@@ -91,9 +106,16 @@ export function openTransactions(scope: TransactionScope, idOf: (part?: string) 
 type Claimed<T> = (row: EffectRow, found: StoredRow | undefined) => Maybe<T>;
 
 function claim<T>(use: Use, session: Session, owner: "caller" | "client", next: Claimed<T>): Maybe<T> {
-  const row = effectRow(session, use.id, use.undone);
+  const { id, scope } = use;
+  const fingerprint = scope.fingerprint === undefined ? undefined : fingerprintRow(id, scope.fingerprint);
+  const row = effectRow(session, { id, fingerprint }, use.undone);
   return andThen(use.ledger.claim(row, owner === "caller" ? session : undefined), (entry) => {
     use.entry = entry;
+    if (entry.found?.isMismatch) {
+      scope.mismatch ??= new RowMismatch();
+      scope.onMismatch?.();
+      throw scope.mismatch;
+    }
     return next(row, entry.found);
   });
 }
@@ -134,18 +156,26 @@ function perform({ encoding }: Use, row: EffectRow, effect: TxEffect): Maybe<unk
   });
 }
 
+const IGNORES_TX =
+  "inTx rolled back, but its effect takes no transaction argument. Queries on a pool or an ORM instance use another " +
+  "connection, so they are not rolled back and a retry repeats them. Run every query on the argument: (tx) => ….";
+
 function inTx(use: Use, database: object, effect: TxEffect): Maybe<unknown> {
   const commit = (work: Work<unknown>) =>
     orElse(
       () => transaction(database, work, kindOf(effect) === "AsyncFunction"),
-      (error) => abandon(use, use.undone(error)),
+      (error) => abandon(use, afterRollback(use, error)),
     );
   const work: Work<unknown> = (session, tx) =>
     claim(use, session, "client", (row, found) => {
       if (found !== undefined) return resultOf(use, found);
       return orElse(
         () => perform(use, row, tx === undefined ? effect : () => effect(tx)),
-        (error) => rethrow(session, row, error),
+        (error) => {
+          use.thrown = error;
+          if (tx !== undefined && effect.length === 0) warnOnce(use.scope.operation, "connection", IGNORES_TX);
+          return rethrow(session, row, error);
+        },
       );
     });
   const result = orElse(
@@ -179,13 +209,22 @@ function noteFailure(use: Use, failed: Fatal): Work<void> {
     });
 }
 
+/** What `inTx` throws after its transaction has failed. */
+function afterRollback({ scope, thrown }: Use, error: unknown): unknown {
+  const isApplications = error === thrown && !(error instanceof UsageError) && !isOwn(error);
+  if (scope.onRollback === undefined || !isApplications) return undone(scope, error);
+  scope.onRollback(error, scope.canRetry);
+  return error;
+}
+
 /** A rollback says nothing about work outside the transaction, so only a repeatable effect becomes `Retryable`. */
-function undone({ canRetry }: TransactionScope, error: unknown): unknown {
-  if (!canRetry || isOwn(error) || error instanceof UsageError || isHttpException(error)) return error;
+function undone({ canRetry, mismatch }: TransactionScope, error: unknown): unknown {
+  if (!canRetry || error === mismatch || isOwn(error) || error instanceof UsageError || isHttpException(error))
+    return error;
   return new Retryable(messageOf(error), { cause: error });
 }
 
-/** NestJS, Hono and http-errors turn these into responses. Wrapping one would change its status to 500. */
+/** NestJS, Hono and http-errors turn these into responses, so even a plain `once` must not wrap them. */
 function isHttpException(error: unknown): boolean {
   const { expose, status } = Object(error);
   return typeof status === "number" && (hasMethod(error, "getResponse") || typeof expose === "boolean");

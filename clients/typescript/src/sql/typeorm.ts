@@ -41,7 +41,7 @@ export function typeormSession(manager: EntityManager): Session | undefined {
       return { count: result.affected, rows: result.records };
     },
     isOpen: () => queryRunner.isTransactionActive,
-    watch(hasRow) {
+    watch({ hasRow }) {
       if (!dataSource.subscribers.includes(subscriber)) dataSource.subscribers.push(subscriber);
       return watch(queryRunner, hasRow);
     },
