@@ -142,6 +142,15 @@ describe("the TypeScript client, installed from its tarball", () => {
     expect(printed).toBe("function,function\n");
   });
 
+  it("has a client for tests in both module systems, with the package's other exports", async () => {
+    const both = 'import("@onceward/client/testing").then((esm) => [esm, require("@onceward/client/testing")])';
+    const use = '(module) => module.openOnceward().once("charge", "k", () => module.Fatal.name)';
+    const script = `${both}.then((all) => Promise.all(all.map(${use}))).then((names) => console.log(names.join()))`;
+    const [oldest = OWN_NODE] = nodes;
+    const printed = await succeed({ ...here, node: oldest }, "node", "--input-type=commonjs", "--eval", script);
+    expect(printed).toBe("Fatal,Fatal\n");
+  });
+
   it("keeps request and response bodies readable after a garbage collection", async () => {
     writeFileSync(join(project, "collected.js"), COLLECTED);
     for (const node of nodes) {

@@ -9,6 +9,11 @@ export interface Address {
   readonly key: string;
 }
 
+/** Equal for two addresses of the same record. */
+export function addressKey({ namespace, operation = "", stream = "", key }: Address): string {
+  return JSON.stringify([namespace || "default", operation, stream, key]);
+}
+
 /** What the effect is asked to do, so that one key used for two requests is noticed. Keep to one way per operation. */
 export type Fingerprint =
   /** The request's bytes (a string: its UTF-8), of which the sidecar keeps the SHA-256. */

@@ -1,6 +1,6 @@
 /** Finishes calls in the background after their callers have given up, so that an outage leaves no key held. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Address } from "./arguments.ts";
+import { type Address, addressKey } from "./arguments.ts";
 import { messageOf, OncewardError } from "./errors.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { within } from "./maybe.ts";
@@ -69,7 +69,7 @@ export class Backlog {
       return;
     }
     const until = performance.now() + this.#limits.ageMs;
-    const entry = { ...task, key: keyOf(task.address), until, shard: error.shard ?? "" };
+    const entry = { ...task, key: addressKey(task.address), until, shard: error.shard ?? "" };
     this.#size++;
     this.#bytes += task.bytes;
     addTo(this.#byKey, entry.key, entry);
@@ -79,7 +79,7 @@ export class Backlog {
 
   /** Tries the address's entries now. False if it has none. Rejects if the sidecar is still unavailable. */
   async flush(address: Address): Promise<boolean> {
-    const entries = [...(this.#byKey.get(keyOf(address)) ?? [])];
+    const entries = [...(this.#byKey.get(addressKey(address)) ?? [])];
     for (const entry of entries) await this.#send(entry);
     return entries.length > 0;
   }
@@ -160,10 +160,6 @@ export class Backlog {
 
 function warn(problem: string): void {
   process.emitWarning(`onceward: ${problem}. Check "onceward list --state unknown".`, "UnconfirmedCall");
-}
-
-function keyOf({ namespace, operation = "", stream = "", key }: Address): string {
-  return JSON.stringify([namespace || "default", operation, stream, key]);
 }
 
 function addTo(groups: Map<string, Set<Entry>>, name: string, entry: Entry): void {

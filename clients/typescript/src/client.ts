@@ -8,10 +8,11 @@ import { enqueue } from "./enqueue.ts";
 import { handle } from "./handle.ts";
 import { health } from "./health.ts";
 import { idempotencyCalls } from "./idempotency.ts";
+import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { leasesOver } from "./leases.ts";
 import { once } from "./once.ts";
 import type { Onceward } from "./onceward.ts";
-import { rpcCaller } from "./rpc.ts";
+import { type CallRpc, rpcCaller } from "./rpc.ts";
 import { run } from "./run.ts";
 import { sequencesOver } from "./sequences.ts";
 import { activeTrace, messageTrace, type Traceparent } from "./trace.ts";
@@ -52,9 +53,17 @@ export function openOnceward(options: OpenOptions = {}): Onceward {
     // Batches travel on a stream, which would keep the process running between tries.
     return { calls: idempotencyCalls(background, { batches: false }), close: () => background.close() };
   });
-  const call = rpcCaller(connection);
+  const client = clientOver(idempotencyCalls(connection), rpcCaller(connection), () => {
+    connection.close();
+    void backlog.close();
+  });
+  return Object.assign(client, { [BACKLOG]: backlog });
+}
+
+/** Builds the rest of the API on the basic calls. */
+export function clientOver(calls: IdempotencyCalls, call: CallRpc, close: () => void): Onceward {
   const client: Onceward = {
-    ...idempotencyCalls(connection),
+    ...calls,
     leases: leasesOver(call),
     sequences: sequencesOver(call),
     admin: adminOver(call),
@@ -65,10 +74,7 @@ export function openOnceward(options: OpenOptions = {}): Onceward {
     enqueue: (topic, key, body, options = {}) => enqueue(call, { topic, key, body, options }),
     run: (address, options, effect) => run(client, address, options, effect),
     health: (options) => health(call, options),
-    close() {
-      connection.close();
-      void backlog.close();
-    },
+    close,
   };
-  return Object.assign(client, { [BACKLOG]: backlog });
+  return client;
 }

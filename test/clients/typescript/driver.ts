@@ -93,8 +93,12 @@ async function make(client: Onceward, call: Call): Promise<object> {
 const whole = (_: string, value: unknown, { source = "" }: { readonly source?: string } = {}) =>
   typeof value === "number" && /^-?\d+$/.test(source) ? BigInt(source) : value;
 
-const calls: readonly Call[] = JSON.parse(await text(process.stdin), whole);
-const client = openOnceward();
-const results = await Promise.all(calls.map((call) => make(client, call)));
-client.close();
-process.stdout.write(JSON.stringify(results));
+/** Makes the calls concurrently, and closes the client. Both texts are JSON. */
+export async function drive(client: Onceward, json: string): Promise<string> {
+  const calls: readonly Call[] = JSON.parse(json, whole);
+  const results = await Promise.all(calls.map((call) => make(client, call)));
+  client.close();
+  return JSON.stringify(results);
+}
+
+if (import.meta.main) process.stdout.write(await drive(openOnceward(), await text(process.stdin)));

@@ -1,0 +1,117 @@
+/** The client for unit tests, compared with the shared scenarios and with a sidecar. */
+import fc from "fast-check";
+import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { play } from "../../../clients/conformance/src/play.ts";
+import { KINDS, readScenarios, type Step } from "../../../clients/conformance/src/scenario.ts";
+import { openOnceward as openReal } from "../../../clients/typescript/src/client.ts";
+import type { Address, Onceward } from "../../../clients/typescript/src/index.ts";
+import { openOnceward, resetOnceward } from "../../../clients/typescript/src/testing.ts";
+import { openWire } from "../../support/wire.ts";
+import { drive } from "./driver.ts";
+
+describe("a client that outlives a test", () => {
+  const client = openOnceward();
+  beforeEach(resetOnceward);
+
+  it.each(["first", "second"])("has no records in the %s test", async (name) => {
+    const charge = vi.fn(async () => name);
+    const results = await Promise.all([client.once("charge", "k", charge), client.once("charge", "k", charge)]);
+    expect([results, charge.mock.calls.length]).toEqual([[name, name], 1]);
+    expect(await openOnceward().once("charge", "k", () => "another client")).toBe("another client");
+  });
+});
+
+it("rejects what the real client rejects, and what needs a sidecar", async () => {
+  const client = openOnceward();
+  await expect(client.once("charge", "", () => 1)).rejects.toMatchObject({ outcome: "refused" });
+  const ordering = { mode: "strictNext", sequence: 1n } as const;
+  await expect(client.once("charge", "k", () => 1, { stream: "s", ordering })).rejects.toThrow("use a sidecar");
+  await expect(client.enqueue("orders", "k", {})).rejects.toThrow("use a sidecar");
+});
+
+/** Whether a sidecar with an empty store could respond so. */
+function isOrdinary({ answer }: Step): boolean {
+  const { outcome, attempt, result_omitted: isOmitted } = Object(answer);
+  if (outcome === "STARTED") return !attempt.unguarded && !attempt.takeover && attempt.fencing_token > 0n;
+  return ["STORED", "SAVED", "RENEWED"].includes(outcome) && !isOmitted;
+}
+
+const applicable = readScenarios(KINDS).filter(
+  ({ sidecar, calls }) => sidecar.every(isOrdinary) && !calls.some(({ handle }) => handle?.stream),
+);
+it.each(applicable)("passes the scenario: $name", async (scenario) => {
+  expect(await play({ ...scenario, sidecar: [] }, (_, calls) => drive(openOnceward(), calls))).toEqual([]);
+});
+
+const wire = await openWire();
+const real = openReal({ address: wire.address, timeoutMs: 60_000 });
+afterAll(async () => {
+  real.close();
+  await wire.stop();
+  await wire.close();
+});
+
+const operation = fc.record({
+  name: fc.constantFrom(
+    "begin",
+    "begin",
+    "succeeded",
+    "failed",
+    "retryable",
+    "renew",
+    "end",
+    "save",
+    "release",
+    "wait",
+  ),
+  variant: fc.constantFrom("a", "b"),
+  fingerprint: fc.constantFrom(undefined, { payload: "1" }, { payload: "1" }, { payload: "2" }),
+  lapsePolicy: fc.constantFrom("hold", "takeOver", "takeOver"),
+  maxAttempts: fc.constantFrom(0, 0, 0, 2),
+  /** 0 is the newest token. */
+  age: fc.constantFrom(0, 0, 0, 1),
+});
+type Operation = typeof operation extends fc.Arbitrary<infer Value> ? Value : never;
+
+async function apply(client: Onceward, address: Address, tokens: bigint[], step: Operation): Promise<object> {
+  const { name, variant, fingerprint, lapsePolicy, maxAttempts } = step;
+  const token = tokens[step.age];
+  if (name === "begin") {
+    const outcome = await client.begin(address, { attemptId: variant, fingerprint, lapsePolicy, maxAttempts });
+    if (outcome.kind !== "started") return outcome;
+    const { token: started, number, takeover, resumed, maybeExecuted, checkpoint } = outcome.attempt;
+    if (!resumed) tokens.unshift(started);
+    return { kind: "started", attempt: [number, takeover, resumed, maybeExecuted, checkpoint?.name] };
+  }
+  if (token === undefined || name === "wait") return client.get(address);
+  if (name === "release") return client.release(address, { token });
+  if (name === "save") return client.checkpoint(address, { token, name: variant, step: variant === "a" ? 1n : 2n });
+  if (name === "renew" || name === "end") return client.renew(address, { token, endLease: name === "end" });
+  if (name === "retryable") return client.complete(address, { kind: name, token, retryAfterMs: 10_000 });
+  return client.complete(address, { kind: name, token, result: { body: variant } });
+}
+
+it("responds to any sequence of calls as a sidecar does", async () => {
+  vi.useFakeTimers({ toFake: ["Date"] });
+  onTestFinished(() => void vi.useRealTimers());
+  let keys = 0;
+  const property = fc.asyncProperty(fc.array(operation, { minLength: 12, maxLength: 24 }), async (steps) => {
+    const address = { operation: "charge", key: `key-${++keys}` };
+    const sides = [openOnceward(), real].map((client) => ({ client, tokens: [] }));
+    for (const step of steps) {
+      if (step.name === "wait") {
+        vi.setSystemTime(Date.now() + 20_000);
+        await wire.advance(20_000);
+      }
+      const [fake, expected] = await Promise.all(
+        sides.map(async ({ client, tokens }) => {
+          const { kind, attempt, late, resultDiffers, ownAttempt } = Object(await apply(client, address, tokens, step));
+          const { state, attempts, result } = Object(await client.get(address)).record ?? {};
+          return { kind, attempt, late, resultDiffers, ownAttempt, state, attempts, body: result?.body.toString() };
+        }),
+      );
+      expect(fake).toEqual(expected);
+    }
+  });
+  await fc.assert(property, { seed: 1, numRuns: 60, endOnFailure: true });
+});
