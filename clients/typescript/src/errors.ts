@@ -1,29 +1,29 @@
 import { status } from "@grpc/grpc-js";
 import { brand } from "./shared.ts";
 
-/** Name of a gRPC status. */
+/** The name of a gRPC status code. */
 export type Code = keyof typeof status;
 
-/** One thing wrong with a call: which argument, and what it must be. */
+/** An invalid argument, and the requirement that it violates. */
 export interface Violation {
   readonly field: string;
   readonly problem: string;
 }
 
-/** What is known about a failed call besides its status. */
+/** Details of a failed call, besides its status code. */
 export interface ErrorDetails {
-  /** One of the sidecar's codes (docs/errors.md), or of this client's own; undefined = the transport failed. */
+  /** An error code of the sidecar (docs/errors.md) or of this client. Undefined if the transport failed. */
   readonly reason?: string | undefined;
   readonly violations?: readonly Violation[];
-  /** When calling again may help, ms. */
+  /** How long to wait before a retry, ms. */
   readonly retryAfterMs?: number | undefined;
-  /** The part of the store that it is about. */
+  /** The shard of the store that caused the error. */
   readonly shard?: string | undefined;
   readonly outcomeUnknown?: boolean;
   readonly cause?: unknown;
 }
 
-/** The sidecar says of these that nothing was done. */
+/** With these reasons, the sidecar has not executed the call. */
 const NOTHING_DONE: ReadonlySet<string> = new Set([
   "INBOX_FULL",
   "INVALID_ARGUMENT",
@@ -32,7 +32,7 @@ const NOTHING_DONE: ReadonlySet<string> = new Set([
   "SHARD_TABLE_CHANGED",
   "STORE_DAMAGED",
 ]);
-/** Refused before anything is done, whoever refuses. */
+/** With these codes, the sidecar or a proxy rejected the call before it was executed. */
 const REFUSALS: ReadonlySet<Code> = new Set([
   "INVALID_ARGUMENT",
   "UNAUTHENTICATED",
@@ -41,17 +41,17 @@ const REFUSALS: ReadonlySet<Code> = new Set([
   "UNIMPLEMENTED",
 ]);
 
-/** A fault, or a mistake in a call. Everything that the protocol expects is an outcome instead. */
+/** A call failed or was invalid. Expected results, such as a duplicate, are returned as outcomes instead. */
 export class OncewardError extends Error {
   readonly code: Code;
   readonly reason: string | undefined;
-  /** Every bad argument at once. */
+  /** All invalid arguments of the call. */
   readonly violations: readonly Violation[];
   readonly retryAfterMs: number | undefined;
   readonly shard: string | undefined;
   /**
-   * The call may have taken effect although no answer came. After a Begin: call again with the same `attemptId`, or let
-   * the lease lapse. After a Complete: call again, a repeat is harmless.
+   * The call may have been executed although it failed. Retry a Begin with the same `attemptId`, or let its lease
+   * expire. Retrying a Complete is always safe.
    */
   readonly outcomeUnknown: boolean;
 
@@ -72,7 +72,7 @@ function mayHaveHappened(code: Code, reason: string | undefined): boolean {
   return !REFUSALS.has(code) && !(reason !== undefined && NOTHING_DONE.has(reason));
 }
 
-/** The same error, of a call one of whose earlier tries may have taken effect. */
+/** The error with `outcomeUnknown` set, for a call whose earlier try may have been executed. */
 export function withUnknownOutcome(error: OncewardError): OncewardError {
   if (error.outcomeUnknown) return error;
   return new OncewardError(error.code, error.message, { ...error, cause: error, outcomeUnknown: true });

@@ -1,9 +1,9 @@
 /**
- * What the calls answer. A sidecar of a later version may answer what this client does not know: then the outcome is
- * `unknown`, and a caller of `begin` must not run the effect.
+ * The outcomes of the low-level calls. A newer sidecar may return one that this client does not recognize. Its kind is
+ * then `unknown`, and a caller of `begin` must not run the effect.
  */
 
-/** All parts are filled in; an empty namespace reads `default`. */
+/** An address with all its parts. An empty namespace is returned as `default`. */
 export interface RecordAddress {
   readonly namespace: string;
   readonly operation: string;
@@ -11,52 +11,52 @@ export interface RecordAddress {
   readonly key: string;
 }
 
-/** How an effect ended, as later callers see it. */
+/** The stored result of an effect, which retries receive. */
 export interface Result {
-  /** Empty when it was not kept: see `resultOmitted` of the record. */
+  /** Empty if it was not stored. See the record's `resultOmitted`. */
   readonly body: Buffer;
   readonly contentType: string;
   readonly metadata: Readonly<Record<string, string>>;
-  /** Where the caller keeps a large body; empty = nowhere. */
+  /** The location of a body that the caller stored elsewhere, or empty. */
   readonly reference: string;
-  /** Of the body as it was received. */
+  /** The size of the original body in bytes, even if it was not stored. */
   readonly bodySize: number;
-  /** Of the body as it was received; empty when that was empty. */
+  /** The SHA-256 of the original body. Empty if the body was empty. */
   readonly bodySha256: Buffer;
-  /** What there was and is not kept: `body`, `metadata`, `reference`, `contentType`. */
+  /** The fields that were sent but not stored: `body`, `metadata`, `reference`, `contentType`. */
   readonly omitted: readonly string[];
 }
 
 export interface Checkpoint {
   readonly name: string;
   readonly data: Buffer;
-  /** By the store's clock, ms since 1970. */
+  /** Unix time in ms, by the store's clock. */
   readonly savedAt: number | undefined;
-  /** 0 = saved without one. */
+  /** 0 if the checkpoint was saved without a step. */
   readonly step: bigint;
 }
 
 export interface Attempt {
-  /** 1 for the first one of a record. */
+  /** 1 for the record's first attempt. */
   readonly number: number;
   readonly attemptId: string;
-  /** For `complete`, `renew`, `checkpoint` and `release`. 0 only when `unguarded`. */
+  /** The fencing token for `complete`, `renew`, `checkpoint` and `release`. 0 only if `unguarded`. */
   readonly token: bigint;
-  /** What was left of the lease when the sidecar answered, ms. */
+  /** The remaining lease when the sidecar responded, ms. */
   readonly leaseMs: number;
-  /** An earlier attempt lapsed, and its effect may have happened, in part or in whole. */
+  /** The previous attempt's lease expired. Its effect may have happened, partly or completely. */
   readonly takeover: boolean;
-  /** The caller's own attempt, handed out again. */
+  /** A retried Begin returned the attempt that already has this `attemptId`. */
   readonly resumed: boolean;
-  /** Some earlier attempt lapsed and was taken over: ask the target first whether the effect has happened. */
+  /** An earlier attempt was taken over. Check with the target whether the effect has happened before you run it. */
   readonly maybeExecuted: boolean;
-  /** Nothing guards this run (`fail_open`), and there is nothing to complete. */
+  /** The store is unavailable and `fail_open` applies. Duplicates are not detected, and no Complete is needed. */
   readonly unguarded: boolean;
-  /** Where an earlier attempt had got to. */
+  /** The last checkpoint of an earlier attempt. */
   readonly checkpoint: Checkpoint | undefined;
 }
 
-/** `unknown`: the lease lapsed, nobody knows whether the effect happened. `unrecognized`: the client is too old. */
+/** `unknown`: the lease expired, and the effect may have happened. `unrecognized`: upgrade the client. */
 export type RecordState =
   | "inProgress"
   | "unknown"
@@ -66,13 +66,13 @@ export type RecordState =
   | "deadLettered"
   | "unrecognized";
 
-/** What is kept about one address. Instants are by the store's clock, ms since 1970; undefined = does not apply. */
+/** The record of one address. Timestamps are Unix ms by the store's clock, or undefined if they do not apply. */
 export interface OncewardRecord {
   readonly address: RecordAddress;
   readonly state: RecordState;
   readonly attempts: number;
   readonly result: Result | undefined;
-  /** The body was too large to keep or its retention is over. A finished record is done all the same. */
+  /** The body was too large to store, or has expired. The effect still does not run again. */
   readonly resultOmitted: boolean;
   readonly createdAt: number | undefined;
   readonly updatedAt: number | undefined;
@@ -86,27 +86,27 @@ export interface OncewardRecord {
   readonly traceparent: string;
 }
 
-/** The sidecar answered something that this client does not know. */
+/** The sidecar returned an outcome that this client does not recognize. */
 export interface Unknown {
   readonly kind: "unknown";
 }
 
-/** Ordering decided. */
+/** The stream's ordering rejected the call. */
 export interface OutOfTurn {
   readonly kind: "stale" | "gap" | "conflict";
-  /** The lowest sequence that would start now; in `exact` the version to compare with. */
+  /** The lowest sequence number that would be accepted now. In `exact` mode, the version to compare with. */
   readonly expectedSequence: bigint;
   readonly streamEpoch: bigint;
-  /** 0 = there is no telling, or waiting does not help. */
+  /** How long to wait before a retry, ms. 0 if that is unknown, or if waiting does not help. */
   readonly retryAfterMs: number;
 }
 
 export type BeginOutcome =
-  /** Run the effect now. `record` is there where an earlier attempt came before. */
+  /** Run the effect now. `record` is set if there was an earlier attempt. */
   | { readonly kind: "started"; readonly attempt: Attempt; readonly record: OncewardRecord | undefined }
-  /** It is finished: `record` says how. */
+  /** The effect has already finished. `record` has its state and result. */
   | { readonly kind: "replay"; readonly record: OncewardRecord }
-  /** Another attempt is live, of this address (`record` is there) or of its stream. */
+  /** Another attempt is running for this address (then `record` is set) or in its stream. */
   | {
       readonly kind: "inProgress";
       readonly record: OncewardRecord | undefined;
@@ -114,11 +114,11 @@ export type BeginOutcome =
       readonly expectedSequence: bigint;
       readonly streamEpoch: bigint;
     }
-  /** The key was used for another request. */
+  /** The key was already used for a different request. */
   | { readonly kind: "mismatch"; readonly record: OncewardRecord | undefined }
   /**
-   * Somebody has to find out whether it happened: an operator, or whoever can ask the target, by a `complete` with this
-   * token. 0 = the sidecar does not say it.
+   * The outcome of an earlier attempt is unknown. An operator must resolve it, or a caller that can query the target
+   * can `complete` it with this token. The token is 0 if the sidecar does not provide it.
    */
   | {
       readonly kind: "unresolved";
@@ -127,7 +127,7 @@ export type BeginOutcome =
       /** The lapsed attempt has this call's `attemptId`. If its effect never started, `release` it with `token`. */
       readonly ownAttempt?: true;
     }
-  /** The last attempt ended without an effect, and its back-off is not over. */
+  /** The last attempt ended as retryable, and its backoff has not expired. */
   | { readonly kind: "backingOff"; readonly retryAfterMs: number }
   | OutOfTurn
   | Unknown;
@@ -135,19 +135,19 @@ export type BeginOutcome =
 export type CompleteOutcome =
   | {
       readonly kind: "stored";
-      /** The lease had lapsed and nobody had taken over. */
+      /** The lease had expired, but no other attempt had taken over. */
       readonly late: boolean;
-      /** The store had lost the record, and this completion brought it back. */
+      /** The store had lost the record, and this Complete restored it. */
       readonly restored: boolean;
       readonly resultOmitted: boolean;
-      /** The back-off after `retryable`; 0 otherwise. */
+      /** The backoff after `retryable`, ms. Otherwise 0. */
       readonly retryAfterMs: number;
       readonly record: OncewardRecord | undefined;
     }
-  /** The attempt had ended before: usually a repeat whose first answer was lost. */
+  /** The attempt was already completed, usually by an earlier try whose response was lost. */
   | {
       readonly kind: "alreadyStored";
-      /** What is stored is something else: see `record`. */
+      /** The stored result differs from this one. See `record`. */
       readonly resultDiffers: boolean;
       readonly resultOmitted: boolean;
       readonly retryAfterMs: number;
@@ -155,9 +155,9 @@ export type CompleteOutcome =
     }
   /** Another attempt took over. Nothing was written. */
   | { readonly kind: "fenced"; readonly record: OncewardRecord | undefined }
-  /** The result is kept, but the place in the stream has gone to another. */
+  /** The result was stored, but another record has taken its sequence number in the stream. */
   | { readonly kind: "superseded"; readonly resultOmitted: boolean; readonly record: OncewardRecord | undefined }
-  /** No attempt with this token is known at this address: is it the one given to Begin? Nothing was written. */
+  /** The address has no attempt with this token, and nothing was written. Use the same address as for Begin. */
   | { readonly kind: "notFound" }
   | Unknown;
 
@@ -166,13 +166,13 @@ export type GetOutcome =
   | { readonly kind: "notFound" }
   | Unknown;
 
-/** The attempt is the caller's no more. */
+/** The caller no longer holds the attempt. */
 export interface NotHeld {
   readonly kind: "fenced" | "finished" | "notFound";
 }
 
-/** `leaseMs`: what is left of the lease. */
+/** `leaseMs` is the remaining lease. */
 export type RenewOutcome = { readonly kind: "renewed"; readonly leaseMs: number } | NotHeld | Unknown;
-/** `stale`: a later step is saved already; the attempt is still the caller's. */
+/** `stale`: a later step is already saved. The caller still holds the attempt. */
 export type CheckpointOutcome = { readonly kind: "saved" | "stale"; readonly leaseMs: number } | NotHeld | Unknown;
 export type ReleaseOutcome = { readonly kind: "released" } | NotHeld | Unknown;
