@@ -52,6 +52,8 @@ interface Case {
 
 interface Written {
   readonly name: string;
+  /** The clients that implement the scenario, if not all do. */
+  readonly only?: readonly string[];
   readonly cases?: readonly Case[];
   readonly call?: Call;
   readonly calls?: readonly Call[];
@@ -71,12 +73,12 @@ const YAML = { intAsBigInt: true, customTags: ["binary"] } satisfies Parameters<
 const FOLDER = fileURLToPath(new URL("../scenarios/", import.meta.url));
 
 /** The scenarios whose calls are of these kinds, those of a file in their order. */
-export function readScenarios(kinds: readonly Kind[] = ["once"]): readonly Scenario[] {
+export function readScenarios(kinds: readonly Kind[] = ["once"], client = ""): readonly Scenario[] {
   return globSync("*.yaml", { cwd: FOLDER })
     .sort()
     .flatMap((file) => {
       const written: readonly Written[] = parse(readFileSync(join(FOLDER, file), "utf8"), YAML);
-      return written.map(scenarioOf);
+      return written.filter(({ only }) => only?.includes(client) ?? true).map(scenarioOf);
     })
     .filter(({ calls }) => calls.every((call) => kinds.some((kind) => kind in call)));
 }

@@ -14,7 +14,7 @@ describe.concurrent.each([
   ["AsyncClient", "aio"],
   ["Client", "threads"],
 ])("Python's %s", (_name, twin) => {
-  it.each(readScenarios([...KINDS, "lease"]))("$name", async (scenario) => {
+  it.each(readScenarios([...KINDS, "lease"], "python"))("$name", async (scenario) => {
     const driver = [
       "env",
       `PYTHONPATH=${CLIENT.PYTHONPATH}`,

@@ -5,6 +5,6 @@ import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.
 
 const DRIVER = fileURLToPath(new URL("driver.ts", import.meta.url));
 
-it.each(readScenarios(KINDS))("$name", async (scenario) => {
+it.each(readScenarios(KINDS, "typescript"))("$name", async (scenario) => {
   expect(await play(scenario, [process.execPath, DRIVER])).toEqual([]);
 });

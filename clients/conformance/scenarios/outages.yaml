@@ -1,0 +1,14 @@
+# The store executed a Begin, its response was lost, and the outage outlasted the lease.
+
+- name: a lapsed attempt that is the caller's own is released, and the effect runs with a new id
+  only: [typescript, python]
+  call: { once: { key: k, effect: { returns: receipt } } }
+  sidecar:
+    - { expect: { begin: { attempt_id: $lost } }, answer: drop }
+    - expect: { begin: same }
+      answer: { outcome: UNRESOLVED, own_attempt: true, record: { state: UNKNOWN, attempts: 1, fencing_token: 7 } }
+    - { expect: { release: { fencing_token: 7 } }, answer: { outcome: RELEASED } }
+    - expect: { begin: { attempt_id: $new } }
+      answer: { outcome: STARTED, attempt: { number: 1, fencing_token: 8, lease_ms: 30000 } }
+    - { expect: { complete: { fencing_token: 8, kind: SUCCEEDED } }, answer: { outcome: STORED } }
+  result: { returns: receipt, effect_runs: 1 }
