@@ -150,7 +150,8 @@ function readRow({ id, fingerprint, dialect, query }: Rows): Maybe<StoredRow | u
   const lock = dialect === "mysql" ? " LOCK IN SHARE MODE" : "";
   const from = (rowId: string) => `FROM onceward_effects WHERE id = '${rowId}'${lock}`;
   const more = fingerprint === undefined ? "" : `, (SELECT result ${from(fingerprint.id)}) AS digest`;
-  return andThen(query(`SELECT result, ${ORIGINS[dialect]} AS origin${more} ${from(id)}`), ({ rows: [row] = [] }) => {
+  return andThen(query(`SELECT result, ${ORIGINS[dialect]} AS origin${more} ${from(id)}`), ({ rows }) => {
+    const row = rows?.[0];
     const digest = textOf(row?.digest);
     const isMismatch = digest !== undefined && digest !== fingerprint?.digest;
     return row && { result: textOf(row.result), origin: String(row.origin), isMismatch };
