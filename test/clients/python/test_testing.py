@@ -109,3 +109,9 @@ def test_isolated_nests_and_restores():
         assert onceward.testing.isolated()(own.once)("charge", "1", lambda: "inner") == "inner"
         assert own.once("charge", "1", str) == "outer"
     assert own.once("charge", "1", lambda: "own") == "own"
+
+
+async def test_both_fixtures_share_their_records(onceward_client, onceward_async_client):
+    assert (
+        onceward_client.once("charge", "1", lambda: "a") == await onceward_async_client.once("charge", "1", str) == "a"
+    )

@@ -37,7 +37,7 @@ T = TypeVar("T")
 class _Configured:
     """The constructor of both clients."""
 
-    _stand_in: Callable[[], Sidecar] | None = None
+    _stand_in: _Configured | None = None
     """Set by `onceward.testing.isolated`, to replace the sidecar of every client."""
 
     def __init__(
@@ -62,6 +62,9 @@ class _Configured:
         self._sidecars: dict[Any, Sidecar] = {}
         """By event loop, or by process id."""
 
+    def _sidecar(self) -> Sidecar:
+        raise NotImplementedError
+
 
 class AsyncClient(_Configured):
     """Asks a sidecar, for code that runs on asyncio. One for a whole program is enough, and may be a global."""
@@ -71,7 +74,7 @@ class AsyncClient(_Configured):
     def _sidecar(self) -> Sidecar:
         """The sidecar for the running loop: a connection belongs to the loop that it was made in."""
         if self._stand_in is not None:
-            return self._stand_in()
+            return self._stand_in._sidecar()
         loop = asyncio.get_running_loop()
         sidecar = self._sidecars.get(loop)
         if sidecar is None:
@@ -183,7 +186,7 @@ class Client(_Configured):
     def _sidecar(self) -> Sidecar:
         """The sidecar for this process."""
         if self._stand_in is not None:
-            return self._stand_in()
+            return self._stand_in._sidecar()
         sidecar = self._sidecars.get(os.getpid())
         if sidecar is None:
             with self._lock:

@@ -121,6 +121,7 @@ async def _begin_once(sidecar: Sidecar, settings: Settings, begin: BeginRequest)
             begin.attempt_id = settings.begin.attempt_id = secrets.token_hex(16)
             response = await runtime.unless_left(sidecar.begin(begin, settings.traceparent), left)
     except CallError as error:
+        settings.begin.attempt_id = secrets.token_hex(16)  # The background releases any attempt with the old id.
         raise NotRun(error.outcome, error.retry_delay, error.reason(runtime.connection.address)) from None
     return response
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -12,28 +12,24 @@ if TYPE_CHECKING:  # Whoever does not use the fixtures does not load gRPC with t
 
 
 @pytest.fixture
-def _onceward_records() -> Iterator[None]:
-    from .testing import isolated  # noqa: PLC0415
+def onceward_client() -> Iterator[Client]:
+    """A blocking client with no records yet. During the test, every other client uses the same records."""
+    from .testing import client, isolated  # noqa: PLC0415
 
     with isolated():
-        yield
+        yield _shared(client())
 
 
 @pytest.fixture
-def onceward_client(_onceward_records: None) -> Client:
-    """A blocking client with no records yet. During the test, every other client uses the same records."""
-    from .testing import client  # noqa: PLC0415
-
-    shared = client()
-    del shared._stand_in
-    return shared
-
-
-@pytest.fixture
-def onceward_async_client(_onceward_records: None) -> AsyncClient:
+def onceward_async_client() -> Iterator[AsyncClient]:
     """The same for asyncio."""
-    from .testing import async_client  # noqa: PLC0415
+    from .testing import async_client, isolated  # noqa: PLC0415
 
-    shared = async_client()
-    del shared._stand_in
-    return shared
+    with isolated():
+        yield _shared(async_client())
+
+
+def _shared(client: Any) -> Any:
+    """Makes a test client use the records of `isolated` instead of its own."""
+    del client._stand_in
+    return client

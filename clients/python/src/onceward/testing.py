@@ -78,7 +78,7 @@ def isolated() -> Iterator[None]:
     concurrent = _with_records(AsyncClient(_ADDRESS, token=_TOKEN), memory)
     blocking._stand_in = concurrent._stand_in = None
     before = Client._stand_in, AsyncClient._stand_in
-    Client._stand_in, AsyncClient._stand_in = blocking._sidecar, concurrent._sidecar
+    Client._stand_in, AsyncClient._stand_in = blocking, concurrent
     try:
         yield
     finally:

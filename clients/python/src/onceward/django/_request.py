@@ -11,8 +11,7 @@ from typing import Any
 from asgiref.sync import async_to_sync
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured, RequestDataTooBig
-from django.db.models import Model
-from django.http import HttpRequest, RawPostDataException, UnreadablePostError
+from django.http import RawPostDataException, UnreadablePostError
 
 from .._db.drivers import now
 from .._http.answers import FORMS, fingerprint, form_body
@@ -75,7 +74,7 @@ def ninja_operation(view: Any, method: str) -> Any:
     if (module := sys.modules.get("ninja.operation")) is None:
         return None
     view = inspect.unwrap(view)
-    owners = [getattr(view, "__self__", None)]
+    owners: list[Any] = [getattr(view, "__self__", None)]
     if getattr(view, "__module__", None) == module.__name__ and inspect.isfunction(view):
         owners += inspect.getclosurevars(view).nonlocals.values()
     operations = (found for owner in owners if isinstance(owner, module.PathView) for found in owner.operations)
@@ -102,9 +101,9 @@ def scope_of(request: Any) -> Any:
     """The owner of the request's key; None for an anonymous user."""
     if (scope := setting("SCOPE")) is not None:
         return scope(request)
-    auth = getattr(request, "auth", None) if isinstance(request, HttpRequest) else None  # Set by Django Ninja.
+    auth: Any = vars(request).get("auth")  # Set by Django Ninja. REST framework's `auth` is a property for the token.
     if (pk := getattr(auth, "pk", None)) is not None:
-        label = auth._meta.concrete_model._meta.label if isinstance(auth, Model) else auth.__class__.__qualname__
+        label = auth._meta.concrete_model._meta.label if hasattr(auth, "_meta") else auth.__class__.__qualname__
         return pk if label == settings.AUTH_USER_MODEL else f"{label}:{pk}"  # Two models may have the same pk.
     if auth and getattr(getattr(request, "user", None), "pk", None) is None:
         raise ImproperlyConfigured(
