@@ -97,11 +97,18 @@ async def complete(attempt: Attempt, request: CompleteRequest, value: Any) -> Co
             if interruption is not None:
                 raise interruption
 
-    try:
-        return await sidecar.runtime.to_its_end(ask())
-    except CallError as error:
-        reason = error.reason(sidecar.runtime.connection.address)
-        raise NotStored(error.outcome, reason, value) from None
+    connection, is_first = sidecar.runtime.connection, True
+    while True:
+        try:
+            if is_first:
+                return await sidecar.runtime.to_its_end(ask())
+            # A single try, because the first round has already passed the call to the background retries.
+            return (await connection.ask(SessionRequest(complete=request), CALL_TIMEOUT, settings.traceparent)).complete
+        except CallError as error:
+            failure = NotStored(error.outcome, error.reason(connection.address), value)
+        if settings.retry_complete is None or not await settings.retry_complete(failure):
+            raise failure from None
+        is_first = False
 
 
 def _valid(text: str) -> str:

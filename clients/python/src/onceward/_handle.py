@@ -110,19 +110,35 @@ async def handle_message(
     retry_for: Duration,
     pause: Pause,
 ) -> Verdict:
-    """Runs the effect of the message with that operation and key, and retries a `LATER` for up to `retry_for`."""
+    """Runs the effect of the message with that operation and key, and retries a `LATER` for up to `retry_for`.
+
+    Once the effect's outcome is known, only its Complete is retried: after an outage, a Begin would find the lease
+    lapsed and report the outcome as unknown.
+    """
     seconds = seconds_of(retry_for)
     deadline, backoff = monotonic() + seconds, _LATER_PAUSE
+
+    async def retry(verdict: Verdict) -> bool:
+        return monotonic() + verdict.delay <= deadline and await pause(verdict)
+
+    async def retry_complete(error: NotStored) -> bool:
+        return (verdict := verdict_of(error)).action is Action.LATER and await retry(verdict)
+
     while True:
         settings = None
         try:
             settings = settings_of(*address, options)
-            settings.is_message = True
+            settings.is_message, settings.retry_complete = True, retry_complete
             await run_once(sidecar(), settings, effect, args)
             return verdict_of(None)
         except Exception as error:
             verdict = verdict_of(error)
+        finally:
+            if settings is not None:  # A result that waits for a commit hook must not block that commit.
+                settings.retry_complete = None
         if not seconds or verdict.action is not Action.LATER or verdict.outcome is Outcome.GAP:
+            return verdict
+        if isinstance(verdict.error, NotStored):
             return verdict
         if settings is None:
             return verdict_of(NotRun(Outcome.REFUSED, reason=str(verdict.error)))
@@ -131,5 +147,5 @@ async def handle_message(
                 return Verdict(Action.DEAD, error=verdict.error)
             verdict = replace(verdict, delay=backoff)
             backoff = min(2 * backoff, _PAUSE_MAX)
-        if not monotonic() + verdict.delay <= deadline or not await pause(verdict):
+        if not await retry(verdict):
             return verdict

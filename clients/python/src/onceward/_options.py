@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 import secrets
 import socket
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any, TypedDict
 from uuid import UUID
 
-from ._errors import NotRun, Outcome
+from ._errors import NotRun, NotStored, Outcome
 from ._results.fingerprint import fingerprints_of
 from .v1.idempotency_pb2 import BeginRequest
 from .v1.types_pb2 import Ordering
@@ -105,6 +105,8 @@ class Settings:
     ask: Callable[..., Any] | None = None
     is_message: bool = False
     """Nobody wants the result."""
+    retry_complete: Callable[[NotStored], Awaitable[bool]] | None = None
+    """Called when a Complete has failed. It pauses and returns True to have it sent again."""
     traceparent: str = ""
     fingerprint: bytes | None = None
     """The current fingerprint, for the effect row. `begin` may hold the released one instead."""
