@@ -44,21 +44,23 @@ async function spawnServer(home: string) {
   const server = spawnSidecar(env, [find("usr/lib/rabbitmq/lib/*/sbin/rabbitmq-server")]);
 
   let calls = 0;
+  const erlCall = (name: string) =>
+    [join(erts, "erl_call"), "-address", `127.0.0.1:${nodePort}`, "-c", cookie, "-h", name, "-e"] as const;
   /** Evaluates an Erlang expression in the broker, as rabbitmqctl does at many times the cost. */
   const evaluate = (expression: string) =>
     new Promise<string>((resolve, reject) => {
-      const args = ["-address", `127.0.0.1:${nodePort}`, "-c", cookie, "-h", `call${++calls}`, "-e"];
-      const child = execFile(join(erts, "erl_call"), args, { env }, (error, stdout) =>
+      const [file, ...args] = erlCall(`call${++calls}`);
+      const child = execFile(file, args, { env }, (error, stdout) =>
         error === null && stdout.startsWith("{ok, ") ? resolve(stdout.trim().slice(5, -1)) : reject(error ?? stdout),
       );
       child.stdin?.on("error", reject).end(`${expression}.\n`);
     });
-  return { url: `amqp://guest:guest@127.0.0.1:${port}`, epmd, server, evaluate };
+  return { url: `amqp://guest:guest@127.0.0.1:${port}`, epmd, server, evaluate, erlCall };
 }
 
 export async function startRabbitmq() {
   const folder = freshFolder();
-  const { url, epmd, server, evaluate } = await spawnServer(folder.path);
+  const { url, epmd, server, evaluate, erlCall } = await spawnServer(folder.path);
   const connection = await whenReady(server, () => amqp.connect(url));
   const channel = await connection.createConfirmChannel();
   /** AMQP itself does not count the messages that a consumer holds. */
@@ -71,6 +73,8 @@ export async function startRabbitmq() {
   let queues = 0;
   return {
     url,
+    /** A command that evaluates the Erlang expression on its standard input in the broker. */
+    evaluator: erlCall("evaluator"),
     /** A new quorum queue, with a queue for its dead letters. */
     async createQueue() {
       const name = `orders-${++queues}`;

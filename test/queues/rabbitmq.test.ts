@@ -21,7 +21,8 @@ it("passes the tests of the Python adapter", { timeout: PYTHON_MS_MAX }, async (
   const { ready } = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store` });
   const queue = await rabbitmq.createQueue();
   await queue.send([{ id: "", lane: 0, body: "no id" }]); // aio-pika cannot send a message without an id.
-  const env = { ...CLIENT, ONCEWARD_ADDRESS: ready.listen, TEST_RABBITMQ: rabbitmq.url, TEST_NO_ID: queue.name };
+  const broker = { TEST_RABBITMQ: rabbitmq.url, TEST_EVALUATE: JSON.stringify(rabbitmq.evaluator) };
+  const env = { ...CLIENT, ...broker, ONCEWARD_ADDRESS: ready.listen, TEST_NO_ID: queue.name };
   const cwd = join(import.meta.dirname, "../clients/python");
   const printed = await execute({ cwd, env }, await pythonWithTools(), "-m", "pytest", "-q", "test_rabbitmq.py");
   expect(printed).toMatch(/^\d+ passed/m);

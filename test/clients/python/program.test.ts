@@ -54,6 +54,7 @@ describe("everything in Python", () => {
     "clients/python",
     "examples/python/payments.py",
     "examples/queues/sqs.py",
+    "examples/redrive",
     "test/clients/python",
     "test/queues/kafka",
     ...globSync("test/contract/*.py", { cwd: ROOT }),
@@ -67,7 +68,7 @@ describe("everything in Python", () => {
 
   it("has its types in order for mypy", { timeout: PYTHON_MS_MAX }, async () => {
     const args = ["--config-file=clients/python/pyproject.toml", "--cache-dir=/dev/null"];
-    await execute({ env: { MYPYPATH: CLIENT.PYTHONPATH } }, python, "-m", "mypy", ...args, ...PLACES.slice(0, 3));
+    await execute({ env: { MYPYPATH: CLIENT.PYTHONPATH } }, python, "-m", "mypy", ...args, ...PLACES.slice(0, 4));
   });
 
   it("has its types in order for pyright", { timeout: PYTHON_MS_MAX }, async () => {

@@ -3,8 +3,10 @@
 import asyncio
 import contextlib
 import inspect
+import json
 import os
 import time
+from asyncio.subprocess import PIPE
 from uuid import uuid4
 
 import aio_pika
@@ -43,6 +45,12 @@ class Rabbit:
     async def count(self, name):
         """The messages that no consumer holds."""
         return (await self.channel.declare_queue(name, passive=True)).declaration_result.message_count
+
+    async def is_empty(self):
+        """Also counts the messages that a consumer holds."""
+        lookup = f'{{ok, Q}} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, <<"{self.name}">>))'
+        count = "element(2, ra:consistent_query(amqqueue:get_pid(Q), fun rabbit_fifo:query_messages_total/1))"
+        return await _evaluate(f"{lookup}, {count}") == "{ok, 0}"
 
     async def has(self, left=0, dead=0):
         return (await self.count(self.name), await self.count(self.dead)) == (left, dead)
@@ -107,3 +115,26 @@ async def relay():
     server = await asyncio.start_server(serve, "127.0.0.1", 0)
     yield f"{URL.rpartition(':')[0]}:{server.sockets[0].getsockname()[1]}", lambda: [w.close() for w in writers]
     server.close()
+
+
+@contextlib.asynccontextmanager
+async def memory_alarm():
+    """Lowers the broker's memory limit during the block, so that it blocks connections that publish."""
+
+    async def set_limit(share, alarms):
+        async def has_alarms():
+            return await _evaluate("length(rabbit_alarm:get_alarms())") == f"{{ok, {alarms}}}"
+
+        await _evaluate(f"vm_memory_monitor:set_vm_memory_high_watermark({share})")
+        await eventually(has_alarms)
+
+    await set_limit(0.001, alarms=1)
+    try:
+        yield
+    finally:
+        await set_limit(0.4, alarms=0)
+
+
+async def _evaluate(expression):
+    process = await asyncio.create_subprocess_exec(*json.loads(os.environ["TEST_EVALUATE"]), stdin=PIPE, stdout=PIPE)
+    return (await process.communicate(f"{expression}.\n".encode()))[0].decode().strip()

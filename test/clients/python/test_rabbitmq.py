@@ -1,17 +1,26 @@
 """The RabbitMQ adapter, on a real broker."""
 
 import asyncio
+import contextlib
 import hashlib
+import json
 import os
+import sys
 from functools import partial
+from pathlib import Path
+from unittest.mock import ANY
 
 import aio_pika
 import pytest
 from opentelemetry.sdk.trace import TracerProvider
-from rabbit import URL, Rabbit, eventually, relay
+from rabbit import URL, Rabbit, eventually, memory_alarm, relay
 from support import record_of
+from test_outages import Relay
 
 import onceward
+from onceward import _complete
+from onceward._transport import recovery
+from onceward.v1.types_pb2 import Record
 
 IN_ORDER = {"stream": lambda message: message.routing_key, "place": lambda message: int(message.body)}
 
@@ -83,7 +92,13 @@ async def test_poison_messages_are_dead_lettered_with_their_reasons(rabbit):
         dead = await rabbit.dead_letters(4)
     assert rabbit.applied == ["good"]
     reason = "FAILED: no such order ?".ljust(1000, "x")
-    assert dead["fatal"].headers == headers | {"idempotency-key": "f", "onceward-reason": reason}
+    assert dead["fatal"].headers == headers | {
+        "idempotency-key": "f",
+        "onceward-reason": reason,
+        "onceward-origin": f'{{"queue":"{rabbit.name}","exchange":"","routingKey":"{rabbit.name}"}}',
+        "onceward-key": "f",
+        "onceward-operation": f"/{rabbit.name}",
+    }
     assert (dead["fatal"].correlation_id, dead["fatal"].expiration, dead["fatal"].delivery_mode) == ("c", None, 2)
     assert dead["raises"].headers["onceward-reason"].startswith("UNRESOLVED: last error: KeyError('cents')")
     assert dead["reused"].headers["onceward-reason"].startswith("MISMATCH: ")
@@ -142,7 +157,11 @@ async def test_a_message_is_republished_after_hold_for_unless_it_is_running(rabb
     await rabbit.send("a", message_id="m")
     async with rabbit.consuming(effect, hold_for=0.2):
         await rabbit.applies(1)
-    assert rabbit.runs[-1].headers == {"idempotency-key": "m", "onceward-reason": "RETRYABLE: busy"}
+    assert rabbit.runs[-1].headers == {
+        "idempotency-key": "m",
+        "onceward-reason": "RETRYABLE: busy",
+        "onceward-origin": ANY,
+    }
 
 
 async def test_a_dead_letter_is_acknowledged_only_after_its_copy_has_arrived(rabbit, caplog):
@@ -240,3 +259,122 @@ async def test_the_trace_of_a_message_continues_into_its_effect(rabbit):
         await rabbit.applies(2)
     assert traces[b"a"] == trace_id != traces[b"b"]
     assert record_of(f"/{rabbit.name}", "m").traceparent == traceparent
+
+
+async def test_the_key_header_matches_in_any_case_and_a_record_under_the_message_id_is_recognized(rabbit):
+    await rabbit.client.handle(f"/{rabbit.name}", "m", lambda: None, fingerprint=b"old")  # As release 0.1.0 did.
+    await rabbit.send("old", "other", message_id="m", headers={"Idempotency-Key": "1"})
+    await rabbit.send("new", "new", headers={"Idempotency-Key": "2"})
+    await rabbit.send("binary", "binary", headers={"idempotency-key": bytearray(b"\xff\x00")})
+    await rabbit.send("last")
+    async with rabbit.consuming(concurrency=1):
+        await rabbit.applies(4)
+    assert rabbit.applied == ["other", "new", "binary", "last"]
+    assert record_of(f"/{rabbit.name}", "ff00").attempts == 1
+
+
+async def test_copies_keep_the_exchange_and_routing_key_through_a_gap_and_a_redrive(rabbit):
+    exchange = await rabbit.channel.declare_exchange(rabbit.name, "topic")
+    await (await rabbit.channel.get_queue(rabbit.name)).bind(exchange, "order.*")
+    options = {"stream": "order", "place": IN_ORDER["place"], "concurrency": 1, "hold_for": 1.5}
+    await exchange.publish(aio_pika.Message(b"2"), "order.paid")
+    async with rabbit.consuming(**options):
+        await eventually(lambda: rabbit.has(dead=1))
+    program = Path(__file__).parents[3] / "examples/redrive/rabbitmq.py"
+    assert await (await asyncio.create_subprocess_exec(sys.executable, program, URL, rabbit.dead)).wait() == 0
+    await exchange.publish(aio_pika.Message(b"1"), "order.placed")
+    async with rabbit.consuming(**options | {"hold_for": 600}):
+        await rabbit.applies(2)
+    assert [(m.exchange, m.routing_key) for m in rabbit.runs] == [
+        (rabbit.name, f"order.{k}") for k in ("placed", "paid")
+    ]
+    origin = {"queue": rabbit.name, "exchange": rabbit.name, "routingKey": "order.paid"}
+    assert json.loads(rabbit.runs[1].headers["onceward-origin"]) == origin
+    assert await rabbit.has(dead=0)
+
+
+@pytest.mark.parametrize("origin", ['{"queue":"other","exchange":"shop","routingKey":"x"}', "[", '{"queue":1}', 7])
+async def test_a_forwarded_or_invalid_origin_is_ignored(rabbit, origin):
+    await rabbit.send("a", headers={"onceward-origin": origin})
+    async with rabbit.consuming():
+        await rabbit.applies(1)
+    assert rabbit.runs[0].routing_key == rabbit.name
+
+
+@pytest.mark.parametrize("connect", [aio_pika.connect, aio_pika.connect_robust])
+async def test_waiting_messages_do_not_block_others_and_concurrency_still_limits_effects(rabbit, connect):
+    running, counts = set(), []
+
+    async def effect(message):
+        if message.body == b"bad":
+            raise onceward.Retryable("busy", after=600)
+        running.add(message.message_id)
+        counts.append(len(running))
+        await asyncio.sleep(0.02)
+        running.remove(message.message_id)
+
+    await rabbit.send(*["bad"] * 20, *["good"] * 50)
+    async with rabbit.consuming(effect, left=20, concurrency=4, connect=connect):
+        await rabbit.applies(50)
+    assert max(counts) <= 4
+    assert [message.redelivered for message in rabbit.runs] == [False] * 70
+
+
+async def test_a_failing_service_behind_a_key_function_is_retried(rabbit):
+    errors = [ConnectionRefusedError()]
+
+    def key(message):
+        if errors:
+            raise LookupError("no schema") from errors.pop()
+        return message.body
+
+    await rabbit.send("a")
+    async with rabbit.consuming(key=key):
+        await rabbit.applies(1)
+
+
+async def test_a_dead_letter_during_a_memory_alarm_does_not_block_other_messages(rabbit):
+    await rabbit.send("bad", *["good"] * 40)
+    async with contextlib.AsyncExitStack() as alarm:
+        await alarm.enter_async_context(memory_alarm())
+        async with rabbit.consuming(lambda message: message.body == b"bad" and fatal(message)):
+            await rabbit.applies(40)
+            assert await rabbit.has(dead=0)
+            await alarm.aclose()
+            await rabbit.dead_letters(1)
+
+
+async def test_a_consumer_stops_while_an_alarm_blocks_its_dead_letter(rabbit, monkeypatch):
+    monkeypatch.setattr(onceward.rabbitmq, "SHUTDOWN_WAIT", 1)
+    await rabbit.send("bad", "good")
+    async with memory_alarm(), rabbit.consuming(lambda m: m.body == b"bad" and fatal(m), left=1, concurrency=1):
+        await rabbit.applies(1)
+
+
+@pytest.mark.parametrize(
+    ("repeatable", "error"), [(False, None), (True, None), (False, onceward.Fatal("no such order"))]
+)
+async def test_a_known_outcome_outlasts_an_outage_and_hold_for(rabbit, monkeypatch, repeatable, error):
+    monkeypatch.setattr(_complete, "_COMPLETE_TIMEOUT", 0.1)
+    monkeypatch.setattr(recovery, "AGE_MAX", 0)  # The outage also outlasts the client's background retries.
+
+    def effect(message):
+        sidecar.cut()
+        if error is not None:
+            raise error
+
+    with contextlib.closing(Relay()) as sidecar:
+        async with onceward.AsyncClient(sidecar.address) as rabbit.client:
+            await rabbit.send("a", message_id="m")
+            async with rabbit.consuming(effect, repeatable=repeatable, lease_time=0.5, hold_for=1):
+                await eventually(lambda: rabbit.runs)
+                await rabbit.send("a", message_id="m")
+                await asyncio.sleep(2)
+                sidecar.state = "up"
+                await rabbit.send("a", message_id="m")
+                await eventually(lambda: record_of(f"/{rabbit.name}", "m").state in (Record.SUCCEEDED, Record.FAILED))
+                dead = await rabbit.dead_letters(3 if error else 0)
+                await eventually(rabbit.is_empty)
+    assert len(rabbit.runs) == 1
+    assert all(letter.headers["onceward-reason"].startswith("FAILED") for letter in dead.values())
+    assert await rabbit.has()

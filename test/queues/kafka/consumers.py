@@ -4,6 +4,7 @@ import json
 import os
 import sys
 import threading
+from contextlib import nullcontext
 from functools import partial
 from typing import Any
 
@@ -35,22 +36,31 @@ def say(line: str) -> None:
     sys.stdout.write(f"{line}\n")
 
 
-def insert(order_id: str) -> None:
+def insert(database: Any, order_id: str) -> None:
     if order_id.startswith("fatal"):
         raise onceward.Fatal("no such customer")
     if order_id == "in-trace":
         say(f"trace {trace.get_current_span().get_span_context().trace_id:032x}")
-    local.database.execute("INSERT INTO orders (id) VALUES (%s)", [order_id])
+    database.execute("INSERT INTO orders (id) VALUES (%s)", [order_id])
+
+
+def connection() -> Any:
+    if not hasattr(local, "database"):
+        local.database = psycopg.connect(os.environ["DATABASE_URL"], autocommit=True)
+    return local.database
+
+
+def apply_in_batch(message: Any, database: Any) -> None:
+    insert(database, message.value()["id"])
 
 
 def apply(name: str, message: Any) -> None:
-    if not hasattr(local, "database"):
-        local.database = psycopg.connect(os.environ["DATABASE_URL"], autocommit=True)
+    database = connection()
     order_id = f"null-{message.key().decode()}" if message.value() is None else message.value()["id"]
     if name == "held":
-        insert(order_id)
+        insert(database, order_id)
     else:
-        onceward.attempt().in_tx(local.database, insert, f"audit-{order_id}" if name == "audit" else order_id)
+        onceward.attempt().in_tx(database, insert, database, f"audit-{order_id}" if name == "audit" else order_id)
 
 
 def consume(name: str, stop: threading.Event | None) -> None:
@@ -66,7 +76,12 @@ def consume(name: str, stop: threading.Event | None) -> None:
     topics = [f"{TOPIC}.plain" if name == "audit" else group]
     options = {"dead_letters": f"{TOPIC}.dead", "decode": json.loads, "repeatable": True} | OPTIONS.get(name, {})
     try:
-        onceward.kafka.consume(client, config, topics, partial(apply, name), stop=stop, **options)
+        if "BATCHED" in os.environ:
+            onceward.kafka.consume_in_tx(
+                client, config, topics, lambda: nullcontext(connection()), apply_in_batch, stop=stop, **options
+            )
+        else:
+            onceward.kafka.consume(client, config, topics, partial(apply, name), stop=stop, **options)
     except Exception as error:
         say(f"the consumer stopped: {error}")
 

@@ -8,6 +8,7 @@ import { batchCases, switchingCase } from "./batch-cases.ts";
 import { type Broker, drillQueue, openBroker } from "./broker.ts";
 import { JAVA_CONSUMERS, javaCases, javaOutageCase, springCases } from "./java-cases.ts";
 import { ADAPTERS, CONTROL, JAVA_BATCHED, RECIPES } from "./programs.ts";
+import { pythonCases } from "./python-cases.ts";
 import { type Context, casesWithoutSpring, deadLetterCases, keyCases, retryCases, stopCases } from "./record-cases.ts";
 import { order, type Setup, setUp } from "./setup.ts";
 
@@ -161,3 +162,5 @@ describe.concurrent("the kill drill", { timeout: JAVA_MS_MAX + DRILL_MS_MAX }, (
     expect(lost).not.toEqual([]);
   });
 });
+
+describe.concurrent("Python", () => pythonCases(() => broker));

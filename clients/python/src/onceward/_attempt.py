@@ -70,6 +70,14 @@ def note_not_run(subject: object, error: NotRun | None) -> None:
         outer._blocked_on.add(subject)
 
 
+def effect_id_of(settings: Settings, *part: str) -> str:
+    """The downstream key of a call, which is also the id of its effect row."""
+    address, digest = settings.begin.address, hashlib.sha256()
+    for text in (address.namespace or "default", address.operation, address.stream, address.key, *part):
+        digest.update(len(text.encode()).to_bytes(4, "big") + text.encode())
+    return digest.hexdigest()
+
+
 @dataclass(frozen=True)
 class Checkpoint:
     """A recovery point."""
@@ -152,11 +160,7 @@ class Attempt:
 
     def downstream_key_of(self, *part: str) -> str:
         """The `downstream_key` of a part, for an effect that calls several providers."""
-        address = self._settings.begin.address
-        digest = hashlib.sha256()
-        for text in (address.namespace or "default", address.operation, address.stream, address.key, *part):
-            digest.update(len(text.encode()).to_bytes(4, "big") + text.encode())
-        return digest.hexdigest()
+        return effect_id_of(self._settings, *part)
 
     def ambiguous_from_here(self) -> None:
         """From here on an error means that nobody knows whether the effect has happened, even where its transaction is

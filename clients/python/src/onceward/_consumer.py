@@ -7,26 +7,37 @@ from __future__ import annotations
 
 import hashlib
 import logging
+import math
 import sys
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
+from functools import partial
 from time import monotonic
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict, TypeVar
-from uuid import UUID
+from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict
 
-from ._errors import OncewardError, Outcome
-from ._handle import Action, Pause, Verdict, handle_message
-from ._options import LIMITS, TRACEPARENT, Duration, Key, seconds_of, settings_of
+from ._errors import NotRun, NotStored, OncewardError, Outcome, Retryable
+from ._handle import Action, Pause, Verdict, handle_message, verdict_of
+from ._options import TRACEPARENT, Duration, Key, Settings, seconds_of, settings_of
+from ._queues.breaker import Breaker
+from ._queues.delivery import (
+    KEY_HEADER,
+    OPERATION_HEADER,
+    OWN_HEADERS,
+    RECORD_KEY_HEADER,
+    Delivery,
+    Message,
+    name_of,
+    shortened,
+)
+from ._queues.transient import is_transient
+from ._transport.status import CallError
+from .v1.idempotency_pb2 import GetRequest, SessionRequest
 
 if TYPE_CHECKING:
     from ._client import AsyncClient, Client
 
-Message = TypeVar("Message")
-
-KEY_HEADER = "idempotency-key"
-REASON_HEADER = "onceward-reason"
 STOP = "stop"
 """As `dead_letters`: raise `ConsumerStopped` instead of dead-lettering a message."""
 HOLD_FOR = 1200.0
@@ -41,6 +52,9 @@ _PLACEHOLDERS = {"fingerprint": b"", "stream": "stream", "place": 1, "version": 
 _SEQUENCE_MAX = 2**64 - 2
 _FINGERPRINT_BYTES_MAX = 1024 * 1024
 """A longer body is hashed here, because a call to the sidecar is limited to 4 MiB."""
+_NULL_FINGERPRINT = b"\0onceward:null"
+_POLL = 1.0
+"""The pause before a message checks again what it waits for, in seconds."""
 _REASON_MAX = 1000
 _WARNING_INTERVAL = 60.0
 
@@ -57,6 +71,8 @@ class DeadLetter:
     """Its idempotency key. Empty if it has none."""
     reason: str
     """An outcome and its explanation, such as `FAILED: no such order`."""
+    headers: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """The headers to set on a copy of the message, so that it can be sent back safely."""
 
 
 class ConsumerOptions(TypedDict, total=False):
@@ -83,25 +99,34 @@ class ConsumerOptions(TypedDict, total=False):
 
 
 @dataclass(frozen=True)
-class Delivery(Generic[Message]):
-    """A message, with the parts that every broker has."""
+class Call:
+    """The record that a message maps to."""
 
-    message: Message
-    body: bytes | None
-    headers: Mapping[str, Any]
     operation: str
-    """Used unless the options have one."""
-    broker_key: str | None
-    """Used unless the options or the headers give a key."""
+    key: str
+    options: dict[str, Any]
+    settings: Settings
+    released_key: str
+    """The key under which release 0.1.0 may have processed the message. Empty if it is the same."""
 
 
 @dataclass(frozen=True)
 class Decision:
-    """What the adapter must do with a message. `later`: it is unfinished, because of `retry_for` or a stop."""
+    """What the adapter must do with a message. `later`: it is unfinished, because a pause returned False."""
 
     action: Literal["ack", "later", "gap", "dead"]
     key: str
     reason: str = ""
+
+
+class _Effect(partial[Any]):
+    """Reports its start. As a `partial`, it keeps the return type of the application's function."""
+
+    on_start: Callable[[], None]
+
+    def __call__(self, /, *args: Any, **named: Any) -> Any:
+        self.on_start()
+        return super().__call__(*args, **named)
 
 
 class Consumer(Generic[Message]):
@@ -117,67 +142,173 @@ class Consumer(Generic[Message]):
         self._client, self._apply = client, apply
         self._key, self._operation = given.pop("key", None), given.pop("operation", None)
         if isinstance(self._operation, str):
-            self._operation = _shortened(self._operation, "operation")
+            self._operation = shortened(self._operation, "operation")
         self._functions = {name: given.pop(name) for name in _PLACEHOLDERS if callable(given.get(name))}
         self._options: dict[str, Any] = {**_DEFAULTS, **client._defaults, "wait": 0, **given}
-        self._warned_at = -_WARNING_INTERVAL
+        self.is_ordered = "stream" in self._options or "stream" in self._functions
+        self._is_hold = not self._options.get("repeatable") and self._options.get("ask") is None
+        self._breaker = Breaker()
+        self._running: set[bytes] = set()
+        """The addresses whose effect is running, or whose outcome the sidecar has not stored yet."""
+        self._warned_at: dict[str, float] = {}
         try:
             settings_of(self._operation or "", "key", self._options, {n: _PLACEHOLDERS[n] for n in self._functions})
         except OncewardError as error:
             raise ValueError(getattr(error, "reason", error)) from None
 
-    async def decide(self, delivery: Delivery[Message], *, retry_for: Duration, pause: Pause) -> Decision:
-        """Processes a message. Raises `ConsumerStopped` if the sidecar rejects the options."""
-        key, operation = "", self._operation or _shortened(delivery.operation, "operation")
-        try:
-            key = self._key_of(delivery)
-            options = self._options_of(delivery)
-            settings_of(operation, key, options)
-        except Exception as error:
-            return Decision("dead", key, reason_of("BAD_MESSAGE", error))
-        raised: list[Exception] = []
+    def call_of(self, delivery: Delivery[Message]) -> Call:
+        """Decodes the message and calls the functions of the options. Raises if the message cannot be read."""
+        delivery.decode()
+        key, released = (
+            delivery.default_keys() if self._key is None else (name_of(self._key(delivery.message), "key"), "")
+        )
+        operation, options = self._operation_of(delivery), self._options_of(delivery)
+        return Call(operation, key, options, settings_of(operation, key, options), released)
 
-        async def warn_and_pause(verdict: Verdict) -> bool:
-            if verdict.outcome is Outcome.UNKNOWN and verdict.error is not None:
-                raised[:] = [verdict.error]
-            self._warn(key, verdict)
-            return await pause(verdict)
+    async def decide(self, delivery: Delivery[Message], pause: Pause) -> Decision:
+        """Processes a message. Raises `ConsumerStopped` if the sidecar rejects the options.
 
-        with _trace_of(delivery.headers) as traceparent:
+        `pause` gets a verdict without an error while the whole consumer is paused, and one with `NotStored` while only
+        the Complete is retried.
+        """
+        while True:
+            try:
+                call = self.call_of(delivery)
+                break
+            except Exception as error:
+                if not is_transient(error):
+                    return Decision("dead", "", reason_of("BAD_MESSAGE", error))
+                reason = reason_of(Outcome.RETRYABLE, error)
+                self.warn("could not read a message, and will retry: %s", reason)
+                if not await pause(Verdict(Action.LATER, _POLL, error)):
+                    return Decision("later", "", reason)
+        with trace_of(delivery.headers) as traceparent:
             if traceparent is not None:
-                options["traceparent"] = lambda: traceparent
-            sidecar, args = self._client._sidecar, (delivery.message,)
-            verdict = await handle_message(
-                sidecar, (operation, key), self._apply, args, options, retry_for=retry_for, pause=warn_and_pause
-            )
-        return _decision(key, verdict, raised)
+                call.options["traceparent"] = lambda: traceparent
+            if call.released_key and (decision := await self._decide_as_released(delivery, call, pause)) is not None:
+                return decision
+            return _decision(call.key, *await self._handle(delivery.message, call, pause))
 
-    def _key_of(self, delivery: Delivery[Message]) -> str:
-        if self._key is not None:
-            return _name(self._key(delivery.message), "key")
-        key = delivery.headers.get(KEY_HEADER)
-        if key is None and not delivery.broker_key:
-            raise ValueError(f"the message has no id: set one or the header {KEY_HEADER}, or pass key=…")
-        return _name(delivery.broker_key if key is None else key, "key")
+    async def _decide_as_released(self, delivery: Delivery[Message], call: Call, pause: Pause) -> Decision | None:
+        """Continues with the record that release 0.1.0 created for this message. None if there is no such record."""
+        key, sidecar = call.released_key, self._client._sidecar()
+        call = replace(call, key=key, settings=settings_of(call.operation, key, call.options))
+        request = SessionRequest(get=GetRequest(address=call.settings.begin.address))
+        while True:
+            try:
+                if not (await sidecar.ask(request, call.settings.traceparent, sidecar.call_timeout)).get.found:
+                    return None
+                break
+            except CallError as error:
+                reason = error.reason(sidecar.runtime.connection.address)
+                verdict = verdict_of(NotRun(error.outcome, error.retry_delay, reason))
+            if verdict.action is not Action.LATER or not await self._warn_and_pause(key, verdict, pause):
+                return _decision("", verdict, None)
+        verdict, raised = await self._handle(delivery.message, call, pause)
+        return None if verdict.outcome is Outcome.MISMATCH else _decision(key, verdict, raised)
+
+    async def _handle(self, message: Message, call: Call, pause: Pause) -> tuple[Verdict, Exception | None]:
+        """Returns the verdict, and the last error that left the outcome unknown."""
+        address = call.settings.begin.address.SerializeToString()
+        raised: Exception | None = None
+        has_run = False
+
+        def on_start() -> None:
+            nonlocal has_run
+            has_run = True
+            self._running.add(address)
+
+        def on_end(verdict: Verdict | None) -> None:
+            nonlocal has_run
+            if not has_run:
+                self._breaker.skipped(message)
+                return
+            has_run = False
+            self._running.discard(address)
+            if verdict is not None and verdict.outcome is Outcome.DONE:
+                self._breaker.succeeded()
+            elif verdict is not None and verdict.outcome is Outcome.UNKNOWN and self._is_hold:
+                self._breaker.failed(message)
+
+        async def before_retry(verdict: Verdict) -> bool:
+            nonlocal raised
+            if isinstance(verdict.error, NotStored):
+                return await self._warn_and_pause(call.key, verdict, pause)
+            on_end(verdict)
+            raised = verdict.error if verdict.outcome is Outcome.UNKNOWN else raised
+            return await self._warn_and_pause(call.key, verdict, pause) and await self._admit(message, address, pause)
+
+        if not await self._admit(message, address, pause):
+            return verdict_of(Retryable("the consumer has not started the effect yet")), None
+        verdict: Verdict | None = None
+        effect = _Effect(self._apply)
+        effect.on_start = on_start
+        try:
+            names, options = (call.operation, call.key), call.options
+            verdict = await handle_message(
+                self._client._sidecar, names, effect, (message,), options, retry_for=math.inf, pause=before_retry
+            )
+            return verdict, raised
+        finally:
+            on_end(verdict)
+
+    async def _admit(self, message: Message, address: bytes, pause: Pause) -> bool:
+        """Waits until the message may call Begin.
+
+        A duplicate waits here for the first delivery, because after an outage its Begin could overtake that Complete.
+        """
+        while True:
+            if address in self._running:
+                verdict = Verdict(Action.LATER, _POLL, NotRun(Outcome.IN_PROGRESS))
+            elif left := self._breaker.admit(message):
+                verdict = Verdict(Action.LATER, min(left, _POLL))
+            else:
+                return True
+            if not await pause(verdict):
+                return False
+
+    def copy_headers(self, delivery: Delivery[Message], decision: Decision) -> dict[str, str]:
+        """The headers to set on any copy of the message."""
+        # Without `key`, the record's key is the default key, or that of release 0.1.0 if the record is that old.
+        return delivery.copy_headers(decision.reason, decision.key if self._key is None else "")
+
+    def dead_letter_of(self, delivery: Delivery[Message], decision: Decision) -> DeadLetter:
+        headers = self.copy_headers(delivery, decision) | ({RECORD_KEY_HEADER: decision.key} if decision.key else {})
+        headers[OPERATION_HEADER] = self._operation_of(delivery)
+        return DeadLetter(decision.key or headers.get(KEY_HEADER, ""), decision.reason, headers)
+
+    def is_replaced(self, name: str, letter: DeadLetter) -> bool:
+        """Whether a dead letter drops this header. Another spelling of the key's name stays if `key` may read it."""
+        is_key = (name.lower() if self._key is None else name) == KEY_HEADER
+        return name in OWN_HEADERS or (is_key and KEY_HEADER in letter.headers)
+
+    def _operation_of(self, delivery: Delivery[Message]) -> str:
+        return self._operation or shortened(delivery.operation, "operation")
 
     def _options_of(self, delivery: Delivery[Message]) -> dict[str, Any]:
-        own = {"fingerprint": delivery.body} | {name: get(delivery.message) for name, get in self._functions.items()}
+        body = _NULL_FINGERPRINT if delivery.body is None else delivery.body
+        own = {"fingerprint": body} | {name: get(delivery.message) for name, get in self._functions.items()}
         if own["fingerprint"] is None:
             del own["fingerprint"]
         elif isinstance(own["fingerprint"], bytes) and len(own["fingerprint"]) > _FINGERPRINT_BYTES_MAX:
             own["fingerprint"] = hashlib.sha256(own["fingerprint"]).digest()
         if "stream" in own:
-            own["stream"] = _name(own["stream"], "stream")
+            own["stream"] = name_of(own["stream"], "stream")
         for name in own.keys() & {"place", "version"}:
             if not isinstance(number := own[name], int) or not 0 <= number <= _SEQUENCE_MAX:
                 raise ValueError(f"the {name} is {number!r}, but must be an integer from 0 to {_SEQUENCE_MAX}")
         return self._options | own
 
-    def _warn(self, key: str, verdict: Verdict) -> None:
-        """At most once a minute, so that an outage does not flood the log."""
-        if verdict.outcome is not Outcome.IN_PROGRESS and monotonic() - self._warned_at >= _WARNING_INTERVAL:
-            self._warned_at = monotonic()
-            log.warning("retrying the message %r: %s", key, reason_of(verdict.outcome, verdict.error))
+    async def _warn_and_pause(self, key: str, verdict: Verdict, pause: Pause) -> bool:
+        if verdict.outcome is not Outcome.IN_PROGRESS:
+            self.warn("retrying the message %r: %s", key, reason_of(verdict.outcome, verdict.error))
+        return await pause(verdict)
+
+    def warn(self, text: str, *args: object) -> None:
+        """Logs each text at most once a minute, so that an outage does not flood the log."""
+        if monotonic() - self._warned_at.get(text, -math.inf) >= _WARNING_INTERVAL:
+            self._warned_at[text] = monotonic()
+            log.warning(text, *args)
 
 
 def checked_duration(name: str, value: Duration) -> float:
@@ -187,7 +318,7 @@ def checked_duration(name: str, value: Duration) -> float:
     return seconds
 
 
-def _decision(key: str, verdict: Verdict, raised: list[Exception]) -> Decision:
+def _decision(key: str, verdict: Verdict, raised: Exception | None) -> Decision:
     outcome = verdict.outcome
     if verdict.action is Action.DEAD and outcome is Outcome.REFUSED:
         raise ConsumerStopped(f"an option of the consumer is invalid: {verdict.error}") from verdict.error
@@ -196,7 +327,7 @@ def _decision(key: str, verdict: Verdict, raised: list[Exception]) -> Decision:
             log.warning("the message %r: %s", key, verdict.error)
         return Decision("ack", key)
     # The sidecar does not store the text of an error that left the outcome unknown.
-    last = f"last error: {raised[0]!r}; " if raised and outcome is Outcome.UNRESOLVED else ""
+    last = f"last error: {raised!r}; " if raised is not None and outcome is Outcome.UNRESOLVED else ""
     reason = reason_of(outcome, verdict.error, last)
     if verdict.action is Action.LATER:
         return Decision("gap" if outcome is Outcome.GAP else "later", key, reason)
@@ -208,22 +339,8 @@ def reason_of(outcome: str, error: Exception | None, prefix: str = "") -> str:
     return f"{outcome}: {prefix}{text}"[:_REASON_MAX].encode(errors="replace").decode()
 
 
-def _name(value: Any, kind: str) -> str:
-    """A key or stream from a message, as the sidecar accepts it."""
-    if isinstance(value, (bytes, bytearray)):
-        value = value.decode()
-    if isinstance(value, bool) or not isinstance(value, (str, int, UUID)) or value == "":
-        raise ValueError(f"the {kind} is {value!r}, but must be a non-empty string, an integer or a UUID")
-    return _shortened(str.__str__(value) if isinstance(value, str) else str(value), kind)
-
-
-def _shortened(text: str, kind: str) -> str:
-    encoded = text.encode()
-    return text if len(encoded) <= LIMITS[kind] else f"sha256:{hashlib.sha256(encoded).hexdigest()}"
-
-
 @contextmanager
-def _trace_of(headers: Mapping[str, Any]) -> Iterator[str | None]:
+def trace_of(headers: Mapping[str, Any]) -> Iterator[str | None]:
     """Yields the message's trace context. If the application uses OpenTelemetry, also makes it the current one."""
     found = {name: headers.get(name) for name in ("traceparent", "tracestate")}
     carrier = {n: v.decode(errors="replace") if isinstance(v, bytes) else str(v) for n, v in found.items() if v}

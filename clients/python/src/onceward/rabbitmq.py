@@ -4,33 +4,32 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import math
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from aio_pika.abc import AbstractIncomingMessage, AbstractQueue, AbstractRobustChannel, DeliveryMode
+from aio_pika.abc import AbstractIncomingMessage, AbstractQueue, AbstractRobustChannel
 from aiormq import spec
 
 from ._client import AsyncClient
 from ._consumer import (
     HOLD_FOR,
-    KEY_HEADER,
-    REASON_HEADER,
     SHUTDOWN_WAIT,
     STOP,
     Consumer,
     ConsumerOptions,
     ConsumerStopped,
     DeadLetter,
-    Decision,
-    Delivery,
     checked_duration,
     log,
 )
+from ._errors import NotStored
 from ._handle import Action, Verdict, pause_unless
 from ._options import Duration
+from ._queues.amqp_copies import Copies
+from ._queues.delivery import KEY_HEADER, OWN_HEADERS, Delivery, first_origin
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -39,9 +38,13 @@ DeadLetters = str | Callable[[AbstractIncomingMessage, DeadLetter], Any]
 
 _GAP_HEADER = "onceward-gap-since"
 """When a republished message first met a gap, in milliseconds since the epoch."""
-_NOT_COPIED = frozenset({"CC", "BCC", "x-delivery-count", _GAP_HEADER})
+_NOT_COPIED = frozenset({"CC", "BCC", "x-delivery-count", _GAP_HEADER, *OWN_HEADERS})
 """CC and BCC would route a copy to further queues."""
 _PREFETCH_MAX = 65_535
+_WAITING_MAX = 1000
+_WAITING_BYTES_MAX = 64 * 1024 * 1024
+"""While the waiting messages are over either limit, the consumer fetches no messages to replace them."""
+_RENEW_INTERVAL = 0.1
 _outliving: set[asyncio.Task[None]] = set()
 """Keeps alive the effects that were still running when their consumer returned."""
 
@@ -60,8 +63,8 @@ async def consume(
     """Runs `apply(message)` once for each message and acknowledges it, until cancelled or `stop` is set.
 
     `dead_letters` is the name of an existing queue, a function of the message and a `DeadLetter`, or "stop".
-    `concurrency` becomes the prefetch count of the queue's channel. A message that cannot be finished within
-    `hold_for` is republished to the tail of the queue.
+    Up to `concurrency` effects run at a time, and it becomes the prefetch count of the queue's channel. A message that
+    waits for a retry does not count, and is republished to the tail of the queue after `hold_for`.
 
     Raises `ConsumerStopped` if the sidecar rejects an option or a channel that is not robust closes.
     """
@@ -73,7 +76,8 @@ async def consume(
         raise ValueError(f"concurrency is {concurrency!r}, but must be an integer from 1 to {_PREFETCH_MAX}")
     if not queue.channel.publisher_confirms:
         raise ValueError("the queue's channel needs publisher_confirms=True, or a dead letter could be lost")
-    run = _Run(Consumer(client, apply, options), queue, dead_letters, checked_duration("hold_for", hold_for))
+    consumer = Consumer(client, apply, options)
+    run = _Run(consumer, queue, dead_letters, concurrency, checked_duration("hold_for", hold_for))
     if isinstance(dead_letters, str) and dead_letters != STOP:
         await queue.channel.get_queue(dead_letters, ensure=True)
     await queue.channel.set_qos(prefetch_count=concurrency)
@@ -88,6 +92,7 @@ class _Run:
         consumer: Consumer[AbstractIncomingMessage],
         queue: AbstractQueue,
         dead_letters: DeadLetters,
+        concurrency: int,
         hold_for: float,
     ) -> None:
         self._consumer, self._queue, self._dead_letters, self._hold_for = consumer, queue, dead_letters, hold_for
@@ -98,21 +103,28 @@ class _Run:
         self._tasks: set[asyncio.Task[None]] = set()
         self._unfinished: list[AbstractIncomingMessage] = []
         self._is_cancelled = False
-        # aiormq matches a returned message to its publish by the message id, which duplicates share.
-        self._publishing = asyncio.Lock()
+        self._copies = Copies()
+        self._concurrency, self._slots = concurrency, asyncio.Semaphore(concurrency)
+        self._tag = ""
+        self._renewing = asyncio.Lock()
+        self._held: dict[int, AbstractIncomingMessage] = {}
+        """The unfinished messages, by `id`."""
+        self._waiting: dict[int, AbstractIncomingMessage] = {}
+        """Those of them that need no slot at the moment."""
 
     async def until(self, stop: asyncio.Event) -> None:
         channel = self._queue.channel
         underlay = await channel.get_underlay_channel()
         self._operation = f"{underlay.connection.url.path.strip('/')}/{self._queue.name}"
-        tag = await self._queue.consume(self._receive)
+        self._tag = await self._queue.consume(self._receive)
 
         def on_cancel(frame: spec.Basic.Cancel) -> None:
-            if frame.consumer_tag == tag and not isinstance(channel, AbstractRobustChannel):
+            if frame.consumer_tag == self._tag and not isinstance(channel, AbstractRobustChannel):
                 self._fail(ConsumerStopped(f"the broker cancelled the consumer: was {self._queue.name} deleted?"))
 
         underlay.on_consumer_cancel_callbacks.add(on_cancel)
         ends = [asyncio.ensure_future(end) for end in (channel.closed(), stop.wait(), self._stopping.wait())]
+        renewals = asyncio.create_task(self._renew_subscriptions())
         try:
             await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
             if ends[0].done() and not stop.is_set():
@@ -121,19 +133,45 @@ class _Run:
             for end in ends:
                 end.cancel()
             underlay.on_consumer_cancel_callbacks.discard(on_cancel)
-            await self._shut_down(tag)
+            await self._shut_down(renewals)
         if self._failure is not None:
             raise self._failure
 
-    async def _shut_down(self, tag: str) -> None:
+    async def _renew_subscriptions(self) -> None:
+        """Replaces a subscription whose prefetch window is filled by waiting messages. They stay unacknowledged.
+
+        A subscription's prefetch count cannot change, and a larger one would withhold messages from other consumers.
+        """
+        while await self._pause(Verdict(Action.LATER, _RENEW_INTERVAL)):
+            if self._is_starved():
+                async with self._renewing:
+                    await _logged("fetch further messages", self._renew_subscription())
+
+    def _is_starved(self) -> bool:
+        waiting = self._waiting.values()
+        return (
+            len(self._held) - len(waiting) < self._concurrency
+            and len(waiting) < _WAITING_MAX
+            and sum(m.consumer_tag == self._tag and _is_held(m) for m in self._held.values()) >= self._concurrency
+            and sum(len(message.body) for message in waiting) < _WAITING_BYTES_MAX
+        )
+
+    async def _renew_subscription(self) -> None:
+        # In this order, because an auto-delete queue is deleted with its last consumer.
+        full, self._tag = self._tag, await self._queue.consume(self._receive)
+        await self._queue.cancel(full)
+
+    async def _shut_down(self, renewals: asyncio.Task[None]) -> None:
         self._stopping.set()
-        await _logged("cancel the consumer", asyncio.wait_for(self._queue.cancel(tag), SHUTDOWN_WAIT))
+        await _logged("renew the subscription", asyncio.wait_for(renewals, SHUTDOWN_WAIT))
+        await _logged("cancel the consumer", asyncio.wait_for(self._queue.cancel(self._tag), SHUTDOWN_WAIT))
         self._is_cancelled = True
         if self._tasks:
             await asyncio.wait(self._tasks, timeout=SHUTDOWN_WAIT)
         for task in self._tasks:
             _outliving.add(task)
             task.add_done_callback(_outliving.discard)
+        await self._copies.close()
         await self._requeue()
 
     async def _requeue(self) -> None:
@@ -152,32 +190,55 @@ class _Run:
         task.add_done_callback(self._tasks.discard)
 
     async def _process(self, message: AbstractIncomingMessage) -> None:
-        is_finished = False
+        deadline = time.monotonic() + self._hold_for
+        is_finished, self._held[id(message)] = False, message
         try:
-            is_finished = not self._stopping.is_set() and await self._finish(message)
+            async with self._slots:
+                is_finished = not self._stopping.is_set() and await self._finish(message, deadline)
         except Exception as error:
             self._fail(error)
         except asyncio.CancelledError:  # Such as from a task that the effect awaited. The message must not stay held.
             self._fail(ConsumerStopped("an effect was cancelled"))
             raise
         finally:
+            del self._held[id(message)]
             if not is_finished and _is_held(message):
                 self._unfinished.append(message)
-        await (_logged("acknowledge a message", message.ack()) if is_finished else self._requeue())
+        # An acknowledgement during a renewal could cause a delivery to the cancelled subscription, which aiormq drops.
+        async with self._renewing:
+            await (_logged("acknowledge a message", message.ack()) if is_finished else self._requeue())
 
-    async def _finish(self, message: AbstractIncomingMessage) -> bool:
+    @asynccontextmanager
+    async def _without_slot(self, message: AbstractIncomingMessage) -> AsyncIterator[None]:
+        self._waiting[id(message)] = message
+        self._slots.release()
+        try:
+            yield
+        finally:
+            del self._waiting[id(message)]
+            await self._slots.acquire()
+
+    async def _finish(self, message: AbstractIncomingMessage, deadline: float) -> bool:
         """Returns whether the message may be acknowledged."""
 
         async def pause(verdict: Verdict) -> bool:
-            return await self._pause(verdict) and _is_held(message)
+            async with self._without_slot(message):
+                await self._pause(verdict)
+            return not self._stopping.is_set() and _is_held(message)
 
         async def pause_while_holding(verdict: Verdict) -> bool:
-            delay = min(verdict.delay, deadline - time.monotonic())
-            return delay > 0 and await pause(replace(verdict, delay=delay))
+            if isinstance(verdict.error, NotStored):  # A copy or a redelivery would not know the effect's outcome.
+                return await self._pause(verdict)
+            if (delay := min(verdict.delay, deadline - time.monotonic())) <= 0:
+                return False
+            if verdict.error is None:  # Further messages would have to wait too.
+                return await self._pause(verdict) and _is_held(message)
+            return await pause(replace(verdict, delay=delay))
 
-        deadline = time.monotonic() + self._hold_for
-        delivery = Delivery(message, message.body, message.headers, self._operation, message.message_id)
-        decision = await self._consumer.decide(delivery, retry_for=math.inf, pause=pause_while_holding)
+        if not _is_held(message):
+            return False
+        delivery = self._delivery_of(message)
+        decision = await self._consumer.decide(delivery, pause_while_holding)
         if decision.action == "ack":
             return True
         now = int(time.time() * 1000)
@@ -187,33 +248,44 @@ class _Run:
             if self._dead_letters == STOP:
                 raise ConsumerStopped(f"the message {decision.key!r} cannot be processed: {decision.reason}")
             log.warning("dead-lettering the message %r: %s", decision.key, decision.reason)
-            return await _retried(lambda: self._dead_letter(message, decision), pause)
+            letter = self._consumer.dead_letter_of(delivery, decision)
+            return await _retried(lambda: self._dead_letter(message, letter), pause)
         # Unlike a requeue, a copy does not count towards the queue's delivery limit.
-        headers = {_GAP_HEADER: since} if decision.action == "gap" else {}
+        added = self._consumer.copy_headers(delivery, decision)
+        if not decision.key:  # The header would hide a key of release 0.1.0 that has not been looked up yet.
+            added.pop(KEY_HEADER, None)
+        headers = _copied_headers(message) | added | ({_GAP_HEADER: since} if decision.action == "gap" else {})
         if not await pause(Verdict(Action.LATER, 1.0)):
             return False
-        return await _retried(lambda: self._copy(message, self._queue.name, decision, headers), pause)
+        return await _retried(lambda: self._copy(message, self._queue.name, headers), pause)
 
-    async def _dead_letter(self, message: AbstractIncomingMessage, decision: Decision) -> None:
+    def _delivery_of(self, message: AbstractIncomingMessage) -> Delivery[AbstractIncomingMessage]:
+        """Also gives a copy the exchange and routing key of its original."""
+        origin = {
+            "queue": self._queue.name,
+            "exchange": message.exchange or "",
+            "routingKey": message.routing_key or "",
+        }
+        if not message.exchange:  # Copies arrive through the default exchange.
+            origin = first_origin(message.headers, origin, "queue")
+            writable: Any = message  # Only the concrete class has slots for these.
+            writable.exchange, writable.routing_key = origin["exchange"], origin["routingKey"]
+        return Delivery(message, message.body, message.headers, self._operation, message.message_id, origin)
+
+    async def _dead_letter(self, message: AbstractIncomingMessage, letter: DeadLetter) -> None:
         if isinstance(self._dead_letters, str):
-            await self._copy(message, self._dead_letters, decision, {})
-        elif inspect.isawaitable(result := self._dead_letters(message, DeadLetter(decision.key, decision.reason))):
+            kept = {n: v for n, v in _copied_headers(message).items() if not self._consumer.is_replaced(n, letter)}
+            await self._copy(message, self._dead_letters, {**kept, **letter.headers})
+        elif inspect.isawaitable(result := self._dead_letters(message, letter)):
             await result
 
-    async def _copy(self, message: AbstractIncomingMessage, queue: str, why: Decision, headers: dict[str, Any]) -> None:
-        properties = message.properties
-        properties.headers = {name: value for name, value in message.headers.items() if name not in _NOT_COPIED}
-        properties.headers |= headers | {REASON_HEADER: why.reason} | ({KEY_HEADER: why.key} if why.key else {})
-        properties.delivery_mode = DeliveryMode.PERSISTENT.value
-        properties.user_id = None  # The broker rejects any user but the publisher.
-        if queue != self._queue.name:
-            properties.expiration = None
-        async with self._publishing:
-            reply = await message.channel.basic_publish(
-                message.body, routing_key=queue, properties=properties, mandatory=True
-            )
-        if not isinstance(reply, spec.Basic.Ack):
-            raise LookupError(f"the queue {queue} does not exist")
+    async def _copy(self, message: AbstractIncomingMessage, queue: str, headers: dict[str, Any]) -> None:
+        async with self._without_slot(message):
+            await self._copies.publish(message, queue, headers, expires=queue == self._queue.name)
+
+
+def _copied_headers(message: AbstractIncomingMessage) -> dict[str, Any]:
+    return {name: value for name, value in message.headers.items() if name not in _NOT_COPIED}
 
 
 def _is_held(message: AbstractIncomingMessage) -> bool:

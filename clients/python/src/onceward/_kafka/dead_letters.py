@@ -9,12 +9,10 @@ from typing import Any
 
 from confluent_kafka import KafkaError, KafkaException, Message, Producer
 
-from .._consumer import KEY_HEADER, REASON_HEADER, STOP, ConsumerStopped, DeadLetter
+from .._consumer import STOP, Consumer, ConsumerStopped, DeadLetter
+from .records import headers_of
+from .settings import connection_settings
 
-_CONSUMER_ONLY = re.compile(
-    r"group\.|session\.|heartbeat\.|auto\.(commit|offset)|enable\.(auto|partition)|fetch\.|queued\.|partition\."
-    r"|max\.(poll|partition)|isolation\.|check\.crcs|coordinator\.|on_commit|transactional\.id"
-)
 # The topic's size limit decides, and it applies after compression, as it did to the original.
 _DEFAULTS = {"message.timeout.ms": 10_000, "message.max.bytes": 32 << 20, "compression.type": "gzip", "linger.ms": 0}
 
@@ -22,23 +20,24 @@ _DEFAULTS = {"message.timeout.ms": 10_000, "message.max.bytes": 32 << 20, "compr
 class DeadLetterTopic:
     """Connects at the first dead letter, with the connection and security settings of the consumer."""
 
-    def __init__(self, topic: str, config: Mapping[str, Any]) -> None:
+    def __init__(self, topic: str, config: Mapping[str, Any], consumer: Consumer[Message]) -> None:
         if not re.fullmatch(r"[\w.-]{1,249}", topic, re.ASCII):
             raise ValueError(f"dead_letters is not a valid topic name: {topic!r}")
-        shared = {name: value for name, value in config.items() if not _CONSUMER_ONLY.match(name)}
-        self._topic, self._config = topic, {**_DEFAULTS, **shared, "acks": "all"}
+        self._topic, self._config = topic, {**_DEFAULTS, **connection_settings(config), "acks": "all"}
+        self._consumer = consumer
         self._lock = threading.Lock()
         self._producer: Producer | None = None
 
     @classmethod
-    def of(cls, destination: str, config: Mapping[str, Any]) -> Callable[[Message, DeadLetter], object]:
+    def of(
+        cls, destination: str, config: Mapping[str, Any], consumer: Consumer[Message]
+    ) -> Callable[[Message, DeadLetter], object]:
         """The function for a topic's name, or for "stop"."""
-        return _stop if destination == STOP else cls(destination, config).copy
+        return _stop if destination == STOP else cls(destination, config, consumer).copy
 
     def copy(self, message: Message, letter: DeadLetter) -> None:
         """Returns once all in-sync replicas have the copy."""
-        added = {REASON_HEADER: letter.reason} | ({KEY_HEADER: letter.key} if letter.key else {})
-        headers: list[tuple[str, Any]] = [header for header in headers_of(message) if header[0] not in added]
+        headers = [header for header in headers_of(message) if not self._consumer.is_replaced(header[0], letter)]
         reports: list[KafkaError | None] = []
         with self._lock:
             if self._producer is None:
@@ -47,19 +46,13 @@ class DeadLetterTopic:
             self._topic,
             message.value(),
             message.key(),
-            headers=[*headers, *added.items()],
+            headers=[*headers, *letter.headers.items()],
             on_delivery=lambda error, _: reports.append(error),
         )
         while not reports:
             self._producer.poll(0.1)
         if reports[0] is not None:
             raise KafkaException(reports[0])
-
-
-def headers_of(message: Message) -> list[tuple[str, Any]]:
-    """The headers in order. A name may repeat."""
-    headers = message.headers() or []
-    return list(headers.items() if isinstance(headers, dict) else headers)
 
 
 def _stop(message: Message, letter: DeadLetter) -> None:

@@ -7,20 +7,24 @@ import threading
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from itertools import islice
 from time import monotonic
-from typing import Any
 
 from confluent_kafka import Message
 
-from .._consumer import KEY_HEADER, Consumer, ConsumerStopped, DeadLetter, Decision, Delivery, log, reason_of
+from .._consumer import Consumer, ConsumerStopped, DeadLetter, Decision, log
 from .._errors import Outcome
 from .._handle import Verdict
+from .._queues.delivery import Delivery
 from .._transport.runtime import run_blocking
-from .dead_letters import headers_of
+from .batches import Batches
 
 _QUEUED_RECORDS_MAX = 2000
 _QUEUED_BYTES_MAX = 2 * 1024 * 1024
 """The partition is paused beyond either limit, and resumed at half, because a pause discards what is prefetched."""
+_BATCH_RECORDS_MAX = 50
+_BATCH_WAIT = 0.02
+"""How long a batch waits for further records, in seconds."""
 _PAUSE = 1.0
 _PAUSE_MAX = 60.0
 
@@ -30,10 +34,10 @@ class Processing:
     """What the partitions of one consumer share."""
 
     consumer: Consumer[Message]
-    group: str
-    decode: Callable[[bytes], Any] | None
+    delivery_of: Callable[[Message], Delivery[Message]]
     dead_letter: Callable[[Message, DeadLetter], object]
     gap_timeout: float
+    batches: Batches | None
     slots: threading.Semaphore
     """Held while a record is processed, but not while it waits for a retry."""
     failures: list[BaseException] = field(default_factory=list)
@@ -41,13 +45,14 @@ class Processing:
 
 
 class Partition:
-    """The poll loop adds records and takes the last finished one."""
+    """The poll loop adds records and reads the progress."""
 
     def __init__(self, processing: Processing) -> None:
         self._processing = processing
         self._changed = threading.Condition()
         self._stopped = threading.Event()
-        self._queue: deque[Message] = deque()
+        self._queue: deque[tuple[Message, int]] = deque()
+        """The unfinished records, with their sizes."""
         self._queued_bytes = 0
         self._finished: Message | None = None
         self._thread = threading.Thread(target=self._work, name="onceward-kafka", daemon=False)
@@ -55,18 +60,19 @@ class Partition:
 
     def add(self, message: Message) -> None:
         with self._changed:
-            self._queue.append(message)
+            self._queue.append((message, len(message)))
             self._queued_bytes += len(message)
-            self._changed.notify()
+            if len(self._queue) in (1, _BATCH_RECORDS_MAX):
+                self._changed.notify()
 
     def is_full(self, is_paused: bool) -> bool:
         share = max(len(self._queue) / _QUEUED_RECORDS_MAX, self._queued_bytes / _QUEUED_BYTES_MAX)
-        return share >= (0.5 if is_paused else 1)
+        return len(self._queue) > 1 and share >= (0.5 if is_paused else 1)
 
-    def take_finished(self) -> Message | None:
+    def progress(self) -> tuple[Message | None, bool]:
+        """The last finished record, and whether all records are finished."""
         with self._changed:
-            finished, self._finished = self._finished, None
-            return finished
+            return self._finished, not self._queue
 
     def stop(self) -> None:
         """Starts nothing new. A running effect continues."""
@@ -79,52 +85,53 @@ class Partition:
 
     def _work(self) -> None:
         try:
-            while (message := self._next()) is not None:
+            while messages := self._peek():
                 with self._processing.slots:
-                    if self._stopped.is_set() or not self._finish(message):
+                    if self._stopped.is_set() or not self._process(messages):
                         return
-                with self._changed:
-                    self._finished = message
         except BaseException as error:
             self._processing.failures.append(error)
 
-    def _next(self) -> Message | None:
+    def _peek(self) -> list[Message]:
+        """Waits for the next records. Empty after `stop`."""
+        size = 1 if self._processing.batches is None else _BATCH_RECORDS_MAX
         with self._changed:
             self._changed.wait_for(lambda: self._queue or self._stopped.is_set())
-            if self._stopped.is_set():
-                return None
-            self._queued_bytes -= len(self._queue[0])
-            return self._queue.popleft()
+            self._changed.wait_for(lambda: len(self._queue) >= size or self._stopped.is_set(), _BATCH_WAIT)
+            return [] if self._stopped.is_set() else [message for message, _ in islice(self._queue, size)]
 
-    def _finish(self, message: Message) -> bool:
+    def _process(self, messages: list[Message]) -> bool:
+        """Finishes one or more of the first records. False only after `stop`."""
+        processing = self._processing
+        deliveries = [processing.delivery_of(message) for message in messages]
+        applied = processing.batches.apply_many(processing.consumer, deliveries) if processing.batches else [False]
+        for delivery, is_applied in zip(deliveries, applied, strict=False):
+            if not is_applied and (self._stopped.is_set() or not self._finish(delivery)):
+                return False
+            with self._changed:
+                self._finished, size = self._queue.popleft()
+                self._queued_bytes -= size
+        return True
+
+    def _finish(self, delivery: Delivery[Message]) -> bool:
         """Returns whether the record may be committed. False only after `stop`."""
         gap_until = math.inf
-        while (decision := self._decide(message)).action in ("gap", "later"):
+        while (decision := self._decide(delivery)).action in ("gap", "later"):
             if decision.action == "gap":
                 gap_until = min(gap_until, monotonic() + self._processing.gap_timeout)
                 if monotonic() >= gap_until:
                     break
             if not self._wait(_PAUSE):
                 return False
-        return decision.action == "ack" or self._dead_letter(message, DeadLetter(decision.key, decision.reason))
+        if decision.action == "ack":
+            return True
+        return self._dead_letter(delivery.message, self._processing.consumer.dead_letter_of(delivery, decision))
 
-    def _decide(self, message: Message) -> Decision:
-        processing, raw, headers = self._processing, message.value(), dict(headers_of(message))
-        key = ""
+    def _decide(self, delivery: Delivery[Message]) -> Decision:
         try:
-            key = _default_key(message, headers)
-            if processing.decode is not None and raw is not None:
-                message.set_value(processing.decode(raw))
-        except (ConnectionError, TimeoutError) as error:  # Such as from a schema registry.
-            log.warning("could not decode the message %r, and will retry: %r", key, error)
-            return Decision("later", key)
-        except Exception as error:
-            return Decision("dead", key if headers.get(KEY_HEADER) is None else "", reason_of("BAD_MESSAGE", error))
-        try:
-            delivery = Delivery(message, raw, headers, f"{processing.group}/{message.topic()}", key)
-            return run_blocking(processing.consumer.decide(delivery, retry_for=math.inf, pause=self._pause))
+            return run_blocking(self._processing.consumer.decide(delivery, self._pause))
         finally:
-            message.set_value(raw)
+            delivery.message.set_value(delivery.body)
 
     def _dead_letter(self, message: Message, letter: DeadLetter) -> bool:
         delay = _PAUSE
@@ -154,12 +161,3 @@ class Partition:
         finally:
             self._processing.slots.acquire()
         return not self._stopped.is_set()
-
-
-def _default_key(message: Message, headers: dict[str, Any]) -> str:
-    """The CloudEvents source and ID, or else the position. Its timestamp keeps a re-created topic's records apart."""
-    if headers.get(KEY_HEADER) is not None or headers.get("ce_source") is None or headers.get("ce_id") is None:
-        return f"{message.topic()}/{message.partition()}/{message.offset()}/{message.timestamp()[1]}"
-    if not headers["ce_source"] or not headers["ce_id"]:
-        raise ValueError("the header ce_source or ce_id is empty")
-    return f"{headers['ce_source'].decode()} {headers['ce_id'].decode()}"

@@ -1,0 +1,231 @@
+"""The Python adapter in process, on a real Kafka. record-cases.ts has the cases that all adapters share."""
+
+import contextlib
+import json
+import os
+import re
+import subprocess
+import sys
+import threading
+import time
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
+from uuid import uuid4
+
+import httpx
+import pytest
+from support import record_of, until
+from test_outages import Relay
+from topics import BROKERS, Topic, admin, create, keyed
+
+import onceward
+import onceward.kafka
+from onceward import _complete
+from onceward._transport import recovery
+from onceward.v1.types_pb2 import Record
+
+ROOT = Path(__file__).parents[3]
+RELEASED_CONSUMER = """
+import sys, threading, onceward, onceward.kafka
+brokers, topic, stop = *sys.argv[1:], threading.Event()
+def apply(message):
+    if message.value() == b"retry":
+        raise onceward.Retryable("busy", after=0.001)
+    if message.value() == b"last":
+        stop.set()
+config = {"bootstrap.servers": brokers, "group.id": "released" + topic}
+options = {"operation": topic, "dead_letters": topic + ".dead", "max_attempts": 1, "stop": stop}
+onceward.kafka.consume(onceward.Client(), config, [topic], apply, **options)
+"""
+
+
+def fatal(message):
+    raise onceward.Fatal("no such order")
+
+
+def test_a_key_in_any_case_or_binary_is_used_and_null_has_a_fingerprint(topic):
+    binary = b"\xff" + bytes(15)
+    topic.send(keyed("a", name="Idempotency-Key"), keyed("a", name="IDEMPOTENCY-KEY"), keyed("a"))
+    topic.send(("b", [("idempotency-key", "b"), ("Idempotency-Key", "a")]), ("c", {"Idempotency-Key": ""}))
+    topic.send(keyed("d", binary), keyed("d", binary.hex()))
+    topic.send(keyed(None, "a"), keyed(None, "null"), keyed(None, "null"), keyed("e", "null"), keyed(b"", "null"))
+    with topic.consuming():
+        topic.drained()
+    assert topic.applied == ["a", "b", "c", "d", None]
+    assert topic.reasons() == [(None, "MISMATCH"), (b"e", "MISMATCH"), (b"", "MISMATCH")]
+
+
+def test_a_dead_letter_names_its_default_key_its_first_origin_and_its_record(topic):
+    forwarded = {"onceward-origin": '{"topic":"other","partition":0,"offset":9}', "onceward-key": "stale"}
+    topic.send("a", ("b", {"Idempotency-Key": "B"} | forwarded), (b"\xff", forwarded))
+    with topic.consuming(fatal, key=lambda message: f"own-{message.value().decode()}"):
+        topic.drained()
+        topic.send(topic.dead_letters()[0])
+        topic.drained()
+    a, b, keyless, again = (headers for _, headers in topic.dead_letters())
+    assert re.fullmatch(rf"{topic.name}/0/0/\d{{13}}", a["idempotency-key"])
+    assert b == {
+        "Idempotency-Key": "B",
+        "idempotency-key": "B",
+        "onceward-reason": "FAILED: no such order",
+        "onceward-origin": f'{{"topic":"{topic.name}","partition":0,"offset":1}}',
+        "onceward-key": "own-b",
+        "onceward-operation": f"{topic.name}/{topic.name}",
+    }
+    assert "onceward-key" not in keyless
+    assert again == a | {"onceward-reason": again["onceward-reason"]}
+
+
+@pytest.mark.skipif("TEST_RELEASED" not in os.environ, reason="the clone has no history")
+def test_records_and_dead_letters_of_release_0_1_0_are_recognized(topic):
+    topic.send(keyed("a", name="Idempotency-Key"), keyed(None, "null"), keyed("retry", name="Idempotency-Key"), "last")
+    command = [sys.executable, "-c", RELEASED_CONSUMER, BROKERS["bootstrap.servers"], topic.name]
+    subprocess.run(command, env=os.environ | {"PYTHONPATH": os.environ["TEST_RELEASED"]}, check=True, timeout=200)
+    [released] = topic.dead_letters()
+    assert "onceward-origin" not in released[1]
+    topic.send(released, keyed("new", name="Idempotency-Key"))
+    with topic.consuming(operation=topic.name, max_attempts=1):
+        topic.drained()
+    assert topic.applied == ["new"]
+    assert topic.reasons() == [(b"retry", "UNRESOLVED")] * 3
+    assert {headers["idempotency-key"] for _, headers in topic.dead_letters()} == {released[1]["idempotency-key"]}
+
+
+@pytest.mark.parametrize(("is_busy", "count"), [(False, 15), (True, 15), (False, 4)])
+def test_a_topic_that_is_recreated_under_the_consumer_is_read_from_its_beginning(topic, is_busy, count):
+    old, new, may_end = [f"old-{n}" for n in range(10)], [f"new-{n}" for n in range(count)], threading.Event()
+
+    def apply(message):
+        topic.record(message)
+        if is_busy and message.value() == b"old-9":
+            may_end.wait(120)
+
+    topic.send(*old)
+    with topic.consuming(apply):
+        until(lambda: topic.applied == old)
+        admin.delete_topics([topic.name])[topic.name].result()
+        create(topic.name)
+        topic.send(*new)
+        may_end.set()
+        until(lambda: len(topic.applied) >= 10 + count)
+        topic.drained()
+    assert sorted(topic.applied) == sorted(old + new)
+
+
+@pytest.mark.parametrize("subscription", ["{}.dead", "^{}.*", "^{}"])
+def test_a_subscription_that_includes_the_dead_letter_topic_is_rejected(client, subscription):
+    with pytest.raises(ValueError, match=r"includes the dead-letter topic t\.dead.*narrow the subscription"):
+        config = BROKERS | {"group.id": "g"}
+        onceward.kafka.consume(client, config, [subscription.format("t")], print, dead_letters="t.dead")
+
+
+def test_a_pattern_that_only_kafka_understands_is_rejected_at_its_assignment(topic):
+    topic.send("a")
+    pattern = f"^{topic.name}([[:punct:]]dead)?$"
+    with pytest.raises(onceward.ConsumerStopped, match="includes the dead-letter topic"):
+        config = topic.config() | {"group.protocol": "consumer"}
+        onceward.kafka.consume(topic.client, config, [pattern], topic.record, dead_letters=topic.dead)
+    with topic.consuming(topics=[f"^{topic.name}$"], group=uuid4().hex):
+        until(lambda: topic.applied)
+    assert topic.applied == ["a"]
+
+
+@pytest.mark.parametrize("repeatable", [False, True])
+def test_a_known_success_outlasts_an_outage(topic, monkeypatch, caplog, repeatable):
+    monkeypatch.setattr(_complete, "_COMPLETE_TIMEOUT", 0.1)
+    monkeypatch.setattr(recovery, "AGE_MAX", 0)  # The outage also outlasts the client's background retries.
+    topic.send("a")
+    with (
+        contextlib.closing(Relay()) as sidecar,
+        onceward.Client(sidecar.address) as topic.client,
+        topic.consuming(lambda message: topic.record(message) or sidecar.cut(), repeatable=repeatable, lease_time=0.5),
+    ):
+        until(lambda: "the effect ran" in caplog.text)
+        time.sleep(0.5)
+        sidecar.state = "up"
+        topic.drained()
+    assert (topic.applied, topic.dead_letters()) == (["a"], [])
+
+
+def test_a_failing_schema_registry_is_retried_and_an_unknown_schema_is_dead_lettered(topic):
+    statuses = [None, 503, 200, 404]
+
+    class Registry(BaseHTTPRequestHandler):
+        def do_GET(self):
+            if status := statuses.pop(0):  # Otherwise it disconnects.
+                self.send_response(status)
+                self.end_headers()
+
+    def decode(value):
+        try:
+            httpx.get(f"http://127.0.0.1:{server.server_port}", timeout=60, trust_env=False).raise_for_status()
+        except httpx.HTTPError as error:
+            raise ValueError("cannot deserialize") from error
+        return value
+
+    topic.send("a", "unknown")
+    with HTTPServer(("127.0.0.1", 0), Registry) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        with topic.consuming(decode=decode):
+            topic.drained()
+        server.shutdown()
+    assert (topic.applied, topic.reasons()) == (["a"], [(b"unknown", "BAD_MESSAGE")])
+
+
+def test_no_lag_stays_after_a_transactional_producer(topic):
+    topic.send("a", transactional=True)
+    until(lambda: topic.end() == 2)  # The broker writes the commit marker in the background.
+    with topic.consuming():
+        topic.drained()
+    assert topic.applied == ["a"]
+
+
+def test_a_consumer_pauses_after_five_unknown_outcomes_until_an_effect_succeeds(topic, caplog):
+    started = []
+
+    def apply(message):
+        started.append(time.monotonic())
+        if message.value().startswith(b"bad"):
+            raise ConnectionError("the database is down")
+
+    duplicates = [keyed("good-0")] * 2
+    topic.send(*duplicates, *(f"bad-{n}" for n in range(5)), *duplicates, "bad-5", "good-1", "bad-6", "good-2")
+    with topic.consuming(apply):
+        topic.drained()
+    assert re.findall(r"(\d) consecutive effects .* pauses for (\d) s", caplog.text) == [("5", "1"), ("6", "2")]
+    assert started[6] - started[5] >= 1
+    assert started[7] - started[6] >= 2
+
+
+def test_the_documented_redrive_applies_each_effect_once_in_two_groups(client, tmp_path):
+    topic, is_down, billed = Topic(client, "orders"), True, []
+
+    def bill(message):
+        order = json.loads(message.value())["id"]
+        if is_down and order != "order-16":
+            billed.extend([order] if order == "order-17" else [])
+            raise TimeoutError("no response from the provider")
+        billed.append(order)
+
+    (tmp_path / "onceward").write_text(f'#!/bin/sh\nexec "$TEST_NODE" "{ROOT}/src/main.ts" "$@"\n')
+    (tmp_path / "onceward").chmod(0o755)
+    env = os.environ | {"PATH": f"{tmp_path}:{Path(sys.executable).parent}:{os.environ['PATH']}"}
+    steps = (ROOT / "docs/queues.md").read_text().split("<!-- tried: redrive -->\n```sh\n")[1].split("```")[0]
+    steps = steps.replace("localhost:9092", BROKERS["bootstrap.servers"])
+
+    def follow(script):
+        return subprocess.check_output(["bash", "-ec", script], cwd=ROOT, env=env, text=True, timeout=250)
+
+    orders = [f"order-{n}" for n in range(16, 20)]
+    values = [json.dumps({"id": order}) for order in orders]
+    topic.send(*values[:3], keyed(values[3], "event-19"))
+    billing = {"group": "billing", "key": lambda message: json.loads(message.value())["id"], "lease_time": 0.5}
+    with topic.consuming(bill, **billing), topic.consuming(group="audit"):
+        topic.drained("billing")
+        is_down = False
+        until(lambda: all(record_of("billing/orders", order).state == Record.UNKNOWN for order in orders[1:]))
+        assert "sent 3, skipped 0" in follow(steps)
+        assert "sent 0, skipped 0" in follow(steps.splitlines()[-1])
+        topic.drained("billing")
+        topic.drained("audit")
+    assert (billed, topic.applied, len(topic.dead_letters())) == (orders, values, 3)
