@@ -21,6 +21,7 @@ export async function release(client: IdempotencyCalls, address: Address, token:
 /** A failed Begin may have started an attempt. The same Begin, sent again in the background, returns its token. */
 export function abandon(client: IdempotencyCalls, address: Address, given: BeginOptions, error: unknown): void {
   if (!(error instanceof OncewardError) || !error.outcomeUnknown || wasNeverSent(error)) return;
+  if (error.code === "RESOURCE_EXHAUSTED" && !isTransient(error)) return; // the request is too large
   const { signal: _, waitMs: __, timeoutMs: ___, ...options } = given;
   let token: bigint | undefined;
   const send = async (calls: IdempotencyCalls) => {

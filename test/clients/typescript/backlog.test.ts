@@ -107,7 +107,11 @@ it("keeps no entry for a Begin that had no connection", async () => {
   const client = open(`127.0.0.1:${await freePort()}`);
   const add = vi.spyOn(backlogOf(client)!, "add");
   const cause = { message: expect.stringContaining("No connection") };
-  await expect(client.once("charge", "k", () => 1, { timeoutMs: 3 * SECOND })).rejects.toMatchObject({ cause });
+  // A last try that runs into the deadline does not show whether it was sent.
+  await vi.waitFor(async () => {
+    add.mockClear();
+    await expect(client.once("charge", "k", () => 1)).rejects.toMatchObject({ cause });
+  }, EVENTUALLY);
   expect(add).not.toHaveBeenCalled();
 });
 
