@@ -66,8 +66,8 @@ const SHAPES: readonly (readonly [what: string, shape: RegExp])[] = [
   ["an enum", /^\s*(export )?(declare )?(const )?enum\b/],
 ];
 
-/** What a tool reads, and the entrance of a package. */
-const EXPORTS_AS_IT_MUST = /\.config\.ts$|^clients\/\w+\/src\/index\.ts$/;
+/** What a tool reads, and the entry points of a package. */
+const EXPORTS_AS_IT_MUST = /\.config\.ts$|^clients\/\w+\/src\/(index|testing)\.ts$/;
 
 /** A folder of some machine: nothing a stranger has. */
 const MACHINE_PATH = /(?<![\w.])\/(home|root|Users|work)\/\w|\b[A-Z]:\\\w/;

@@ -79,6 +79,18 @@ test("charges once", async () => {
 });
 `;
 
+/** The application opens its client when it is loaded, with an address where no sidecar listens. */
+const JEST_MOCK_TEST = `
+const { resetOnceward } = require("@onceward/client/testing");
+jest.mock("@onceward/client", () => require("@onceward/client/testing"));
+beforeEach(resetOnceward);
+const { Fatal, openOnceward } = require("@onceward/client");
+const onceward = openOnceward({ address: "unix:missing.sock" });
+test.each(["first", "second"])("has its own records: %s", async (name) => {
+  expect(await onceward.once("jest", "order", () => new Fatal(name).message)).toBe(name);
+});
+`;
+
 /** Collects garbage before the handler reads the request, and before the caller reads the rewrapped response. */
 const COLLECTED = `
 import { setTimeout } from "node:timers/promises";
@@ -178,7 +190,8 @@ describe("the TypeScript client, installed from its tarball", () => {
       await succeed({ ...here, folder }, "npm", "install", "--ignore-scripts", "--prefix", folder, JEST);
     });
     writeFileSync(join(project, "once.test.cjs"), JEST_TEST);
+    writeFileSync(join(project, "mock.test.cjs"), JEST_MOCK_TEST);
     const run = await execute(here, join(jest, "node_modules/.bin/jest"), "--no-watchman", "--testTimeout=60000");
-    expect(run).toMatchObject({ code: 0, stderr: expect.stringContaining("1 passed") });
+    expect(run).toMatchObject({ code: 0, stderr: expect.stringContaining("3 passed") });
   });
 });

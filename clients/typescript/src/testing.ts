@@ -4,7 +4,14 @@ import { memoryCalls, needsSidecar, type Records } from "./memory.ts";
 import type { Onceward } from "./onceward.ts";
 import { shared } from "./shared.ts";
 
-export * from "./index.ts";
+// Not through index.ts: where this module is the mock of that one, importing it would be circular.
+export { ConsumerStopped } from "./consumer.ts";
+export { Fatal, Retryable } from "./effect-errors.ts";
+export { OncewardError } from "./errors.ts";
+export { Heartbeat, LeaseLost } from "./heartbeat.ts";
+export { NotRun, NotStored } from "./once-errors.ts";
+export { RunError } from "./run.ts";
+export { SCHEMA } from "./sql/effect-row.ts";
 
 /** Each client replaces its records when it finds that this has changed, so no list keeps the clients alive. */
 const resets = shared("testingResets", () => ({ count: 0 }));

@@ -21,6 +21,11 @@ describe("a client that outlives a test", () => {
   });
 });
 
+it("exports everything that the package does, so it can be its mock", async () => {
+  const names = async (name: string) => Object.keys(await import(`../../../clients/typescript/src/${name}.ts`)).sort();
+  expect(await names("testing")).toEqual([...(await names("index")), "resetOnceward"].sort());
+});
+
 it("rejects what the real client rejects, and what needs a sidecar", async () => {
   const client = openOnceward();
   await expect(client.once("charge", "", () => 1)).rejects.toMatchObject({ outcome: "refused" });
