@@ -5,8 +5,7 @@ interface Observable<T> {
   subscribe(observer: { next(value: T): void; error(error: unknown): void; complete(): void }): unknown;
 }
 
-const GENERATOR =
-  "the effect returned a generator, whose body has not run: iterate it inside the effect, for example with Array.fromAsync";
+const GENERATOR = "the effect returned a generator, whose body has not run: iterate it inside the effect";
 
 /**
  * Awaits a thenable and takes the last value of an Observable. Returns any other value synchronously.

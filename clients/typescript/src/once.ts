@@ -55,6 +55,8 @@ interface StoredCall
     Pick<TransactionScope, "hasResponded" | "onMismatch" | "onRollback"> {
   /** Whether a result is an error response, which may be stored even though the transaction was rolled back. */
   readonly isFailure?: (result: ResultInput) => boolean;
+  /** Whether the handler threw its response, which rolls back any transaction that it passes through. */
+  readonly wasThrown?: () => boolean;
 }
 
 /** The metadata entry, in every language, that names a field which makes a result unsafe to replay. */
@@ -140,6 +142,7 @@ export function idText(id: string | number | bigint): string {
 async function deferral(call: StoredCall, ledger: Ledger, result: ResultInput): Promise<RunHooks["defer"]> {
   const { open, isRolledBack } = await ledger.review();
   if (isRolledBack && !call.isFailure?.(result)) throw new RolledBack();
+  if (call.wasThrown?.() && !call.isFailure?.(result) && ledger.mayMissRollback()) return () => {};
   if (open.length === 0) return undefined;
   if (open.every(({ onCommit }) => onCommit !== undefined)) {
     let left = open.length;

@@ -206,6 +206,27 @@ it.each([
   expect([status, headers.get("location")]).toEqual([303, "http://localhost/receipts/1"]);
 });
 
+it("a fetch handler stores no redirect that rolled back the caller's own transaction", async () => {
+  const handler = forFetch.idempotencyKey(lab.client, () => "u1", { repeatable: true })((request) => {
+    const attempt = forFetch.attemptOf(request)!;
+    database.exec("BEGIN");
+    attempt.firstTime(database);
+    database.exec(attempt.number === 1 ? "ROLLBACK" : "COMMIT");
+    throw Response.redirect(`http://localhost/${attempt.number}`, 302);
+  });
+  const post = () => handler(new Request("http://localhost/pay", keyed("own-transaction")));
+  for (const _ of ["rolled back", "committed", "found"]) await expect(post()).rejects.toMatchObject({ status: 302 });
+  expect((await post()).headers.get("location")).toBe("http://localhost/3");
+});
+
+it("stores no 409 for a deadlock in inTx", async () => {
+  const deadlock = Object.assign(new Error("deadlock detected"), { code: "40P01", statusCode: 409 });
+  const { twice } = await serve("Fastify", ({ inTx }) => inTx(database, () => Promise.reject(deadlock)), {
+    repeatable: true,
+  });
+  expect(await twice()).toEqual([500, 201, 2]);
+});
+
 it("a fetch handler streams its response while it is recorded", async () => {
   const { readable, writable } = new TextEncoderStream();
   const handler = forFetch.idempotencyKey(lab.client, () => "u1")(() => new Response(readable));

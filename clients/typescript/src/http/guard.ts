@@ -136,14 +136,17 @@ async function runOnce<Request>(
   if (signal.aborted) leave();
   const rollbacks: Rollbacks = new Map();
   const onRollback = (error: unknown, canRetry: boolean) => void rollbacks.set(error, canRetry);
+  let isThrown = false;
+  const hooks = { isFailure, hasResponded, onMismatch, onRollback, wasThrown: () => isThrown };
   const effect = async (attempt: OnceAttempt): Promise<ResultInput> => {
     hasRun = true;
-    const handled = await exchange.handle(attempt).catch((error: unknown) => {
+    const handled = await exchange.handle(attempt).catch((error: unknown): Handled => {
       if (rollbacks.get(error) || (error instanceof Retryable && !isOfAnyRun(error)))
         return { answer: BROKEN_OFF, error };
       if (ambiguous === "hold" || isOwn(error)) throw error;
       return { answer: BROKEN_OFF };
     });
+    isThrown = handled.isThrown === true;
     checkRollback(handled, rollbacks);
     return judged(handled, ambiguous);
   };
@@ -151,7 +154,7 @@ async function runOnce<Request>(
   try {
     for await (const key of hopKeys(guard.onceward, head, keyed, options)) {
       // The path is in the fingerprint. What a router calls it would change with the place of the middleware.
-      const call = { operation: head.method, key, effect, options, isFailure, hasResponded, onMismatch, onRollback };
+      const call = { operation: head.method, key, effect, options, ...hooks };
       const ended = await onceStored(guard.onceward, call).catch((error: unknown) => {
         if (hasRun || !isMismatch(error)) throw error;
       });

@@ -1,4 +1,4 @@
-/** Adapts any object with `query(sql, values)`. Only the rows of a SELECT are trusted; the database reports the rest. */
+/** Adapts any object with `query(sql, values)`. Only the rows of a SELECT are trusted. */
 import type { Tx } from "./databases.ts";
 import { askMysqlOpen, watchMysql } from "./mysql.ts";
 import { hasConstantId, watchByQuery } from "./postgres.ts";

@@ -29,7 +29,7 @@ export type OrmTransaction =
   | { readonly isTransaction: true; readonly executeQuery: unknown }
   | { readonly afterCommit: unknown };
 
-/** A pool of `pg` or `mysql2/promise`, a TypeORM `DataSource`, or a Prisma, Kysely, Sequelize, Knex or Drizzle instance. */
+/** A pool of `pg` or `mysql2/promise`, a TypeORM `DataSource`, or an instance of another supported ORM. */
 export type Database =
   | { readonly totalCount: number }
   | { readonly getConnection: unknown }

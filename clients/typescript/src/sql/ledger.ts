@@ -103,6 +103,11 @@ export class Ledger {
     this.#running.add(ended);
   }
 
+  /** Whether the caller could have rolled back a new row without the driver reporting it. */
+  mayMissRollback(): boolean {
+    return [...this.#entries.values()].flat().some(({ watch }) => watch !== undefined && !watch.seesRollback);
+  }
+
   /** Call when the effect has returned. Lists the transactions that are not committed yet. */
   async review(): Promise<{ readonly open: Pick<Watch, "onCommit">[]; readonly isRolledBack: boolean }> {
     const open: Pick<Watch, "onCommit">[] = [];

@@ -113,5 +113,5 @@ export async function watchByQuery(run: Run, { startedAt }: WatchedRow, otherCon
     // A transaction that began before the effect should still be open, so its connection was probably lost.
     return state === "ended" && enclosesEffect ? "open" : state;
   };
-  return { id: String(id), state: () => ask(run).catch(afterError) };
+  return { id: String(id), seesRollback: true, state: () => ask(run).catch(afterError) };
 }

@@ -52,6 +52,8 @@ export interface Watch {
   /** Identifies the transaction. */
   readonly id: string;
   state(): Maybe<TransactionState>;
+  /** `ended` always means a commit. */
+  readonly seesRollback?: true;
   /** Calls the listener once the row is committed. Only drivers with a commit hook have this. */
   onCommit?(listener: () => Promise<void>): void;
 }
@@ -110,6 +112,15 @@ export function rowsOf(response: unknown): Reply["rows"] {
 export function errorCode(error: unknown): unknown {
   const { code, cause, original } = Object(error);
   return code ?? cause?.code ?? original?.code;
+}
+
+/** SQLSTATE classes for a lost connection, a conflict, a lack of resources and a cancellation, and Prisma's codes. */
+const TEMPORARY = /^((08|40|53|57)[0-9A-Z]{3}|55P03|P1\d{3}|P20(24|28|34))$/;
+
+/** Whether the database failed for a reason that a retry may not meet, such as a deadlock. */
+export function isTemporaryFailure(error: unknown): boolean {
+  const { sqlState, cause, original } = Object(error);
+  return [errorCode(error), sqlState, cause?.sqlState, original?.sqlState].some((code) => TEMPORARY.test(code));
 }
 
 /** How Postgres.js and Prisma reject a query on a finished transaction. Other libraries set no code. */

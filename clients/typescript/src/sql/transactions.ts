@@ -13,7 +13,7 @@ import type { Database, OrmTransaction, SyncTx, TransactionOf, Tx } from "./data
 import { sessionOf } from "./drivers.ts";
 import { type EffectRow, ENDED_EARLY, effectRow, fingerprintRow, type StoredRow } from "./effect-row.ts";
 import { type Entry, Ledger } from "./ledger.ts";
-import { type Session, UsageError } from "./session.ts";
+import { isTemporaryFailure, type Session, UsageError } from "./session.ts";
 
 /** What SQLite answers is there at once: its transaction can end before anything else runs on the connection. */
 export interface Transactions {
@@ -212,7 +212,8 @@ function noteFailure(use: Use, failed: Fatal): Work<void> {
 /** What `inTx` throws after its transaction has failed. */
 function afterRollback({ scope, thrown }: Use, error: unknown): unknown {
   const isApplications = error === thrown && !(error instanceof UsageError) && !isOwn(error);
-  if (scope.onRollback === undefined || !isApplications) return undone(scope, error);
+  // An error handler might turn a deadlock into a 4xx, which would be stored.
+  if (scope.onRollback === undefined || !isApplications || isTemporaryFailure(error)) return undone(scope, error);
   scope.onRollback(error, scope.canRetry);
   return error;
 }

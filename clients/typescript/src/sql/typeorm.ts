@@ -66,6 +66,7 @@ function watch(queryRunner: QueryRunner, hasRow: WatchedRow["hasRow"]): Watch {
   return {
     id: idOf(rows),
     state: () => row.state,
+    seesRollback: true,
     onCommit(listener) {
       if (row.state === "ended") void listener();
       else row.listener = listener;
