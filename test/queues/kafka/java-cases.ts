@@ -118,6 +118,14 @@ export function javaCases(context: Context): void {
 }
 
 export function springCases(context: Context): void {
+  it("dead-letters a key that is reused with another text", async () => {
+    const { lane, rows, deadLetter } = context();
+    const text = (value: string) => ({ value, headers: { ce_source: "/shop", ce_id: "1" } });
+    await lane("text").send(text("text-é"), text("text-é"), text("text-e"));
+    expect((await deadLetter(text("text-e"))).reason).toMatch(/^MISMATCH: /);
+    expect(await rows(/^text/)).toEqual(["text-é"]);
+  });
+
   it("dead-letters for a listener that has a key and only the property", async () => {
     const { lane, rows, deadLetter } = context();
     await lane("payload").send(...["payload-0", "payload-0", "poison-payload", "payload-1"].map((id) => order(id)));

@@ -15,7 +15,7 @@ import { order, type Setup, setUp } from "./setup.ts";
 const CONSUMERS = ["orders", "plain", "audit", "held", "keyed", "stopping", "uncopied", "wrong", "misspelt"];
 const MORE_CONSUMERS: Record<string, string[]> = {
   java: [...JAVA_CONSUMERS, "batched"],
-  spring: [...JAVA_CONSUMERS, "payload"],
+  spring: [...JAVA_CONSUMERS, "payload", "text"],
 };
 const TEST_MS_MAX = 300_000;
 const WAITING_FOR_ROW = "SELECT FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted";

@@ -135,8 +135,13 @@ public final class TopicIds implements AutoCloseable {
     Runnable task =
         () -> {
           check();
-          if (!recreated.isEmpty()) {
-            onRecreated.run();
+          try {
+            if (!recreated.isEmpty()) {
+              onRecreated.run();
+            }
+          } catch (RuntimeException e) {
+            Delivery.LOGGER.log(
+                System.Logger.Level.ERROR, "cannot restart the consumer of a re-created topic", e);
           }
         };
     timer.scheduleWithFixedDelay(task, CHECK_INTERVAL_MS, CHECK_INTERVAL_MS, TimeUnit.MILLISECONDS);

@@ -1,6 +1,8 @@
 package io.github.onceward.kafka;
 
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -14,10 +16,12 @@ final class UnknownOutcomes {
   /** A waiting record checks this often, because a success elsewhere ends the pause. */
   private static final Duration CHECK_INTERVAL = Duration.ofMillis(250);
 
+  /** The running calls that were admitted after a pause. */
+  private final Set<Object> probes = new HashSet<>();
+
   private int consecutive;
   private long pauseSeconds;
   private long resumeAt;
-  private Object probe;
 
   /** Zero if the caller may run its effect. It must then call {@link #ended}. */
   synchronized Duration admit(Object caller) {
@@ -27,23 +31,24 @@ final class UnknownOutcomes {
     if (resumeAt - System.nanoTime() > 0) {
       return CHECK_INTERVAL;
     }
-    probe = caller;
+    probes.add(caller);
     resumeAt = System.nanoTime() + TimeUnit.SECONDS.toNanos(pauseSeconds);
     return Duration.ZERO;
   }
 
   /** Both flags are false for a call that proves nothing, such as that of a duplicate. */
   synchronized void ended(Object caller, boolean hasSucceeded, boolean isUnknown) {
+    boolean isProbe = probes.remove(caller);
     if (hasSucceeded) {
       consecutive = 0;
     } else if (isUnknown) {
       consecutive++;
       if (consecutive == CONSECUTIVE_MAX) {
         pause(1);
-      } else if (consecutive > CONSECUTIVE_MAX && caller == probe) {
+      } else if (consecutive > CONSECUTIVE_MAX && isProbe) {
         pause(Math.min(2 * pauseSeconds, PAUSE_SECONDS_MAX));
       }
-    } else if (caller == probe) {
+    } else if (isProbe) {
       resumeAt = System.nanoTime();
     }
   }

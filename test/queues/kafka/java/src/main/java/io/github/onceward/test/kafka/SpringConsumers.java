@@ -78,6 +78,16 @@ public class SpringConsumers {
       insert("fatal-", record);
     }
 
+    @KafkaListener(
+        id = "${TOPIC}.text",
+        topics = "${TOPIC}.text",
+        concurrency = "2",
+        properties = "value.deserializer=org.apache.kafka.common.serialization.StringDeserializer")
+    @Once(inTx = true)
+    void text(ConsumerRecord<String, String> record) {
+      jdbc.update("INSERT INTO orders (id) VALUES (?)", record.value());
+    }
+
     /** Has only the property for its dead letters, and does not take the record. */
     @KafkaListener(id = "${TOPIC}.payload", topics = "${TOPIC}.payload")
     @Once(inTx = true, operation = "payload", key = "#order.id")
