@@ -1,7 +1,7 @@
 import type { Spread } from "./statistics.ts";
 import { table } from "./table.ts";
 
-/** A figure that the project has promised itself. */
+/** A performance target. It is not a condition for a release. */
 interface Budget {
   readonly what: string;
   readonly better: "more" | "less";
@@ -15,7 +15,7 @@ const more = (what: string, floor: number, goal: number): Budget => ({ what, bet
 const BUDGETS = {
   P1: more("calls per core: Begin on Redis / empty echo", 0.7, 0.85),
   P2: more("items per core: BeginBatch(100) / bare script with 10 keys", 0.5, 0.7),
-  /** Stricter than what was promised: the barest script does best with so many. */
+  /** Stricter than P2: the bare script is fastest with 100 keys. */
   "P2-hundred": more("items per core: BeginBatch(100) / bare script with 100 keys", 0.5, 0.7),
   P3: more("items per core: BeginBatch(100) / Begin", 6, 10),
   P4: less("Redis CPU per pair: onceward / bare scripts", 1.8, 1.4),
@@ -29,13 +29,6 @@ const BUDGETS = {
   P11: less("Redis memory per effect over a week, 900-byte results, bytes", 580, 580),
   "P11-compact-100": less("Redis memory per effect with compact tombstones, 100-byte results, bytes", 170, 170),
   "P11-compact-900": less("Redis memory per effect with compact tombstones, 900-byte results, bytes", 310, 310),
-  "P11-single": less("Redis CPU per effect, single calls: default settings / b3cb2b8", 1.1, 1.1),
-  "P11-batched": less("Redis CPU per effect, batched: default settings / b3cb2b8", 1.25, 1.25),
-  "P11-compact-single": less("Redis CPU per effect, single calls: compact tombstones / b3cb2b8", 1.35, 1.35),
-  "P11-compact-batched": less("Redis CPU per effect, batched: compact tombstones / b3cb2b8", 2.1, 2.1),
-  "P13-off": more("calls per core: tracing off / telemetry disabled", 0.97, 0.99),
-  "P13-metrics": more("calls per core: metrics on / telemetry disabled", 0.95, 0.98),
-  "P13-traces": more("calls per core: 1% traced / telemetry disabled", 0.9, 0.95),
   P12: less("replay latency in process: largest store / smallest", 2, 1.3),
   "P12-served": less("replay latency through a sidecar: largest store / smallest", 2, 1.3),
   P14: less("caller CPU per pair, worst language: client / generated stub on a Session", 1.3, 1),
@@ -87,7 +80,7 @@ function wasMeasured({ measured }: Checked): boolean {
 }
 
 export function isBudgetTable(text: string): boolean {
-  return text.startsWith("| budget ");
+  return text.startsWith("| target ");
 }
 
 /** Empty when none of them was measured. */
@@ -101,6 +94,6 @@ export function budgetTable(all: readonly Checked[]): string {
     const ranges = [range([lowerQuartile, upperQuartile]), range(confidence)];
     return [what, median.toFixed(digits), ...ranges, ...marks];
   });
-  const header = ["budget", "measured", "quartiles", "95% CI of the median", "floor", "goal", "reaches"];
+  const header = ["target", "measured", "quartiles", "95% CI of the median", "floor", "goal", "reaches"];
   return rows.length === 0 ? "" : table(header, rows);
 }

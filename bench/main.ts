@@ -1,6 +1,6 @@
 /** `npm run bench`: what onceward costs, beside what it is made of, in one run. */
 import { writeFileSync } from "node:fs";
-import { type Options, readOptions, USAGE, UsageError } from "./options.ts";
+import { type Options, readOptions, SECTIONS, USAGE, UsageError } from "./options.ts";
 import { openProgress } from "./progress.ts";
 import { saveRun } from "./saved-runs.ts";
 import type { SuiteDeps, SuiteResult } from "./suite.ts";
@@ -51,22 +51,6 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { kafka } = await import("./kafka/suite.ts");
       return kafka(options, deps);
     }
-    case "access": {
-      const { access } = await import("./access/suite.ts");
-      return access(options, deps);
-    }
-    case "reconcile": {
-      const { reconcileSuite } = await import("./reconcile/suite.ts");
-      return reconcileSuite(options, deps);
-    }
-    case "copy": {
-      const { copySuite } = await import("./copy/suite.ts");
-      return copySuite(options, deps);
-    }
-    case "console": {
-      const { consoleSuite } = await import("./console/suite.ts");
-      return consoleSuite(options, deps);
-    }
     case "soak": {
       const { soak } = await import("./soak/suite.ts");
       return soak(options, deps);
@@ -95,7 +79,10 @@ async function main(args: readonly string[]): Promise<void> {
     process.stdout.write(`${heading.join("\n")}\n\n${tables.join("\n\n")}\n`);
     const { jsonFile, save, suite } = options;
     if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(results, null, 2)}\n`);
-    if (save) for (const [section, part] of run.sections ?? [[suite, run]]) saveRun(section, part);
+    for (const section of save ? SECTIONS : []) {
+      const part = run.sections?.get(section) ?? (section === suite ? run : undefined);
+      if (part !== undefined) saveRun(section, part, results);
+    }
     if (run.failures?.length) throw new Error(`the run failed:\n${run.failures.join("\n")}`);
   } catch (error) {
     progress.clear();

@@ -3,32 +3,43 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { LANGUAGES } from "./clients/languages.ts";
 import { BUILD_VARIANT_NAMES, buildVariants, QUICK_NAMES, VARIANT_NAMES } from "./side-by-side/variants.ts";
-import { ACCESS, AGAINST, AGAINST_QUICK, CLIENTS, FULL, GUARD, KAFKA, LATENCY, QUICK, type RunSize } from "./size.ts";
+import { AGAINST, AGAINST_QUICK, CLIENTS, CLUSTER, FULL, GUARD, KAFKA, LATENCY, QUICK, type RunSize } from "./size.ts";
 
-export const SUITES = [
+const SUITES = [
   "side-by-side",
   "embedded",
   "scale",
   "process",
   "latency",
   "guard",
-  "access",
   "cluster",
   "inbox",
-  "reconcile",
-  "console",
-  "copy",
   "kafka",
   "clients",
   "soak",
 ] as const;
-export type SuiteName = (typeof SUITES)[number];
+type SuiteName = (typeof SUITES)[number];
 
 /** The comparison, and the backlog on each store. */
 export const INBOX_PARTS = ["bullmq", "redis", "embedded"] as const;
 
 export const SOAK_STORES = ["embedded", "redis"] as const;
 const SOAK_MINUTES = { full: 20, quick: 1 } as const;
+
+/** The suites whose figures are in the manual. The soak has one section per store. */
+export const SECTIONS = [
+  "latency",
+  "guard",
+  "cluster",
+  "scale",
+  "process",
+  "inbox",
+  "soak-embedded",
+  "soak-redis",
+  "kafka",
+  "clients",
+] as const;
+export type Section = (typeof SECTIONS)[number];
 
 /** Two copies of one build differ by a tenth for as long as they run: fewer sets of processes tell of these alone. */
 const SETS_MIN = 5;
@@ -50,7 +61,7 @@ export interface Options {
   /** Whether processes are kept on cores of their own where that is possible. */
   readonly pin: boolean;
   readonly jsonFile: string | undefined;
-  /** Whether bench/RESULTS.md gets the figures, in place of the suite's last run. */
+  /** Whether the figures replace those of the suite's last run in the manual. */
   readonly save: boolean;
   /** Where every sidecar leaves a CPU profile of its whole life. */
   readonly profileDirectory: string | undefined;
@@ -65,18 +76,14 @@ export const USAGE = `npm run bench -- [suite] [options]
 
   side-by-side    compare all variants within one run (the default, 15 minutes)
   embedded        durable throughput of the embedded store in process, with ${FULL.records} existing records
-  scale           latency and record size with ${FULL.scaleRecords.join(", ")} records; expiry; one to three shards;
-                  bytes per effect over a week, beside Powertools; Redis CPU of each record layout
+  scale           latency and record size with ${FULL.scaleRecords.join(", ")} records, and
+                  bytes per effect over a week, beside Powertools
   process         the sidecar's memory, idle and under load, and its startup time
   latency         latency and throughput of the client and gRPC
   guard           the guard's added latency and CPU, beside a plain proxy and node-idempotency in the service
-  access          the sidecar's CPU per call with a token and with TLS
   inbox           the inbox's CPU per event compared with BullMQ, and its CPU and memory with a large backlog;
                   --only accepts parts: ${INBOX_PARTS.join(", ")}
-  reconcile       time and memory of onceward reconcile with a million rows
   cluster         a Redis Cluster of three masters beside three independent shards, and its background traffic
-  copy            time, memory and pause of onceward copy, with the two highest record counts of scale
-  console         load time and size of the console's overview, and the CPU that it costs the sidecar
   kafka           the Java Kafka adapter's throughput compared with no deduplication, and its memory by backlog
   clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
                   --only accepts languages: ${LANGUAGES.join(", ")}
@@ -90,20 +97,19 @@ export const USAGE = `npm run bench -- [suite] [options]
                   ${QUICK.scaleRecords.join(" and ")} records (scale), and only these side-by-side variants:
                   ${wrapNames(QUICK_NAMES)}
   --only a,b      run only these variants, and the echo baseline
-  --records a,b   record counts for scale and copy, in ascending order; 10000000 is slow
+  --records a,b   record counts for scale, in ascending order; 10000000 is slow
   --rate N        calls per second for open-loop latency (default: half the slowest variant's throughput)
   --minutes N     length of the soak on each store (${SOAK_MINUTES.full})
   --rounds N      bursts per variant (${FULL.rounds}); removes the time limit
   --sets N        spread the rounds over N sets of fresh processes (${FULL.sets}; ${AGAINST.sets} with --against)
   --burst N       length of a burst in ms (${FULL.burstMs})
   --warm-up N     items per process before the first round
-                  (${WARM.batches} batched, ${WARM.single} unary, ${WARM.embedded} embedded);
-                  code that runs for 1% of calls, such as sampled tracing, needs 100 times as many
+                  (${WARM.batches} batched, ${WARM.single} unary, ${WARM.embedded} embedded)
   --loops N       concurrent callers (64; 128 for embedded)
   --no-pin        do not pin processes to cores
   --seed N        repeat the burst order of an earlier run
   --json FILE     write all measurements as JSON
-  --save          update the suite's figures in bench/RESULTS.md, docs/performance.md and README.md
+  --save          update docs/performance.md, README.md and bench/RESULTS.md; not for side-by-side or embedded
   --cpu-prof DIR  write a CPU profile of each sidecar; this distorts the measurements
   --help
 
@@ -148,6 +154,8 @@ export function readOptions(args: readonly string[]): Options | undefined {
   const warmUp = integer("warm-up", values["warm-up"]);
   const sets = integer("sets", values.sets) ?? size.sets;
   if (values.save && values.quick) throw new UsageError("--save keeps only full runs, so leave out --quick");
+  if (values.save && !SECTIONS.some((section) => section.startsWith(suite)))
+    throw new UsageError(`the manual has no figures of ${suite}: use --json FILE instead of --save`);
   if (against !== undefined) checkAgainst({ against, suite, only, sets });
   return {
     suite,
@@ -178,7 +186,7 @@ function sizeOf(suite: SuiteName, builds: boolean, quick = false): RunSize {
   if (suite === "latency") return LATENCY;
   if (suite === "guard") return GUARD;
   if (suite === "kafka") return KAFKA;
-  if (suite === "access" || suite === "cluster") return ACCESS;
+  if (suite === "cluster") return CLUSTER;
   return suite === "clients" ? CLIENTS : FULL;
 }
 

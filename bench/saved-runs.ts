@@ -1,35 +1,29 @@
+/** What `--save` writes: a run's tables into the manual, and its machine and method into bench/RESULTS.md. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { isBudgetTable } from "./budgets.ts";
-import { SOAK_STORES, SUITES, type SuiteName } from "./options.ts";
+import type { Section } from "./options.ts";
+import type { Results } from "./results.ts";
 import type { SuiteResult } from "./suite.ts";
 
-/** A place for a saved run. Each suite has one, as does `--against`, but the soak has one per store. */
-export type Section = SuiteName | "against" | `soak-${(typeof SOAK_STORES)[number]}`;
+type Run = Pick<SuiteResult, "heading" | "tables" | "figures">;
+type Origin = Pick<Results, "machine" | "node" | "commit" | "date">;
 
-export const SECTIONS: readonly Section[] = [...SUITES, "against" as const].flatMap((suite): Section[] =>
-  suite === "soak" ? SOAK_STORES.map((store) => `soak-${store}` as const) : [suite],
-);
+/** Heading lines that have a column of their own in the table of saved runs. */
+const MACHINE_LINE = /^(machine|disk|node|commit|date) /;
 
-const MANUAL = "../docs/performance.md";
-
-/** Where the last run of a suite is kept, from this folder. */
-export function pageOf(suite: Section): string {
-  return ["side-by-side", "against", "embedded", "scale"].includes(suite) ? "RESULTS.md" : MANUAL;
+export function saveRun(section: Section, run: Run, origin: Origin): void {
+  edit("../docs/performance.md", (page) => replaceTables(replaceFigures(page, run.figures), section, run, origin));
+  edit("../README.md", (page) => replaceFigures(page, run.figures));
+  edit("RESULTS.md", (page) => replaceOrigin(page, section, run, origin));
 }
 
-type Run = Pick<SuiteResult, "heading" | "tables" | "figures">;
+function edit(path: string, change: (page: string) => string): void {
+  const file = new URL(path, import.meta.url);
+  writeFileSync(file, change(readFileSync(file, "utf8")));
+}
 
-/** Pages that quote figures, from this folder. */
-const QUOTING_PAGES = ["../README.md", MANUAL];
-
-/** Writes a run into its page, in place of the last one of its suite. */
-export function saveRun(suite: Section, run: Run): void {
-  const page = new URL(pageOf(suite), import.meta.url);
-  writeFileSync(page, replaceRun(readFileSync(page, "utf8"), suite, run));
-  for (const path of QUOTING_PAGES) {
-    const quoting = new URL(path, import.meta.url);
-    writeFileSync(quoting, replaceFigures(readFileSync(quoting, "utf8"), run.figures));
-  }
+export function hardwareOf({ cores, cpu }: Origin["machine"]): string {
+  return `${cores} cores (${cpu.trim()})`;
 }
 
 /** Updates each `<!--=name-->value<!--/-->` whose name is among the figures. */
@@ -39,12 +33,25 @@ export function replaceFigures(page: string, figures: Run["figures"]): string {
   });
 }
 
-/** The page with that run in place of the last one of its suite. All else on it stays. */
-export function replaceRun(page: string, suite: Section, { heading, tables }: Run): string {
-  const section = new RegExp(`(<!-- last run: ${suite} -->\\n)[\\s\\S]*?(<!-- end -->)`);
-  if (!section.test(page)) throw new Error(`${pageOf(suite)} has no place for ${suite}`);
-  // The manual states each figure once, and a budget would repeat it.
-  const kept = tables.filter((text) => text !== "" && !(pageOf(suite) === MANUAL && isBudgetTable(text)));
-  const parts = ["```text", ...heading, "```", "", kept.join("\n\n"), ""].join("\n");
-  return page.replace(section, (_, start: string, end: string) => `${start}${parts}${end}`);
+/** Replaces the section's tables in the manual, and names the hardware if it is not the one that the page states. */
+export function replaceTables(page: string, section: Section, { tables }: Run, { machine }: Origin): string {
+  // The manual states each figure once, and a target would repeat it.
+  const kept = tables.filter((text) => text !== "" && !isBudgetTable(text));
+  if (kept.length === 0) return page;
+  const place = new RegExp(`(<!-- last run: ${section} -->\\n)[\\s\\S]*?(<!-- end -->)`);
+  if (!place.test(page)) throw new Error(`docs/performance.md has no place for ${section}`);
+  const hardware = hardwareOf(machine);
+  if (!page.includes(`<!--=hardware-->${hardware}<!--/-->`)) kept.push(`Measured on ${hardware}.`);
+  return page.replace(place, (_, start: string, end: string) => `${start}${kept.join("\n\n")}\n${end}`);
+}
+
+/** Replaces the section's row in the table of saved runs. */
+export function replaceOrigin(page: string, section: Section, { heading }: Run, origin: Origin): string {
+  const row = new RegExp(`^\\| ${section} \\|.*$`, "m");
+  if (!row.test(page)) throw new Error(`bench/RESULTS.md has no row for ${section}`);
+  const { machine, node, commit, date } = origin;
+  const method = heading.filter((line) => !MACHINE_LINE.test(line)).map((line) => line.replace(/ +/, ": "));
+  const conditions = [hardwareOf(machine), machine.load.toFixed(1), machine.disk.syncP50.toFixed(2), node];
+  const cells = [section, commit, date.slice(0, "2000-01-01".length), ...conditions, method.join("; ")];
+  return page.replace(row, () => `| ${cells.join(" | ")} |`);
 }

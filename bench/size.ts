@@ -35,10 +35,8 @@ export interface RunSize {
   readonly embeddedSeconds: number;
   /** How many records there are when the cost of one is looked at, rising. */
   readonly scaleRecords: readonly number[];
-  /** Bursts of each kind at each of these sizes, and of each number of shards. */
+  /** Bursts of each kind at each of these sizes. */
   readonly scaleRounds: number;
-  /** Records that are left to expire, of each store. */
-  readonly expiring: number;
   /** Starts of a sidecar of each kind. */
   readonly starts: number;
   /** How long a sidecar is called while its memory is watched, s. */
@@ -61,7 +59,6 @@ export const QUICK: RunSize = {
   embeddedSeconds: 10,
   scaleRecords: [1000, 50_000],
   scaleRounds: 4,
-  expiring: 20_000,
   starts: 2,
   loadSeconds: 3,
   backlog: 10_000,
@@ -80,7 +77,6 @@ export const FULL: RunSize = {
   embeddedSeconds: 30,
   scaleRecords: [1000, 100_000, 1_000_000],
   scaleRounds: 10,
-  expiring: 50_000,
   starts: 9,
   loadSeconds: 20,
   backlog: 100_000,
@@ -95,8 +91,8 @@ export const LATENCY: RunSize = { ...FULL, rounds: 7, burstMs: 500, redisRoom: 1
 /** For the guard beside other HTTP servers. Every round runs twice, as for latency. */
 export const GUARD: RunSize = { ...LATENCY, rounds: 15, sets: 3, burstMs: 400 };
 
-/** For sidecars with and without access control, which differ by little more than two copies do. */
-export const ACCESS: RunSize = { ...FULL, rounds: 45, sets: 3, burstMs: 300, redisRoom: 1 / 4 };
+/** For a Redis Cluster beside independent shards. */
+export const CLUSTER: RunSize = { ...FULL, rounds: 45, sets: 3, burstMs: 300, redisRoom: 1 / 4 };
 
 /** For the Kafka adapter: a round is a tenth of the backlog, and each takes about 20 s for all variants. */
 export const KAFKA: RunSize = { ...FULL, rounds: 5, backlog: 80_000 };

@@ -1,6 +1,6 @@
+import type { Section } from "./options.ts";
 import type { Progress } from "./progress.ts";
 import type { Results } from "./results.ts";
-import type { Section } from "./saved-runs.ts";
 import type { Workspace } from "./support/workspace.ts";
 
 export interface SuiteDeps {

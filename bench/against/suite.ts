@@ -72,7 +72,6 @@ export async function compareBuilds(
   return {
     heading,
     tables,
-    sections: new Map([["against", { heading, tables }]]),
     results: resultsOf({
       suite: "against",
       machine,

@@ -1,6 +1,7 @@
 import { describeMachine, machineLines } from "../machine.ts";
 import type { Options } from "../options.ts";
 import { resultsOf } from "../results.ts";
+import { hardwareOf } from "../saved-runs.ts";
 import { runRounds } from "../side-by-side/run.ts";
 import { startVariants } from "../side-by-side/running-variants.ts";
 import { isSingle, variantsNamed } from "../side-by-side/variants.ts";
@@ -30,7 +31,7 @@ export async function latency(options: Options, { workspace, progress, signal }:
       `run       ${rounds} rounds of ${burstMs} ms in random order, with 1 and ${loops} callers, seed ${seed}`,
     ],
     tables: [latencyTable(paths)],
-    figures: { ...quotedFigures(paths, "client"), hardware: `${machine.cores} cores (${machine.cpu.trim()})` },
+    figures: { ...quotedFigures(paths, "client"), hardware: hardwareOf(machine) },
     results: resultsOf({
       suite: options.suite,
       machine,

@@ -17,7 +17,7 @@ import {
   randomKey,
   randomResult,
 } from "./payloads.ts";
-import { type CallerCredentials, type Calls, itemsOf, kindOf } from "./protocol.ts";
+import { type Calls, itemsOf, kindOf } from "./protocol.ts";
 
 const ECHO = "/onceward.bench.EchoService/Echo";
 const SERVICE = "/onceward.v1.IdempotencyService/";
@@ -26,8 +26,8 @@ const NOTHING = Buffer.alloc(0);
 const sheet = { checks: new Checks(), writer: new ProtobufWriter() };
 
 /** Calls a server over one connection, as cheaply as it can be done: it is the server that is measured. */
-export function grpcWork(address: string, calls: Calls, credentials: CallerCredentials = {}): Work {
-  const connection = new Http2Connection(address, credentials);
+export function grpcWork(address: string, calls: Calls): Work {
+  const connection = new Http2Connection(address);
   const kind = kindOf(calls);
   const items = itemsOf(calls);
   if (kind === "echoes") return { step: (stopwatch) => stopwatch.time("Echo", () => connection.call(ECHO, NOTHING)) };

@@ -3,11 +3,8 @@
  * a call costs the server, which then idles, is woken for every call, and is measured with what that costs: a server's
  * core is busy only where the caller is cheaper than it.
  */
-import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
-import { connect as connectTls } from "node:tls";
 import { DEADLINE_MS } from "./payloads.ts";
-import type { CallerCredentials } from "./protocol.ts";
 
 const PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const FRAME_HEADER_BYTES = 9;
@@ -36,8 +33,6 @@ const FRAME_BYTES_MAX = 16_384;
 const STATIC = { ":method: POST": 3, ":scheme: http": 6 } as const;
 const NAMES: Readonly<Record<string, number>> = { ":authority": 1, ":path": 4, "content-type": 31, "user-agent": 58 };
 const DYNAMIC_FROM = 62;
-/** Starts the static name 23 as a field that is never indexed, as Node sends `authorization`. */
-const AUTHORIZATION = Buffer.from([0x1f, 23 - 15]);
 
 interface Waiting {
   readonly resolve: (message: Buffer) => void;
@@ -62,12 +57,10 @@ export class Http2Connection {
   #failure: Error | undefined;
 
   /** @param address `host:port` */
-  constructor(address: string, { token, ca }: CallerCredentials = {}) {
+  constructor(address: string) {
     const [host = "", port = ""] = address.split(":");
-    this.#headers = new RequestHeaders(address, token);
-    const socket = connect({ host, port: Number(port), noDelay: true });
-    this.#socket =
-      ca === undefined ? socket : connectTls({ socket, host, ca: readFileSync(ca), ALPNProtocols: ["h2"] });
+    this.#headers = new RequestHeaders(address);
+    this.#socket = connect({ host, port: Number(port), noDelay: true });
     this.#socket.on("data", (chunk: Buffer) => this.#take(chunk));
     this.#socket.on("error", (error) => this.#fail(error));
     this.#socket.on("close", () => this.#fail(new Error("the server closed the connection")));
@@ -218,10 +211,8 @@ class RequestHeaders {
   /** Fields of the dynamic table, the oldest first. */
   readonly #table: string[] = [];
   readonly #blocks = new Map<string, Buffer>();
-  readonly #authorization: readonly Buffer[];
 
-  constructor(authority: string, token: string | undefined) {
-    this.#authorization = token === undefined ? [] : [AUTHORIZATION, text(`Bearer ${token}`)];
+  constructor(authority: string) {
     // As grpc-js sends them, a deadline included.
     this.#constant = [
       [":authority", authority],
@@ -240,7 +231,7 @@ class RequestHeaders {
     const size = this.#table.length;
     const parts: Buffer[] = [Buffer.from(Object.values(STATIC).map((place) => 0x80 | place))];
     for (const [name, value] of [[":path", path] as const, ...this.#constant]) parts.push(this.#field(name, value));
-    const block = Buffer.concat([...parts, ...this.#authorization]);
+    const block = Buffer.concat(parts);
     if (this.#table.length === size) this.#blocks.set(path, block);
     else this.#blocks.clear(); // every place has moved
     return block;

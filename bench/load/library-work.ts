@@ -10,7 +10,7 @@ import {
   randomKey,
   randomResult,
 } from "./payloads.ts";
-import type { CallerCredentials, GuardCalls } from "./protocol.ts";
+import type { GuardCalls } from "./protocol.ts";
 
 interface EffectRequest {
   readonly at: Address;
@@ -18,13 +18,8 @@ interface EffectRequest {
 }
 
 /** Our TypeScript client, as an application uses it. */
-export function libraryWork(address: string, calls: GuardCalls, { token, ca }: CallerCredentials = {}): Work {
-  const onceward = openOnceward({
-    address: ca === undefined ? address : `https://${address}`,
-    token,
-    ca,
-    timeoutMs: DEADLINE_MS,
-  });
+export function libraryWork(address: string, calls: GuardCalls): Work {
+  const onceward = openOnceward({ address, timeoutMs: DEADLINE_MS });
   const begin = ({ at, fingerprint }: EffectRequest) =>
     onceward.begin(at, { fingerprint, leaseMs: LEASE_MS, retentionMs: RETENTION_MS });
   const guard: Guard<EffectRequest> = {

@@ -9,7 +9,7 @@ async function open(workload: Workload): Promise<Work> {
   switch (workload.client) {
     case "grpc": {
       const { grpcWork } = await import("./grpc-work.ts");
-      return grpcWork(workload.address, workload.calls, workload);
+      return grpcWork(workload.address, workload.calls);
     }
     case "session": {
       const { sessionWork } = await import("./session-work.ts");
@@ -17,7 +17,7 @@ async function open(workload: Workload): Promise<Work> {
     }
     case "library": {
       const { libraryWork } = await import("./library-work.ts");
-      return libraryWork(workload.address, workload.calls, workload);
+      return libraryWork(workload.address, workload.calls);
     }
     case "http": {
       const { httpWork } = await import("./http-work.ts");

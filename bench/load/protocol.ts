@@ -7,18 +7,12 @@ export type Batches = `${GuardCalls}-${10 | 100}`;
 export type GuardCalls = "pairs" | "replays" | "mix";
 
 /** Whom it calls, and with what. */
-export interface CallerCredentials {
-  readonly token?: string;
-  /** Path of the CA's certificate. It selects TLS. */
-  readonly ca?: string;
-}
-
 export type Workload =
-  | ({ readonly client: "grpc"; readonly address: string; readonly calls: Calls } & CallerCredentials)
+  | { readonly client: "grpc"; readonly address: string; readonly calls: Calls }
   /** One stream, all callers on it. */
   | { readonly client: "session"; readonly address: string; readonly calls: GuardCalls }
   /** Our TypeScript client, which sends the calls of one event-loop turn together. */
-  | ({ readonly client: "library"; readonly address: string; readonly calls: GuardCalls } & CallerCredentials)
+  | { readonly client: "library"; readonly address: string; readonly calls: GuardCalls }
   /** POST requests with an `Idempotency-Key`. */
   | { readonly client: "http"; readonly address: string; readonly calls: GuardCalls }
   /** The store that ONCEWARD_STORE would name, opened by the load process itself. */

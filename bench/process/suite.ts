@@ -19,7 +19,7 @@ const LOOK_EVERY_MS = 200;
 
 interface Start {
   readonly name: string;
-  readonly program: "sources" | "bundle" | "bundle, compile cache";
+  readonly program: "sources" | "bundle";
   readonly options: SidecarOptions;
 }
 
@@ -45,12 +45,12 @@ export async function processSuite(options: Options, deps: SuiteDeps): Promise<S
   ensureRedis();
   const redis = await startRedis(workspace, "redis");
   const kinds = [
-    ...startsOf("embedded", `embedded:${join(workspace.directory, "store")}`, workspace),
-    ...startsOf("redis", `redis+unix://${redis.address}`, workspace),
+    ...startsOf("embedded", `embedded:${join(workspace.directory, "store")}`),
+    ...startsOf("redis", `redis+unix://${redis.address}`),
   ];
   const starts = await measureStarts(kinds, size.starts, deps);
   const memory: Memory[] = [];
-  for (const kind of kinds.filter(({ options: { env } }) => env === undefined)) {
+  for (const kind of kinds) {
     progress.show(`memory: ${kind.name}`);
     memory.push(await measureMemory(kind, { loops, seconds: size.loadSeconds, workspace, signal }));
   }
@@ -70,22 +70,19 @@ export async function processSuite(options: Options, deps: SuiteDeps): Promise<S
   };
 }
 
-/** No V8 flag is passed on the command line. */
-function startsOf(name: string, store: string, { directory }: SuiteDeps["workspace"]): Start[] {
+/** No V8 flag is passed on the command line. The bundle has its code cache (`dist/compiled`), as in the image. */
+function startsOf(name: string, store: string): Start[] {
   const plain = { store, flags: [] };
-  const bundle = { ...plain, program: BUNDLE };
-  const env = { NODE_COMPILE_CACHE: join(directory, "compile-cache") };
   return [
     { name: `${name}, sources`, program: "sources", options: plain },
-    { name: `${name}, bundle`, program: "bundle", options: bundle },
-    { name: `${name}, bundle, compile cache`, program: "bundle, compile cache", options: { ...bundle, env } },
+    { name: `${name}, bundle`, program: "bundle", options: { ...plain, program: BUNDLE } },
   ];
 }
 
 /** One start of each kind after the other, again and again, so that what the machine does hits them alike. */
 async function measureStarts(kinds: readonly Start[], times: number, deps: SuiteDeps): Promise<Starts[]> {
   const found = kinds.map(() => ({ ready: [] as number[], cpu: [] as number[] }));
-  // The first of each fills the compile cache and the disk's, and is not counted.
+  // The first of each fills the page cache, and is not counted.
   for (let time = 0; time <= times; time++) {
     for (const [index, { name, options }] of kinds.entries()) {
       deps.signal.throwIfAborted();
@@ -131,7 +128,7 @@ async function measureMemory(kind: Start, { loops, seconds, workspace, signal }:
   return { name: kind.name, program: kind.program, idleMb: spread([idleMb]), loadMb: spread(settled), callsPerSecond };
 }
 
-/** The budgets of the bundle without a compile cache. The worse of the two stores counts. */
+/** The budgets of the bundle. The worse of the two stores counts. */
 function checksOf(starts: readonly Starts[], memory: readonly Memory[]): Checked[] {
   const bundle = <One extends { readonly program: string }>(all: readonly One[]) =>
     all.filter(({ program }) => program === "bundle");

@@ -1,5 +1,4 @@
 import { hash } from "node:crypto";
-import type { Retention } from "../../src/domain/record.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { expectAnswer, repeat, Stopwatch, type Work } from "../load/loops.ts";
 import { randomFingerprint, randomKey } from "../load/payloads.ts";
@@ -11,8 +10,6 @@ const FILL_LOOPS = 512;
 const FILL_CHUNK = 5000;
 
 export interface FillOptions {
-  /** Undefined = nothing expires while we look. */
-  readonly retention?: Retention;
   readonly signal: AbortSignal;
   readonly show: (records: number) => void;
 }
@@ -31,7 +28,7 @@ export class FilledStore {
     return this.#records;
   }
 
-  async fillTo(wanted: number, { retention, signal, show }: FillOptions): Promise<void> {
+  async fillTo(wanted: number, { signal, show }: FillOptions): Promise<void> {
     while (this.#records < wanted) {
       signal.throwIfAborted();
       show(this.#records);
@@ -40,7 +37,7 @@ export class FilledStore {
       // Nobody asks how long these took: what it has noted goes with it.
       const stopwatch = new Stopwatch();
       let next = from;
-      await repeat(chunk, FILL_LOOPS, () => finish(this.store, recordAt(next++), stopwatch, retention));
+      await repeat(chunk, FILL_LOOPS, () => finish(this.store, recordAt(next++), stopwatch));
       this.#records = from + chunk;
     }
   }
@@ -61,13 +58,7 @@ export class FilledStore {
     const idle = new Stopwatch();
     return {
       step: (stopwatch) =>
-        finish(
-          this.store,
-          { address: addressOf(randomKey()), digest: randomFingerprint() },
-          stopwatch,
-          undefined,
-          idle,
-        ),
+        finish(this.store, { address: addressOf(randomKey()), digest: randomFingerprint() }, stopwatch, idle),
     };
   }
 }
@@ -91,12 +82,11 @@ async function finish(
   store: IdempotencyStore,
   { address, digest }: Numbered,
   stopwatch: Stopwatch,
-  retention: Retention | undefined,
   completing: Stopwatch = stopwatch,
 ): Promise<void> {
-  const begun = await stopwatch.time("begin", () => store.begin(address, beginCommand(digest, retention)));
+  const begun = await stopwatch.time("begin", () => store.begin(address, beginCommand(digest)));
   if (begun.kind !== "started") throw new Error(`Begin of a new record: ${begun.kind}`);
-  const command = completeCommand(begun.record.token, retention);
+  const command = completeCommand(begun.record.token);
   const completed = await completing.time("complete", () => store.complete(address, command));
   expectAnswer("Complete", completed.kind, "stored");
 }

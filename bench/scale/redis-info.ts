@@ -27,10 +27,6 @@ export class RedisInfo {
     return this.#redis.dbsize();
   }
 
-  expiredKeys(): Promise<number> {
-    return this.#number("stats", "expired_keys");
-  }
-
   /** Median of what Redis says of single records, of their keys included, bytes. */
   async memoryOfRecord(records: number): Promise<number> {
     const every = Math.max(1, Math.floor(records / SAMPLES));
@@ -39,11 +35,6 @@ export class RedisInfo {
       numbers.map((number) => this.#redis.call("MEMORY", "USAGE", recordKey(locationOf(recordAt(number).address)))),
     );
     return spread(sizes.map(Number)).median;
-  }
-
-  /** Whether Redis looks for what has expired. It takes no notice of what nobody asks for while it does not. */
-  async expires(on: boolean): Promise<void> {
-    await this.#redis.call("DEBUG", "SET-ACTIVE-EXPIRE", on ? "1" : "0");
   }
 
   /** Deletes all expired keys now. Redis does so when SCAN visits them. */

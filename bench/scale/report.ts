@@ -1,7 +1,4 @@
 import { decimals, ratio, table, whole } from "../table.ts";
-import type { ExpiryResult } from "./expiry.ts";
-import type { LayoutResult } from "./layouts.ts";
-import type { ShardsResult } from "./shards.ts";
 import type { StoreSizeResult } from "./sizes.ts";
 import type { WeekResult } from "./week.ts";
 
@@ -30,16 +27,6 @@ export function weekTable(week: readonly WeekResult[]): string {
     "Compact is Redis with compact tombstones, at the bucket load of 60 million, including those not yet pruned.",
   ].join("\n");
   return `${title}\n\n${table(["result, bytes", ...LAYOUTS], rows)}`;
-}
-
-export function layoutsTable(layouts: readonly LayoutResult[]): string {
-  const rows = layouts.map(({ layout, single, batched }) => [
-    layout,
-    ...[single, batched].flatMap((mode) => [decimals(mode.us.median, 1), ratio(mode.ratio)]),
-  ]);
-  const header = ["layout", "single calls, µs", "vs the release", "batches of 100, µs", "vs the release"];
-  const buckets = "Buckets have the load of 60 million tombstones.";
-  return `Redis CPU per effect (Begin and Complete) with a 100-byte result. ${buckets}\n\n${table(header, rows)}`;
 }
 
 export function sizesTable(sizes: readonly StoreSizeResult[]): string {
@@ -80,32 +67,4 @@ export function sizesTable(sizes: readonly StoreSizeResult[]): string {
     "Reopen is the time from opening the store to the first replay. Redis restarts from a rewritten append-only file.",
   ].join("\n");
   return `${title}\n\n${table(header, rows)}`;
-}
-
-export function expiryTable(expiry: readonly ExpiryResult[]): string {
-  const rows = expiry.map(({ store, perSecond, usPerRecord, all }) => [
-    store,
-    `${whole(perSecond)}${all ? " or more" : ""}`,
-    decimals(usPerRecord, 1),
-  ]);
-  const header = ["store", "records deleted per second", "CPU per record, µs"];
-  return `Deletion of expired records, without separate bodies, on an idle store.\n\n${table(header, rows)}`;
-}
-
-export function shardsTable(shards: readonly ShardsResult[]): string {
-  const rows = shards.map((one) => [
-    String(one.shards),
-    decimals(one.redisUsPerPair.median, 1),
-    ratio(one.ratio),
-    whole(one.pairsPerBusiestCore.median),
-    whole(one.pairsPerSecond.median),
-  ]);
-  const header = [
-    "Redis processes",
-    "Redis CPU per pair, µs",
-    "vs one shard",
-    "pairs/s with a core per shard",
-    "pairs/s measured",
-  ];
-  return `Shards, in process, 64 callers.\n\n${table(header, rows)}`;
 }

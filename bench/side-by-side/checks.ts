@@ -12,7 +12,6 @@ import {
 import {
   BEGIN,
   BEGIN_BATCH,
-  COUNTED,
   ECHO,
   LIBRARY_REPLAY,
   NODE_IDEMPOTENCY_REPLAY,
@@ -21,9 +20,6 @@ import {
   SCRIPT_HUNDRED,
   SCRIPT_TENS,
   STORE,
-  TRACED,
-  WITHOUT_COUNTING,
-  WITHOUT_TELEMETRY,
 } from "./variants.ts";
 
 type Side = readonly [variant: string, measure: Measure];
@@ -39,9 +35,6 @@ export function checkBudgets(all: readonly Measurement[]): Checked[] {
     { id: "P2-hundred", measured: ratio([BEGIN_BATCH, callsPerServerCore], [SCRIPT_HUNDRED, callsPerRedisCore]) },
     { id: "P3", measured: same(callsPerServerCore, BEGIN_BATCH, BEGIN) },
     { id: "P4", measured: same(redisUsPerCall, STORE, SCRIPT) },
-    { id: "P13-off", measured: same(callsPerServerCore, WITHOUT_COUNTING, WITHOUT_TELEMETRY) },
-    { id: "P13-metrics", measured: same(callsPerServerCore, COUNTED, WITHOUT_TELEMETRY) },
-    { id: "P13-traces", measured: same(callsPerServerCore, TRACED, WITHOUT_TELEMETRY) },
     { id: "P7", measured: same(clientUsPerCall, LIBRARY_REPLAY, POWERTOOLS_REPLAY) },
     { id: "P8", measured: same(clientUsPerCall, LIBRARY_REPLAY, NODE_IDEMPOTENCY_REPLAY) },
   ];

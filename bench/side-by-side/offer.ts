@@ -53,14 +53,12 @@ export async function offerLoad(
   );
   const failures = new Map<string, string>();
   for (let round = 1; round <= rounds; round++) {
-    for (const { variant, loader, beforeBurst, afterBurst, cleanUp } of shuffled(single, random)) {
+    for (const { variant, loader, cleanUp } of shuffled(single, random)) {
       signal.throwIfAborted();
       progress.show(`offering ${callsPerSecond} calls a second, ${round} of ${rounds}: ${variant.name}`);
       const stepsPerSecond = callsPerSecond / answersOf(variant.calls);
       try {
-        await beforeBurst();
         const { latencies } = await loader.offer(variant.name, { stepsPerSecond, ms });
-        await afterBurst();
         lists.get(variant.name)?.step.push(latencies[OFFERED.step] ?? new Float64Array());
         lists.get(variant.name)?.late.push(latencies[OFFERED.sentLate] ?? new Float64Array());
       } catch (error) {

@@ -64,7 +64,7 @@ function ratios(summaries: readonly Summary[]): string {
 }
 
 /** What two copies of one thing differ by is what no difference between two things may be below. */
-export function noiseLine(summaries: readonly Summary[]): string {
+function noiseLine(summaries: readonly Summary[]): string {
   const copy = summaries.find(({ name }) => name === ECHO_COPY);
   if (copy === undefined) return "Without echo-copy this run does not show its own noise.";
   const { throughput, perServerCore } = copy.ratios;

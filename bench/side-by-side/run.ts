@@ -67,16 +67,14 @@ export async function runRounds(
 
 /** One burst; calls in batches have fewer callers than `loops`. */
 export async function measure(
-  { variant, loader, server, redis, beforeBurst, afterBurst, cleanUp }: RunningVariant,
+  { variant, loader, server, redis, cleanUp }: RunningVariant,
   { round, loops, burstMs, signal }: Pick<RunOptions, "loops" | "burstMs" | "signal"> & { readonly round: number },
 ): Promise<Measurement> {
-  await beforeBurst();
   const before = { server: usedUs(server), redis: redis.map(cpuUsedUs), client: cpuUsedUs(loader.pid) };
   const burst = await loader.burst(variant.name, {
     loops: isSingle(variant) ? loops : BATCH_LOOPS,
     ms: burstMs,
   });
-  await afterBurst();
   await pause(SETTLE_MS, undefined, { signal });
   const redisUs = redis.map((pid, index) => cpuUsedUs(pid) - (before.redis[index] ?? Number.NaN));
   const measurement = {

@@ -1,7 +1,6 @@
 import { join } from "node:path";
-import type { CallerCredentials, Workload } from "../load/protocol.ts";
+import type { Workload } from "../load/protocol.ts";
 import type { Options } from "../options.ts";
-import { secure } from "../support/credentials.ts";
 import { Loader } from "../support/loader.ts";
 import {
   ensureRedis,
@@ -10,7 +9,6 @@ import {
   startProgram,
   startRedis,
   startSidecar,
-  startSwitched,
   untilServed,
 } from "../support/servers.ts";
 import type { Workspace } from "../support/workspace.ts";
@@ -30,10 +28,6 @@ export interface RunningVariant {
   readonly server: number | undefined;
   /** None when Redis has no part in it. */
   readonly redis: readonly number[];
-  /** Makes the server what it is to be for this variant, before each burst. */
-  readonly beforeBurst: () => Promise<void>;
-  /** Has the server do what a burst has left to be done, at the burst's expense. */
-  readonly afterBurst: () => Promise<void>;
   /** Makes room for the next burst after one of so many calls, at nobody's expense. */
   readonly cleanUp: (calls: number) => Promise<void>;
 }
@@ -74,29 +68,18 @@ export async function startVariants(
     servers.set(name, server);
     return server;
   };
-  let started: ReturnType<typeof startSwitched> | undefined;
-  const switchedOn = (server: RedisServer | undefined) =>
-    (started ??= startSwitched(workspace, "telemetry", { store: urlOf(server), profileDirectory }));
   const starting = variants.map(async (variant): Promise<{ runningVariant: RunningVariant; workload: Workload }> => {
     const redisServers = { none: [], pairs: [redis.pairs], begins: [redis.begins], three: redis.three }[
       redisOf(variant)
     ];
-    const { telemetry } = variant;
-    const switched = telemetry === undefined ? undefined : await switchedOn(begins);
-    const own = switched ?? (await serverOf(variant, { redis: redisServers, profileDirectory }));
+    const own = await serverOf(variant, { redis: redisServers, profileDirectory });
     const workload = workloadOf(variant, own ?? redisServers[0]);
     const loader = await loaderOf(workload.client);
-    const beforeBurst = async () => {
-      if (telemetry !== undefined) await switched?.switchTo(telemetry);
-    };
-    const afterBurst = async () => {
-      if (telemetry !== undefined) await switched?.sendSpans();
-    };
     const cleanUp = async (calls: number) => {
       if (redisOf(variant) === "begins") await steady?.cleanUp(calls);
     };
     const redisPids = redisServers.map((server) => server?.pid ?? 0);
-    const runningVariant = { variant, loader, server: own?.pid, redis: redisPids, beforeBurst, afterBurst, cleanUp };
+    const runningVariant = { variant, loader, server: own?.pid, redis: redisPids, cleanUp };
     return { runningVariant, workload };
   });
   const runningVariants: RunningVariant[] = [];
@@ -150,10 +133,8 @@ async function startServer(workspace: Workspace, variant: Variant, { redis, prof
       return sidecar(`embedded:${join(workspace.directory, name)}`);
     case "redis":
     case "session":
-    case "library": {
-      const secured = variant.secured && secure(workspace.directory, name, variant.secured);
-      return { ...(await sidecar(urlOf(redis[0], variant.database), secured?.env)), credentials: secured?.credentials };
-    }
+    case "library":
+      return sidecar(urlOf(redis[0], variant.database));
     case "service":
     case "service-idempotency":
       return startProgram(workspace, "service", "server", ...redis.flatMap((server) => server?.address ?? []));
@@ -180,12 +161,9 @@ function urlOf(redis: Server | undefined, database = 0): string {
   return `redis+unix://${redis?.address}?db=${database}`;
 }
 
-function workloadOf(
-  variant: Variant,
-  server: (Server & { credentials?: CallerCredentials | undefined }) | undefined,
-): Workload {
+function workloadOf(variant: Variant, server: Server | undefined): Workload {
   if (server === undefined) throw new Error(`${variant.name} has no server`);
-  const { address, credentials } = server;
+  const { address } = server;
   switch (variant.serves) {
     case "store":
       return { client: "store", store: urlOf(server), calls: variant.calls };
@@ -197,13 +175,13 @@ function workloadOf(
       return { client: variant.serves, socket: address, calls: variant.calls };
     case "session":
     case "library":
-      return { client: variant.serves, address, calls: variant.calls, ...credentials };
+      return { client: variant.serves, address, calls: variant.calls };
     case "guard":
     case "proxy":
     case "service":
     case "service-idempotency":
       return { client: "http", address, calls: variant.calls };
     default:
-      return { client: "grpc", address, calls: variant.calls, ...credentials };
+      return { client: "grpc", address, calls: variant.calls };
   }
 }

@@ -1,4 +1,3 @@
-import { budgetTable } from "../budgets.ts";
 import { describeMachine, machineLines } from "../machine.ts";
 import type { Options } from "../options.ts";
 import { resultsOf } from "../results.ts";
@@ -7,7 +6,7 @@ import { describePins } from "../support/pin.ts";
 import { NODE_FLAGS } from "../support/servers.ts";
 import { checkBudgets } from "./checks.ts";
 import { type Offered, offerLoad, rateFor, singleNames } from "./offer.ts";
-import { noiseLine, report } from "./report.ts";
+import { report } from "./report.ts";
 import { type Measurement, runRounds } from "./run.ts";
 import { type RunningVariant, type RunningVariants, startVariants } from "./running-variants.ts";
 import { type Summary, summarize } from "./summary.ts";
@@ -68,8 +67,6 @@ export async function sideBySide(options: Options, deps: SuiteDeps): Promise<Sui
   return {
     heading,
     tables: report(figures),
-    // The other suites save the absolute figures.
-    sections: new Map([["side-by-side", { heading, tables: [noiseLine(summaries), budgetTable(figures.budgets)] }]]),
     results: resultsOf({
       suite: options.suite,
       machine,

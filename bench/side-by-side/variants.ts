@@ -1,22 +1,17 @@
 import { type Batches, type Calls, type GuardCalls, itemsOf, kindOf, type Peer } from "../load/protocol.ts";
-import type { Level } from "../servers/switched/levels.ts";
 
 /**
  * One thing that is measured beside the others. Each has a server process of its own, so that none warms another up;
- * but new keys, duplicates and a mix of one thing share one (`shared`), as they do wherever it is used, and so do those
- * with a level of `telemetry`, which is switched from one level to the other.
+ * but new keys, duplicates and a mix of one thing share one (`shared`), as they do in production.
  */
 export type Variant = {
   readonly name: string;
   readonly title: string;
   readonly shared?: string;
-  readonly telemetry?: Level;
   /** A packaged sidecar that answers, instead of the sources. */
   readonly program?: string;
   /** The Redis database of that sidecar, by default 0. Builds with different store formats cannot share one. */
   readonly database?: number;
-  /** The sidecar requires a token, or a token and TLS. */
-  readonly secured?: "token" | "tls" | undefined;
 } & Served;
 
 type Served =
@@ -42,11 +37,6 @@ export const BEGIN = "redis-begin";
 export const BEGIN_BATCH = "redis-begin-batch";
 export const SCRIPT_TENS = "script-batch-10";
 export const SCRIPT_HUNDRED = "script-batch";
-/** Begin alone with less telemetry than is shipped, with as much, and with more. */
-export const WITHOUT_TELEMETRY = "telemetry-none";
-export const WITHOUT_COUNTING = "telemetry-uncounted";
-export const COUNTED = "telemetry-counted";
-export const TRACED = "telemetry-traced";
 /** A duplicate through our client, and through those of others. */
 export const LIBRARY_REPLAY = "client-replay";
 export const POWERTOOLS_REPLAY = "powertools-replay";
@@ -71,13 +61,6 @@ function packed(name: string, keys: 10 | 100): Variant {
   return { name, title, serves: "packed", keys, calls: "begins-100" };
 }
 
-/** Begin alone, one and a hundred. */
-function telemetry(name: string, level: Level, title: string): Variant[] {
-  const one = { name, title: `Begin alone, ${title}`, serves: "redis", calls: "begins", telemetry: level } as const;
-  const many = { name: `${name}-batch`, title: `BeginBatch(100) alone, ${title}`, calls: "begins-100" } as const;
-  return [one, { ...one, ...many }];
-}
-
 const VARIANTS: readonly Variant[] = [
   { name: ECHO, title: "empty gRPC echo", serves: "echo", calls: "echoes" },
   { name: ECHO_COPY, title: "second copy of the echo (A/A)", serves: "echo", calls: "echoes" },
@@ -89,10 +72,6 @@ const VARIANTS: readonly Variant[] = [
   ...each("embedded-batch", "embedded", "onceward, embedded, batches of 100", 100),
   ...each("redis", "redis", "onceward, Redis"),
   { name: BEGIN, title: "onceward, Redis: Begin alone", serves: "redis", calls: "begins" },
-  ...telemetry(WITHOUT_TELEMETRY, "none", "telemetry disabled"),
-  ...telemetry(WITHOUT_COUNTING, "uncounted", "tracing and metrics off"),
-  ...telemetry(COUNTED, "counted", "metrics on"),
-  ...telemetry(TRACED, "traced", "1 % traced"),
   { name: BEGIN_BATCH, title: "onceward, Redis: BeginBatch(100) alone", serves: "redis", calls: "begins-100" },
   ...each("redis-batch-10", "redis", "onceward, Redis, batches of 10", 10),
   ...each("redis-batch", "redis", "onceward, Redis, batches of 100", 100),
@@ -143,8 +122,7 @@ const SERVED_BY_SIDECAR: readonly Served["serves"][] = ["embedded", "redis", "re
 
 /** Those of them that any build of the sidecar serves as it is. */
 export function buildVariants(names: readonly string[] = BUILD_VARIANT_NAMES): readonly Variant[] {
-  const isServed = ({ serves, telemetry }: Variant) => telemetry === undefined && SERVED_BY_SIDECAR.includes(serves);
-  return VARIANTS.filter((one) => names.includes(one.name) && isServed(one));
+  return VARIANTS.filter(({ name, serves }) => names.includes(name) && SERVED_BY_SIDECAR.includes(serves));
 }
 
 /** Whether two calls of the variant make a pair. */

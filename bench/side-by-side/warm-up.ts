@@ -45,9 +45,7 @@ async function warmUpProcess(
 /** How many items a variant has to answer where its process has answered so many of other variants. */
 export function itemsToWarmUp(variant: Variant, warmUp: WarmUp, before: number): number {
   const all = isSingle(variant) ? warmUp[variant.serves === "embedded" ? "embedded" : "single"] : warmUp.batches;
-  // Levels of telemetry differ by code that no other variant runs.
-  const own = variant.telemetry === undefined ? Math.ceil(all * OWN_SHARE) : all;
-  return Math.max(all - before, own);
+  return Math.max(all - before, Math.ceil(all * OWN_SHARE));
 }
 
 export function describeWarmUp({ batches, single, embedded }: WarmUp): string {

@@ -59,8 +59,14 @@ const MEASURES: readonly Measure[] = [
   { field: "inboxP99Ms", name: "Inbox p99, ms", ...LATENCY },
 ];
 
-/** The tables of a run, and why it failed. */
-export function judge(soak: Soak): { readonly tables: readonly string[]; readonly failures: readonly string[] } {
+interface Judgement {
+  readonly tables: readonly string[];
+  /** The summary that the manual shows. */
+  readonly verdict: string;
+  readonly failures: readonly string[];
+}
+
+export function judge(soak: Soak): Judgement {
   const { samples, offered, errors, lost, repeated } = soak;
   const trends = MEASURES.filter(({ store = soak.store }) => store === soak.store).map((measure) => {
     const series = samples.map((sample) => sample[measure.field] ?? Number.NaN);
@@ -88,5 +94,5 @@ export function judge(soak: Soak): { readonly tables: readonly string[]; readonl
   const historyMb = samples.at(-1)?.historyMb;
   const history = historyMb ? `\nLevelDB's LOG and MANIFEST files reached ${decimals(historyMb, 1)} MB.` : "";
   const header = ["Measure", "Trend", "1st quarter", "2nd", "3rd", "4th", "Highest", "Tolerance"];
-  return { tables: [table(header, rows, 2), summary + history], failures };
+  return { tables: [table(header, rows, 2), summary + history], verdict: summary + history, failures };
 }

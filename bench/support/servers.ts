@@ -1,9 +1,7 @@
-import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { run } from "../../scripts/support/run.ts";
-import { type Level, type Message, SEND_SPANS } from "../servers/switched/levels.ts";
 import type { Role } from "./pin.ts";
 import { lineOf, type Workspace } from "./workspace.ts";
 
@@ -32,15 +30,11 @@ export interface RedisOptions {
 /** Installing Redis, where it is missing, may take that long. */
 const ENSURE_MINUTES_MAX = 6;
 
-/** How long a busy sidecar may take to do what a message says, ms. */
-const MESSAGE_MS_MAX = 15_000;
 /** How long a sidecar that is ready may take to serve all of its shards, and how often it is asked, ms. */
 const SERVED_MS_MAX = 60_000;
 const SERVED_LOOK_MS = 50;
 /** Between bursts a Redis is busy with making room for the next, which on a slow machine takes it seconds. */
 const REDIS_TIMEOUT = "10s";
-/** Longer than any run. */
-const NEVER_MS = 24 * 3_600_000;
 
 /** How long a Redis may take to load what it has kept, ms: ten million records take half a minute. */
 const LOADED_MS_MAX = 300_000;
@@ -55,7 +49,6 @@ const LOADED_MS_MAX = 300_000;
 export const NODE_FLAGS = ["--min-semi-space-size=8", "--max-semi-space-size=8"] as const;
 
 const SIDECAR = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
-const SWITCHED = fileURLToPath(new URL("../servers/switched/hooks.ts", import.meta.url));
 
 export interface SidecarOptions {
   readonly store: string;
@@ -66,8 +59,6 @@ export interface SidecarOptions {
   /** Instead of {@link NODE_FLAGS}; none = as `npm start` has it. */
   readonly flags?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Opens a channel for messages with it. */
-  readonly channel?: boolean;
 }
 
 /** A sidecar on ports of its own; unless said otherwise as `npm start` runs it. */
@@ -80,12 +71,12 @@ export async function startSidecar(workspace: Workspace, name: string, options: 
     ONCEWARD_LOG_LEVEL: "error",
     ...options.env,
   };
-  const { profileDirectory, flags = NODE_FLAGS, program = SIDECAR, channel = false } = options;
+  const { profileDirectory, flags = NODE_FLAGS, program = SIDECAR } = options;
   const profile = profileDirectory === undefined ? [] : profileFlags(profileDirectory, name);
   const args = [...flags, ...profile, program, "serve"];
-  const started = await workspace.start(name, process.execPath, args, { env, channel, role: "server" });
-  const { listen, ops, http, web } = await lineOf(started, addressesOf);
-  return { pid: started.pid, address: listen, ops, http, web, end: started.end, process: started.process };
+  const started = await workspace.start(name, process.execPath, args, { env, role: "server" });
+  const { listen, ops, http } = await lineOf(started, addressesOf);
+  return { pid: started.pid, address: listen, ops, http, end: started.end, process: started.process };
 }
 
 /**
@@ -109,40 +100,13 @@ function profileFlags(directory: string, name: string): string[] {
 /** Starts one of the programs in bench/servers. */
 export async function startProgram(
   workspace: Workspace,
-  name: "echo" | "proxy" | "service" | "collector",
+  name: "echo" | "proxy" | "service",
   role: Role,
   ...args: readonly string[]
 ): Promise<Server> {
   const program = fileURLToPath(new URL(`../servers/${name}.ts`, import.meta.url));
   const started = await workspace.start(name, process.execPath, [...NODE_FLAGS, program, ...args], { role });
   return { pid: started.pid, address: await lineOf(started, listenOf) };
-}
-
-/**
- * A sidecar whose telemetry can be switched, and the collector that receives the spans of one call in a hundred. They
- * are sent on a message, so that one level's do not go out while another is measured, or when there are hundreds.
- */
-export async function startSwitched(workspace: Workspace, name: string, options: SidecarOptions) {
-  const collector = await startProgram(workspace, "collector", "caller");
-  const env = {
-    OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `http://${collector.address}/v1/traces`,
-    OTEL_TRACES_SAMPLER: "parentbased_traceidratio",
-    OTEL_TRACES_SAMPLER_ARG: "0.01",
-    OTEL_BSP_SCHEDULE_DELAY: String(NEVER_MS),
-  };
-  const flags = [...NODE_FLAGS, "--import", SWITCHED];
-  const sidecar = await startSidecar(workspace, name, {
-    ...options,
-    flags,
-    env: { ...env, ...options.env },
-    channel: true,
-  });
-  const tell = async (message: Message) => {
-    const done = once(sidecar.process, "message", { signal: AbortSignal.timeout(MESSAGE_MS_MAX) });
-    sidecar.process.send(message);
-    await done;
-  };
-  return { ...sidecar, switchTo: (level: Level) => tell(level), sendSpans: () => tell(SEND_SPANS) };
 }
 
 /** Makes sure that a Redis can be started. */
@@ -152,8 +116,7 @@ export function ensureRedis(): void {
 }
 
 /**
- * A Redis of our own: no port, a socket in the run's directory, no file unless it is given a place for it. It may be
- * asked not to expire anything.
+ * A Redis of our own: no port, a socket in the run's directory, no file unless it is given a place for it.
  */
 export async function startRedis(
   workspace: Workspace,
@@ -161,18 +124,7 @@ export async function startRedis(
   { directory, port = 0, more = [] }: RedisOptions = {},
 ): Promise<RedisServer> {
   const socket = join(workspace.directory, `${name}.sock`);
-  const args = [
-    "--port",
-    String(port),
-    "--bind",
-    "127.0.0.1",
-    "--unixsocket",
-    socket,
-    "--save",
-    "",
-    "--enable-debug-command",
-    "local",
-  ];
+  const args = ["--port", String(port), "--bind", "127.0.0.1", "--unixsocket", socket, "--save", ""];
   if (directory === undefined) args.push("--appendonly", "no");
   else args.push("--dir", directory, "--appendonly", "yes", "--appendfsync", "no");
   const started = await workspace.start(name, "redis-server", [...args, ...more], { role: "redis" });
@@ -187,8 +139,8 @@ export async function startRedis(
 
 /** The addresses in a sidecar's first line. */
 function addressesOf(line: string) {
-  const { listen, ops, http, web }: Readonly<Record<string, string | undefined>> = JSON.parse(line);
-  return listen === undefined || ops === undefined ? undefined : { listen, ops, http, web };
+  const { listen, ops, http }: Readonly<Record<string, string | undefined>> = JSON.parse(line);
+  return listen === undefined || ops === undefined ? undefined : { listen, ops, http };
 }
 
 /** The address in the first line of any other server. */

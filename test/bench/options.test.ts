@@ -64,7 +64,9 @@ describe("the options of the bench", () => {
     [["--against", ""], "--against needs the folder of a checkout"],
     [["--against", "/other", "--sets", "4"], "--against needs at least 5 sets of processes"],
     [["--against", "/other", "--only", "redis,echo"], "--against compares sidecars, which echo is not"],
-    [["--save", "--quick"], "--save keeps only full runs"],
+    [["latency", "--save", "--quick"], "--save keeps only full runs"],
+    [["--save"], "the manual has no figures of side-by-side"],
+    [["--against", "/other", "--save"], "the manual has no figures of side-by-side"],
     [["scale", "--against", "/other"], "--against compares builds side by side, and not scale"],
   ])("refuse %j", (args, problem) => {
     expect(() => readOptions(args)).toThrow(UsageError);

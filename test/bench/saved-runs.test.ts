@@ -1,36 +1,49 @@
-import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { pageOf, replaceRun, SECTIONS, type Section } from "../../bench/saved-runs.ts";
+import { budgetTable } from "../../bench/budgets.ts";
+import { SECTIONS } from "../../bench/options.ts";
+import { replaceFigures, replaceOrigin, replaceTables } from "../../bench/saved-runs.ts";
+import { spread } from "../../bench/statistics.ts";
+import { page } from "../docs/followed.ts";
 
-function read(suite: Section): string {
-  return readFileSync(new URL(`../../bench/${pageOf(suite)}`, import.meta.url), "utf8");
-}
+const MANUAL = replaceFigures(page("docs/performance.md"), { hardware: "2 cores (a processor)" });
+const RESULTS = page("bench/RESULTS.md");
+const disk = { filesystem: "ext4", syncP50: 0.3, syncP95: 0.9 };
+const machine = { cpu: "a processor", cores: 2, memoryGib: 4, system: "Linux 6", load: 0.5, disk };
+const origin = { machine, node: "v26.0.0", commit: "abc1234", date: "2026-11-22T00:00:00.000Z" };
+const run = {
+  heading: ["machine   a processor", "redis     7.0.15", "run       3 rounds"],
+  tables: ["| a |", "| costs $& |", budgetTable([{ id: "P16", measured: spread([1]) }])],
+};
 
-function run(commit: string) {
-  return { heading: ["machine   a processor", `commit    ${commit}`], tables: ["| a |", `| costs $& ${commit} |`] };
-}
-
-describe("the pages of results", () => {
-  it("have a place for each suite, and one run in it", () => {
-    const pages = [...new Set(SECTIONS.map(read))].join("");
-    const suites = [...pages.matchAll(/<!-- last run: (\S+) -->\n([\s\S]*?)<!-- end -->/g)];
-    expect(suites.map(([, suite]) => suite).sort()).toEqual([...SECTIONS].sort());
-    for (const [, , text = ""] of suites) expect(text.match(/^machine /gm)).toHaveLength(1);
+describe("a saved run", () => {
+  // The scale suite saves figures only.
+  it.each(SECTIONS.filter((section) => section !== "scale"))("replaces only the tables of %s", (section) => {
+    const start = `<!-- last run: ${section} -->\n`;
+    const [before, rest = ""] = MANUAL.split(start);
+    const after = rest.slice(rest.indexOf("<!-- end -->"));
+    expect(replaceTables(MANUAL, section, run, origin)).toBe(`${before}${start}| a |\n\n| costs $& |\n${after}`);
   });
 
-  it.each(SECTIONS)("hold the last run of %s and no earlier one, and all else as it was", (suite) => {
-    const page = read(suite);
-    const once = replaceRun(page, suite, run("abc1234"));
-    const twice = replaceRun(once, suite, run("def5678"));
-    expect(twice).not.toContain("abc1234");
-    expect(twice).toContain("commit    def5678\n```\n\n| a |\n\n| costs $& def5678 |\n<!-- end -->");
-    expect(replaceRun(twice, suite, run("abc1234"))).toBe(once);
-    const others = SECTIONS.filter((other) => other !== suite);
-    const sectionOf = (page: string, name: string) => page.split(`last run: ${name} -->`)[1]?.split("<!-- end -->")[0];
-    for (const other of others) expect(sectionOf(twice, other)).toBe(sectionOf(page, other));
+  it.each(SECTIONS)("replaces only the row of %s in the table of saved runs", (section) => {
+    const [before, after] = [RESULTS.split("\n"), replaceOrigin(RESULTS, section, run, origin).split("\n")];
+    const conditions = "2 cores (a processor) | 0.5 | 0.30 | v26.0.0";
+    expect(after).toHaveLength(before.length);
+    expect(after.filter((line, index) => line !== before[index])).toEqual([
+      `| ${section} | abc1234 | 2026-11-22 | ${conditions} | redis: 7.0.15; run: 3 rounds |`,
+    ]);
   });
 
-  it("say so where a suite has no place", () => {
-    expect(() => replaceRun("nothing", "scale", run("abc1234"))).toThrow("has no place for scale");
+  it("names its hardware if the manual states other hardware", () => {
+    const saved = replaceTables(MANUAL, "guard", run, { ...origin, machine: { ...machine, cores: 8 } });
+    expect(saved).toContain("| costs $& |\n\nMeasured on 8 cores (a processor).\n<!-- end -->");
+  });
+
+  it("needs no place in the manual if it has no tables", () => {
+    expect(replaceTables(MANUAL, "scale", { ...run, tables: [] }, origin)).toBe(MANUAL);
+  });
+
+  it("fails if a page has no place for it", () => {
+    expect(() => replaceTables("nothing", "guard", run, origin)).toThrow("has no place for guard");
+    expect(() => replaceOrigin("nothing", "guard", run, origin)).toThrow("has no row for guard");
   });
 });

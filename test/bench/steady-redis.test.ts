@@ -13,7 +13,7 @@ const lab = redisLab();
 
 it("keeps a Redis as it was: what was begun goes, and its tables neither grow nor shrink", async () => {
   await using workspace = new Workspace(undefined);
-  const { address } = await startRedis(workspace, "steady");
+  const { address } = await startRedis(workspace, "steady", { more: ["--enable-debug-command", "local"] });
   const steady = await SteadyRedis.start(address, SHARE);
   const redis = new Redis({ path: address });
   try {

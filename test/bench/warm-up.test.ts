@@ -16,7 +16,6 @@ it.each([
   ["a single call on the embedded store", "embedded", 0, 1500],
   ["a duplicate whose process has answered new keys", "embedded-replay", 1200, 500],
   ["a single call after batches", "redis", 3000, 200],
-  ["a level of telemetry, whose code nobody else runs", "telemetry-traced", 3000, 600],
 ])("%s is warmed up by items", (_, name, before, wanted) => {
   expect(itemsToWarmUp(variant(name), WARM_UP, before)).toBe(wanted);
 });
