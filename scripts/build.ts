@@ -39,7 +39,7 @@ const ASSETS = [
   "package.json",
   "proto/onceward.binpb",
   "proto/onceward/v1/*.proto",
-  "src/store/*/scripts/**/*.lua",
+  "src/store/**/*.lua",
   "node_modules/google-proto-files/google/rpc/{status,error_details}.proto",
   "node_modules/@grpc/reflection/build/proto/grpc/**/*.proto",
 ];

@@ -2,11 +2,11 @@
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll } from "vitest";
+import { openSource, openTarget } from "../../src/app/stores.ts";
 import { epochMs, epochUs } from "../../src/base/units.ts";
 import { parseStore } from "../../src/config/store-setting.ts";
 import { writeBackup } from "../../src/store/copy/backup/write.ts";
 import { copyStore } from "../../src/store/copy/copy.ts";
-import { openSource, openTarget } from "../../src/store/copy/sides.ts";
 import { buildIn } from "../contract/builds.ts";
 import { fill } from "../contract/redis-dump.ts";
 import { RELEASES } from "../contract/releases.ts";

@@ -1,12 +1,12 @@
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { openSource, openTarget } from "../../src/app/stores.ts";
 import { parseStore } from "../../src/config/store-setting.ts";
 import { abortCopy, copyStore } from "../../src/store/copy/copy.ts";
 import { CopyInterrupted, type CopySource, type CopyTarget } from "../../src/store/copy/port.ts";
-import { Server } from "../../src/store/copy/redis/server.ts";
-import { openSource, openTarget } from "../../src/store/copy/sides.ts";
 import { LANES } from "../../src/store/redis/cluster/lanes.ts";
+import { Server } from "../../src/store/redis/copy/server.ts";
 import { MAIN } from "../cli/process.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { spawnSidecar } from "../support/sidecar.ts";

@@ -1,10 +1,10 @@
 import { Command, Option } from "commander";
+import { nameOf, type Side } from "../../app/stores.ts";
 import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
 import { trimInput } from "../../config/input-schema.ts";
 import { ConfigError, readSettings } from "../../config/load.ts";
 import { parseStore } from "../../config/store-setting.ts";
 import { CopyError, CopyInterrupted } from "../../store/copy/port.ts";
-import { nameOf, type Side } from "../../store/copy/sides.ts";
 import { StoreOpenError } from "../../store/port.ts";
 import { type CopyFlags, runCopy } from "../copy/run.ts";
 import { CommandFailed, usageError, withExitCode } from "../exit.ts";

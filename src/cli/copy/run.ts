@@ -1,6 +1,7 @@
 /** Runs `onceward copy` in one of its four modes, and prints the result. */
 import { resolve } from "node:path";
 import { redisFiles } from "../../app/compose.ts";
+import { nameOf, openSource, openTarget, type Side, type SideDeps, withRetries } from "../../app/stores.ts";
 import { systemClock } from "../../base/clock.ts";
 import { systemRandom } from "../../base/random.ts";
 import { durationMs, longestOf } from "../../base/units.ts";
@@ -11,7 +12,6 @@ import { estimate } from "../../store/copy/check.ts";
 import { abortCopy, type CopyOptions, copyStore } from "../../store/copy/copy.ts";
 import { planCopy, requireCurrent, requireSlots } from "../../store/copy/plan.ts";
 import { CopyError, type CopySource } from "../../store/copy/port.ts";
-import { nameOf, openSource, openTarget, type Side, type SideDeps, withRetries } from "../../store/copy/sides.ts";
 import { secretsFrom } from "../../store/redis-client/files.ts";
 import { silentLogger } from "../../telemetry/logger.ts";
 import { printError } from "../exit.ts";

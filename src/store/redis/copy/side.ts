@@ -2,18 +2,18 @@
 import type { Slot } from "../../../base/units.ts";
 import type { AddressMap } from "../../../config/redis/address-map.ts";
 import { isSeedUrl, parseSeedUrl } from "../../../config/redis/seed-url.ts";
-import { LANE_TABLE, MARKER_TABLE } from "../../redis/cluster/lanes.ts";
-import { ShardKeys } from "../../redis/scripts/keys.ts";
-import { type ShardTable, shardTable } from "../../redis/shards/shard-table.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
 import { resolveEndpoint } from "../../redis-client/endpoint.ts";
 import { ScriptLoader, scriptOf } from "../../redis-client/script.ts";
 import type { RedisEndpoint } from "../../redis-client/url.ts";
+import { LANE_TABLE, MARKER_TABLE } from "../cluster/lanes.ts";
+import { ShardKeys } from "../scripts/keys.ts";
+import { type ShardTable, shardTable } from "../shards/shard-table.ts";
 import { connectLanes } from "./cluster.ts";
 import { tagOf } from "./key-kinds.ts";
 import { Server, type ServerDeps } from "./server.ts";
 
-const lua = new ScriptLoader(new URL("../scripts/", import.meta.url), "");
+const lua = new ScriptLoader(new URL("./scripts/", import.meta.url), "");
 export const SCRIPTS = {
   read: scriptOf(lua.composed("read.lua")),
   write: scriptOf(lua.composed("write.lua")),

@@ -1,10 +1,10 @@
 import { formatHostPort, type SeedUrl } from "../../../config/redis/seed-url.ts";
-import { LANES } from "../../redis/cluster/lanes.ts";
-import { fetchSlotMap, type SlotMap } from "../../redis/cluster/slot-map.ts";
-import { STORE_SETTING } from "../../redis/shards/node.ts";
+import { CopyInterrupted } from "../../copy/port.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
 import { announcedEndpoint, type RedisEndpoint, seedEndpoint } from "../../redis-client/url.ts";
-import { CopyInterrupted } from "../port.ts";
+import { LANES } from "../cluster/lanes.ts";
+import { fetchSlotMap, type SlotMap } from "../cluster/slot-map.ts";
+import { STORE_SETTING } from "../shards/node.ts";
 import { redisError, type Server } from "./server.ts";
 import type { CopyShard, RedisPlace } from "./side.ts";
 

@@ -1,12 +1,12 @@
 /** Reads the items that some keys of a shard stand for. */
 import { slot as toSlot } from "../../../base/units.ts";
 import { eventIdIn } from "../../../domain/inbox/entry.ts";
+import { readInboxSource, type StoredSource } from "../../copy/inbox.ts";
+import { type Item, NO_BYTES, PAGE_BYTES, type RemovalItem } from "../../copy/items.ts";
+import type { Page } from "../../copy/port.ts";
+import { slotIn } from "../../copy/records.ts";
 import type { IndexName } from "../../indexes/port.ts";
-import { inboxSlot, queuesKey, SourceKeys } from "../../redis/inbox/keys.ts";
-import { readInboxSource, type StoredSource } from "../inbox.ts";
-import { type Item, NO_BYTES, PAGE_BYTES, type RemovalItem } from "../items.ts";
-import type { Page } from "../port.ts";
-import { slotIn } from "../records.ts";
+import { inboxSlot, queuesKey, SourceKeys } from "../inbox/keys.ts";
 import { tagOf } from "./key-kinds.ts";
 import { type CopyShard, type RedisSide, SCRIPTS } from "./side.ts";
 import { tombstonesOrRemovals } from "./tombstones.ts";

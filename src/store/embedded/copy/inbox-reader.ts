@@ -1,9 +1,9 @@
 import { type Entry, eventIdIn, sourceIdOf } from "../../../domain/inbox/entry.ts";
-import * as keys from "../../embedded/inbox/keys.ts";
-import type { PayloadFiles } from "../../embedded/inbox/payload-files.ts";
-import type { SourceRecord } from "../../embedded/inbox/source.ts";
-import type { Database } from "../../embedded/leveldb/database.ts";
-import type { StoredSource } from "../inbox.ts";
+import type { StoredSource } from "../../copy/inbox.ts";
+import * as keys from "../inbox/keys.ts";
+import type { PayloadFiles } from "../inbox/payload-files.ts";
+import type { SourceRecord } from "../inbox/source.ts";
+import type { Database } from "../leveldb/database.ts";
 
 export async function* sourceRecords(database: Database): AsyncGenerator<SourceRecord> {
   for await (const page of database.keyPages(keys.rangeOf(keys.KIND.source))) {

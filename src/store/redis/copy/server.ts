@@ -1,11 +1,11 @@
 /** One connection of a copy. Unlike a sidecar's, it is never used again once it is lost: the server may be another. */
 import { OncewardError } from "../../../base/errors.ts";
+import { CopyError, CopyInterrupted } from "../../copy/port.ts";
 import { Connection, type ConnectionDeps, refusalIn } from "../../redis-client/connection.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
 import { checkPermissions, type Permission } from "../../redis-client/permissions.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
 import type { Script } from "../../redis-client/script.ts";
-import { CopyError, CopyInterrupted } from "../port.ts";
 
 /** Error codes that go away by themselves, or with new connections. */
 const TRANSIENT = /^(|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|READONLY|MASTERDOWN|LOADING|BUSY|UNBLOCKED|E[A-Z]{4,})$/;

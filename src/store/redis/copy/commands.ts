@@ -6,13 +6,13 @@ import { arrivalOf } from "../../../domain/inbox/entry.ts";
 import { isFinished } from "../../../domain/record.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";
 import { isCompact } from "../../../domain/tombstone.ts";
+import { headIn } from "../../copy/inbox.ts";
+import type { InboxItem, Item, RecordItem } from "../../copy/items.ts";
+import { bodyExpiry, bytesToStore, hasEnded, readRecord } from "../../copy/records.ts";
 import { dueTime } from "../../embedded/entry.ts";
 import { slotOfRow } from "../../indexes/port.ts";
-import { inboxSlot, SourceKeys } from "../../redis/inbox/keys.ts";
-import type { ShardKeys } from "../../redis/scripts/keys.ts";
-import { headIn } from "../inbox.ts";
-import type { InboxItem, Item, RecordItem } from "../items.ts";
-import { bodyExpiry, bytesToStore, hasEnded, readRecord } from "../records.ts";
+import { inboxSlot, SourceKeys } from "../inbox/keys.ts";
+import type { ShardKeys } from "../scripts/keys.ts";
 import type { Command } from "./side.ts";
 import { tombstoneCommands } from "./tombstones.ts";
 

@@ -2,9 +2,10 @@
  * Every kind of key in the two databases, by its first letter. A copy stops at any other key, so a new kind must be
  * added here, and copied unless it can be computed again.
  */
-import { EVERY_KEY } from "../../embedded/keys.ts";
-import type { Database } from "../../embedded/leveldb/database.ts";
-import { unknownKey } from "../port.ts";
+
+import { unknownKey } from "../../copy/port.ts";
+import { EVERY_KEY } from "../keys.ts";
+import type { Database } from "../leveldb/database.ts";
 import { kindRange } from "./open.ts";
 
 const KINDS = { records: "beimrsu", inbox: "deikmnpq" } as const;

@@ -1,11 +1,18 @@
 import { withLoss } from "../../../domain/loss.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";
+import {
+  type Closing,
+  CopyError,
+  CopyInterrupted,
+  type CopySource,
+  type Page,
+  type SourceMark,
+} from "../../copy/port.ts";
 import { readLosses } from "../../losses.ts";
-import { type CopyMark, copyIdentity, MOVED_STAMP, parseCopyMark } from "../../redis/shards/copy-mark.ts";
-import { stampOfFormat } from "../../redis/shards/format/stamps.ts";
-import { parseShardMarker } from "../../redis/shards/marker.ts";
-import { identifyShard } from "../../redis/shards/probe.ts";
-import { type Closing, CopyError, CopyInterrupted, type CopySource, type Page, type SourceMark } from "../port.ts";
+import { type CopyMark, copyIdentity, MOVED_STAMP, parseCopyMark } from "../shards/copy-mark.ts";
+import { stampOfFormat } from "../shards/format/stamps.ts";
+import { parseShardMarker } from "../shards/marker.ts";
+import { identifyShard } from "../shards/probe.ts";
 import { range } from "./read.ts";
 import { waitForReplicas } from "./replicas.ts";
 import { KeyFinder } from "./scan.ts";

@@ -2,9 +2,9 @@
 import type { Slot } from "../../../base/units.ts";
 import type { Location } from "../../../domain/address.ts";
 import type { FinishedRecord } from "../../../domain/record.ts";
+import { type Item, NO_BYTES, type RecordItem, type RemovalItem } from "../../copy/items.ts";
 import { packTombstone, tombstoneRecord } from "../../format/tombstone.ts";
-import { type ShardKeys, slotOfBucket } from "../../redis/scripts/keys.ts";
-import { type Item, NO_BYTES, type RecordItem, type RemovalItem } from "../items.ts";
+import { type ShardKeys, slotOfBucket } from "../scripts/keys.ts";
 import type { Command, CopyShard } from "./side.ts";
 
 export const TOMBSTONE_COMMANDS = ["hget", "hset", "hdel", "pttl", "pexpireat"] as const;

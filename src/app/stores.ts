@@ -1,16 +1,16 @@
 /** Opens the two sides of a copy, and runs the command. */
 import { resolve } from "node:path";
-import { type Clock, monotonicMs } from "../../base/clock.ts";
-import { sleep } from "../../base/wait.ts";
-import { describeStore, type StoreSetting } from "../../config/store-setting.ts";
-import { openBackup } from "./backup/source.ts";
-import { diskFailure } from "./embedded/open.ts";
-import { openEmbeddedSource } from "./embedded/source.ts";
-import { EmbeddedTarget } from "./embedded/target.ts";
-import { CopyInterrupted, type CopySource, type CopyTarget } from "./port.ts";
-import type { RedisPlace } from "./redis/side.ts";
-import { openRedisSource } from "./redis/source.ts";
-import { openRedisTarget } from "./redis/target.ts";
+import { type Clock, monotonicMs } from "../base/clock.ts";
+import { sleep } from "../base/wait.ts";
+import { describeStore, type StoreSetting } from "../config/store-setting.ts";
+import { openBackup } from "../store/copy/backup/source.ts";
+import { CopyInterrupted, type CopySource, type CopyTarget } from "../store/copy/port.ts";
+import { diskFailure } from "../store/embedded/copy/open.ts";
+import { openEmbeddedSource } from "../store/embedded/copy/source.ts";
+import { EmbeddedTarget } from "../store/embedded/copy/target.ts";
+import type { RedisPlace } from "../store/redis/copy/side.ts";
+import { openRedisSource } from "../store/redis/copy/source.ts";
+import { openRedisTarget } from "../store/redis/copy/target.ts";
 
 /** An interrupted copy is retried for this long, which outlasts a failover, ms. */
 const RETRY_FOR_MS = 60_000;

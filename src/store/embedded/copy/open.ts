@@ -5,14 +5,14 @@ import type { Clock } from "../../../base/clock.ts";
 import { RETENTION_MS_MAX } from "../../../base/limits.ts";
 import { durationMs } from "../../../base/units.ts";
 import { silentLogger } from "../../../telemetry/logger.ts";
-import { TUNING } from "../../embedded/inbox/open.ts";
-import type { KeyRange } from "../../embedded/keys.ts";
-import { type OpenDatabase, openDatabase } from "../../embedded/leveldb/database.ts";
-import { withRemedy } from "../../embedded/leveldb/root-cause.ts";
-import { KnownLosses } from "../../embedded/losses.ts";
-import { type OpenedDatabase, openChecked, openDirectory } from "../../embedded/open-database.ts";
+import { CopyError } from "../../copy/port.ts";
 import { StoreOpenError } from "../../port.ts";
-import { CopyError } from "../port.ts";
+import { TUNING } from "../inbox/open.ts";
+import type { KeyRange } from "../keys.ts";
+import { type OpenDatabase, openDatabase } from "../leveldb/database.ts";
+import { withRemedy } from "../leveldb/root-cause.ts";
+import { KnownLosses } from "../losses.ts";
+import { type OpenedDatabase, openChecked, openDirectory } from "../open-database.ts";
 
 /** Open tables count as resident memory, so as few as possible are kept. */
 const RECORDS_TUNING = { ...TUNING, maxFileSize: 2 * 1024 * 1024, writeBufferSize: 12 * 1024 * 1024 };

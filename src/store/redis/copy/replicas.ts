@@ -1,4 +1,4 @@
-import { CopyInterrupted } from "../port.ts";
+import { CopyInterrupted } from "../../copy/port.ts";
 import type { Server } from "./server.ts";
 
 /** How long the replicas have to confirm, ms. */

@@ -1,6 +1,6 @@
 /** Finds the keys of a Redis source, by scanning its servers or from its sets of changed keys. */
 import { hash } from "node:crypto";
-import { CopyInterrupted, emptySurvey, type Page, type Survey, unknownKey } from "../port.ts";
+import { CopyInterrupted, emptySurvey, type Page, type Survey, unknownKey } from "../../copy/port.ts";
 import { isStoreKey, type KeyKind, kindOf } from "./key-kinds.ts";
 import { type FoundKey, readInbox, readIndex, readRecordKeys, readStreamKeys, unpackCounts } from "./read.ts";
 import type { Server } from "./server.ts";
