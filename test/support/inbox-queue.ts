@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { locationOf, streamLocationOf } from "../../src/domain/address.ts";
 import { type InboxQueue, runOf } from "../../src/domain/inbox/entry.ts";
 import { CHUNK_BYTES, type EventHead, type NewEvent } from "../../src/domain/inbox/event.ts";
-import { readPayload } from "../../src/store/inbox-payload.ts";
+import { readPayload } from "../../src/store/inbox/payload.ts";
 import type {
   Claim,
   EntryResult,

@@ -20,7 +20,7 @@ import { reducedIfDue } from "../../src/domain/tombstone.ts";
 import { recordNow, type TransitionContext } from "../../src/domain/transition-context.ts";
 import { censusByList } from "../../src/store/census.ts";
 import type { StoreFormats } from "../../src/store/format-port.ts";
-import { LazyInbox } from "../../src/store/inbox-access.ts";
+import { LazyInbox } from "../../src/store/inbox/access.ts";
 import type {
   CensusPage,
   CensusQuery,

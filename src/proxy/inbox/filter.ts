@@ -3,7 +3,7 @@ import { OncewardError } from "../../base/errors.ts";
 import { typeSourceOf } from "../../config/webhook-headers.ts";
 import type { EventHead } from "../../domain/inbox/event.ts";
 import { topicEventType, wantsType } from "../../domain/inbox/filter.ts";
-import { readPayload } from "../../store/inbox-payload.ts";
+import { readPayload } from "../../store/inbox/payload.ts";
 import { headersByName } from "../http/headers.ts";
 import { eventTypeOf } from "../webhooks/event-id.ts";
 import { parseBody } from "../webhooks/payload.ts";

@@ -6,7 +6,7 @@ import type { InboxQueue } from "../../domain/inbox/entry.ts";
 import { type EventHead, type EventRequest, isCredentialHeader } from "../../domain/inbox/event.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import type { SourceSettings } from "../../service/inbox/hub.ts";
-import { readPayload } from "../../store/inbox-payload.ts";
+import { readPayload } from "../../store/inbox/payload.ts";
 import type { InboxStore } from "../../store/inbox-port.ts";
 import type { ThrottledWarn } from "../../telemetry/throttled-warnings.ts";
 import { type RawHeaders, valuesOf } from "../http/headers.ts";

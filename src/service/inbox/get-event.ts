@@ -9,7 +9,7 @@ import type { InboxSource } from "../../domain/inbox/entry.ts";
 import { chunkCount, type EventHead, isCredentialHeader, isErased } from "../../domain/inbox/event.ts";
 import { wantsType, wasFiltered } from "../../domain/inbox/filter.ts";
 import { lastErrorOf, ownAddress, streamDetails } from "../../domain/inbox/records.ts";
-import { readBodyChunk, readPayload, type StoredEvent } from "../../store/inbox-payload.ts";
+import { readBodyChunk, readPayload, type StoredEvent } from "../../store/inbox/payload.ts";
 import type { InboxStore, Page, Selection } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";

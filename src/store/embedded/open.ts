@@ -5,7 +5,7 @@ import { RETENTION_MS_MAX } from "../../base/limits.ts";
 import { type DurationMs, durationMs } from "../../base/units.ts";
 import { LATEST_FORMAT, type StoreFormat } from "../../domain/store-format.ts";
 import type { Logger } from "../../telemetry/logger.ts";
-import { LazyInbox } from "../inbox-access.ts";
+import { LazyInbox } from "../inbox/access.ts";
 import type { IdempotencyStore } from "../port.ts";
 import type { InboxTestOptions } from "./inbox/open.ts";
 import { type OpenDatabase, openDatabase } from "./leveldb/database.ts";

@@ -16,7 +16,7 @@ import { reducedIfDue } from "../../domain/tombstone.ts";
 import type { TransitionContext } from "../../domain/transition-context.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { censusByList } from "../census.ts";
-import type { LazyInbox } from "../inbox-access.ts";
+import type { LazyInbox } from "../inbox/access.ts";
 import type {
   CensusPage,
   CensusQuery,
@@ -29,6 +29,7 @@ import type {
   StoreStatus,
   Watch,
 } from "../port.ts";
+import { Watchers } from "../watchers.ts";
 import type { OwnDirectory } from "./directory.ts";
 import { DuplicateCounter } from "./duplicates.ts";
 import { firstSweepTime, writeChange } from "./entry.ts";
@@ -45,7 +46,6 @@ import { RunningRecordCache } from "./running-cache.ts";
 import { EmbeddedSequences } from "./sequences.ts";
 import { StreamReader, streamWrite } from "./streams.ts";
 import { Sweep } from "./sweep.ts";
-import { Watchers } from "./watchers.ts";
 
 export interface EmbeddedDeps extends OpenedDatabase {
   readonly own: OwnDirectory;

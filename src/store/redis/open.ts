@@ -1,7 +1,7 @@
 import type { DurationMs } from "../../base/units.ts";
 import type { Durability } from "../../config/redis/durability.ts";
 import { isSeedUrl, parseSeedUrl } from "../../config/redis/seed-url.ts";
-import { LazyInbox } from "../inbox-access.ts";
+import { LazyInbox } from "../inbox/access.ts";
 import { type IdempotencyStore, StoreOpenError } from "../port.ts";
 import { resolveEndpoint } from "../redis-client/endpoint.ts";
 import { type RedisFiles, secretsFrom } from "../redis-client/files.ts";

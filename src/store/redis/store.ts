@@ -11,7 +11,7 @@ import type { ReleaseCommand, ReleaseOutcome } from "../../domain/release.ts";
 import type { RenewCommand, RenewOutcome } from "../../domain/renew.ts";
 import type { ResolveCommand, ResolveOutcome } from "../../domain/resolve.ts";
 import type { StoreFormat } from "../../domain/store-format.ts";
-import type { LazyInbox } from "../inbox-access.ts";
+import type { LazyInbox } from "../inbox/access.ts";
 import type { LossConfirmation } from "../loss-port.ts";
 import type {
   CensusPage,

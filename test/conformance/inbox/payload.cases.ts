@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { CHUNK_BYTES } from "../../../src/domain/inbox/event.ts";
-import { readBodyChunk, readPayload } from "../../../src/store/inbox-payload.ts";
+import { readBodyChunk, readPayload } from "../../../src/store/inbox/payload.ts";
 import type { SetUp } from "../../support/inbox-harness.ts";
 import { REQUEST } from "../../support/inbox-queue.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { SortedList } from "../../../src/store/embedded/inbox/sorted-list.ts";
+import { SortedList } from "../../../src/store/inbox/sorted-list.ts";
 
 it("behaves like a sorted array while it grows over several blocks and shrinks to nothing", () => {
   const size = 2003;

@@ -4,7 +4,7 @@ import type { Clock } from "../../../base/clock.ts";
 import { entryOf } from "../../../domain/inbox/entry.ts";
 import { type EventHead, isErased, type NewEvent } from "../../../domain/inbox/event.ts";
 import { UPLOAD_ID_LENGTH, unpackHead } from "../../format/event-head.ts";
-import { encodePayload, newHead } from "../../inbox-payload.ts";
+import { encodePayload, newHead } from "../../inbox/payload.ts";
 import type { AddOptions, AddOutcome, ReplayOutcome } from "../../inbox-port.ts";
 import { type InboxDisk, Writes } from "./disk.ts";
 import type { FreeSpace } from "./free-space.ts";

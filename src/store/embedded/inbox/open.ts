@@ -1,7 +1,7 @@
 import type { Clock } from "../../../base/clock.ts";
 import type { DurationMs } from "../../../base/units.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
-import type { LoadedInbox } from "../../inbox-access.ts";
+import type { LoadedInbox } from "../../inbox/access.ts";
 import { StoreOpenError } from "../../port.ts";
 import type { OwnDirectory } from "../directory.ts";
 import { type OpenDatabase, openDatabase } from "../leveldb/database.ts";

@@ -8,6 +8,7 @@ import {
 } from "../../../domain/inbox/entry.ts";
 import { countedBytes, type EventHead, erasedHead } from "../../../domain/inbox/event.ts";
 import { packHead, unpackHead } from "../../format/event-head.ts";
+import { Queue } from "../../inbox/queue.ts";
 import {
   type AddOptions,
   type EntryResult,
@@ -18,7 +19,6 @@ import {
 } from "../../inbox-port.ts";
 import { EMPTY, type InboxDisk, type Writes } from "./disk.ts";
 import { chunkKey, entryKey, eventKey, headKey, keptKey, sourceKey } from "./keys.ts";
-import { Queue } from "./queue.ts";
 
 /** What is stored about a source. */
 export interface SourceRecord extends InboxSource {

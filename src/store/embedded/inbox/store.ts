@@ -4,8 +4,10 @@ import { type Entry, type InboxQueue, type InboxSource, sourceIdOf } from "../..
 import type { EventHead, NewEvent } from "../../../domain/inbox/event.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
 import { unpackHead } from "../../format/event-head.ts";
-import type { InboxHealth, LoadedInbox } from "../../inbox-access.ts";
-import { type IndexRange, readEntryPage, readEventPage } from "../../inbox-page.ts";
+import type { InboxHealth, LoadedInbox } from "../../inbox/access.ts";
+import { type IndexRange, readEntryPage, readEventPage } from "../../inbox/page.ts";
+import { trimRule } from "../../inbox/retention.ts";
+import { lagOf, queuesInUse } from "../../inbox/status.ts";
 import type {
   AddOptions,
   EntrySet,
@@ -16,8 +18,6 @@ import type {
   StepRequest,
   TrimOutcome,
 } from "../../inbox-port.ts";
-import { trimRule } from "../../inbox-retention.ts";
-import { lagOf, queuesInUse } from "../../inbox-status.ts";
 import type { OwnDirectory } from "../directory.ts";
 import { EVERY_KEY } from "../keys.ts";
 import { ReopeningDatabase } from "../leveldb/reopening-database.ts";

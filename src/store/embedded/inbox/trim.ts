@@ -1,8 +1,8 @@
 /** Reads and deletes a source's delivered events, the oldest first. */
 
 import { chunkCount } from "../../../domain/inbox/event.ts";
+import { isTrimmable, type TrimRule } from "../../inbox/retention.ts";
 import { TRIM_EVENTS_MAX, type TrimOutcome } from "../../inbox-port.ts";
-import { isTrimmable, type TrimRule } from "../../inbox-retention.ts";
 import { type InboxDisk, Writes } from "./disk.ts";
 import { keptKey, keptPrefix, parseKeptKey, rangeOf } from "./keys.ts";
 import type { PayloadFiles } from "./payload-files.ts";

@@ -3,7 +3,7 @@ import { OncewardError } from "../../../base/errors.ts";
 import { uniqueId } from "../../../base/random.ts";
 import { countedBytes, type NewEvent } from "../../../domain/inbox/event.ts";
 import { packHead } from "../../format/event-head.ts";
-import { encodePayload, newHead } from "../../inbox-payload.ts";
+import { encodePayload, newHead } from "../../inbox/payload.ts";
 import type { AddOptions, AddOutcome, Full, ReplayOutcome } from "../../inbox-port.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
 import { TurnBatches } from "./batches.ts";

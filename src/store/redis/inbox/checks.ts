@@ -1,7 +1,7 @@
 import type { Clock } from "../../../base/clock.ts";
 import { runEvery } from "../../../base/wait.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
-import type { InboxHealth } from "../../inbox-access.ts";
+import type { InboxHealth } from "../../inbox/access.ts";
 import type { Warning } from "../../port.ts";
 import type { DurableMode } from "../shards/durability/mode.ts";
 import { DURABILITY } from "../shards/server-info.ts";

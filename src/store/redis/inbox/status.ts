@@ -2,9 +2,9 @@
 import { epochMs } from "../../../base/units.ts";
 import { eventIdIn } from "../../../domain/inbox/entry.ts";
 import { countedBytes } from "../../../domain/inbox/event.ts";
+import { isTrimmable, type TrimRule, trimRule } from "../../inbox/retention.ts";
+import { lagOf, queuesInUse } from "../../inbox/status.ts";
 import { type Retention, type SourceStatus, TRIM_EVENTS_MAX, type TrimOutcome } from "../../inbox-port.ts";
-import { isTrimmable, type TrimRule, trimRule } from "../../inbox-retention.ts";
-import { lagOf, queuesInUse } from "../../inbox-status.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
 import { queuesKey, SourceKeys } from "./keys.ts";
 import type { InboxShard } from "./shard.ts";

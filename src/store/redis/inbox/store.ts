@@ -3,8 +3,8 @@ import { epochMs, type Slot } from "../../../base/units.ts";
 import { type Entry, eventIdIn, type InboxQueue, type InboxSource } from "../../../domain/inbox/entry.ts";
 import { CHUNK_BYTES, type EventHead, type NewEvent } from "../../../domain/inbox/event.ts";
 import { unpackHead } from "../../format/event-head.ts";
-import type { LoadedInbox } from "../../inbox-access.ts";
-import { type IndexRange, type IndexRow, readEntryPage, readEventPage } from "../../inbox-page.ts";
+import type { LoadedInbox } from "../../inbox/access.ts";
+import { type IndexRange, type IndexRow, readEntryPage, readEventPage } from "../../inbox/page.ts";
 import type {
   AddOptions,
   EntrySet,

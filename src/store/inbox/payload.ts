@@ -1,9 +1,9 @@
 /** Splits an event's payload into chunks, and reads it back. The first chunk starts with the request as JSON. */
 import { crc32 } from "node:zlib";
-import { OncewardError } from "../base/errors.ts";
-import { freeIfUnshared } from "../base/free-buffer.ts";
-import { epochMs } from "../base/units.ts";
-import type { InboxSource } from "../domain/inbox/entry.ts";
+import { OncewardError } from "../../base/errors.ts";
+import { freeIfUnshared } from "../../base/free-buffer.ts";
+import { epochMs } from "../../base/units.ts";
+import type { InboxSource } from "../../domain/inbox/entry.ts";
 import {
   CHUNK_BYTES,
   chunkCount,
@@ -11,8 +11,8 @@ import {
   type EventRequest,
   isErased,
   type NewEvent,
-} from "../domain/inbox/event.ts";
-import type { InboxStore } from "./inbox-port.ts";
+} from "../../domain/inbox/event.ts";
+import type { InboxStore } from "../inbox-port.ts";
 
 export interface EncodedPayload extends Pick<EventHead, "bodyBytes" | "payloadBytes" | "checksum"> {
   readonly chunks: readonly Buffer[];

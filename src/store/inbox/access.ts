@@ -1,7 +1,7 @@
-import { OncewardError } from "../base/errors.ts";
-import type { InboxSource } from "../domain/inbox/entry.ts";
-import type { InboxAccess, InboxStore } from "./inbox-port.ts";
-import { StoreOpenError, type StoreStatus } from "./port.ts";
+import { OncewardError } from "../../base/errors.ts";
+import type { InboxSource } from "../../domain/inbox/entry.ts";
+import type { InboxAccess, InboxStore } from "../inbox-port.ts";
+import { StoreOpenError, type StoreStatus } from "../port.ts";
 
 /** What an inbox adds to its store's status. */
 export interface InboxHealth extends Pick<StoreStatus, "warnings" | "gaps"> {

@@ -1,4 +1,4 @@
-import type { Watch } from "../port.ts";
+import type { Watch } from "./port.ts";
 
 /** The callbacks that wait for the end of an attempt, by id of its record. */
 export class Watchers {

@@ -1,6 +1,6 @@
 /** The parts of a source's status that both stores compute alike. */
-import type { EventHead } from "../domain/inbox/event.ts";
-import type { QueueStatus } from "./inbox-port.ts";
+import type { EventHead } from "../../domain/inbox/event.ts";
+import type { QueueStatus } from "../inbox-port.ts";
 
 export function lagOf(oldest: EventHead | undefined, now: number): number {
   return Math.max(0, now - (oldest?.acceptedAt ?? now));

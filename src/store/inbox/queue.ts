@@ -1,5 +1,4 @@
-import { arrivalOf, type Entry, endOfSequence, NO_STREAM, streamIdOf } from "../../../domain/inbox/entry.ts";
-import type { IndexRange, IndexRow } from "../../inbox-page.ts";
+import { arrivalOf, type Entry, endOfSequence, NO_STREAM, streamIdOf } from "../../domain/inbox/entry.ts";
 import {
   CLAIM_MS,
   type EntryResult,
@@ -8,7 +7,8 @@ import {
   LAG_SCAN_MAX,
   type StepRequest,
   UNTRIED_SCORE_MAX,
-} from "../../inbox-port.ts";
+} from "../inbox-port.ts";
+import type { IndexRange, IndexRow } from "./page.ts";
 import { SortedList } from "./sorted-list.ts";
 
 /** The score of an entry that is parked or waits behind another one. */

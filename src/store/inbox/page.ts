@@ -1,6 +1,6 @@
 /** Reads one page of a selection from a sorted index of entries or positions, for both stores. */
-import type { Entry } from "../domain/inbox/entry.ts";
-import type { EventHead } from "../domain/inbox/event.ts";
+import type { Entry } from "../../domain/inbox/entry.ts";
+import type { EventHead } from "../../domain/inbox/event.ts";
 import {
   type EntrySet,
   type EntryState,
@@ -8,7 +8,7 @@ import {
   type ListedEntry,
   type Page,
   type Selection,
-} from "./inbox-port.ts";
+} from "../inbox-port.ts";
 
 /** Fewest index entries read at once, so that a filter with a small limit needs few round trips. */
 const SLICE_MIN = 100;

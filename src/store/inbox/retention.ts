@@ -1,4 +1,4 @@
-import type { Retention, Shortage } from "./inbox-port.ts";
+import type { Retention, Shortage } from "../inbox-port.ts";
 
 /** Which delivered events to delete. `redis/scripts/inbox/trim.lua` applies the same rule. */
 export interface TrimRule {
