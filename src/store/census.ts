@@ -1,6 +1,7 @@
-/** Counts unfinished records by the state that callers see. */
+/** Filters unfinished records, and counts them by the state that callers see. */
+
 import { durationMs } from "../base/units.ts";
-import { type RecordState, recordState } from "../domain/record.ts";
+import { type RecordAsOf, type RecordState, recordState, type UnfinishedRecord } from "../domain/record.ts";
 import type { CensusPage, CensusQuery, IdempotencyStore, ListQuery, StateCount } from "./port.ts";
 
 /** Adds up the counts of several pages or shards. */
@@ -33,4 +34,12 @@ export async function censusByList(
     if (state !== undefined) totals.add(state, { records: 1, oldest });
   }
   return { counted: totals.byState, next };
+}
+
+/** Whether a record of the query's namespace belongs in the list. */
+export function matchesQuery({ record, now }: RecordAsOf<UnfinishedRecord>, query: ListQuery): boolean {
+  const { states, olderThan, accepts } = query;
+  if (accepts?.(record) === false) return false;
+  const state = recordState(record, now);
+  return now - record.updatedAt >= olderThan && (states.size === 0 || (state !== undefined && states.has(state)));
 }

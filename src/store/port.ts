@@ -27,10 +27,9 @@ import type { RenewCommand, RenewOutcome } from "../domain/renew.ts";
 import type { ResetCommand, ResetOutcome } from "../domain/reset.ts";
 import type { ResolveCommand, ResolveOutcome } from "../domain/resolve.ts";
 import type { StreamStanding } from "../domain/standing.ts";
-import type { StoreFormats } from "./format-port.ts";
+import type { StoreFormat } from "../domain/store-format.ts";
 import type { InboxAccess } from "./inbox-port.ts";
 import type { IndexStore } from "./indexes/port.ts";
-import type { LossConfirmation } from "./loss-port.ts";
 
 export interface StoreCallOptions {
   /**
@@ -288,3 +287,32 @@ export function describeSlot(shard: string, slot: Slot): string {
  * data is of a newer version, or the shards belong to another table. A Redis that is merely down does not cause it.
  */
 export class StoreOpenError extends Error {}
+
+/** Reads and raises a store's format. Calls reject with `STORE_UNAVAILABLE` unless every shard is served. */
+export interface StoreFormats {
+  /** The lowest format of any shard, as last seen; undefined if no shard was served yet. It does no I/O. */
+  current(): StoreFormat | undefined;
+  /** Reads the format from the store, and looks for sidecars that an upgrade would stop. */
+  check(): Promise<FormatCheck>;
+  /** Raises every shard to the latest format. No other call fails meanwhile, and it is safe to repeat. */
+  upgrade(): Promise<void>;
+}
+
+export interface FormatCheck {
+  readonly format: StoreFormat;
+  readonly oldSidecars: readonly OldSidecar[];
+}
+
+/** A sidecar that wrote recently, has not shut down, and does not support the latest format. */
+interface OldSidecar {
+  readonly shard: string;
+  readonly lastWriteAt: EpochMs;
+}
+
+/** Lets an operator confirm the shards that strict mode does not serve because they are empty or have lost writes. */
+export interface LossConfirmation {
+  /** Does no I/O. */
+  waiting(): ReadonlyArray<{ readonly name: string; readonly reason: string }>;
+  /** Confirms these shards, and waits a few seconds at most until they are served. */
+  accept(names: readonly string[]): Promise<void>;
+}

@@ -1,25 +1,12 @@
-import { type EpochMs, type EpochUs, epochUs, fencingToken, toEpochMs } from "../../src/base/units.ts";
+import { type EpochUs, epochUs, fencingToken, toEpochMs } from "../../src/base/units.ts";
 import { locationOf, type RecordAddress, type StreamAddress, streamLocationOf } from "../../src/domain/address.ts";
-import { decideAdvance, type StreamDecision } from "../../src/domain/advance.ts";
-import { type BeginCommand, decideBegin } from "../../src/domain/begin.ts";
-import { type CheckpointCommand, decideCheckpoint } from "../../src/domain/checkpoint.ts";
-import { type CompleteCommand, decideComplete } from "../../src/domain/complete.ts";
-import { decideErase } from "../../src/domain/erase.ts";
-import { decideForget, type ForgetCommand } from "../../src/domain/forget.ts";
-import { decideGet, type GetOutcome } from "../../src/domain/get.ts";
 import { type Loss, withLoss } from "../../src/domain/loss.ts";
-import { type Decision, isFinished, isPresent, recordState, type StoredRecord } from "../../src/domain/record.ts";
-import { decideRelease, type ReleaseCommand } from "../../src/domain/release.ts";
-import { decideRenew, type RenewCommand } from "../../src/domain/renew.ts";
-import { decideReset } from "../../src/domain/reset.ts";
-import { decideResolve, type ResolveCommand } from "../../src/domain/resolve.ts";
-import { streamStanding } from "../../src/domain/standing.ts";
+import { isFinished, isPresent, type StoredRecord } from "../../src/domain/record.ts";
 import { LATEST_FORMAT, type StoreFormat } from "../../src/domain/store-format.ts";
 import type { Stream } from "../../src/domain/stream.ts";
 import { reducedIfDue } from "../../src/domain/tombstone.ts";
 import { recordNow, type TransitionContext } from "../../src/domain/transition-context.ts";
-import { censusByList } from "../../src/store/census.ts";
-import type { StoreFormats } from "../../src/store/format-port.ts";
+import { censusByList, matchesQuery } from "../../src/store/census.ts";
 import { LazyInbox } from "../../src/store/inbox/access.ts";
 import type {
   CensusPage,
@@ -27,12 +14,12 @@ import type {
   IdempotencyStore,
   ListPage,
   ListQuery,
-  SequenceStore,
-  StoreCall,
-  StoreCallOptions,
+  StoreFormats,
   StoreStatus,
   Watch,
 } from "../../src/store/port.ts";
+import { type StreamTransition, type Transition, TransitionStore } from "../../src/store/transitions.ts";
+import { Watchers } from "../../src/store/watchers.ts";
 import type { Harness } from "../conformance/harness.ts";
 import { ReferenceIndexes } from "./reference-indexes.ts";
 
@@ -43,10 +30,10 @@ interface Entry {
 }
 
 /** The decide functions over a Map: the shortest store that can be right, and what the others are compared with. */
-class ReferenceStore implements IdempotencyStore {
+class ReferenceStore extends TransitionStore implements IdempotencyStore {
   readonly #entries = new Map<string, Entry>();
   readonly #streams = new Map<string, Stream>();
-  readonly #watches = new Map<string, Set<() => void>>();
+  readonly #watchers = new Watchers();
   readonly #nowUs: () => EpochUs;
   #lastToken = fencingToken(0n);
   #losses: readonly Loss[] = [];
@@ -62,63 +49,13 @@ class ReferenceStore implements IdempotencyStore {
   readonly inbox = new LazyInbox({ mayExist: () => false, load: () => Promise.reject(new Error("it has no inbox")) });
 
   constructor(deps: { readonly nowUs: () => EpochUs; readonly format: StoreFormat }) {
+    super();
     this.#format = deps.format;
     this.#nowUs = deps.nowUs;
   }
 
   shardOf(): string {
     return "reference";
-  }
-
-  async begin(at: RecordAddress, command: BeginCommand, options: StoreCallOptions = {}) {
-    const outcome = this.#apply(at, (record, moment) => {
-      const decision = decideBegin(record, at, command, moment);
-      return options.isRepeat ? { ...decision, duplicate: false } : decision;
-    });
-    if (outcome.kind === "in_progress" && options.notifyWhenEnded) this.#mark(at);
-    return outcome;
-  }
-
-  async complete(at: RecordAddress, command: CompleteCommand) {
-    return this.#apply(at, (record, moment) => decideComplete(record, at, command, moment));
-  }
-
-  beginMany(asks: ReadonlyArray<StoreCall<BeginCommand>>) {
-    return Promise.allSettled(asks.map(({ at, command }) => this.begin(at, command)));
-  }
-
-  completeMany(asks: ReadonlyArray<StoreCall<CompleteCommand>>) {
-    return Promise.allSettled(asks.map(({ at, command }) => this.complete(at, command)));
-  }
-
-  async renew(at: RecordAddress, command: RenewCommand) {
-    return this.#apply(at, (record, moment) => decideRenew(record, command, moment));
-  }
-
-  async checkpoint(at: RecordAddress, command: CheckpointCommand) {
-    return this.#apply(at, (record, moment) => decideCheckpoint(record, command, moment));
-  }
-
-  async release(at: RecordAddress, command: ReleaseCommand) {
-    return this.#apply(at, (record, moment) => decideRelease(record, command, moment));
-  }
-
-  async resolve(at: RecordAddress, command: ResolveCommand) {
-    return this.#apply(at, (record, moment) => decideResolve(record, command, moment));
-  }
-
-  async forget(at: RecordAddress, command: ForgetCommand) {
-    return this.#apply(at, (record, moment) => decideForget(record, command, moment));
-  }
-
-  async erase(at: RecordAddress) {
-    return this.#apply(at, decideErase);
-  }
-
-  async get(at: RecordAddress, options: StoreCallOptions = {}): Promise<GetOutcome> {
-    const outcome = decideGet(reducedIfDue(this.recordAt(at), toEpochMs(this.#nowUs())), this.#moment());
-    if (outcome.kind === "found" && options.notifyWhenEnded) this.#mark(at);
-    return outcome;
   }
 
   async list(query: ListQuery): Promise<ListPage> {
@@ -128,10 +65,7 @@ class ReferenceStore implements IdempotencyStore {
       .flatMap(([id, { record }]) => {
         const now = recordNow(record, moment);
         if (id <= query.cursor || record.address.namespace !== query.namespace) return [];
-        if (!isPresent(record, now) || isFinished(record) || now - record.updatedAt < query.olderThan) return [];
-        if (query.accepts?.(record) === false) return [];
-        const state = recordState(record, now);
-        if (query.states.size > 0 && (state === undefined || !query.states.has(state))) return [];
+        if (!isPresent(record, now) || isFinished(record) || !matchesQuery({ record, now }, query)) return [];
         return [{ id, seen: { record, now } }];
       });
     const page = found.slice(0, query.limit);
@@ -143,22 +77,10 @@ class ReferenceStore implements IdempotencyStore {
   }
 
   watch(at: RecordAddress, wake: () => void): Watch {
-    const { id } = locationOf(at);
-    const watchers = this.#watches.get(id) ?? new Set();
-    this.#watches.set(id, watchers.add(wake));
-    return { close: () => watchers.delete(wake) };
+    return this.#watchers.add(locationOf(at).id, wake);
   }
 
-  readonly sequences: SequenceStore = {
-    advance: async (at, command) => this.#applyStream(at, (stream, now) => decideAdvance(stream, command, now)),
-    reset: async (at, command) => this.#applyStream(at, (stream, now) => decideReset(stream, command, now)),
-    read: async (at) => this.#applyStream(at, (stream, now) => ({ outcome: streamStanding(stream, now) })),
-  };
-
-  #applyStream<Outcome>(
-    at: StreamAddress,
-    decide: (stream: Stream | undefined, now: EpochMs) => StreamDecision<Outcome>,
-  ): Outcome {
+  protected async stream<Outcome>(at: StreamAddress, { decide }: StreamTransition<Outcome>) {
     const { id } = streamLocationOf(at);
     const { outcome, stream, audit } = decide(this.#streams.get(id), toEpochMs(this.#nowUs()));
     if (stream !== undefined) this.#streams.set(id, stream);
@@ -196,10 +118,10 @@ class ReferenceStore implements IdempotencyStore {
     return { nowUs: this.#nowUs(), lastToken: this.#lastToken, losses: this.#losses, format: this.#format };
   }
 
-  #apply<Outcome>(
+  protected async record<Outcome extends { readonly kind: string }>(
     at: RecordAddress,
-    decide: (record: StoredRecord | undefined, moment: TransitionContext) => Decision<Outcome>,
-  ): Outcome {
+    { decide, notifyWhenEnded }: Transition<Outcome>,
+  ) {
     const { id, streamId } = locationOf(at);
     const before = this.#entries.get(id);
     const streamContext = streamId && { recordId: id, stream: this.#streams.get(streamId) };
@@ -215,16 +137,11 @@ class ReferenceStore implements IdempotencyStore {
     if (left === undefined) return outcome;
     const ended = write !== undefined && write.state !== "in_progress";
     const record = duplicate ? { ...left, duplicates: left.duplicates + 1 } : left;
-    this.#entries.set(id, { record, waited: !ended && (before?.waited ?? false) });
+    const waits = notifyWhenEnded === true && (outcome.kind === "in_progress" || outcome.kind === "found");
+    this.#entries.set(id, { record, waited: waits || (!ended && (before?.waited ?? false)) });
     const lapsed = write?.state === "in_progress" && write.leaseUntil <= write.updatedAt;
-    if ((ended || lapsed) && before?.waited) for (const wake of this.#watches.get(id) ?? []) setImmediate(wake);
+    if ((ended || lapsed) && before?.waited) setImmediate(() => this.#watchers.wake(id));
     return outcome;
-  }
-
-  #mark(at: RecordAddress): void {
-    const { id } = locationOf(at);
-    const entry = this.#entries.get(id);
-    if (entry !== undefined) this.#entries.set(id, { ...entry, waited: true });
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Clock } from "../../base/clock.ts";
 import { LATEST_FORMAT, type StoreFormat } from "../../domain/store-format.ts";
-import type { FormatCheck, StoreFormats } from "../format-port.ts";
+import type { FormatCheck, StoreFormats } from "../port.ts";
 import { LAYOUT_KEY, LAYOUTS, UPGRADED_KEY } from "./keys.ts";
 import type { Write } from "./leveldb/database.ts";
 

@@ -1,7 +1,8 @@
 import type { Clock } from "../../base/clock.ts";
 import { invalidArgument } from "../../base/errors.ts";
 import { type EpochMs, latestOf } from "../../base/units.ts";
-import { isFinished, isPresent, type RecordAsOf, recordState, type UnfinishedRecord } from "../../domain/record.ts";
+import { isFinished, isPresent, type RecordAsOf, type UnfinishedRecord } from "../../domain/record.ts";
+import { matchesQuery } from "../census.ts";
 import type { ListPage, ListQuery } from "../port.ts";
 import type { DuplicateCounter } from "./duplicates.ts";
 import { tryUnpack } from "./entry.ts";
@@ -57,13 +58,6 @@ async function readRecords(entries: readonly Buffer[], now: EpochMs, { disk, cou
     const ownKey = keys.unfinishedKey(record.address.namespace, record.createdAt, id);
     return entries[i]?.equals(ownKey) ? { record, now: at } : undefined;
   });
-}
-
-function matchesQuery({ record, now }: RecordAsOf<UnfinishedRecord>, query: ListQuery): boolean {
-  const { states, olderThan, accepts } = query;
-  if (accepts?.(record) === false) return false;
-  const state = recordState(record, now);
-  return now - record.updatedAt >= olderThan && (states.size === 0 || (state !== undefined && states.has(state)));
 }
 
 /** The part of the index that a query needs. Records created after `olderThan` ago cannot match it. */

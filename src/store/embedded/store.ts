@@ -1,34 +1,20 @@
 import type { Clock } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
-import { type EpochMs, type FencingToken, SLOT_COUNT, toEpochMs } from "../../base/units.ts";
-import { locationOf, type RecordAddress, type RecordLocation } from "../../domain/address.ts";
-import { type BeginCommand, decideBegin } from "../../domain/begin.ts";
-import { type CheckpointCommand, decideCheckpoint } from "../../domain/checkpoint.ts";
-import { type CompleteCommand, decideComplete } from "../../domain/complete.ts";
-import { decideErase } from "../../domain/erase.ts";
-import { decideForget, type ForgetCommand, isConditional } from "../../domain/forget.ts";
-import { decideGet } from "../../domain/get.ts";
-import type { Decision, StoredRecord } from "../../domain/record.ts";
-import { decideRelease, type ReleaseCommand } from "../../domain/release.ts";
-import { decideRenew, type RenewCommand } from "../../domain/renew.ts";
-import { decideResolve, type ResolveCommand } from "../../domain/resolve.ts";
+import { type FencingToken, SLOT_COUNT, toEpochMs } from "../../base/units.ts";
+import {
+  locationOf,
+  type RecordAddress,
+  type RecordLocation,
+  type StreamAddress,
+  streamLocationOf,
+} from "../../domain/address.ts";
+import type { Decision, Retention } from "../../domain/record.ts";
 import { reducedIfDue } from "../../domain/tombstone.ts";
-import type { TransitionContext } from "../../domain/transition-context.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { censusByList } from "../census.ts";
 import type { LazyInbox } from "../inbox/access.ts";
-import type {
-  CensusPage,
-  CensusQuery,
-  IdempotencyStore,
-  ListPage,
-  ListQuery,
-  SequenceStore,
-  StoreCall,
-  StoreCallOptions,
-  StoreStatus,
-  Watch,
-} from "../port.ts";
+import type { CensusPage, CensusQuery, IdempotencyStore, ListPage, ListQuery, StoreStatus, Watch } from "../port.ts";
+import { type StreamTransition, type Transition, TransitionStore } from "../transitions.ts";
 import { Watchers } from "../watchers.ts";
 import type { OwnDirectory } from "./directory.ts";
 import { DuplicateCounter } from "./duplicates.ts";
@@ -43,7 +29,6 @@ import type { KnownLosses } from "./losses.ts";
 import type { OpenedDatabase } from "./open-database.ts";
 import { type CurrentRecord, needsBody, RecordReader } from "./records.ts";
 import { RunningRecordCache } from "./running-cache.ts";
-import { EmbeddedSequences } from "./sequences.ts";
 import { StreamReader, streamWrite } from "./streams.ts";
 import { Sweep } from "./sweep.ts";
 
@@ -60,23 +45,11 @@ export interface EmbeddedDeps extends OpenedDatabase {
   readonly running?: RunningRecordCache | undefined;
 }
 
-/** One change of a record, and how it is stored. */
-interface Transition<Outcome> {
-  readonly decide: (record: StoredRecord | undefined, at: TransitionContext) => Decision<Outcome>;
-  /** The best time for the sweep to look at the new record; its expiry if this is absent. */
-  readonly sweepAt?: (record: StoredRecord) => EpochMs;
-  /**
-   * Set by Forget. A damaged stream then does not prevent it. With `anything`, a damaged record can be forgotten too.
-   */
-  readonly forgets?: "readable" | "anything";
-}
-
 /**
  * Stores records in a LevelDB directory that belongs to this process. The domain decides, and this class stores the
  * decisions.
  */
-export class EmbeddedStore implements IdempotencyStore {
-  readonly sequences: SequenceStore;
+export class EmbeddedStore extends TransitionStore implements IdempotencyStore {
   readonly inbox: LazyInbox;
   readonly formats: EmbeddedFormats;
   readonly indexes: EmbeddedIndexes;
@@ -95,6 +68,7 @@ export class EmbeddedStore implements IdempotencyStore {
   #closed: Promise<void> | undefined;
 
   constructor(deps: EmbeddedDeps) {
+    super();
     const { clock, logger, running = new RunningRecordCache() } = deps;
     this.inbox = deps.inbox;
     this.#directory = deps.own.path;
@@ -116,61 +90,9 @@ export class EmbeddedStore implements IdempotencyStore {
     this.#records = new RecordReader({ disk, commit, counts, running, logger });
     this.#streams = new StreamReader({ disk, commit });
     this.indexes = new EmbeddedIndexes({ disk, commit, clock });
-    this.sequences = new EmbeddedSequences({ streams: this.#streams, indexes: this.indexes, commit, clock });
     const write = (writes: readonly Write[]) => commit.addWrites(writes, this.#lastToken).done;
     this.formats = new EmbeddedFormats(deps.format, { clock, write });
     this.#sweep = new Sweep({ disk, commit, counts, running, clock, logger, everyMs: deps.sweepEveryMs });
-  }
-
-  begin(at: RecordAddress, command: BeginCommand, options: StoreCallOptions = {}) {
-    return this.#apply(at, {
-      decide: (record, context) => {
-        const decision = decideBegin(record, at, command, context);
-        return options.isRepeat ? { ...decision, duplicate: false } : decision;
-      },
-      sweepAt: (record) => firstSweepTime(record, command.retention),
-    });
-  }
-
-  complete(at: RecordAddress, command: CompleteCommand) {
-    return this.#apply(at, { decide: (record, context) => decideComplete(record, at, command, context) });
-  }
-
-  beginMany(calls: ReadonlyArray<StoreCall<BeginCommand>>) {
-    return Promise.allSettled(calls.map(({ at, command }) => this.begin(at, command)));
-  }
-
-  completeMany(calls: ReadonlyArray<StoreCall<CompleteCommand>>) {
-    return Promise.allSettled(calls.map(({ at, command }) => this.complete(at, command)));
-  }
-
-  renew(at: RecordAddress, command: RenewCommand) {
-    return this.#apply(at, { decide: (record, context) => decideRenew(record, command, context) });
-  }
-
-  checkpoint(at: RecordAddress, command: CheckpointCommand) {
-    return this.#apply(at, { decide: (record, context) => decideCheckpoint(record, command, context) });
-  }
-
-  release(at: RecordAddress, command: ReleaseCommand) {
-    return this.#apply(at, { decide: (record, context) => decideRelease(record, command, context) });
-  }
-
-  resolve(at: RecordAddress, command: ResolveCommand) {
-    return this.#apply(at, { decide: (record, context) => decideResolve(record, command, context) });
-  }
-
-  forget(at: RecordAddress, command: ForgetCommand) {
-    const forgets = isConditional(command) ? "readable" : "anything";
-    return this.#apply(at, { decide: (record, context) => decideForget(record, command, context), forgets });
-  }
-
-  erase(at: RecordAddress) {
-    return this.#apply(at, { decide: decideErase });
-  }
-
-  get(at: RecordAddress) {
-    return this.#apply(at, { decide: (record, context) => ({ outcome: decideGet(record, context) }) });
   }
 
   async list(query: ListQuery): Promise<ListPage> {
@@ -226,7 +148,10 @@ export class EmbeddedStore implements IdempotencyStore {
    * Reads a record, decides, and stores the decision. Nothing else runs between reading and storing, which makes this
    * step atomic.
    */
-  async #apply<Outcome extends { readonly kind: string }>(at: RecordAddress, transition: Transition<Outcome>) {
+  protected async record<Outcome extends { readonly kind: string }>(
+    at: RecordAddress,
+    transition: Transition<Outcome>,
+  ) {
     const location = locationOf(at);
     const { forgets } = transition;
     const found = forgets === "anything" ? this.#records.readToForget(location, at) : this.#records.read(location, at);
@@ -239,7 +164,7 @@ export class EmbeddedStore implements IdempotencyStore {
       ...(streamContext && { streamContext }),
     };
     const decision = transition.decide(reducedIfDue(found.entry?.record, toEpochMs(context.nowUs)), context);
-    const flush = this.#store(location, found, decision, transition.sweepAt);
+    const flush = this.#store(location, found, decision, transition.retention);
     if (flush !== undefined) await flush.done;
     else {
       await found.answerAfter?.done;
@@ -249,12 +174,25 @@ export class EmbeddedStore implements IdempotencyStore {
     return needsBody(outcome, found) ? await this.#records.withBody(outcome, location) : outcome;
   }
 
+  protected async stream<Outcome>(at: StreamAddress, { decide, overwrites }: StreamTransition<Outcome>) {
+    const location = streamLocationOf(at);
+    const found = overwrites ? this.#streams.readIgnoringDamage(location) : this.#streams.read(location);
+    const { outcome, stream, audit } = decide(found.stream, this.#clock.now());
+    const auditWrites = audit === undefined ? [] : [this.indexes.auditWrite(audit)];
+    const flush =
+      stream === undefined
+        ? found.answerAfter
+        : this.#commit.addStream({ id: location.id, stream }, [streamWrite(location.id, stream), ...auditWrites]);
+    await flush?.done;
+    return outcome;
+  }
+
   /** Hands a decision to the next flush. Returns undefined if there is nothing to write. */
   #store(
     { id, slot, streamId = "" }: RecordLocation,
     found: CurrentRecord,
     decision: Decision<unknown>,
-    sweepAt: Transition<unknown>["sweepAt"],
+    retention: Retention | undefined,
   ): Flush | undefined {
     const { write, lastToken, duplicate } = decision;
     const stream = decision.stream && { id: streamId, stream: decision.stream };
@@ -265,7 +203,7 @@ export class EmbeddedStore implements IdempotencyStore {
     }
     const next = duplicate ? { ...write, duplicates: write.duplicates + 1 } : write;
     const [{ format }, streamSlot] = [this.formats, streamId === "" ? undefined : slot];
-    const at = sweepAt?.(next) ?? next.expiresAt;
+    const at = retention === undefined ? next.expiresAt : firstSweepTime(next, retention);
     const entry = writeChange({ id, before: found.entry, next, sweepAt: at, format, slot: streamSlot }, writes);
     if (decision.audit !== undefined) writes.push(this.indexes.auditWrite(decision.audit));
     if (lastToken !== undefined) this.#lastToken = lastToken;

@@ -1,6 +1,6 @@
 import { monotonicMs } from "../../base/clock.ts";
 import { sleep } from "../../base/wait.ts";
-import type { LossConfirmation } from "../loss-port.ts";
+import type { LossConfirmation } from "../port.ts";
 import { awaitsConfirmation } from "./shards/decide-state.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 

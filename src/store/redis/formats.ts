@@ -1,6 +1,6 @@
 import { OncewardError } from "../../base/errors.ts";
 import { LATEST_FORMAT, type StoreFormat } from "../../domain/store-format.ts";
-import type { FormatCheck, StoreFormats } from "../format-port.ts";
+import type { FormatCheck, StoreFormats } from "../port.ts";
 import { RETRY_AFTER_MS } from "../redis-client/connection.ts";
 import type { Shard } from "./shards/shard.ts";
 import type { ShardSet } from "./shards/shard-set.ts";

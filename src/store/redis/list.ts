@@ -1,13 +1,14 @@
 /** Lists the unfinished records of one namespace, a page at a time, by the index that every shard keeps of them. */
+
 import { type EpochMs, epochUs, latestOf, toEpochMs } from "../../base/units.ts";
 import {
   isFinished,
   isPresent,
   type RecordAsOf,
-  recordState,
   type StoredRecord,
   type UnfinishedRecord,
 } from "../../domain/record.ts";
+import { matchesQuery } from "../census.ts";
 import { unpackRecord } from "../format/unpack-record.ts";
 import type { ListPage, ListQuery } from "../port.ts";
 import { dropFromIndex, formatCursor, type IndexPage, parseCursor, readIndexPage } from "./index-page.ts";
@@ -31,7 +32,7 @@ export async function listFromShards(shards: ShardSet, query: ListQuery): Promis
     const limit = Math.min(query.limit - records.length, entriesLeft, RECORDS_PER_READ);
     const page: IndexPage = await readIndexPage(shards, query.namespace, position, limit);
     const found = await readRecords(page, query.namespace, clocks);
-    records.push(...found.filter((record) => matches(record, query)));
+    records.push(...found.filter((record) => matchesQuery(record, query)));
     entriesLeft -= page.keys.length;
     position = page.next;
   }
@@ -70,12 +71,6 @@ function tryUnpackRecord(packed: Buffer, id: string): StoredRecord | undefined {
 
 /** Stands for the address of finished records, which do not store theirs. They are not listed. */
 const UNKNOWN_ADDRESS = { namespace: "", operation: "", stream: "", key: "" };
-
-function matches({ record, now }: RecordAsOf<UnfinishedRecord>, query: ListQuery): boolean {
-  const state = recordState(record, now);
-  const hasState = query.states.size === 0 || (state !== undefined && query.states.has(state));
-  return hasState && now - record.updatedAt >= query.olderThan && query.accepts?.(record) !== false;
-}
 
 function instantIn(reply: unknown): EpochMs {
   return toEpochMs(epochUs(Number(String(reply))));

@@ -12,13 +12,13 @@ import type { RenewCommand, RenewOutcome } from "../../domain/renew.ts";
 import type { ResolveCommand, ResolveOutcome } from "../../domain/resolve.ts";
 import type { StoreFormat } from "../../domain/store-format.ts";
 import type { LazyInbox } from "../inbox/access.ts";
-import type { LossConfirmation } from "../loss-port.ts";
 import type {
   CensusPage,
   CensusQuery,
   IdempotencyStore,
   ListPage,
   ListQuery,
+  LossConfirmation,
   SequenceStore,
   StoreCall,
   StoreCallOptions,

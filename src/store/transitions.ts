@@ -1,0 +1,109 @@
+/** The record and stream calls of every store that decides in TypeScript. Redis decides in Lua instead. */
+import type { EpochMs } from "../base/units.ts";
+import type { RecordAddress, StreamAddress } from "../domain/address.ts";
+import { decideAdvance, type StreamDecision } from "../domain/advance.ts";
+import { type BeginCommand, decideBegin } from "../domain/begin.ts";
+import { type CheckpointCommand, decideCheckpoint } from "../domain/checkpoint.ts";
+import { type CompleteCommand, decideComplete } from "../domain/complete.ts";
+import { decideErase } from "../domain/erase.ts";
+import { decideForget, type ForgetCommand, isConditional } from "../domain/forget.ts";
+import { decideGet } from "../domain/get.ts";
+import type { Decision, Retention, StoredRecord } from "../domain/record.ts";
+import { decideRelease, type ReleaseCommand } from "../domain/release.ts";
+import { decideRenew, type RenewCommand } from "../domain/renew.ts";
+import { decideReset } from "../domain/reset.ts";
+import { decideResolve, type ResolveCommand } from "../domain/resolve.ts";
+import { streamStanding } from "../domain/standing.ts";
+import type { Stream } from "../domain/stream.ts";
+import type { TransitionContext } from "../domain/transition-context.ts";
+import type { SequenceStore, StoreCall, StoreCallOptions } from "./port.ts";
+
+/** One call on a record. */
+export interface Transition<Outcome> {
+  /** It is pure, so a store may repeat it after a conflict. */
+  readonly decide: (record: StoredRecord | undefined, at: TransitionContext) => Decision<Outcome>;
+  /** Set by Begin, so that a store can predict when the record will expire. */
+  readonly retention?: Retention;
+  /** Set by Forget. A damaged stream then does not prevent it. With `anything`, neither does a damaged record. */
+  readonly forgets?: "readable" | "anything";
+  readonly notifyWhenEnded?: boolean | undefined;
+}
+
+/** One call on a stream. */
+export interface StreamTransition<Outcome> {
+  /** It is pure, like that of a {@link Transition}. */
+  readonly decide: (stream: Stream | undefined, now: EpochMs) => StreamDecision<Outcome>;
+  /** If set, a damaged stream counts as unknown. */
+  readonly overwrites?: boolean;
+}
+
+/** A store supplies two atomic steps, each of which reads, decides and writes. */
+export abstract class TransitionStore {
+  protected abstract record<Outcome extends { readonly kind: string }>(
+    at: RecordAddress,
+    transition: Transition<Outcome>,
+  ): Promise<Outcome>;
+
+  protected abstract stream<Outcome>(at: StreamAddress, transition: StreamTransition<Outcome>): Promise<Outcome>;
+
+  readonly sequences: SequenceStore = {
+    advance: (at, command) => this.stream(at, { decide: (stream, now) => decideAdvance(stream, command, now) }),
+    reset: (at, command) => {
+      const overwrites = command.expectedLast === undefined && !command.onlyKnown;
+      return this.stream(at, { decide: (stream, now) => decideReset(stream, command, now), overwrites });
+    },
+    read: (at) => this.stream(at, { decide: (stream, now) => ({ outcome: streamStanding(stream, now) }) }),
+  };
+
+  begin(at: RecordAddress, command: BeginCommand, { isRepeat, notifyWhenEnded }: StoreCallOptions = {}) {
+    return this.record(at, {
+      decide: (record, context) => {
+        const decision = decideBegin(record, at, command, context);
+        return isRepeat ? { ...decision, duplicate: false } : decision;
+      },
+      retention: command.retention,
+      notifyWhenEnded,
+    });
+  }
+
+  complete(at: RecordAddress, command: CompleteCommand) {
+    return this.record(at, { decide: (record, context) => decideComplete(record, at, command, context) });
+  }
+
+  beginMany(calls: ReadonlyArray<StoreCall<BeginCommand>>) {
+    return Promise.allSettled(calls.map(({ at, command }) => this.begin(at, command)));
+  }
+
+  completeMany(calls: ReadonlyArray<StoreCall<CompleteCommand>>) {
+    return Promise.allSettled(calls.map(({ at, command }) => this.complete(at, command)));
+  }
+
+  renew(at: RecordAddress, command: RenewCommand) {
+    return this.record(at, { decide: (record, context) => decideRenew(record, command, context) });
+  }
+
+  checkpoint(at: RecordAddress, command: CheckpointCommand) {
+    return this.record(at, { decide: (record, context) => decideCheckpoint(record, command, context) });
+  }
+
+  release(at: RecordAddress, command: ReleaseCommand) {
+    return this.record(at, { decide: (record, context) => decideRelease(record, command, context) });
+  }
+
+  resolve(at: RecordAddress, command: ResolveCommand) {
+    return this.record(at, { decide: (record, context) => decideResolve(record, command, context) });
+  }
+
+  forget(at: RecordAddress, command: ForgetCommand) {
+    const forgets = isConditional(command) ? "readable" : "anything";
+    return this.record(at, { decide: (record, context) => decideForget(record, command, context), forgets });
+  }
+
+  erase(at: RecordAddress) {
+    return this.record(at, { decide: decideErase });
+  }
+
+  get(at: RecordAddress, { notifyWhenEnded }: StoreCallOptions = {}) {
+    return this.record(at, { decide: (record, context) => ({ outcome: decideGet(record, context) }), notifyWhenEnded });
+  }
+}
