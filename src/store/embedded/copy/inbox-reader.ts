@@ -1,8 +1,8 @@
 import { type Entry, eventIdIn, sourceIdOf } from "../../../domain/inbox/entry.ts";
 import type { StoredSource } from "../../copy/inbox.ts";
+import type { SourceRecord } from "../../inbox/source.ts";
 import * as keys from "../inbox/keys.ts";
 import type { PayloadFiles } from "../inbox/payload-files.ts";
-import type { SourceRecord } from "../inbox/source.ts";
 import type { Database } from "../leveldb/database.ts";
 
 export async function* sourceRecords(database: Database): AsyncGenerator<SourceRecord> {

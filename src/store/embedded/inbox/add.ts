@@ -5,12 +5,12 @@ import { entryOf } from "../../../domain/inbox/entry.ts";
 import { type EventHead, isErased, type NewEvent } from "../../../domain/inbox/event.ts";
 import { UPLOAD_ID_LENGTH, unpackHead } from "../../format/event-head.ts";
 import { encodePayload, newHead } from "../../inbox/payload.ts";
+import type { Addition, Source } from "../../inbox/source.ts";
 import type { AddOptions, AddOutcome, ReplayOutcome } from "../../inbox-port.ts";
 import { type InboxDisk, Writes } from "./disk.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { chunkKey, headKey } from "./keys.ts";
 import type { PayloadFiles } from "./payload-files.ts";
-import type { Addition, Source } from "./source.ts";
 
 export interface AddContext {
   readonly disk: InboxDisk;

@@ -1,7 +1,8 @@
 /** Reads the inbox's sources and entries into memory. */
+
+import { Source } from "../../inbox/source.ts";
 import type { Database } from "../leveldb/database.ts";
 import { KIND, parseEntryKey, rangeOf } from "./keys.ts";
-import { Source } from "./source.ts";
 
 /** Keys read at once. Other calls are served between two reads. */
 const PAGE_KEYS = 1000;

@@ -1,9 +1,9 @@
 /** Applies delivery results and claims due entries in the embedded inbox. */
 import { type EpochUs, toEpochMs } from "../../../base/units.ts";
 import { positionIn } from "../../../domain/inbox/entry.ts";
+import type { Source } from "../../inbox/source.ts";
 import { CLAIM_MS, type Claim, RATE_BURST_MS, type StepOutcome, type StepRequest } from "../../inbox-port.ts";
 import { type InboxDisk, Writes } from "./disk.ts";
-import type { Source } from "./source.ts";
 
 /** A target's rate limit: the earliest time of its next claim, µs. */
 export interface Pace {

@@ -7,6 +7,7 @@ import { unpackHead } from "../../format/event-head.ts";
 import type { InboxHealth, LoadedInbox } from "../../inbox/access.ts";
 import { type IndexRange, readEntryPage, readEventPage } from "../../inbox/page.ts";
 import { trimRule } from "../../inbox/retention.ts";
+import { Source } from "../../inbox/source.ts";
 import { lagOf, queuesInUse } from "../../inbox/status.ts";
 import type {
   AddOptions,
@@ -28,7 +29,6 @@ import { InboxDisk, Writes } from "./disk.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { chunkKey, eventKey, headKey, toKey } from "./keys.ts";
 import type { PayloadFiles } from "./payload-files.ts";
-import { Source } from "./source.ts";
 import { type Pace, step } from "./step.ts";
 import { oldestKept, trimSource } from "./trim.ts";
 

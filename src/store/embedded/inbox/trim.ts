@@ -2,11 +2,11 @@
 
 import { chunkCount } from "../../../domain/inbox/event.ts";
 import { isTrimmable, type TrimRule } from "../../inbox/retention.ts";
+import type { Source } from "../../inbox/source.ts";
 import { TRIM_EVENTS_MAX, type TrimOutcome } from "../../inbox-port.ts";
 import { type InboxDisk, Writes } from "./disk.ts";
 import { keptKey, keptPrefix, parseKeptKey, rangeOf } from "./keys.ts";
 import type { PayloadFiles } from "./payload-files.ts";
-import type { Source } from "./source.ts";
 
 export async function oldestKept(disk: InboxDisk, source: Source, limit: number) {
   if (source.record.keptEvents === 0) return [];

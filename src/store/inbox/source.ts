@@ -1,14 +1,8 @@
-import {
-  type Entry,
-  entryOf,
-  eventIdIn,
-  type InboxSource,
-  positionIn,
-  sourceIdOf,
-} from "../../../domain/inbox/entry.ts";
-import { countedBytes, type EventHead, erasedHead } from "../../../domain/inbox/event.ts";
-import { packHead, unpackHead } from "../../format/event-head.ts";
-import { Queue } from "../../inbox/queue.ts";
+import { type Entry, entryOf, eventIdIn, type InboxSource, positionIn, sourceIdOf } from "../../domain/inbox/entry.ts";
+import { countedBytes, type EventHead, erasedHead } from "../../domain/inbox/event.ts";
+import { EMPTY, type InboxDisk, type Writes } from "../embedded/inbox/disk.ts";
+import { chunkKey, entryKey, eventKey, headKey, keptKey, sourceKey } from "../embedded/inbox/keys.ts";
+import { packHead, unpackHead } from "../format/event-head.ts";
 import {
   type AddOptions,
   type EntryResult,
@@ -16,9 +10,8 @@ import {
   GAP_ENTRIES,
   type Retention,
   type Shortage,
-} from "../../inbox-port.ts";
-import { EMPTY, type InboxDisk, type Writes } from "./disk.ts";
-import { chunkKey, entryKey, eventKey, headKey, keptKey, sourceKey } from "./keys.ts";
+} from "../inbox-port.ts";
+import { Queue } from "./queue.ts";
 
 /** What is stored about a source. */
 export interface SourceRecord extends InboxSource {
