@@ -14,10 +14,6 @@ import type { EventHead, NewEvent } from "../domain/inbox/event.ts";
 export const CLAIM_MS = 10_000;
 /** Entries are claimed by score: the arrival number if untried, which is below this, or else the due time in µs. */
 export const UNTRIED_SCORE_MAX = 2 ** 48;
-/** A rate limit lets this much unused time be spent at once, ms. */
-export const RATE_BURST_MS = 100;
-/** How far events that may close a gap can exceed `backlogEntries`. */
-export const GAP_ENTRIES = 1000;
 /** Most index entries that one list call reads. */
 export const LIST_SCAN_MAX = 1000;
 /** Most retries that are read to find a queue's oldest entry. Those that are due last have failed most often. */
@@ -71,7 +67,7 @@ export interface InboxStore {
   /** Undefined if the event is not stored or its head is corrupt. */
   head(source: InboxSource, eventId: string): Promise<EventHead | undefined>;
   /**
-   * A raw chunk, counted from 0; undefined if it is missing. The caller owns it and may free it. Use `inbox-payload.ts`
+   * A raw chunk, counted from 0; undefined if it is missing. The caller owns it and may free it. Use `inbox/payload.ts`
    * to decode and verify it.
    */
   chunk(source: InboxSource, head: EventHead, index: number): Promise<Buffer | undefined>;

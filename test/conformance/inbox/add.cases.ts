@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { countedBytes } from "../../../src/domain/inbox/event.ts";
-import { GAP_ENTRIES } from "../../../src/store/inbox-port.ts";
+import { GAP_ENTRIES } from "../../../src/domain/inbox/rules.ts";
 import type { SetUp } from "../../support/inbox-harness.ts";
 import { numbered } from "../../support/inbox-queue.ts";
 

@@ -1,33 +1,63 @@
 import type { Clock } from "../../../base/clock.ts";
 import { HighChurnMap } from "../../../base/high-churn-map.ts";
 import { type FencingToken, fencingToken } from "../../../base/units.ts";
+import { type Entry, eventIdIn } from "../../../domain/inbox/entry.ts";
+import type { EventHead } from "../../../domain/inbox/event.ts";
+import { packHead, unpackHead } from "../../format/event-head.ts";
+import type { SourceRecord, SourceWrites } from "../../inbox/source.ts";
 import { type Flush, GroupCommit, WRITE_MS_MAX } from "../group-commit.ts";
 import type { KeyRange } from "../keys.ts";
 import type { Write } from "../leveldb/database.ts";
 import type { ReopeningDatabase } from "../leveldb/reopening-database.ts";
 import { hasCode } from "../leveldb/root-cause.ts";
-import { toKey } from "./keys.ts";
+import { chunkKey, entryKey, eventKey, headKey, keptKey, sourceKey, toKey } from "./keys.ts";
 
 /** The value of a key that only needs to exist. */
-export const EMPTY = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
-/** The writes of one atomic change. */
-export class Writes {
+/** The writes of one atomic change of a source. */
+export class Writes implements SourceWrites {
   readonly list: Write[] = [];
   /** The heads among them, which later calls must see before they are on disk. */
   readonly heads = new Map<string, Buffer | undefined>();
+  readonly #sourceId: string;
+
+  constructor(sourceId: string) {
+    this.#sourceId = sourceId;
+  }
+
+  get isEmpty(): boolean {
+    return this.list.length === 0;
+  }
 
   set(key: string, value: Uint8Array | undefined): void {
     this.list.push({ key: toKey(key), value });
   }
 
-  delete(key: string): void {
-    this.set(key, undefined);
+  setSource(record: SourceRecord): void {
+    this.set(sourceKey(this.#sourceId), Buffer.from(JSON.stringify(record)));
   }
 
-  setHead(key: string, value: Buffer | undefined): void {
+  setHead(eventId: string, head: EventHead | undefined): void {
+    const [key, value] = [headKey(this.#sourceId, eventId), head && packHead(head)];
     this.set(key, value);
     this.heads.set(key, value);
+  }
+
+  setEvent(position: Entry, exists: boolean): void {
+    this.set(eventKey(this.#sourceId, position), exists ? EMPTY : undefined);
+  }
+
+  setKept(acceptedAt: number, position: Entry, exists: boolean): void {
+    this.set(keptKey(this.#sourceId, acceptedAt, position), exists ? EMPTY : undefined);
+  }
+
+  setEntry(set: "line" | "dead", target: string, entry: Entry, exists: boolean): void {
+    this.set(entryKey(set, { sourceId: this.#sourceId, target, entry }), exists ? EMPTY : undefined);
+  }
+
+  deleteFirstChunk(uploadId: string): void {
+    this.set(chunkKey(uploadId), undefined);
   }
 }
 
@@ -72,9 +102,15 @@ export class InboxDisk {
   }
 
   /** Reads the latest head, even if it is not on disk yet. */
-  readHead(key: string): Buffer | undefined {
+  head(sourceId: string, eventId: string, entry?: Entry): EventHead | undefined {
+    const key = headKey(sourceId, eventId);
     const pending = this.#pendingHeads.get(key);
-    return pending === undefined ? this.read(key) : pending.value;
+    return unpackHead(pending === undefined ? this.read(key) : pending.value, entry);
+  }
+
+  /** The head of an entry's event. */
+  headOf(sourceId: string, entry: Entry): EventHead | undefined {
+    return this.head(sourceId, eventIdIn(entry), entry);
   }
 
   /** Reads on the event loop. A value that LevelDB finds corrupt counts as missing. */

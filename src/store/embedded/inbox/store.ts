@@ -1,7 +1,8 @@
 import type { Clock } from "../../../base/clock.ts";
-import { epochMs } from "../../../base/units.ts";
+import { epochMs, toEpochMs } from "../../../base/units.ts";
 import { type Entry, type InboxQueue, type InboxSource, sourceIdOf } from "../../../domain/inbox/entry.ts";
 import type { EventHead, NewEvent } from "../../../domain/inbox/event.ts";
+import type { Pace } from "../../../domain/inbox/rules.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
 import { unpackHead } from "../../format/event-head.ts";
 import type { InboxHealth, LoadedInbox } from "../../inbox/access.ts";
@@ -9,6 +10,7 @@ import { type IndexRange, readEntryPage, readEventPage } from "../../inbox/page.
 import { trimRule } from "../../inbox/retention.ts";
 import { Source } from "../../inbox/source.ts";
 import { lagOf, queuesInUse } from "../../inbox/status.ts";
+import { decideStep } from "../../inbox/step.ts";
 import type {
   AddOptions,
   EntrySet,
@@ -29,7 +31,6 @@ import { InboxDisk, Writes } from "./disk.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { chunkKey, eventKey, headKey, toKey } from "./keys.ts";
 import type { PayloadFiles } from "./payload-files.ts";
-import { type Pace, step } from "./step.ts";
 import { oldestKept, trimSource } from "./trim.ts";
 
 /** Larger payloads are read outside the event loop, which costs more CPU but delays no other call. */
@@ -94,11 +95,17 @@ export class EmbeddedInbox implements LoadedInbox {
     const source = this.#sourceAt(queue);
     const pace = this.#paces.get(`${namespace} ${target}`) ?? { nextUs: 0 };
     if (request.ratePerSecond !== undefined) this.#paces.set(`${namespace} ${target}`, pace);
-    return step({ disk: this.#disk, source, target, pace, nowUs: this.#deps.clock.nowUs() }, request);
+    const [writes, nowUs] = [new Writes(source.id), this.#deps.clock.nowUs()];
+    const headOf = (entry: Entry) => this.#disk.headOf(source.id, entry);
+    const { applied, claimed, nextInMs } = decideStep({ source, target, pace, nowUs, headOf }, writes, request);
+    await this.#disk.commit(writes);
+    const claims = claimed.map((one) => ({ ...one, head: headOf(one.entry) }));
+    return { claims, applied, nextInMs, now: toEpochMs(nowUs) };
   }
 
   async setPaused(queue: InboxQueue, isPaused: boolean) {
-    const [source, writes] = [this.#sourceAt(queue), new Writes()];
+    const source = this.#sourceAt(queue);
+    const writes = new Writes(source.id);
     this.#sources.set(source.id, source);
     const hasChanged = source.setPaused(writes, queue.target, isPaused);
     await this.#disk.commit(writes);
@@ -134,8 +141,8 @@ export class EmbeddedInbox implements LoadedInbox {
 
   async erase(at: InboxSource, eventId: string): Promise<EraseEventOutcome> {
     const source = this.#sourceAt(at);
-    const head = unpackHead(this.#disk.readHead(headKey(source.id, eventId)));
-    const writes = new Writes();
+    const head = this.#disk.head(source.id, eventId);
+    const writes = new Writes(source.id);
     if (head?.openEntries === 0) source.eraseEvent(writes, head);
     source.save(writes);
     await this.#disk.commit(writes);
@@ -209,13 +216,14 @@ export class EmbeddedInbox implements LoadedInbox {
 
   #heads(at: InboxSource, entries: readonly Entry[]) {
     const source = this.#sourceAt(at);
-    return entries.map((entry) => source.headOf(this.#disk, entry));
+    return entries.map((entry) => this.#disk.headOf(source.id, entry));
   }
 
   async #statusOf(source: Source): Promise<SourceStatus> {
     const { clock, space } = this.#deps;
     const [oldest] = await oldestKept(this.#disk, source, 1);
-    const sampleOf = (entry: Entry | undefined) => (entry ? [{ entry, head: source.headOf(this.#disk, entry) }] : []);
+    const sampleOf = (entry: Entry | undefined) =>
+      entry ? [{ entry, head: this.#disk.headOf(source.id, entry) }] : [];
     const queues = [...new Set([...source.queues.keys(), ...(source.record.paused ?? [])])].map((target) => {
       const queue = source.queue(target);
       const waiting = sampleOf(queue.oldest);

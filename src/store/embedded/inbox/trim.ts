@@ -31,8 +31,8 @@ export async function trimSource(
   assertCurrent();
   // After lost writes, the counts can include events that are not stored.
   if (oldest.length === 0 && source.newlyKeptFrom === Infinity) [record.keptEvents, record.keptBytes] = [0, 0];
-  const heads = oldest.map(({ position }) => source.headOf(disk, position));
-  const writes = new Writes();
+  const heads = oldest.map(({ position }) => disk.headOf(source.id, position));
+  const writes = new Writes(source.id);
   const uploadIds: string[] = [];
   let [deleted, stoppedEarly, keptFrom] = [0, false, source.keptFrom];
   for (const [n, kept] of oldest.entries()) {

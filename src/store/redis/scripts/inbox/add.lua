@@ -1,5 +1,5 @@
 --[[
-add: stores new events of one source, and adds the entries that an event lacks. embedded/inbox/source.ts has the same
+add: stores new events of one source, and adds the entries that an event lacks. inbox/source.ts has the same
 rules.
 KEYS     two for start.lua; the namespace's queues; the source's counts, events and kept; for each target its line,
          dead, due and parked; for each event its head, then its uploaded chunks; a copy's mark and changed keys

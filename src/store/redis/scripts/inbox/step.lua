@@ -1,5 +1,5 @@
 --[[
-step: applies delivery results to one queue, then claims due entries. embedded/inbox/queue.ts has the same rules.
+step: applies delivery results to one queue, then claims due entries. inbox/queue.ts has the same rules.
 KEYS     two for start.lua; the source's counts, events and kept; the queue's line, dead, due and parked; the target's
          rate; the queue's pause; for each "done" result its event's head
 ARGV     two for start.lua; the number of entries to claim; "probe", "retries" (first) or empty; the time between two

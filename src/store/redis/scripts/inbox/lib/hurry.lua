@@ -1,4 +1,4 @@
--- Claims are odd times in µs, and the due times of retries are even. embedded/inbox/queue.ts has the same rules.
+-- Claims are odd times in µs, and the due times of retries are even. inbox/queue.ts has the same rules.
 -- Needs lib/head.lua
 -- Sets  CLAIM_US
 --       hurry(due_key, entry)  makes an entry that is backing off due now, and returns whether it did
