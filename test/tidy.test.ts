@@ -24,7 +24,6 @@ const RANKS: Readonly<Record<string, number>> = {
   "src/store/redis/": 4.2,
   "src/store/quorum/": 4,
   "src/service/": 4,
-  "src/store/copy/": 5,
   "src/server/": 5,
   "src/proxy/http/": 6,
   "src/proxy/guard/": 7,
@@ -37,6 +36,8 @@ const RANKS: Readonly<Record<string, number>> = {
   "src/cli/": 12,
   "src/main.ts": 13,
 };
+
+const STORE_FOLDER = /^src\/store\/(embedded|redis|quorum)\//;
 
 /** The rooms that know about a package. One that is not named here may be used anywhere but in `base` and `domain`. */
 const PACKAGE_ROOMS: readonly (readonly [name: RegExp, rooms: readonly string[]])[] = [
@@ -83,6 +84,10 @@ function whyNotImport(room: string, path: string, imported: string): string | un
   if (imported.startsWith("node:")) return undefined;
   if (!imported.startsWith("src/")) return whyNotPackage(room, path, imported);
   if (from === undefined) return `${path} imports ${imported}: that room has no rank`;
+  const store = STORE_FOLDER.exec(imported)?.[0];
+  if (store !== undefined && !path.startsWith(store) && room !== "src/app/") {
+    return `${path} imports ${imported}: only src/app/ may import from a store's folder`;
+  }
   if (from === room || liesBelow(from, room)) return undefined;
   return `${path} imports ${imported}: ${from} does not lie below ${room}`;
 }

@@ -1,4 +1,4 @@
-import { openStore } from "../../src/app/compose.ts";
+import { openStore } from "../../src/app/stores.ts";
 import { durationMs, type FencingToken } from "../../src/base/units.ts";
 import { loadSettings } from "../../src/config/load.ts";
 import type { BeginCommand } from "../../src/domain/begin.ts";

@@ -1,8 +1,8 @@
 import { systemClock } from "../base/clock.ts";
 import { systemRandom } from "../base/random.ts";
-import { type DurationMs, durationMs, longestOf } from "../base/units.ts";
+import { durationMs } from "../base/units.ts";
 import { readVersion } from "../base/version.ts";
-import { hasCompactTombstones, type Settings } from "../config/settings.ts";
+import type { Settings } from "../config/settings.ts";
 import { Access } from "../service/access/access.ts";
 import type { AccessFiles } from "../service/access/files.ts";
 import { ReadAudit } from "../service/access/read-audit.ts";
@@ -18,55 +18,9 @@ import { LeaseQueue } from "../service/lease/queue.ts";
 import { Waiters } from "../service/waiters.ts";
 import type { IdempotencyStore, LeaseStore } from "../store/port.ts";
 import { RecordLeases } from "../store/record-leases.ts";
-import type { RedisFiles } from "../store/redis-client/files.ts";
 import type { Logger } from "../telemetry/logger.ts";
 import { openTelemetry, type Telemetry } from "../telemetry/telemetry.ts";
-
-/**
- * How long a start waits for Redis before it goes on without it, ms. It is long enough to notice another shard table.
- */
-const FIRST_CHECK_MS = 1000;
-
-/** Opens the store that the settings name. Only the code of that store and its driver are loaded. */
-export async function openStore(settings: Settings, logger: Logger): Promise<IdempotencyStore> {
-  const { store } = settings;
-  const retentionMax = longestRetention(settings);
-  const format = settings.store_format === 1 ? 1 : 2;
-  if (store.kind === "embedded") {
-    const { openEmbeddedStore } = await import("../store/embedded/open.ts");
-    const { strict } = settings;
-    return openEmbeddedStore({ directory: store.directory, retentionMax, clock: systemClock, logger, strict, format });
-  }
-  const { openRedisStore } = await import("../store/redis/open.ts");
-  return openRedisStore({
-    shards: store.shards,
-    durability: settings.durability,
-    sentinelUsername: settings.redis_sentinel_username,
-    addressMap: settings.redis_address_map,
-    commandTimeout: settings.redis_command_timeout,
-    connectTimeout: settings.redis_connect_timeout,
-    firstVerifyTimeout: durationMs(FIRST_CHECK_MS),
-    files: redisFiles(settings),
-    strict: settings.strict,
-    format,
-    compacts: hasCompactTombstones(settings),
-    retentionMax,
-    logger,
-    clock: systemClock,
-    random: systemRandom,
-  });
-}
-
-export function redisFiles(settings: Settings): RedisFiles {
-  const { redis_ca: ca, redis_certificate: certificate, redis_private_key: privateKey } = settings;
-  const { redis_password_file: password, redis_sentinel_password_file: sentinelPassword } = settings;
-  return { ca, certificate, privateKey, password, sentinelPassword };
-}
-
-/** The longest time for which any namespace keeps a result. */
-function longestRetention({ retention, namespaces }: Settings): DurationMs {
-  return [...namespaces.values()].reduce((longest, own) => longestOf(longest, own.retention ?? retention), retention);
-}
+import { FIRST_CHECK_MS, redisFiles } from "./stores.ts";
 
 /** Opens the lease nodes that the settings name. Without any, the store of the records is the only node. */
 export async function openLeases(

@@ -1,6 +1,7 @@
 import { type EventLoopUtilization, performance } from "node:perf_hooks";
 import { monotonicMs } from "../base/clock.ts";
 import { ERRORS, type ErrorCode } from "../base/errors.ts";
+import { STORE_TRAITS } from "../config/store-setting.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import type { StateCount, Warning } from "../store/port.ts";
 import { REJECTIONS, type RejectionReason } from "../telemetry/access.ts";
@@ -95,8 +96,7 @@ function readStore({ store, leases, version }: ServiceDeps) {
   return {
     shardUp: shards.map(({ name, state }) => ({ ...ofShard(name), value: state === "serving" ? 1 : 0 })),
     recordsRemoved: shards.flatMap(({ name, removed }) => {
-      const how = kind === "embedded" ? "swept" : "expired";
-      const attributes = { ...ofShard(name).attributes, "onceward.sweep": how };
+      const attributes = { ...ofShard(name).attributes, "onceward.sweep": STORE_TRAITS[kind].removal };
       return removed === undefined ? [] : [{ attributes, value: removed.expired }];
     }),
     recordsEvicted: shards.flatMap(({ name, removed }) =>

@@ -2,6 +2,7 @@ import { systemClock } from "../base/clock.ts";
 import { sleep } from "../base/wait.ts";
 import type { Environment } from "../config/load.ts";
 import type { Settings } from "../config/settings.ts";
+import type { StoreKind } from "../config/store-setting.ts";
 import type { GuardServer } from "../proxy/listener.ts";
 import { logLibraryMessages } from "../server/grpc/library-log.ts";
 import { startGrpcServer } from "../server/grpc/server.ts";
@@ -14,9 +15,10 @@ import type { ServiceDeps } from "../service/context.ts";
 import { observedStore } from "../store/observed.ts";
 import type { Logger } from "../telemetry/logger.ts";
 import { openTelemetry } from "../telemetry/telemetry.ts";
-import { compose, openLeases, openStore } from "./compose.ts";
+import { compose, openLeases } from "./compose.ts";
 import { openOtlpFromEnvironment } from "./open-otlp.ts";
 import { metricsReader } from "./read-metrics.ts";
+import { openStore } from "./stores.ts";
 
 /** A running sidecar. */
 export interface Sidecar {
@@ -28,7 +30,7 @@ export interface Sidecar {
   readonly web: string | undefined;
   /** The address of the listener in front of a service; undefined = there is none. */
   readonly http: string | undefined;
-  readonly store: "embedded" | "redis";
+  readonly store: StoreKind;
   /**
    * Announces the stop and serves for the configured time, or until `hurry` is aborted. Then it gives running calls the
    * configured time to end, and closes everything. Safe to call twice.

@@ -1,21 +1,23 @@
-/** Opens the two sides of a copy, and runs the command. */
+/** The only file that knows every store. Each store's code and driver are loaded when it is used. */
 import { resolve } from "node:path";
-import { type Clock, monotonicMs } from "../base/clock.ts";
-import { sleep } from "../base/wait.ts";
-import { describeStore, type StoreSetting } from "../config/store-setting.ts";
-import { openBackup } from "../store/copy/backup/source.ts";
-import { CopyInterrupted, type CopySource, type CopyTarget } from "../store/copy/port.ts";
-import { diskFailure } from "../store/embedded/copy/open.ts";
-import { openEmbeddedSource } from "../store/embedded/copy/source.ts";
-import { EmbeddedTarget } from "../store/embedded/copy/target.ts";
+import { type Clock, systemClock } from "../base/clock.ts";
+import { systemRandom } from "../base/random.ts";
+import { type DurationMs, durationMs, longestOf } from "../base/units.ts";
+import { hasCompactTombstones, type Settings } from "../config/settings.ts";
+import { describeStore, type StoreKind, type StoreSetting } from "../config/store-setting.ts";
+import type { StoreFormat } from "../domain/store-format.ts";
+import type { CopySource, CopyTarget } from "../store/copy/port.ts";
+import type { IdempotencyStore } from "../store/port.ts";
 import type { RedisPlace } from "../store/redis/copy/side.ts";
-import { openRedisSource } from "../store/redis/copy/source.ts";
-import { openRedisTarget } from "../store/redis/copy/target.ts";
+import type { RedisFiles } from "../store/redis-client/files.ts";
+import type { Logger } from "../telemetry/logger.ts";
 
-/** An interrupted copy is retried for this long, which outlasts a failover, ms. */
-const RETRY_FOR_MS = 60_000;
-const RETRY_AFTER_MS = 500;
+/**
+ * How long a start waits for Redis before it goes on without it, ms. It is long enough to notice another shard table.
+ */
+export const FIRST_CHECK_MS = 1000;
 
+/** One side of a copy. */
 export type Side = StoreSetting | { readonly kind: "file"; readonly path: string };
 
 export interface SideDeps extends Omit<RedisPlace, "name" | "shards" | "setting"> {
@@ -23,50 +25,100 @@ export interface SideDeps extends Omit<RedisPlace, "name" | "shards" | "setting"
   readonly clock: Clock;
 }
 
+/** What every store is opened with. */
+interface OpenDeps {
+  readonly retentionMax: DurationMs;
+  readonly format: StoreFormat;
+  readonly strict: boolean;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+interface Row<Setting> {
+  nameOf(store: Setting): string;
+  open(store: Setting, deps: OpenDeps, settings: Settings): Promise<IdempotencyStore>;
+  openSource(store: Setting, deps: SideDeps, isBackup: boolean): Promise<CopySource>;
+  openTarget(store: Setting, deps: SideDeps): Promise<CopyTarget>;
+}
+
+const STORES: { readonly [Kind in StoreKind]: Row<StoreSetting & { readonly kind: Kind }> } = {
+  embedded: {
+    nameOf: ({ directory }) => `embedded:${resolve(directory)}`,
+    async open({ directory }, deps) {
+      const { openEmbeddedStore } = await import("../store/embedded/open.ts");
+      return openEmbeddedStore({ ...deps, directory });
+    },
+    async openSource({ directory }, deps) {
+      const { openEmbeddedSource } = await import("../store/embedded/copy/source.ts");
+      return openEmbeddedSource({ ...deps, directory: resolve(directory) });
+    },
+    async openTarget({ directory }, deps) {
+      const { EmbeddedTarget } = await import("../store/embedded/copy/target.ts");
+      return new EmbeddedTarget({ ...deps, directory: resolve(directory) });
+    },
+  },
+  redis: {
+    nameOf: (store) => (store.shards.length === 1 ? describeStore(store).replace(/^main=/, "") : describeStore(store)),
+    async open({ shards }, deps, settings) {
+      const { openRedisStore } = await import("../store/redis/open.ts");
+      return openRedisStore({
+        ...deps,
+        shards,
+        durability: settings.durability,
+        sentinelUsername: settings.redis_sentinel_username,
+        addressMap: settings.redis_address_map,
+        commandTimeout: settings.redis_command_timeout,
+        connectTimeout: settings.redis_connect_timeout,
+        firstVerifyTimeout: durationMs(FIRST_CHECK_MS),
+        files: redisFiles(settings),
+        compacts: hasCompactTombstones(settings),
+        random: systemRandom,
+      });
+    },
+    async openSource(store, deps, isBackup) {
+      const { openRedisSource } = await import("../store/redis/copy/source.ts");
+      return openRedisSource({ ...deps, name: nameOf(store), shards: store.shards, setting: "<from>" }, isBackup);
+    },
+    async openTarget(store, deps) {
+      const { openRedisTarget } = await import("../store/redis/copy/target.ts");
+      return openRedisTarget({ ...deps, name: nameOf(store), shards: store.shards, setting: "<to>" });
+    },
+  },
+};
+
+const rowOf = ({ kind }: StoreSetting): Row<StoreSetting> => STORES[kind];
+
+export function openStore(settings: Settings, logger: Logger): Promise<IdempotencyStore> {
+  const { store, strict } = settings;
+  const format = settings.store_format === 1 ? 1 : 2;
+  const deps = { retentionMax: longestRetention(settings), format, strict, clock: systemClock, logger } as const;
+  return rowOf(store).open(store, deps, settings);
+}
+
 /** The side's address without credentials, as it could be typed again. */
 export function nameOf(side: Side): string {
-  if (side.kind === "file") return `file:${resolve(side.path)}`;
-  if (side.kind === "embedded") return `embedded:${resolve(side.directory)}`;
-  return side.shards.length === 1 ? describeStore(side).replace(/^main=/, "") : describeStore(side);
+  return side.kind === "file" ? `file:${resolve(side.path)}` : rowOf(side).nameOf(side);
 }
 
 /** @param isBackup true if the source is only read @throws {CopyError} */
-export function openSource(side: Side, deps: SideDeps, isBackup: boolean): Promise<CopySource> {
-  if (side.kind === "file") return openBackup(resolve(side.path), deps.clock);
-  if (side.kind === "embedded") return openEmbeddedSource({ ...deps, directory: resolve(side.directory) });
-  return openRedisSource({ ...deps, name: nameOf(side), shards: side.shards, setting: "<from>" }, isBackup);
+export async function openSource(side: Side, deps: SideDeps, isBackup: boolean): Promise<CopySource> {
+  if (side.kind !== "file") return rowOf(side).openSource(side, deps, isBackup);
+  const { openBackup } = await import("../store/copy/backup/source.ts");
+  return openBackup(resolve(side.path), deps.clock);
 }
 
 /** @throws {CopyError} */
 export async function openTarget(side: StoreSetting, deps: SideDeps): Promise<CopyTarget> {
-  if (side.kind === "embedded") return new EmbeddedTarget({ ...deps, directory: resolve(side.directory) });
-  return openRedisTarget({ ...deps, name: nameOf(side), shards: side.shards, setting: "<to>" });
+  return rowOf(side).openTarget(side, deps);
 }
 
-/**
- * Runs `attempt` again with new connections after a server was lost. Until it first calls `onProgress`, nothing is
- * retried, so that a wrong address fails at once.
- */
-export async function withRetries<Result>(
-  attempt: (onProgress: () => void) => Promise<Result>,
-  onRetry: (reason: string) => void,
-): Promise<Result> {
-  let [hasConnected, progressAt, giveUpAt] = [false, 0, 0];
-  const onProgress = () => {
-    hasConnected = true;
-    progressAt = monotonicMs();
-  };
-  for (let reported = ""; ; await sleep(RETRY_AFTER_MS)) {
-    const startedAt = monotonicMs();
-    try {
-      return await attempt(onProgress);
-    } catch (error) {
-      if (!(error instanceof CopyInterrupted) || !hasConnected) throw diskFailure(error) ?? error;
-      // An attempt that worked for a long time was stopped by a new failure.
-      if (giveUpAt === 0 || progressAt - startedAt > RETRY_FOR_MS) giveUpAt = monotonicMs() + RETRY_FOR_MS;
-      if (monotonicMs() > giveUpAt) throw error;
-      if (error.message !== reported) onRetry(error.message);
-      reported = error.message;
-    }
-  }
+export function redisFiles(settings: Settings): RedisFiles {
+  const { redis_ca: ca, redis_certificate: certificate, redis_private_key: privateKey } = settings;
+  const { redis_password_file: password, redis_sentinel_password_file: sentinelPassword } = settings;
+  return { ca, certificate, privateKey, password, sentinelPassword };
+}
+
+/** The longest time for which any namespace keeps a result. */
+function longestRetention({ retention, namespaces }: Settings): DurationMs {
+  return [...namespaces.values()].reduce((longest, own) => longestOf(longest, own.retention ?? retention), retention);
 }

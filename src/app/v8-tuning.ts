@@ -2,9 +2,11 @@
  * Tunes V8's memory and compiler for a process that serves calls. V8 reads sizes only when it starts, so a running
  * program can only set how much they may grow.
  */
+
 import { executionAsyncResource } from "node:async_hooks";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import type { StoreKind } from "../config/store-setting.ts";
 
 /**
  * Largest size of the young generation in bytes: 8 MiB, doubled because it is copied back and forth. See
@@ -19,7 +21,7 @@ const CALLS_BEFORE_OPTIMIZED = 400;
  * How much the old generation may grow beyond what survived its last collection, in percent. It is half as much beside
  * an embedded store, whose memory comes on top of V8's. See docs/adr/0014-runtime-tuning.md.
  */
-const HEAP_GROWTH_PERCENT = { redis: 100, embedded: 50 } as const;
+const HEAP_GROWTH_PERCENT: Readonly<Record<StoreKind, number>> = { redis: 100, embedded: 50 };
 
 /** The Node versions on which the flags were measured. Another V8 may not support changing them at run time. */
 const TUNED_NODE = /^2[456]\./;
@@ -28,7 +30,7 @@ const TUNED_NODE = /^2[456]\./;
  * Tunes V8 for a process that serves calls on that store. Call it after the start. The first changed flag makes V8
  * compile again what Node and the package contain in compiled form, which made a start of 230 ms 40 ms longer.
  */
-export function tuneV8(store: keyof typeof HEAP_GROWTH_PERCENT): void {
+export function tuneV8(store: StoreKind): void {
   if (!TUNED_NODE.test(process.versions.node)) return;
   disablePretenuringAndMaglev();
   optimizeSooner();
@@ -77,7 +79,7 @@ export function optimizeSooner(): void {
  *
  * The change takes effect at the next collection.
  */
-export function setHeapGrowth(store: keyof typeof HEAP_GROWTH_PERCENT): void {
+export function setHeapGrowth(store: StoreKind): void {
   setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT[store]}`);
 }
 

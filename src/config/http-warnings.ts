@@ -1,6 +1,8 @@
 /** Proxy settings that are valid but probably wrong. `serve` logs these warnings, and `onceward config` prints them. */
+
 import { readKeyFile } from "./jwks.ts";
 import type { Settings } from "./settings.ts";
+import { STORE_TRAITS } from "./store-setting.ts";
 import type { Hint } from "./suggest-setting.ts";
 
 export interface ConfigWarning extends Hint {
@@ -15,7 +17,7 @@ export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): read
   if (settings.http_observations !== "" && !settings.http.routes.some(({ mode }) => mode === "observe")) {
     warn("ONCEWARD_HTTP_OBSERVATIONS", "has no effect: no route in http.routes has mode: observe");
   }
-  if (settings.http_listen !== "" && settings.store.kind === "redis" && !isNamespaceSet) {
+  if (settings.http_listen !== "" && STORE_TRAITS[settings.store.kind].isShared && !isNamespaceSet) {
     warn(
       "ONCEWARD_HTTP_NAMESPACE",
       "is not set, so services that share this Redis also share idempotency keys and webhook events. Give each " +

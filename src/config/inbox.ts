@@ -16,9 +16,8 @@ import { type FieldValues, readFields, readList, readMapping, setting } from "./
 import { didYouMean, suggestSetting } from "./suggest-setting.ts";
 import { parseFixedHeaders, readHeaderValue } from "./target-headers.ts";
 import { duration, integer, oneOf, path, showDuration, size } from "./values.ts";
-import { senderHeaders } from "./webhook-headers.ts";
+import { type SigningSettings, senderHeaders } from "./webhook-headers.ts";
 import { parseSecretPlaces, readSecret, type SecretPlace, type WebhookSecret } from "./webhook-secret.ts";
-import type { WebhookSettings } from "./webhooks.ts";
 
 const [KIB, HOUR] = [1024, 3_600_000];
 const NAME_RULE = "up to 63 lowercase letters, digits and . _ -";
@@ -121,7 +120,7 @@ export function readLimits(content: unknown, remember: DurationMs, label: string
 /** Reads `topics` and `targets`. If it adds to `problems`, the result must not be used. */
 export function readInbox(
   file: Readonly<Record<string, unknown>>,
-  webhooks: readonly WebhookSettings[],
+  webhooks: ReadonlyArray<SigningSettings & { readonly path: string; readonly targets: readonly string[] }>,
   environment: Environment,
   problems: string[],
 ): InboxSettings {

@@ -11,6 +11,7 @@ import { readInbox } from "./inbox.ts";
 import { trimInput } from "./input-schema.ts";
 import { checkValue, readMapping, type Setting } from "./setting.ts";
 import { isNamespace, POLICIES, type Policies, SETTINGS, type SettingName, type Settings } from "./settings.ts";
+import { STORE_TRAITS } from "./store-setting.ts";
 import { didYouMean, type Hint, suggestSetting } from "./suggest-setting.ts";
 import { showDuration } from "./values.ts";
 import { readWebhooks } from "./webhooks.ts";
@@ -137,7 +138,7 @@ function checkTogether(values: Readonly<Record<string, unknown>>, problems: stri
 }
 
 function checkReplicas({ durability, store }: Partial<Settings>, problems: string[]): void {
-  if (store?.kind !== "embedded" || !durability?.replicas) return;
+  if (store === undefined || STORE_TRAITS[store.kind].isShared || !durability?.replicas) return;
   const fix = `remove this setting, or set ${variableName("store")} to a Redis with replicas`;
   problems.push(`${variableName("durability")}: the embedded store has no replicas: ${fix}`);
 }
@@ -148,7 +149,7 @@ function checkDurable(
   problems: string[],
 ): void {
   const source = topics[0]?.name ?? webhooks.find(({ targets }) => targets.length > 0)?.path;
-  if (!ephemeral_store || store?.kind !== "embedded" || source === undefined) return;
+  if (!ephemeral_store || store === undefined || STORE_TRAITS[store.kind].isShared || source === undefined) return;
   problems.push(
     `${variableName("ephemeral_store")}: the store is deleted with the pod, so the inbox of ${source} would lose ` +
       "acknowledged events. Use Redis or a persistent volume, or accept the loss with the chart value " +

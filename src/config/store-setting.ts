@@ -7,6 +7,27 @@ export type StoreSetting =
   | { readonly kind: "embedded"; readonly directory: string }
   | { readonly kind: "redis"; readonly shards: readonly ShardSetting[] };
 
+export type StoreKind = StoreSetting["kind"];
+
+interface StoreTraits {
+  /** Whether several sidecars can use it. Only such a store outlives its pod, or has replicas. */
+  readonly isShared: boolean;
+  /** How a record ends: `swept` by the sidecar, or `expired` by the server. */
+  readonly removal: "swept" | "expired";
+  /** The OpenTelemetry attributes of its calls. */
+  readonly spanAttributes: Readonly<Record<string, string>>;
+}
+
+/** Code outside a store asks for these instead of comparing its kind. */
+export const STORE_TRAITS: Readonly<Record<StoreKind, StoreTraits>> = {
+  embedded: { isShared: false, removal: "swept", spanAttributes: { "db.system.name": "leveldb" } },
+  redis: {
+    isShared: true,
+    removal: "expired",
+    spanAttributes: { "db.system.name": "redis", "db.operation.name": "EVALSHA" },
+  },
+};
+
 interface ShardSetting {
   /** Name of the shard in the table that assigns slots to shards. A single Redis or cluster is called `main`. */
   readonly name: string;

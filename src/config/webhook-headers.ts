@@ -1,7 +1,7 @@
 /** Where each sender puts an event's signature, id and type. */
-import type { EventField, EventIdSource } from "./webhook-hmac.ts";
+
+import type { EventField, EventIdSource, HmacSettings } from "./webhook-hmac.ts";
 import type { WebhookScheme } from "./webhook-secret.ts";
-import type { SigningSettings } from "./webhooks.ts";
 
 const header = (...names: string[]): EventField => ({ kind: "header", names });
 const json = (...names: string[]): EventField => ({ kind: "json", names });
@@ -62,3 +62,9 @@ export function hasSenderPrefix({ scheme }: SigningSettings, name: string): bool
   if (scheme === "standard") return name.startsWith("webhook-") || name.startsWith("svix-");
   return scheme !== "hmac" && name.startsWith(`${scheme}-`, name.startsWith("x-") ? 2 : 0);
 }
+
+/** How a sender signs. `endpoint_id` is its id for this endpoint if it signs that too, or empty. */
+export type SigningSettings = { readonly endpoint_id: string } & (
+  | { readonly scheme: Exclude<WebhookScheme, "hmac">; readonly hmac?: undefined }
+  | { readonly scheme: "hmac"; readonly hmac: HmacSettings }
+);

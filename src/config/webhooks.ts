@@ -9,7 +9,8 @@ import { inputSchema } from "./input-schema.ts";
 import { readFields, readList, readMapping, setting } from "./setting.ts";
 import { duration, oneOf } from "./values.ts";
 import { parsePayloadField } from "./webhook-fields.ts";
-import { type HmacSettings, hmacFields } from "./webhook-hmac.ts";
+import type { SigningSettings } from "./webhook-headers.ts";
+import { hmacFields } from "./webhook-hmac.ts";
 import {
   parseSecretPlaces,
   readSecret,
@@ -24,12 +25,6 @@ const HOUR = 3600 * SECOND;
 const PATH_LENGTH_MAX = 128;
 /** GitHub sends up to 25 MB and never retries, so a lower default would lose events. */
 const GITHUB_BODY_BYTES_MAX = 25 * 1024 * 1024;
-
-/** How a sender signs. `endpoint_id` is its id for this endpoint if it signs that too, or empty. */
-export type SigningSettings = { readonly endpoint_id: string } & (
-  | { readonly scheme: Exclude<WebhookScheme, "hmac">; readonly hmac?: undefined }
-  | { readonly scheme: "hmac"; readonly hmac: HmacSettings }
-);
 
 /** One path at which a sender's webhooks arrive. */
 export type WebhookSettings = SigningSettings & DeliverySettings;

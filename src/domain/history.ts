@@ -1,41 +1,13 @@
 /** The earlier attempts of a record. `redis/scripts/record/add-to-history.lua` does the same on Redis. */
+
 import { truncateUtf8 } from "../base/text.ts";
-import type { EpochMs, FencingToken } from "../base/units.ts";
-import type { RunningRecord, StoredRecord, UnfinishedRecord } from "./record.ts";
+import type { EpochMs } from "../base/units.ts";
+import type { EndedAttempt, RecordExtensions, RunningRecord, StoredRecord, UnfinishedRecord } from "./record.ts";
 import type { TransitionContext } from "./transition-context.ts";
 
 const HISTORY_LENGTH_MAX = 8;
 const OWNER_BYTES_MAX = 64;
 const ERROR_BYTES_MAX = 128;
-
-/** An attempt that ended without a result and was not released. */
-export interface EndedAttempt {
-  readonly number: number;
-  readonly token: FencingToken;
-  readonly startedAt: EpochMs;
-  /** When it was completed, or when its lease ended. */
-  readonly endedAt: EpochMs;
-  readonly ending: "retryable" | "lapsed";
-  readonly traceparent: string;
-  readonly owner: string;
-  readonly error: string;
-}
-
-/** An extension that a newer version wrote. It is preserved unread. */
-export interface UnknownExtension {
-  readonly type: number;
-  readonly value: Uint8Array;
-}
-
-/** The parts of a record that need format 2. A record that has none of them has no such object. */
-export interface RecordExtensions {
-  /** Oldest first. */
-  readonly history: readonly EndedAttempt[];
-  /** Trace context of the latest attempt; undefined if it is that of the first. */
-  readonly traceparent: string | undefined;
-  /** Sorted by type. */
-  readonly unknown: readonly UnknownExtension[];
-}
 
 /** This bit of a type says that the extension is dropped when its record finishes. */
 const DROP_WHEN_FINISHED = 0x40;

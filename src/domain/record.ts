@@ -1,7 +1,6 @@
 import type { DurationMs, EpochMs, FencingToken } from "../base/units.ts";
 import type { RecordAddress } from "./address.ts";
 import type { Fingerprint } from "./fingerprint.ts";
-import type { RecordExtensions } from "./history.ts";
 import type { AuditWrite } from "./operator/audit.ts";
 import { type StoredResult, withoutBody } from "./result.ts";
 import type { Ordering, Stream } from "./stream.ts";
@@ -161,4 +160,33 @@ export interface Decision<Outcome> {
 /** The result as it may be replayed at `now`: without its body once its retention is over. */
 export function resultAt(record: FinishedRecord, now: EpochMs): StoredResult | undefined {
   return record.result === undefined || now < record.resultUntil ? record.result : withoutBody(record.result);
+}
+
+/** An attempt that ended without a result and was not released. */
+export interface EndedAttempt {
+  readonly number: number;
+  readonly token: FencingToken;
+  readonly startedAt: EpochMs;
+  /** When it was completed, or when its lease ended. */
+  readonly endedAt: EpochMs;
+  readonly ending: "retryable" | "lapsed";
+  readonly traceparent: string;
+  readonly owner: string;
+  readonly error: string;
+}
+
+/** An extension that a newer version wrote. It is preserved unread. */
+export interface UnknownExtension {
+  readonly type: number;
+  readonly value: Uint8Array;
+}
+
+/** The parts of a record that need format 2. A record that has none of them has no such object. */
+export interface RecordExtensions {
+  /** Oldest first. */
+  readonly history: readonly EndedAttempt[];
+  /** Trace context of the latest attempt; undefined if it is that of the first. */
+  readonly traceparent: string | undefined;
+  /** Sorted by type. */
+  readonly unknown: readonly UnknownExtension[];
 }

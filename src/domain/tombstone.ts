@@ -2,9 +2,11 @@
  * Compact tombstones: once its result has expired, a succeeded record is reduced to what decides an outcome.
  * `redis/scripts/record/store-tombstone.lua` and `read-tombstone.lua` do the same on Redis.
  */
+
 import { durationMs, type EpochMs } from "../base/units.ts";
 import { hashedFingerprint } from "./fingerprint.ts";
 import type { FinishedRecord, StoredRecord } from "./record.ts";
+import { isFinished } from "./record.ts";
 import { OMITTABLE, type Omittable, type StoredResult, unsentBody } from "./result.ts";
 
 export function isCompact(record: StoredRecord): boolean {
@@ -51,4 +53,9 @@ function fieldsOf({ metadata, reference, contentType, omitted }: StoredResult): 
 export function reducedResult(hadBody: boolean, omitted: readonly Omittable[]): StoredResult {
   const { size: bodySize, sha256: bodySha256 } = unsentBody(hadBody ? 1 : 0, new Uint8Array());
   return { body: undefined, contentType: "", metadata: [], reference: "", bodySize, bodySha256, omitted };
+}
+
+/** When the sweep has work to do on a record: reducing it to a compact tombstone, or else deleting it. */
+export function dueTime(record: StoredRecord): EpochMs {
+  return isFinished(record) && record.compaction === "pending" ? record.resultUntil : record.expiresAt;
 }

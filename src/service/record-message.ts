@@ -8,10 +8,11 @@ import type { Record as RecordMessage } from "../api/gen/onceward/v1/Record.ts";
 import type { Result as ResultMessage } from "../api/gen/onceward/v1/Result.ts";
 import { type EpochMs, type FencingToken, timeLeft } from "../base/units.ts";
 import type { BeginOutcome } from "../domain/begin.ts";
-import { attemptTraceparent, type EndedAttempt } from "../domain/history.ts";
+import { attemptTraceparent } from "../domain/history.ts";
 import { withoutResponse } from "../domain/inbox/response.ts";
 import {
   type Checkpoint,
+  type EndedAttempt,
   type FinishedRecord,
   isFinished,
   type RecordState,

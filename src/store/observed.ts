@@ -1,5 +1,6 @@
 import { monotonicMs } from "../base/clock.ts";
 import { OncewardError } from "../base/errors.ts";
+import { STORE_TRAITS } from "../config/store-setting.ts";
 import type { RecordAddress, StreamAddress } from "../domain/address.ts";
 import type { LabelledHistogram } from "../telemetry/labelled-histogram.ts";
 import { SPANS, type SpanAttributes } from "../telemetry/spans.ts";
@@ -59,10 +60,7 @@ function observedSequences(sequences: SequenceStore, observe: Observe): Sequence
 }
 
 function createObserver(store: IdempotencyStore, { durations, tracing }: Observers): Observe {
-  const system: SpanAttributes =
-    store.status().kind === "redis"
-      ? { "db.system.name": "redis", "db.operation.name": "EVALSHA" }
-      : { "db.system.name": "leveldb" };
+  const system = STORE_TRAITS[store.status().kind].spanAttributes;
   return (transition, target, call) => {
     const startedAt = monotonicMs();
     const span = tracing.current()?.child(`${SPANS.store} ${transition}`, "client", {

@@ -1,4 +1,5 @@
 import type { DurationMs, EpochMs, FencingToken, Slot } from "../base/units.ts";
+import type { StoreKind } from "../config/store-setting.ts";
 import type { RecordAddress, StreamAddress } from "../domain/address.ts";
 import type { AdvanceCommand, AdvanceOutcome } from "../domain/advance.ts";
 import type { BeginCommand, BeginOutcome } from "../domain/begin.ts";
@@ -215,7 +216,7 @@ export interface CensusPage {
 }
 
 export interface StoreStatus {
-  readonly kind: "embedded" | "redis";
+  readonly kind: StoreKind;
   /** True if at least one address can be served. */
   readonly serving: boolean;
   /** Why no calls are served, for an operator; empty while serving. */

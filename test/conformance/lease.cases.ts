@@ -1,18 +1,11 @@
 /** What every store of leases must show. One store serves all cases: each takes a fresh resource. */
+
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
-import type { LeaseStore } from "../../src/store/port.ts";
 import { freshNamespace, HIGHEST_TOKEN } from "../support/commands.ts";
-import { LONG, type On, resourceOf } from "../support/leased.ts";
+import { type LeaseHarness, LONG, type On, resourceOf } from "../support/leased.ts";
 import { narrow } from "../support/subject.ts";
 import { leaseRaceCases } from "./lease-race.cases.ts";
-
-export interface LeaseHarness {
-  readonly leases: LeaseStore;
-  /** Lets so much time pass for leases, ms: by moving the store's clock, or by waiting. */
-  pass(ms: number): Promise<void>;
-  close(): Promise<void>;
-}
 
 /** Short enough to be waited for where no clock can be moved, long enough for a busy machine, ms. */
 const SHORT = 1500;

@@ -7,7 +7,7 @@ import { durationMs, epochMs, epochUs } from "../../src/base/units.ts";
 import { parseStore } from "../../src/config/store-setting.ts";
 import { copyStore } from "../../src/store/copy/copy.ts";
 import { freshFolder } from "../support/sidecar.ts";
-import type { Build } from "./builds.ts";
+import { type Build, storesOf } from "./builds.ts";
 
 const FILE = "onceward.backup.gz";
 
@@ -34,7 +34,7 @@ function depsAt(nowUs: number): SideDeps {
 
 /** Backs up a store with the code of a build. */
 export async function saveBackup({ from }: Build, { folder, url, nowUs }: Backup): Promise<void> {
-  const sides = await from<typeof import("../../src/app/stores.ts")>("src/store/copy/sides.ts");
+  const sides = await storesOf({ from });
   const { writeBackup } = await from<typeof import("../../src/store/copy/backup/write.ts")>(
     "src/store/copy/backup/write.ts",
   );

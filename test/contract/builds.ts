@@ -25,6 +25,12 @@ export interface Serving {
   stop(): Promise<void>;
 }
 
+/** The module that opens a build's stores. In 295178a it had another path, and `compose.ts` had `openStore`. */
+export function storesOf({ from }: Pick<Serving, "from">) {
+  type Stores = typeof import("../../src/app/stores.ts");
+  return from<Stores>("src/app/stores.ts").catch(() => from<Stores>("src/store/copy/sides.ts"));
+}
+
 /** Payloads are known by their HMAC under this secret. */
 const SECRETS = { ONCEWARD_FINGERPRINT_SECRETS: `first=${Buffer.alloc(32, 1).toString("base64")}` };
 

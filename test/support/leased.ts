@@ -1,8 +1,9 @@
 /** What leases are of in a test. */
+
 import { uniqueId } from "../../src/base/random.ts";
 import { durationMs, fencingToken } from "../../src/base/units.ts";
 import type { LeaseAddress } from "../../src/domain/lease.ts";
-import type { LeaseHarness } from "../conformance/lease.cases.ts";
+import type { LeaseStore } from "../../src/store/port.ts";
 import { SECOND } from "./commands.ts";
 import { narrow } from "./subject.ts";
 
@@ -34,4 +35,11 @@ export function resourceOf(on: On, parts: Partial<LeaseAddress> = {}) {
       on().leases.release(at, { ...proof, token: fencingToken(proof.token) }),
     check: (token: bigint) => on().leases.checkFence(at, fencingToken(token)),
   };
+}
+
+export interface LeaseHarness {
+  readonly leases: LeaseStore;
+  /** Lets so much time pass for leases, ms: by moving the store's clock, or by waiting. */
+  pass(ms: number): Promise<void>;
+  close(): Promise<void>;
 }

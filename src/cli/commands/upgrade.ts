@@ -1,6 +1,7 @@
 import { Command, Option } from "commander";
 import type { Messages } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
+import { STORE_TRAITS } from "../../config/store-setting.ts";
 import { confirm } from "../bulk/confirm.ts";
 import { usageError, withExitCode } from "../exit.ts";
 import { printable, relative, timestampToMs } from "../format.ts";
@@ -67,7 +68,8 @@ async function upgrade(options: UpgradeOptions) {
 
 async function isShared(options: UpgradeOptions): Promise<boolean> {
   const { storeKind } = await withClient(options, (call) => call("AdminService/GetServerInfo", {}));
-  return storeKind !== "embedded";
+  // A newer sidecar may have a kind of store that this version does not know.
+  return Object.entries(STORE_TRAITS).find(([kind]) => kind === storeKind)?.[1].isShared ?? true;
 }
 
 async function askToUpgrade(found: Response): Promise<void> {

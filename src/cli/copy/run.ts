@@ -1,7 +1,6 @@
 /** Runs `onceward copy` in one of its four modes, and prints the result. */
 import { resolve } from "node:path";
-import { redisFiles } from "../../app/compose.ts";
-import { nameOf, openSource, openTarget, type Side, type SideDeps, withRetries } from "../../app/stores.ts";
+import { nameOf, openSource, openTarget, redisFiles, type Side, type SideDeps } from "../../app/stores.ts";
 import { systemClock } from "../../base/clock.ts";
 import { systemRandom } from "../../base/random.ts";
 import { durationMs, longestOf } from "../../base/units.ts";
@@ -12,6 +11,7 @@ import { estimate } from "../../store/copy/check.ts";
 import { abortCopy, type CopyOptions, copyStore } from "../../store/copy/copy.ts";
 import { planCopy, requireCurrent, requireSlots } from "../../store/copy/plan.ts";
 import { CopyError, type CopySource } from "../../store/copy/port.ts";
+import { withRetries } from "../../store/copy/retry.ts";
 import { secretsFrom } from "../../store/redis-client/files.ts";
 import { silentLogger } from "../../telemetry/logger.ts";
 import { printError } from "../exit.ts";

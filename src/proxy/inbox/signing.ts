@@ -1,7 +1,7 @@
 /** Signs a delivery while its body is read, so that the body is not held in memory as a whole. */
 import { createHmac } from "node:crypto";
+import type { SigningSettings } from "../../config/webhook-headers.ts";
 import type { WebhookSecret } from "../../config/webhook-secret.ts";
-import type { SigningSettings } from "../../config/webhooks.ts";
 import { headersByName, type RawHeaders, valuesOf } from "../http/headers.ts";
 import { GITHUB, readClaim, SHOPIFY, type SingleForm, SLACK } from "../webhooks/schemes.ts";
 import { secretIdOf } from "../webhooks/verify.ts";

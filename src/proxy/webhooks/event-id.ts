@@ -1,9 +1,9 @@
 /** Reads an event's id, type and subscription. */
 import { sha256 } from "../../base/sha256.ts";
+import type { SigningSettings } from "../../config/webhook-headers.ts";
 import { idSourceOf, typeSourceOf } from "../../config/webhook-headers.ts";
 import type { EventField, EventIdSource } from "../../config/webhook-hmac.ts";
 import type { WebhookScheme } from "../../config/webhook-secret.ts";
-import type { SigningSettings } from "../../config/webhooks.ts";
 import { type Payload, textAt } from "./payload.ts";
 import { type Delivery, headerOf } from "./schemes.ts";
 

@@ -1,8 +1,8 @@
 /** How each sender signs: which headers it sends, and which bytes its signatures are about. */
 import { createHash } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
+import type { SigningSettings } from "../../config/webhook-headers.ts";
 import type { HmacSettings } from "../../config/webhook-hmac.ts";
-import type { SigningSettings } from "../../config/webhooks.ts";
 
 /** A request as it came; nothing in it is known to be true. */
 export interface Delivery {

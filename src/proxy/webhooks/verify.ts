@@ -2,8 +2,9 @@
 import { createHmac, timingSafeEqual, verify } from "node:crypto";
 import { sha256 } from "../../base/sha256.ts";
 import type { EpochMs } from "../../base/units.ts";
+import type { SigningSettings } from "../../config/webhook-headers.ts";
 import type { WebhookSecret } from "../../config/webhook-secret.ts";
-import type { SigningSettings, WebhookSettings } from "../../config/webhooks.ts";
+import type { WebhookSettings } from "../../config/webhooks.ts";
 import { type Delivery, readClaim, type Signature } from "./schemes.ts";
 
 /** Why a delivery is not taken as its sender's, or not as one of now. */

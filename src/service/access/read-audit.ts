@@ -4,11 +4,13 @@
  */
 import { hash } from "node:crypto";
 import type { RecordAddress as AddressMessage } from "../../api/gen/onceward/v1/RecordAddress.ts";
+import type { Clock } from "../../base/clock.ts";
 import type { Role } from "../../config/access/grant.ts";
 import { locationOf, type RecordAddress } from "../../domain/address.ts";
-import type { ServiceDeps } from "../context.ts";
-import { writeAudit } from "../indexes/audit.ts";
+import { type AuditDeps, writeAudit } from "../indexes/audit.ts";
 import { auditedCredential, type Identity, INTERNAL } from "./identity.ts";
+
+type Deps = AuditDeps & { readonly clock: Clock };
 
 /** How long one entry covers further pages of a list, or further chunks or polls of an event, ms. */
 const COVERS_MS = 10 * 60_000;
@@ -64,7 +66,7 @@ export class ReadAudit {
   readonly #covered = new Map<string, number>();
 
   /** Runs the call, and returns its response once the reads in it are audited. */
-  async around<Response>(deps: ServiceDeps, call: AuditedCall, run: () => Promise<Response>): Promise<Response> {
+  async around<Response>(deps: Deps, call: AuditedCall, run: () => Promise<Response>): Promise<Response> {
     // A batch empties its items while it runs.
     const addresses = call.request.items?.map(({ address }) => address);
     const response = await run();
@@ -81,7 +83,7 @@ export class ReadAudit {
   }
 
   /** Never rejects: an operator needs these calls most while the store is in trouble, and the log has the read. */
-  async #audit(deps: ServiceDeps, call: AuditedCall, read: Read & { readonly id: string; readonly isList: boolean }) {
+  async #audit(deps: Deps, call: AuditedCall, read: Read & { readonly id: string; readonly isList: boolean }) {
     const { rpc, identity, request } = call;
     const { action, address, id, isList } = read;
     const { actor = "", reason = "", chunk = 0, withoutPayload = false } = request;

@@ -4,13 +4,10 @@ import type { ListQueuesRequest__Output } from "../../api/gen/onceward/v1/ListQu
 import type { ListQueuesResponse } from "../../api/gen/onceward/v1/ListQueuesResponse.ts";
 import type { QueueName } from "../../domain/inbox/operations.ts";
 import type { SourceStatus } from "../../store/inbox-port.ts";
-import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { timestamp } from "../record-message.ts";
 import type { SourceSettings } from "./hub.ts";
-import { reportOn } from "./queue-report.ts";
-
-type Deps = Pick<ServiceDeps, "store" | "inbox">;
+import { type QueueDeps, reportOn } from "./queue-report.ts";
 
 /** A source that is configured, stored or both. */
 interface Known {
@@ -20,7 +17,7 @@ interface Known {
 }
 
 /** Lists the configured queues of a namespace, and those that still hold entries. */
-export async function listQueues(deps: ServiceDeps, request: ListQueuesRequest__Output): Promise<ListQueuesResponse> {
+export async function listQueues(deps: QueueDeps, request: ListQueuesRequest__Output): Promise<ListQueuesResponse> {
   const fields = new FieldChecks();
   const namespace = fields.namespace("namespace", request.namespace);
   fields.check();
@@ -30,12 +27,12 @@ export async function listQueues(deps: ServiceDeps, request: ListQueuesRequest__
 }
 
 /** The names of the queues that ListQueues returns. */
-export async function queueNames(deps: Deps, namespace: string): Promise<QueueName[]> {
+export async function queueNames(deps: QueueDeps, namespace: string): Promise<QueueName[]> {
   const known = await knownSources(deps, namespace);
   return known.flatMap((one) => targetsOf(one).map((target) => ({ source: one.source, target })));
 }
 
-async function knownSources(deps: Deps, namespace: string): Promise<Known[]> {
+async function knownSources(deps: QueueDeps, namespace: string): Promise<Known[]> {
   const stored = (await (await deps.store.inbox.find())?.sources(namespace)) ?? [];
   const configured = deps.inbox.sources.filter((source) => source.namespace === namespace);
   const names = [
@@ -64,7 +61,7 @@ function sourceMessage({ source, settings, status }: Known): InboxSource {
   };
 }
 
-async function queueMessage(deps: Deps, namespace: string, { source, status }: Known, target: string) {
+async function queueMessage(deps: QueueDeps, namespace: string, { source, status }: Known, target: string) {
   const { namespace: _, ...report } = await reportOn(deps, { namespace, source, target }, status);
   return report satisfies InboxQueue;
 }

@@ -3,13 +3,17 @@ import { truncateUtf8 } from "../../base/text.ts";
 import { type InboxQueue, runOf } from "../../domain/inbox/entry.ts";
 import { lastErrorOf } from "../../domain/inbox/records.ts";
 import type { QueueStatus, SourceStatus } from "../../store/inbox-port.ts";
-import type { ServiceDeps } from "../context.ts";
+import type { IdempotencyStore } from "../../store/port.ts";
 import { findRecord } from "./find-record.ts";
+import type { InboxHub } from "./hub.ts";
 
 const ERROR_BYTES_MAX = 1024;
 const EMPTY = { waiting: 0, parked: 0, dead: 0, paused: false, lagMs: 0, samples: [] };
 
-type Deps = Pick<ServiceDeps, "store" | "inbox">;
+export interface QueueDeps {
+  readonly store: IdempotencyStore;
+  readonly inbox: InboxHub;
+}
 
 export interface QueueReport extends InboxQueue, Omit<QueueStatus, "samples"> {
   readonly configured: boolean;
@@ -19,7 +23,11 @@ export interface QueueReport extends InboxQueue, Omit<QueueStatus, "samples"> {
 }
 
 /** Never rejects: a record that cannot be read is the reason why its delivery waits. */
-export async function reportOn(deps: Deps, queue: InboxQueue, source: SourceStatus | undefined): Promise<QueueReport> {
+export async function reportOn(
+  deps: QueueDeps,
+  queue: InboxQueue,
+  source: SourceStatus | undefined,
+): Promise<QueueReport> {
   const { samples, ...status } = source?.queues.find(({ target }) => target === queue.target) ?? EMPTY;
   const health = deps.inbox.healthOf(queue);
   let lastError = (status.waiting > 0 && health?.lastError) || "";
@@ -32,7 +40,7 @@ export async function reportOn(deps: Deps, queue: InboxQueue, source: SourceStat
   };
 }
 
-async function storedError({ store }: Deps, queue: InboxQueue, { entry, head }: QueueStatus["samples"][number]) {
+async function storedError({ store }: QueueDeps, queue: InboxQueue, { entry, head }: QueueStatus["samples"][number]) {
   if (head === undefined) return "a stored event is missing or corrupt";
   try {
     const { outcome } = await findRecord(store, queue, head.details, runOf(entry));

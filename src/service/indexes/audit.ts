@@ -2,9 +2,15 @@
 import { randomBytes } from "node:crypto";
 import { locationOf } from "../../domain/address.ts";
 import { type AuditedAction, type AuditWrite, auditWrite, WHOLE_STORE } from "../../domain/operator/audit.ts";
-import type { ServiceDeps } from "../context.ts";
+import type { IdempotencyStore } from "../../store/port.ts";
+import type { Logger } from "../../telemetry/logger.ts";
+import type { Indexer } from "./indexer.ts";
 
-type Deps = Pick<ServiceDeps, "store" | "indexer" | "logger">;
+export interface AuditDeps {
+  readonly store: IdempotencyStore;
+  readonly indexer: Indexer;
+  readonly logger: Logger;
+}
 
 export type Action = Omit<AuditedAction, "outcome" | "details"> & {
   /** Empty and undefined values are left out. */
@@ -18,7 +24,7 @@ type Ending = { readonly outcome?: string } & Pick<Action, "details">;
 let count = 0;
 
 /** The row for an action, to pass to the store with the action's command. */
-export function auditRow({ indexer }: Deps, action: Action, outcome = "done"): AuditWrite {
+export function auditRow({ indexer }: AuditDeps, action: Action, outcome = "done"): AuditWrite {
   if (action.namespace !== WHOLE_STORE) indexer.noteNamespace(action.namespace);
   count = (count + 1) % 2 ** 24;
   const id = count.toString(16).padStart(6, "0") + randomBytes(5).toString("hex");
@@ -28,7 +34,7 @@ export function auditRow({ indexer }: Deps, action: Action, outcome = "done"): A
 }
 
 /** Stores a row on the shard of its subject. Rejects if the store does. */
-export function writeAudit(deps: Deps, action: Action, outcome?: string): Promise<void> {
+export function writeAudit(deps: AuditDeps, action: Action, outcome?: string): Promise<void> {
   const { namespace, operation = "", stream = "", key = action.resource ?? "" } = action;
   const { indexes } = deps.store;
   const { slot } = locationOf({ namespace, operation, stream, key });
@@ -40,7 +46,7 @@ export function writeAudit(deps: Deps, action: Action, outcome?: string): Promis
  * if the rows cannot be stored, because an operator may need it most while the store is in trouble.
  */
 export async function withAuditRows<Result>(
-  deps: Deps,
+  deps: AuditDeps,
   action: Action,
   work: () => Promise<Result>,
   describe: (result: Result) => Ending = () => ({}),

@@ -3,9 +3,8 @@ import type { Slot } from "../../base/units.ts";
 import { locationOf, slotOf } from "../../domain/address.ts";
 import { isFinished, type StoredRecord } from "../../domain/record.ts";
 import type { StoreFormat } from "../../domain/store-format.ts";
-import { NO_ADDRESS } from "../embedded/entry.ts";
 import { storedSlot, withSlot } from "../format/record-slot.ts";
-import { type UnpackedRecord, unpackRecord } from "../format/unpack-record.ts";
+import { NO_ADDRESS, type UnpackedRecord, unpackRecord } from "../format/unpack-record.ts";
 import type { RecordItem } from "./items.ts";
 import type { Survey } from "./port.ts";
 

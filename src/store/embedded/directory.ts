@@ -1,5 +1,6 @@
 import { closeSync, constants, existsSync, fstatSync, fsyncSync, mkdirSync, openSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { syncDirectory } from "../disk.ts";
 
 /** Identifies a file while it is open. The numbers may need more than 53 bits. */
 interface Identity {
@@ -21,17 +22,6 @@ export function makeDirectory(path: string): void {
     if (!existsSync(path)) throw cause; // otherwise another process has just created it
   }
   syncDirectory(parent);
-}
-
-/** Syncs the names in a directory to disk before it returns. */
-export function syncDirectory(path: string): void {
-  if (process.platform === "win32") return; // a directory cannot be opened there, and need not be
-  const descriptor = openSync(path, "r");
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }
 
 /**

@@ -1,6 +1,7 @@
 /**
  * A record as this store keeps it, and the writes that each change of it needs. These functions have no side effects.
  */
+
 import { invariant } from "../../base/assert.ts";
 import {
   addDuration,
@@ -22,11 +23,11 @@ import {
   type UnfinishedRecord,
 } from "../../domain/record.ts";
 import type { StoreFormat } from "../../domain/store-format.ts";
-import { reduced } from "../../domain/tombstone.ts";
+import { dueTime, reduced } from "../../domain/tombstone.ts";
 import { packBody } from "../format/body.ts";
 import { DUPLICATES_OFFSET, packRecord } from "../format/record.ts";
 import { storedSlot } from "../format/record-slot.ts";
-import { type RecordSource, unpackRecord } from "../format/unpack-record.ts";
+import { NO_ADDRESS, type RecordSource, unpackRecord } from "../format/unpack-record.ts";
 import * as keys from "./keys.ts";
 import type { Write } from "./leveldb/database.ts";
 import type { DiskEntry } from "./lookup.ts";
@@ -39,9 +40,6 @@ export interface StoredEntry {
   /** True if the result's body is stored separately. A record read from disk then comes without its body. */
   readonly bodyIsSeparate: boolean;
 }
-
-/** Stands for the unknown address of a finished record that was found by its id. */
-export const NO_ADDRESS: RecordAddress = { namespace: "", operation: "", stream: "", key: "" };
 
 /** How long an expired record may stay on disk because moving it is not worth two more writes, s. */
 const LATE_SWEEP_S_MAX = 60;
@@ -166,11 +164,6 @@ export function firstSweepTime(record: StoredRecord, retention: Retention): Epoc
   if (record.state !== "in_progress") return record.expiresAt;
   const resultMs = record.retentionMs || retention.result;
   return addDuration(record.leaseUntil, retention.compact ? resultMs : longestOf(retention.tombstone, resultMs));
-}
-
-/** When the sweep has work to do on a record: reducing it to a compact tombstone, or else deleting it. */
-export function dueTime(record: StoredRecord): EpochMs {
-  return isFinished(record) && record.compaction === "pending" ? record.resultUntil : record.expiresAt;
 }
 
 /** Adds to `writes` what reduces a record to its compact tombstone, and returns the new entry. */

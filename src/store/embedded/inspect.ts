@@ -4,8 +4,8 @@
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { hasCode } from "../disk.ts";
 import { type Manifest, readManifest } from "./leveldb/manifest.ts";
-import { hasCode } from "./leveldb/root-cause.ts";
 
 /** Most inspections of a directory that differ each time, because another process has it open and goes on writing. */
 const INSPECTIONS_MAX = 10;

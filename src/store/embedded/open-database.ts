@@ -2,6 +2,7 @@
 import { epochMs, type FencingToken, fencingToken } from "../../base/units.ts";
 import type { StoreFormat } from "../../domain/store-format.ts";
 import type { Logger } from "../../telemetry/logger.ts";
+import { withRemedy } from "../disk.ts";
 import { StoreOpenError } from "../port.ts";
 import { checkDirectory, settleLosses } from "./check-directory.ts";
 import { describeCopyMark, readCopyMark } from "./copy-mark.ts";
@@ -9,7 +10,6 @@ import { makeDirectory, OwnDirectory } from "./directory.ts";
 import { formatWrites } from "./formats.ts";
 import { EVERY_KEY, LAYOUT_KEY, LAYOUTS, TOKEN_KEY, UPGRADED_KEY } from "./keys.ts";
 import type { Database, OpenDatabase } from "./leveldb/database.ts";
-import { withRemedy } from "./leveldb/root-cause.ts";
 import type { KnownLosses } from "./losses.ts";
 
 /** Creates the directory if it is missing. @throws {StoreOpenError} */

@@ -5,10 +5,10 @@ import { type FinishedRecord, isFinished, type RecordAsOf } from "../../domain/r
 import { matchesBody, SMALL_BODY_BYTES_MAX } from "../../domain/result.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { unpackBody } from "../format/body.ts";
-import { damagedRecord } from "../format/unpack-record.ts";
+import { damagedRecord, NO_ADDRESS } from "../format/unpack-record.ts";
 import { describeSlot } from "../port.ts";
 import type { DuplicateCounter } from "./duplicates.ts";
-import { bodyLocationOf, NO_ADDRESS, placeholderForDamaged, type StoredEntry, unpack } from "./entry.ts";
+import { bodyLocationOf, placeholderForDamaged, type StoredEntry, unpack } from "./entry.ts";
 import type { Flush, GroupCommit } from "./group-commit.ts";
 import { bodyKey } from "./keys.ts";
 import { type ReopeningDatabase, SHARD } from "./leveldb/reopening-database.ts";

@@ -2,11 +2,11 @@ import { type Clock, monotonicMs } from "../../base/clock.ts";
 import { type EpochMs, latestOf } from "../../base/units.ts";
 import { runEvery, sleep } from "../../base/wait.ts";
 import { isFencing } from "../../domain/record.ts";
-import { isDueForCompaction } from "../../domain/tombstone.ts";
+import { dueTime, isDueForCompaction } from "../../domain/tombstone.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import type { RemovalCounts } from "../port.ts";
 import type { DuplicateCounter } from "./duplicates.ts";
-import { dueTime, tryUnpack, writeCompaction, writeMove, writeRemoval } from "./entry.ts";
+import { tryUnpack, writeCompaction, writeMove, writeRemoval } from "./entry.ts";
 import type { GroupCommit } from "./group-commit.ts";
 import {
   bodyExpiryKey,

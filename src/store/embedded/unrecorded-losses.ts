@@ -5,8 +5,8 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type FencingToken, fencingToken } from "../../base/units.ts";
+import { syncDirectory } from "../disk.ts";
 import { StoreOpenError } from "../port.ts";
-import { syncDirectory } from "./directory.ts";
 
 const FILE_NAME = "untold-losses";
 

@@ -14,7 +14,8 @@
  * dropped when its record finishes. One with bit 0x80 is required: a version that does not know it rejects the record.
  */
 import { epochMs, fencingToken, type Slot, slot as toSlot } from "../../base/units.ts";
-import { type EndedAttempt, type RecordExtensions, type UnknownExtension, unlessEmpty } from "../../domain/history.ts";
+import { unlessEmpty } from "../../domain/history.ts";
+import type { EndedAttempt, RecordExtensions, UnknownExtension } from "../../domain/record.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 import { ByteReader, TRACE_BYTES, unpackTrace, writeTrace } from "./sections.ts";
 

@@ -178,3 +178,6 @@ function endedByOf(bytes: Buffer): EndedBy {
 function instant(bytes: Buffer, offset: number): EpochMs {
   return epochMs(bytes.readUIntBE(offset, 6));
 }
+
+/** Stands for the unknown address of a finished record that was found by its id. */
+export const NO_ADDRESS: RecordAddress = { namespace: "", operation: "", stream: "", key: "" };

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { deflateRawSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { locationOf, type RecordAddress } from "../../../src/domain/address.ts";
-import type { UnknownExtension } from "../../../src/domain/history.ts";
+import type { UnknownExtension } from "../../../src/domain/record.ts";
 import type { StoreFormat } from "../../../src/domain/store-format.ts";
 import { packRecord } from "../../../src/store/format/record.ts";
 import { storedSlot, withSlot } from "../../../src/store/format/record-slot.ts";

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { epochMs } from "../../../src/base/units.ts";
 import { decideShardState, type ShardEvidence } from "../../../src/store/redis/shards/decide-state.ts";
 import type { LastWrites } from "../../../src/store/redis/shards/last-writes.ts";
-import type { ShardIdentity } from "../../../src/store/redis/shards/probe.ts";
+import type { ShardIdentity } from "../../../src/store/redis/shards/marker.ts";
 import type { Finding, ServerFacts, ServerRun } from "../../../src/store/redis/shards/server-info.ts";
 
 const NOW = epochMs(1_800_000_000_000);

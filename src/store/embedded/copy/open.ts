@@ -10,7 +10,6 @@ import { StoreOpenError } from "../../port.ts";
 import { TUNING } from "../inbox/open.ts";
 import type { KeyRange } from "../keys.ts";
 import { type OpenDatabase, openDatabase } from "../leveldb/database.ts";
-import { withRemedy } from "../leveldb/root-cause.ts";
 import { KnownLosses } from "../losses.ts";
 import { type OpenedDatabase, openChecked, openDirectory } from "../open-database.ts";
 
@@ -54,15 +53,6 @@ export async function openForCopy(place: EmbeddedPlace, which: "records" | "inbo
 
 export function inboxDirectory({ directory }: EmbeddedPlace): string {
   return join(directory, "inbox");
-}
-
-/** Explains an error of LevelDB or the file system; undefined for any other. */
-export function diskFailure(cause: unknown): CopyError | undefined {
-  const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
-  if (!/^(LEVEL_|E[A-Z]+$)/.test(code)) return undefined;
-  return new CopyError(`cannot read or write the embedded store: ${withRemedy(cause, "or use another directory")}`, {
-    cause,
-  });
 }
 
 /** All keys that start with a letter. */

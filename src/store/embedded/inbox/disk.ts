@@ -3,13 +3,13 @@ import { HighChurnMap } from "../../../base/high-churn-map.ts";
 import { type FencingToken, fencingToken } from "../../../base/units.ts";
 import { type Entry, eventIdIn } from "../../../domain/inbox/entry.ts";
 import type { EventHead } from "../../../domain/inbox/event.ts";
+import { hasCode } from "../../disk.ts";
 import { packHead, unpackHead } from "../../format/event-head.ts";
 import type { SourceRecord, SourceWrites } from "../../inbox/source.ts";
 import { type Flush, GroupCommit, WRITE_MS_MAX } from "../group-commit.ts";
 import type { KeyRange } from "../keys.ts";
 import type { Write } from "../leveldb/database.ts";
 import type { ReopeningDatabase } from "../leveldb/reopening-database.ts";
-import { hasCode } from "../leveldb/root-cause.ts";
 import { chunkKey, entryKey, eventKey, headKey, keptKey, sourceKey, toKey } from "./keys.ts";
 
 /** The value of a key that only needs to exist. */

@@ -1,11 +1,11 @@
 import type { Clock } from "../../../base/clock.ts";
 import type { DurationMs } from "../../../base/units.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
+import { withRemedy } from "../../disk.ts";
 import type { LoadedInbox } from "../../inbox/access.ts";
 import { StoreOpenError } from "../../port.ts";
 import type { OwnDirectory } from "../directory.ts";
 import { type OpenDatabase, openDatabase } from "../leveldb/database.ts";
-import { withRemedy } from "../leveldb/root-cause.ts";
 import { KnownLosses } from "../losses.ts";
 import { openChecked, openDirectory } from "../open-database.ts";
 import { FreeSpace, readFreeBytes } from "./free-space.ts";

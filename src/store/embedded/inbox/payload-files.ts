@@ -5,9 +5,9 @@
 import { open, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { CHUNK_BYTES } from "../../../domain/inbox/event.ts";
+import { hasCode } from "../../disk.ts";
 import { makeDirectory } from "../directory.ts";
 import type { Database } from "../leveldb/database.ts";
-import { hasCode } from "../leveldb/root-cause.ts";
 import { chunkKey, rangeOf } from "./keys.ts";
 
 /** Chunks written between two syncs. One large sync would delay the syncs of the records. */

@@ -5,11 +5,11 @@
 import { linkSync } from "node:fs";
 import { join } from "node:path";
 import { type FencingToken, fencingToken } from "../../../base/units.ts";
+import { hasCode } from "../../disk.ts";
 import { readIfExists } from "../inspect.ts";
 import { TOKEN_KEY } from "../keys.ts";
 import { LevelBytes } from "./level-bytes.ts";
 import { readLevelLog } from "./level-log.ts";
-import { hasCode } from "./root-cause.ts";
 
 /**
  * Length of the header before the entries of a write, in bytes: its number among all writes, and its number of entries.

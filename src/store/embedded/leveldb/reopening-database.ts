@@ -3,9 +3,9 @@ import { OncewardError } from "../../../base/errors.ts";
 import type { EpochMs } from "../../../base/units.ts";
 import { runEvery, sleep } from "../../../base/wait.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
+import { withRemedy } from "../../disk.ts";
 import type { OwnDirectory } from "../directory.ts";
 import type { Database, Write } from "./database.ts";
-import { withRemedy } from "./root-cause.ts";
 
 /** Name of the embedded store's only shard. */
 export const SHARD = "main";

@@ -1,17 +1,22 @@
 /** The shards or lanes of a Redis store, connected without claiming or serving them. */
+
 import type { Slot } from "../../../base/units.ts";
 import type { AddressMap } from "../../../config/redis/address-map.ts";
-import { isSeedUrl, parseSeedUrl } from "../../../config/redis/seed-url.ts";
+import { formatHostPort, isSeedUrl, parseSeedUrl, type SeedUrl } from "../../../config/redis/seed-url.ts";
+import { CopyInterrupted } from "../../copy/port.ts";
 import type { Argument } from "../../redis-client/encoded.ts";
 import { resolveEndpoint } from "../../redis-client/endpoint.ts";
+import type { Refusal } from "../../redis-client/refusal.ts";
 import { ScriptLoader, scriptOf } from "../../redis-client/script.ts";
 import type { RedisEndpoint } from "../../redis-client/url.ts";
-import { LANE_TABLE, MARKER_TABLE } from "../cluster/lanes.ts";
+import { announcedEndpoint, seedEndpoint } from "../../redis-client/url.ts";
+import { LANE_TABLE, LANES, MARKER_TABLE } from "../cluster/lanes.ts";
+import { fetchSlotMap, type SlotMap } from "../cluster/slot-map.ts";
 import { ShardKeys } from "../scripts/keys.ts";
+import { STORE_SETTING } from "../shards/node.ts";
 import { type ShardTable, shardTable } from "../shards/shard-table.ts";
-import { connectLanes } from "./cluster.ts";
 import { tagOf } from "./key-kinds.ts";
-import { Server, type ServerDeps } from "./server.ts";
+import { redisError, Server, type ServerDeps } from "./server.ts";
 
 const lua = new ScriptLoader(new URL("./scripts/", import.meta.url), "");
 export const SCRIPTS = {
@@ -126,5 +131,42 @@ export class RedisSide {
 
   close(): void {
     for (const server of this.byServer.keys()) server.close();
+  }
+}
+
+interface LaneDeps {
+  readonly place: RedisPlace;
+  readonly connect: (endpoint: RedisEndpoint) => Promise<Server>;
+}
+
+/** Connects to the masters that hold the lanes now. If a lane moves, its commands fail and the copy connects again. */
+async function connectLanes(url: SeedUrl, { place, connect }: LaneDeps): Promise<CopyShard[]> {
+  const map = await askSeeds(url, place);
+  const masters = new Map<string, Server>();
+  const lanes: CopyShard[] = [];
+  for (const { name, keys, clusterSlot } of LANES) {
+    const found = map.masterOf(clusterSlot);
+    if (found === undefined) throw new CopyInterrupted(`no master of ${place.name} has slot ${clusterSlot}`);
+    const { isSeed, ...address } = found;
+    const endpoint = isSeed ? seedEndpoint(url, address) : announcedEndpoint(url, address, place.addressMap);
+    const server = masters.get(formatHostPort(address)) ?? (await connect(endpoint));
+    masters.set(formatHostPort(address), server);
+    lanes.push({ name, keys, server });
+  }
+  return lanes;
+}
+
+async function askSeeds(url: SeedUrl, place: RedisPlace): Promise<SlotMap> {
+  const answered = new AbortController();
+  const asking = url.seeds.map((seed) => {
+    return fetchSlotMap({ ...place, endpoint: seedEndpoint(url, seed) }, { ...seed, isSeed: true }, answered.signal);
+  });
+  try {
+    return await Promise.any(asking);
+  } catch (error) {
+    const [{ code, message }] = (error as AggregateError).errors as [Refusal]; // as fetchSlotMap rejects
+    throw redisError(formatHostPort(url.seeds[0]), { code, message: message.replace(STORE_SETTING, place.setting) });
+  } finally {
+    answered.abort();
   }
 }

@@ -2,7 +2,7 @@
  * What `onceward copy` writes into a shard. It keeps sidecars out by replacing the stamp in the header, which every
  * script checks, and explains that in a mark.
  */
-import type { ShardIdentity } from "./probe.ts";
+import type { ShardIdentity } from "./marker.ts";
 import type { Finding } from "./server-info.ts";
 
 /** As long as a table's stamp. */

@@ -27,8 +27,8 @@ import { assertNever } from "../../../base/assert.ts";
 import { utcText } from "../../../base/clock.ts";
 import { type EpochMs, epochMs } from "../../../base/units.ts";
 import { ACCEPT_LOSS_KEY } from "../scripts/keys.ts";
-import type { DataLoss } from "./marker.ts";
-import { isTableComplete, type ShardIdentity, type ShardProbe } from "./probe.ts";
+import type { DataLoss, ShardIdentity } from "./marker.ts";
+import { isTableComplete, type ShardProbe } from "./probe.ts";
 import { ADVISORY_FINDINGS } from "./server-info.ts";
 
 export interface ShardEvidence {

@@ -84,3 +84,23 @@ export function newShardMarker(
   const data = { layout: LAYOUT_VERSION, generation: uniqueId(), ...formatMembers(table, format) };
   return { ...data, shard, runId: facts?.runId ?? "", accepted, tableWon, lossTold: !isFirst, tellsLeases: isFirst };
 }
+
+/** Whose data a shard holds, as far as this process has seen. */
+export type ShardIdentity =
+  /** The shard was never reached since this process started. */
+  | { readonly kind: "unseen" }
+  /** It has neither header nor marker. */
+  | { readonly kind: "empty" }
+  /** It is of this table, but header or marker is missing. */
+  | {
+      readonly kind: "partial";
+      readonly lacks: DataLoss;
+      readonly tableWon: boolean;
+      readonly format?: StoreFormat | undefined;
+    }
+  | ({ readonly kind: "ours"; readonly format?: StoreFormat | undefined } & Pick<
+      ShardMarker,
+      "generation" | "accepted" | "lossTold" | "tableWon"
+    >)
+  /** It belongs to another table, or is another shard of this one. `what` says whose it is. */
+  | { readonly kind: "foreign"; readonly what: string; readonly copy?: "importing" | "moved" };

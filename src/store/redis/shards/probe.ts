@@ -1,8 +1,9 @@
 /** Finds out whose data a shard holds, whether it is whole, and what the server says about itself. */
+
 import { OncewardError } from "../../../base/errors.ts";
 import type { Random } from "../../../base/random.ts";
 import { epochMs } from "../../../base/units.ts";
-import { LATEST_FORMAT, type StoreFormat } from "../../../domain/store-format.ts";
+import { LATEST_FORMAT } from "../../../domain/store-format.ts";
 import { type Connection, isTimeout, refusalIn } from "../../redis-client/connection.ts";
 import { checkPermissions, type Permission } from "../../redis-client/permissions.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
@@ -12,7 +13,7 @@ import { copyIdentity } from "./copy-mark.ts";
 import { formatOfStamp } from "./format/stamps.ts";
 import type { NodeReport } from "./inspect-node.ts";
 import { type LastWrites, readLastWrites } from "./last-writes.ts";
-import { type DataLoss, parseShardMarker, type ShardMarker } from "./marker.ts";
+import { parseShardMarker, type ShardIdentity, type ShardMarker } from "./marker.ts";
 import type { RedisNode } from "./node.ts";
 import { parseServerRun, type ServerRun } from "./server-info.ts";
 import type { ShardTable } from "./shard-table.ts";
@@ -51,26 +52,6 @@ export interface ProbeDeps extends InspectDeps {
   /** True if any namespace is configured for compact tombstones. */
   readonly compacts?: boolean;
 }
-
-/** Whose data a shard holds, as far as this process has seen. */
-export type ShardIdentity =
-  /** The shard was never reached since this process started. */
-  | { readonly kind: "unseen" }
-  /** It has neither header nor marker. */
-  | { readonly kind: "empty" }
-  /** It is of this table, but header or marker is missing. */
-  | {
-      readonly kind: "partial";
-      readonly lacks: DataLoss;
-      readonly tableWon: boolean;
-      readonly format?: StoreFormat | undefined;
-    }
-  | ({ readonly kind: "ours"; readonly format?: StoreFormat | undefined } & Pick<
-      ShardMarker,
-      "generation" | "accepted" | "lossTold" | "tableWon"
-    >)
-  /** It belongs to another table, or is another shard of this one. `what` says whose it is. */
-  | { readonly kind: "foreign"; readonly what: string; readonly copy?: "importing" | "moved" };
 
 export interface ServerReport extends NodeReport {
   /** The marker's text as it is stored; empty = there is none. */

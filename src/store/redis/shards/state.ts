@@ -5,7 +5,7 @@ import type { Logger } from "../../../telemetry/logger.ts";
 import type { Warning } from "../../port.ts";
 import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
 import type { Refusal } from "../../redis-client/refusal.ts";
-import type { ShardIdentity } from "./probe.ts";
+import type { ShardIdentity } from "./marker.ts";
 
 export interface ShardState {
   /** `serving`: calls go to it. `waiting`: it is connected, and probed again before long. */

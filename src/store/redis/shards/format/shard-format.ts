@@ -4,8 +4,8 @@ import type { Connection } from "../../../redis-client/connection.ts";
 import type { ShardKeys } from "../../scripts/keys.ts";
 import type { StoreScripts } from "../../scripts/load.ts";
 import { activeWriters } from "../last-writes.ts";
+import type { ShardIdentity } from "../marker.ts";
 import { changeMarker, parseShardMarker } from "../marker.ts";
-import type { ShardIdentity } from "../probe.ts";
 import type { ShardTable } from "../shard-table.ts";
 import { formatMembers, formatOfStamp, stampOfFormat } from "./stamps.ts";
 

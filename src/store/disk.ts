@@ -1,3 +1,7 @@
+/** File system calls and errors, for the embedded store and for backups. */
+
+import { closeSync, fsyncSync, openSync } from "node:fs";
+
 /** The message of the innermost cause, which says most. It may name files, but never keys. */
 function rootCauseMessage(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
@@ -23,4 +27,15 @@ export function withRemedy(cause: unknown, orElse = "or set ONCEWARD_STORE to an
 /** True if the operating system gave this error code as the reason. */
 export function hasCode(cause: unknown, code: string): boolean {
   return cause instanceof Error && "code" in cause && cause.code === code;
+}
+
+/** Syncs the names in a directory to disk before it returns. */
+export function syncDirectory(path: string): void {
+  if (process.platform === "win32") return; // a directory cannot be opened there, and need not be
+  const descriptor = openSync(path, "r");
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
 }
