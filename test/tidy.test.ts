@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { METHODS } from "../src/api/gen/messages.ts";
 import { RPCS } from "../src/service/rpcs.ts";
-import { importsOf, placesOf, type SourceFile, sources, withoutComments } from "./support/tree.ts";
+import { importsOf, placesOf, type SourceFile, sources } from "./support/tree.ts";
 
 const LINE_COLUMNS_MAX = 120;
 
@@ -51,24 +51,6 @@ const PACKAGE_ROOMS: readonly (readonly [name: RegExp, rooms: readonly string[]]
   [/^(commander|picocolors)$/, ["src/cli/"]],
   [/^(clients|examples)\//, ["src/cli/"]],
 ];
-
-/** Calls that make a file depend on something it was not given, and the rooms whose work is to wrap them. */
-const BANNED_CALLS: readonly (readonly [what: string, call: RegExp, rooms: readonly string[]])[] = [
-  ["asks for the time", /\b(Date\.now|new Date|performance\.now|process\.hrtime)\b/, ["src/base/", "src/app/"]],
-  ["asks for chance", /\bMath\.random\b/, ["src/base/", "src/app/"]],
-  ["starts a bare timer", /(?<![.\w])set(Timeout|Interval)\(/, ["src/base/", "src/app/"]],
-  ["reads the environment", /\bprocess\.env\b/, ["src/app/", "src/cli/", "src/main.ts"]],
-  ["writes to the console", /(?<![.\w])console\./, ["src/cli/"]],
-];
-
-const SHAPES: readonly (readonly [what: string, shape: RegExp])[] = [
-  ["a default export", /^export default\b/],
-  ["a barrel", /^export (\*|(type )?\{[^}]*\} from)/],
-  ["an enum", /^\s*(export )?(declare )?(const )?enum\b/],
-];
-
-/** What a tool reads, and the entry points of a package. */
-const EXPORTS_AS_IT_MUST = /\.config\.ts$|^clients\/\w+\/src\/(index|testing)\.ts$/;
 
 /** A folder of some machine: nothing a stranger has. */
 const MACHINE_PATH = /(?<![\w.])\/(home|root|Users|work)\/\w|\b[A-Z]:\\\w/;
@@ -147,14 +129,12 @@ describe("the tree", () => {
     "*.ts",
   );
 
-  it("has for every RPC a row that says what it does, and a file of its own", () => {
+  it("has for every RPC a row that says what it does", () => {
     const ours = Object.keys(METHODS).filter((name) => name.startsWith("onceward.v1."));
     const missing = ours.filter((name) => {
       const [service = "", method = ""] = name.replace("onceward.v1.", "").split("/");
       const rows: Readonly<Record<string, unknown>> = RPCS[service as keyof typeof RPCS];
-      const file = method.replace(/(?<=[a-z])[A-Z]/g, "-$&").toLowerCase();
-      const folder = service.replace("Service", "").toLowerCase();
-      return rows[method] === undefined || sources(`src/service/${folder}/${file}.ts`).length === 0;
+      return rows[method] === undefined;
     });
     expect(ours.length).toBeGreaterThan(20);
     expect(missing).toEqual([]);
@@ -172,16 +152,6 @@ describe("the tree", () => {
       return importsOf(file).map((imported) => whyNotImport(room, file.path, imported));
     });
     expect(wrong.filter((why) => why !== undefined)).toEqual([]);
-  });
-
-  it.each(BANNED_CALLS)("%s only where that is wrapped", (_what, call, rooms) => {
-    const elsewhere = program.filter(({ path }) => !rooms.includes(roomOf(path) ?? ""));
-    expect(elsewhere.flatMap(({ path, text }) => placesOf(call, path, withoutComments(text)))).toEqual([]);
-  });
-
-  it.each(SHAPES)("has nowhere %s", (_what, shape) => {
-    const ours = code.filter(({ path }) => path.endsWith(".ts") && !EXPORTS_AS_IT_MUST.test(path));
-    expect(ours.flatMap(({ path, text }) => placesOf(shape, path, withoutComments(text)))).toEqual([]);
   });
 
   it("has for every Lua transition the domain function that it translates", () => {

@@ -6,8 +6,9 @@ import { duration } from "../../config/values.ts";
 import { printError, usageError, withExitCode } from "../exit.ts";
 import { parseWith, withExample } from "../options.ts";
 import { print, printJson } from "../output.ts";
+import { openProgressLine } from "../progress.ts";
 import { reportJson } from "../report/json.ts";
-import { openProgress } from "../report/progress.ts";
+import { fileSize } from "../report/log-file.ts";
 import { readLogs } from "../report/read-logs.ts";
 import { ReportBuilder } from "../report/report.ts";
 import { reportText } from "../report/text.ts";
@@ -75,4 +76,33 @@ async function report(paths: readonly string[], options: ReportOptions) {
   if (json) printJson(reportJson(found));
   else print(reportText(found));
   return EXIT_CODE.done;
+}
+
+interface Progress {
+  /** Adds bytes that were read. */
+  add(bytes: number): void;
+  /** Takes the line away. */
+  end(): void;
+}
+
+/** Shows on a terminal how much of the files is read, once that takes a while. */
+function openProgress(paths: readonly string[]): Progress {
+  const total = paths.reduce((sum, path) => sum + fileSize(path), 0);
+  const line = openProgressLine();
+  let read = 0;
+  const text = () => {
+    const share = total === 0 ? "" : ` of ${megabytes(total)}, ${Math.min(99, Math.floor((read / total) * 100))}%`;
+    return `read ${megabytes(read)}${share}`;
+  };
+  return {
+    add(bytes) {
+      read += bytes;
+      if (process.stderr.isTTY) line.show(text);
+    },
+    end: line.clear,
+  };
+}
+
+function megabytes(bytes: number): string {
+  return `${Math.ceil(bytes / 1024 / 1024)} MiB`;
 }

@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { Command, InvalidArgumentError, Option, type ParseOptionsResult } from "commander";
 import type { Messages, RpcRequest } from "../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../base/exit-code.ts";
 import { uniqueId } from "../../base/random.ts";
@@ -10,10 +10,9 @@ import type { ConclusionOptions } from "../attempt/conclude.ts";
 import { replay } from "../attempt/replay.ts";
 import { runAttempt } from "../attempt/run.ts";
 import { type BeginOptions, beginRequest, WHY_NOT, withBegin } from "../begin-options.ts";
-import { CommandFailed, printError } from "../exit.ts";
+import { CommandFailed, printError, usageError } from "../exit.ts";
 import { failureOf } from "../failure.ts";
 import { formatDuration, printable } from "../format.ts";
-import { commandOf, KeyAndCommand } from "../key-and-command.ts";
 import { addressOf, parseWith, tombstoneOption, withAddress, withConnection, withExample } from "../options.ts";
 import { printJson } from "../output.ts";
 import { endAs, Interruption } from "../process/signals.ts";
@@ -141,4 +140,38 @@ function notRun(response: Messages["BeginResponse"], { json }: RunOptions): numb
   if (json) printJson(response);
   printError(`${printable(outcome)}: ${why}${again}`);
   return EXIT_CODE.no;
+}
+
+const DASHES = "--";
+
+/**
+ * A command line that is `<key> [options] -- <command> [argument...]`. Whatever stands behind the dashes is the
+ * command's; and a key that comes first is a key, although it may begin with a dash, as random ones do.
+ */
+class KeyAndCommand extends Command {
+  override parseOptions(given: string[]): ParseOptionsResult {
+    const at = given.indexOf(DASHES);
+    if (at < 0) return super.parseOptions(given);
+    const [before, command] = [given.slice(0, at), given.slice(at + 1)];
+    const isKey = before[0]?.startsWith("-") === true && !this.#isOption(before[0]);
+    const [key, options] = isKey ? [before.slice(0, 1), before.slice(1)] : [[], before];
+    // Behind dashes commander takes everything as it is. Ours go along, so that a missing key is noticed.
+    return super.parseOptions([...options, DASHES, ...key, DASHES, ...command]);
+  }
+
+  #isOption(word: string): boolean {
+    const [flag] = word.split("=", 1);
+    return this.options.some(({ short, long }) => flag === long || word === short);
+  }
+}
+
+/**
+ * The command, from what commander takes for the words behind the key. `run $KEY -- pay 100` with an empty KEY must not
+ * run `100` under the key `pay`.
+ */
+function commandOf(key: string, [dashes, ...command]: readonly string[]): readonly string[] {
+  if (key === DASHES) throw usageError("missing key: pass it before --");
+  if (dashes !== DASHES) throw usageError("pass one key, then --, then the command: onceward run <key> -- <command>");
+  if (command.length === 0 || command[0] === "") throw usageError("missing command: pass it after --");
+  return command;
 }

@@ -1,20 +1,25 @@
 /** Lets requests pass, and notes what `onceward report` has to know about them. */
+
+import { createHash, createHmac } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { monotonicMs } from "../../base/clock.ts";
+import { valueAtPointer } from "../../base/json-pointer.ts";
 import { durationMs } from "../../base/units.ts";
+import type { HttpField } from "../../config/http-routes.ts";
 import { type HttpRoute, showField } from "../../config/http-routes.ts";
 import { showScope } from "../../config/http-scope.ts";
+import { formatDecimal, parseDecimal } from "../../domain/observation/decimal.ts";
 import type { Observation, ObservedSettings } from "../../domain/observation/observation.ts";
 import type { ServiceDeps } from "../../service/context.ts";
+import type { Logger } from "../../telemetry/logger.ts";
+import { throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 import { RequestDigest, targetOf } from "../guard/fingerprint.ts";
 import { keyInBody, keyInHeader } from "../guard/key.ts";
 import { scopeReader } from "../guard/scope.ts";
+import { bodyText, formValues, isUrlencoded, parseJsonBody, parseJsonKeepingDigits } from "../http/content.ts";
 import { type ForwardEnd, forward } from "../http/forward.ts";
 import { valuesOf } from "../http/headers.ts";
 import type { Upstream } from "../http/upstream.ts";
-import { bodyKindsOf, bodyReader } from "./body-reader.ts";
-import { Digester } from "./digester.ts";
-import { moneyIn } from "./money.ts";
 import { ObservationLog } from "./observation-log.ts";
 import { routeName } from "./route-name.ts";
 
@@ -126,4 +131,79 @@ function isReplay({ headers = [] }: ForwardEnd): boolean {
 
 function endOf({ status, isSent }: ForwardEnd): Observation["ended"] {
   return status ?? (isSent ? "broken" : "unreachable");
+}
+
+/** `body` is undefined if it was not kept. Returns an empty string if the body is not needed or too large. */
+type BodyReader = (request: IncomingMessage, route: HttpRoute, body: Buffer | undefined) => string;
+
+/** @param maxBytes limit after decompression */
+function bodyReader(maxBytes: number, logger: Logger): BodyReader {
+  const warn = throttledWarnings(logger);
+  return ({ headers }, route, body) => {
+    const kinds = bodyKindsOf(route);
+    if (kinds.length === 0 || body?.length === 0) return "";
+    const decoded = body && bodyText(headers, body, maxBytes);
+    const text = typeof decoded === "string" ? decoded : "";
+    const canRead = (kind: string) => (kind === "form" ? isUrlencoded(headers) : parseJsonBody(text) !== undefined);
+    if (text === "" || !kinds.some(canRead)) {
+      const reason = text === "" ? "it is too large" : "its format does not match the route's json: or form: fields";
+      warn(route.path, { route: route.path }, `cannot read the key or amount from an observed body: ${reason}`);
+    }
+    return text;
+  };
+}
+
+/** The formats in which a route reads the body. */
+function bodyKindsOf({ key, amount, currency }: HttpRoute): HttpField["kind"][] {
+  return [key, amount, currency].flatMap((one) => (typeof one === "object" && one.kind !== "header" ? [one.kind] : []));
+}
+
+/** Length of a digest in a log, hexadecimal digits. */
+const DIGITS = 16;
+
+/** Makes digests for a log. With a secret nobody can find out what they stand for by trying. */
+class Digester {
+  readonly #secret: Uint8Array | undefined;
+
+  constructor(secret: Uint8Array | undefined) {
+    this.#secret = secret;
+  }
+
+  /** The digest of a text or of bytes. `kind` keeps equal ones of different meaning apart. */
+  digest(kind: "request" | "scope" | "key", value: string | Uint8Array): string {
+    const hash = this.#secret === undefined ? createHash("sha256") : createHmac("sha256", this.#secret);
+    return hash.update(`${kind}:`).update(value).digest("hex").slice(0, DIGITS);
+  }
+}
+
+/** Finds the amount that a request is about, digit by digit: a sum of rounded numbers would not be believed. */
+const CURRENCY = /^[a-z]{3,8}$/i;
+
+interface Money {
+  readonly amount?: string;
+  readonly currency?: string;
+}
+
+/** What a route's `amount` and `currency` find in a request; nothing where the request has none. */
+function moneyIn(
+  { rawHeaders }: IncomingMessage,
+  body: string,
+  { amount, currency }: Pick<HttpRoute, "amount" | "currency">,
+): Money {
+  if (amount === undefined) return {};
+  let json: unknown;
+  const find = ({ kind, names }: HttpField) => {
+    const [name = ""] = names;
+    if (kind !== "json") return (kind === "form" ? formValues(body, name) : valuesOf(rawHeaders, name))[0]?.trim();
+    json ??= parseJsonKeepingDigits(body);
+    const value = valueAtPointer(json, names);
+    return typeof value === "string" ? value.trim() : undefined;
+  };
+  const decimal = parseDecimal(find(amount) ?? "");
+  if (decimal === undefined) return {};
+  const code = typeof currency === "object" ? find(currency) : currency;
+  return {
+    amount: formatDecimal(decimal),
+    ...(code !== undefined && CURRENCY.test(code) && { currency: code.toUpperCase() }),
+  };
 }

@@ -7,7 +7,7 @@ import { durationMs } from "../../base/units.ts";
 import { checkUtf8 } from "../../service/call.ts";
 import { endSpan, startSpan } from "../../service/call-span.ts";
 import { LeaseHeartbeat, type LeaseUpdate } from "../../service/heartbeat.ts";
-import { keepAliveResponse, readKeepAlive, readNextKeepAlive } from "../../service/lease/keep-alive.ts";
+import { keepAliveResponse, readKeepAlive, readNextKeepAlive } from "../../service/lease/renew.ts";
 import { RPCS } from "../../service/rpcs.ts";
 import { toErrorStatus } from "../../service/status.ts";
 import type { Span } from "../../telemetry/tracing.ts";

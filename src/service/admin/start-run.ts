@@ -1,12 +1,15 @@
 import { randomBytes } from "node:crypto";
+import type { EndRunRequest__Output } from "../../api/gen/onceward/v1/EndRunRequest.ts";
+import type { EndRunResponse } from "../../api/gen/onceward/v1/EndRunResponse.ts";
 import type { StartRunRequest__Output } from "../../api/gen/onceward/v1/StartRunRequest.ts";
 import type { StartRunResponse } from "../../api/gen/onceward/v1/StartRunResponse.ts";
+import { utcText } from "../../base/clock.ts";
 import { ERROR_BYTES_MAX, OWNER_BYTES_MAX, RUN_DETAILS_BYTES_MAX } from "../../base/limits.ts";
-import { auditTime } from "../../domain/operator/audit.ts";
+import { auditTime, runEndId } from "../../domain/operator/audit.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
-import { RUN_COUNTS, writeEntry } from "./run-entry.ts";
+import { RUN_COUNTS, readRun, writeEntry } from "./run-entry.ts";
 
 const KIND = { min: 1, max: 64 };
 const RESERVED_DETAILS = ["kind", "total", "ended_at", ...RUN_COUNTS];
@@ -35,4 +38,18 @@ export async function startRun(
   deps.indexer.noteNamespace(namespace);
   await writeEntry(deps, runId, { namespace, action: "run", outcome: "requested", ...who, details, runId }, caller);
   return { runId };
+}
+
+/** Writes the second row of a run's audit entry. */
+export async function endRun(
+  deps: ServiceDeps,
+  request: EndRunRequest__Output,
+  caller: Caller,
+): Promise<EndRunResponse> {
+  const { id, start, hasEnded } = await readRun(deps, request, caller);
+  if (hasEnded) return {};
+  const counts = RUN_COUNTS.filter((name) => request[name] > 0).map((name) => [name, String(request[name])]);
+  const details = { ...start.details, ...Object.fromEntries(counts), ended_at: `${utcText(deps.clock.now() / 1000)}Z` };
+  await writeEntry(deps, runEndId(id), { ...start, outcome: request.left === 0 ? "done" : "stopped", details }, caller);
+  return {};
 }

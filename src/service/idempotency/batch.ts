@@ -1,5 +1,11 @@
 import { writeStatus } from "../../api/codec/responses.ts";
+import type { BeginBatchRequest__Output } from "../../api/gen/onceward/v1/BeginBatchRequest.ts";
+import type { BeginBatchResponse } from "../../api/gen/onceward/v1/BeginBatchResponse.ts";
+import type { BeginRequest__Output } from "../../api/gen/onceward/v1/BeginRequest.ts";
 import type { BeginResponse } from "../../api/gen/onceward/v1/BeginResponse.ts";
+import type { CompleteBatchRequest__Output } from "../../api/gen/onceward/v1/CompleteBatchRequest.ts";
+import type { CompleteBatchResponse } from "../../api/gen/onceward/v1/CompleteBatchResponse.ts";
+import type { CompleteRequest__Output } from "../../api/gen/onceward/v1/CompleteRequest.ts";
 import type { CompleteResponse } from "../../api/gen/onceward/v1/CompleteResponse.ts";
 import type { Record as RecordMessage } from "../../api/gen/onceward/v1/Record.ts";
 import { invalidArgument, OncewardError } from "../../base/errors.ts";
@@ -7,8 +13,11 @@ import { BATCH_ITEMS_MAX, MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import type { Identity } from "../access/identity.ts";
 import { byAddress } from "../access/scope.ts";
 import { checkUtf8 } from "../call.ts";
+import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { type ErrorStatus, toErrorStatus } from "../status.ts";
+import { beginMany, prepareBegin } from "./begin.ts";
+import { completeMany, prepareComplete } from "./complete.ts";
 
 /** What an item takes of the message at the least, answer or error, without the texts and bodies of its record. */
 const ITEM_BYTES = 768;
@@ -116,4 +125,25 @@ function recordSize(record: RecordMessage | null | undefined): number {
 /** With the few bytes of tag and length that stand before a text. */
 function textSize(text: string | undefined): number {
   return text === undefined || text === "" ? 0 : Buffer.byteLength(text) + 6;
+}
+
+/** Begins many attempts with one request. */
+export async function beginBatch(
+  deps: ServiceDeps,
+  { items }: BeginBatchRequest__Output,
+  caller: Caller,
+): Promise<BeginBatchResponse> {
+  // An item cannot wait: it might wait for its own neighbour.
+  const prepare = (item: BeginRequest__Output) => prepareBegin(deps, item, caller, 0);
+  return { items: await runBatch(deps, items, { identity: caller.identity, prepare, run: beginMany }) };
+}
+
+/** Completes many attempts with one request. */
+export async function completeBatch(
+  deps: ServiceDeps,
+  { items }: CompleteBatchRequest__Output,
+  { identity }: Caller,
+): Promise<CompleteBatchResponse> {
+  const prepare = (item: CompleteRequest__Output) => prepareComplete(deps, item, identity.name);
+  return { items: await runBatch(deps, items, { identity, prepare, run: completeMany }) };
 }

@@ -1,5 +1,6 @@
 import type { PauseQueueRequest__Output } from "../../api/gen/onceward/v1/PauseQueueRequest.ts";
 import type { PauseQueueResponse } from "../../api/gen/onceward/v1/PauseQueueResponse.ts";
+import type { ResumeQueueRequest__Output } from "../../api/gen/onceward/v1/ResumeQueueRequest.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
@@ -40,4 +41,8 @@ export async function changePause(
     const line = { audit: `inbox_${action}`, ...queue, outcome, actor, credential, reason };
     deps.logger.info(line, `an operator ${action}d a queue`);
   }
+}
+
+export function resumeQueue(deps: ServiceDeps, request: ResumeQueueRequest__Output, caller: Caller) {
+  return changePause(deps, "resume", request, caller);
 }

@@ -1,5 +1,10 @@
+import type { CheckFenceRequest__Output } from "../../api/gen/onceward/v1/CheckFenceRequest.ts";
+import type { CheckFenceResponse } from "../../api/gen/onceward/v1/CheckFenceResponse.ts";
 import type { InspectRequest__Output } from "../../api/gen/onceward/v1/InspectRequest.ts";
 import type { InspectResponse } from "../../api/gen/onceward/v1/InspectResponse.ts";
+import type { ListRequest__Output } from "../../api/gen/onceward/v1/ListRequest.ts";
+import type { ListResponse } from "../../api/gen/onceward/v1/ListResponse.ts";
+import type { CheckFenceOutcome } from "../../domain/lease.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { observe } from "../observe.ts";
@@ -13,4 +18,30 @@ export async function inspectLease(deps: ServiceDeps, request: InspectRequest__O
   const held = await deps.leases.inspect(address);
   observe(deps, address, "LeaseInspect", held === undefined ? "not_held" : "held");
   return held === undefined ? { held: false, lease: null } : { held: true, lease: leaseMessage(held) };
+}
+
+const OUTCOME = { current: "CURRENT", stale: "STALE" } as const satisfies Record<
+  CheckFenceOutcome["kind"],
+  CheckFenceResponse["outcome"]
+>;
+
+/** Is this token the latest? */
+export async function checkFence(deps: ServiceDeps, request: CheckFenceRequest__Output): Promise<CheckFenceResponse> {
+  const fields = new FieldChecks();
+  const address = readLeaseAddress(fields, request);
+  const token = fields.token("fencing_token", request.fencingToken, false);
+  fields.check();
+  const { kind } = await deps.leases.checkFence(address, token);
+  observe(deps, address, "LeaseCheckFence", kind);
+  return { outcome: OUTCOME[kind] };
+}
+
+/** Which leases are held? The longest page of the longest leases fits into one message. */
+export async function listLeases(deps: ServiceDeps, request: ListRequest__Output): Promise<ListResponse> {
+  const fields = new FieldChecks();
+  const limit = fields.pageSize(request.pageSize);
+  const namespace = fields.namespace("namespace", request.namespace);
+  fields.check();
+  const { leases, next } = await deps.leases.list({ namespace, limit, cursor: request.pageToken });
+  return { leases: leases.map(leaseMessage), nextPageToken: next };
 }

@@ -1,5 +1,8 @@
 import type { ResetRequest__Output } from "../../api/gen/onceward/v1/ResetRequest.ts";
 import type { ResetResponse } from "../../api/gen/onceward/v1/ResetResponse.ts";
+import type { SkipRequest__Output } from "../../api/gen/onceward/v1/SkipRequest.ts";
+import type { SkipResponse } from "../../api/gen/onceward/v1/SkipResponse.ts";
+import type { ResetOutcome } from "../../domain/reset.ts";
 import type { Caller } from "../caller.ts";
 import type { ServiceDeps } from "../context.ts";
 import { lastMessage } from "./fields.ts";
@@ -13,4 +16,19 @@ export async function resetSequence(
 ): Promise<ResetResponse> {
   const { kind, last } = await moveSequence(deps, request, caller, "reset");
   return { outcome: kind === "reset" ? "RESET" : "CONFLICT", ...lastMessage(last) };
+}
+
+const OUTCOME = { reset: "SKIPPED", conflict: "CONFLICT", not_found: "NOT_FOUND" } as const satisfies Record<
+  ResetOutcome["kind"],
+  SkipResponse["outcome"]
+>;
+
+/** An operator gives up places that will never come. */
+export async function skipSequence(
+  deps: ServiceDeps,
+  request: SkipRequest__Output,
+  caller: Caller,
+): Promise<SkipResponse> {
+  const { kind, last } = await moveSequence(deps, request, caller, "skip");
+  return { outcome: OUTCOME[kind], ...lastMessage(last) };
 }

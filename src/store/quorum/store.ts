@@ -19,10 +19,8 @@ import { endLease, forceRelease } from "./force-release.ts";
 import { listLeases } from "./list.ts";
 import type { NodeMonitor } from "./node-monitor.ts";
 import { inOneSentence, type Quorum } from "./quorum.ts";
-import { checkFence, inspectLease } from "./read.ts";
-import { release } from "./release.ts";
-import { renew } from "./renew.ts";
-import { resume } from "./resume.ts";
+import { checkFence, inspectLease, resume } from "./read.ts";
+import { release, renew } from "./renew.ts";
 import { leaseKeysOf } from "./scripts/keys.ts";
 
 /** Leases on a majority of independent nodes. Each call has a file of its own. */

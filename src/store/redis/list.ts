@@ -1,6 +1,7 @@
-/** Lists the unfinished records of one namespace, a page at a time, by the index that every shard keeps of them. */
+/** Lists and counts a namespace's unfinished records, a page of each shard's index at a time. Redis does the counting. */
 
-import { type EpochMs, epochUs, latestOf, toEpochMs } from "../../base/units.ts";
+import { durationMs, type EpochMs, epochUs, latestOf, toEpochMs } from "../../base/units.ts";
+import type { RecordState } from "../../domain/record.ts";
 import {
   isFinished,
   isPresent,
@@ -8,9 +9,9 @@ import {
   type StoredRecord,
   type UnfinishedRecord,
 } from "../../domain/record.ts";
-import { matchesQuery } from "../census.ts";
+import { CensusTotals, matchesQuery } from "../census.ts";
 import { unpackRecord } from "../format/unpack-record.ts";
-import type { ListPage, ListQuery } from "../port.ts";
+import type { CensusPage, CensusQuery, ListPage, ListQuery } from "../port.ts";
 import { dropFromIndex, formatCursor, type IndexPage, parseCursor, readIndexPage } from "./index-page.ts";
 import { idIn } from "./scripts/keys.ts";
 import type { Shard } from "./shards/shard.ts";
@@ -74,4 +75,26 @@ const UNKNOWN_ADDRESS = { namespace: "", operation: "", stream: "", key: "" };
 
 function instantIn(reply: unknown): EpochMs {
   return toEpochMs(epochUs(Number(String(reply))));
+}
+
+/** States in the order of the reply of `scripts/upkeep/census.lua`. */
+const STATES = ["unknown", "in_progress", "retryable", "dead_lettered"] as const satisfies readonly RecordState[];
+/** Number of records and age of the oldest, ms, by state; and positions of the keys that have no unfinished record. */
+type CensusReply = readonly [records: readonly number[], oldest: readonly number[], notUnfinished: readonly number[]];
+
+export async function readCensus(shards: ShardSet, { namespace, limit, cursor }: CensusQuery): Promise<CensusPage> {
+  const { shard, keys, next } = await readIndexPage(shards, namespace, parseCursor(cursor, shards), limit);
+  const totals = new CensusTotals();
+  if (keys.length > 0) {
+    const [records, oldest, notUnfinished] = (await shard.run("census", keys, [])) as CensusReply;
+    for (const [n, state] of STATES.entries()) {
+      const found = records[n] ?? 0;
+      if (found > 0) totals.add(state, { records: found, oldest: durationMs(oldest[n] ?? 0) });
+    }
+    for (const position of notUnfinished) {
+      const key = keys[position - 1]; // Lua counts from 1
+      if (key !== undefined) dropFromIndex(shard, key, namespace);
+    }
+  }
+  return { counted: totals.byState, next: formatCursor(next) };
 }

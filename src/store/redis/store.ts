@@ -1,5 +1,7 @@
+import { monotonicMs } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
 import type { Slot } from "../../base/units.ts";
+import { sleep } from "../../base/wait.ts";
 import { locationOf, type RecordAddress } from "../../domain/address.ts";
 import type { BeginCommand, BeginOutcome } from "../../domain/begin.ts";
 import type { CheckpointCommand, CheckpointOutcome } from "../../domain/checkpoint.ts";
@@ -25,16 +27,15 @@ import type {
   StoreStatus,
   Watch,
 } from "../port.ts";
-import { lossConfirmationOf } from "./accept-loss.ts";
-import { readCensus } from "./census.ts";
 import { RedisFormats } from "./formats.ts";
 import { auditCall, RedisIndexes } from "./indexes.ts";
-import { listFromShards } from "./list.ts";
+import { listFromShards, readCensus } from "./list.ts";
 import { BeginCall, ScriptCall, type ScriptRequest } from "./redis-call.ts";
 import * as args from "./scripts/arguments.ts";
 import * as replies from "./scripts/replies.ts";
 import { RedisSequences } from "./sequences.ts";
 import { type Callbacks, settleAll } from "./settle-all.ts";
+import { awaitsConfirmation } from "./shards/decide-state.ts";
 import type { Shard } from "./shards/shard.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 
@@ -200,4 +201,25 @@ export class RedisStore implements IdempotencyStore {
     if (first !== undefined && texts.every(({ text }) => text === first.text)) return first.text;
     return [...new Set(texts.map(({ name, text }) => `shard ${name}: ${text}`))].join("; ");
   }
+}
+
+/** A confirmation that is not used expires, so that it cannot apply to a later loss, ms. */
+const VALID_MS = 60_000;
+const WAIT_MS_MAX = 5000;
+const POLL_MS = 50;
+
+function lossConfirmationOf(shards: ShardSet): LossConfirmation {
+  const waiting = () => shards.all.filter(({ monitor }) => awaitsConfirmation(monitor.state.reason));
+  return {
+    waiting: () => waiting().map(({ name, monitor }) => ({ name, reason: monitor.state.reason })),
+    async accept(names) {
+      const confirmed = waiting().filter(({ name }) => names.includes(name));
+      await Promise.all(
+        confirmed.map(({ keys, monitor }) => monitor.connection.send("set", keys.acceptLoss, "yes", "PX", VALID_MS)),
+      );
+      for (const { monitor } of confirmed) monitor.probe();
+      const deadline = monotonicMs() + WAIT_MS_MAX;
+      while (confirmed.some(({ monitor }) => !monitor.isServed) && monotonicMs() < deadline) await sleep(POLL_MS);
+    },
+  };
 }
