@@ -18,4 +18,16 @@ describe("the way through the code that CONTRIBUTING.md shows", () => {
     expect(existsSync(join(ROOT, file))).toBe(true);
     expect(readFileSync(join(ROOT, file), "utf8")).toContain(word);
   });
+
+  it("names only folders and files that exist for each feature", () => {
+    const table =
+      /^\| Feature .*\n.*\n((?:\|.*\n)+)/m.exec(readFileSync(join(ROOT, "CONTRIBUTING.md"), "utf8"))?.[1] ?? "";
+    const paths = table.split("\n").flatMap((row) => {
+      const [, , sources = "", settings = ""] = row.split("|");
+      const named = (cell: string, folder: string) => [...cell.matchAll(/`(.+?)`/g)].map(([, path]) => folder + path);
+      return [...named(sources, "src/"), ...named(settings, "src/config/")];
+    });
+    expect(paths.length).toBeGreaterThan(50);
+    expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+  });
 });
