@@ -6,7 +6,7 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -15,7 +15,6 @@ import { build, type Plugin } from "esbuild";
 import { loadPayloads, PACKED_PAYLOADS } from "../examples/webhooks/webhooks.ts";
 import { billOfMaterials } from "./support/bill-of-materials.ts";
 import { COMMAND_PLUGINS, SIDECAR, SIDECAR_PLUGINS } from "./support/bundling.ts";
-import { compileEagerly } from "./support/compile-eagerly.ts";
 import { buildConsole } from "./support/console-bundle.ts";
 import { folderOf, noticesOf, type Package, readPackage, withNeeds } from "./support/packages.ts";
 import { ROOT } from "./support/run.ts";
@@ -64,10 +63,6 @@ const inputs = [
   ...(await bundle({ main: join(ROOT, "src/main.ts") }, COMMAND_PLUGINS)),
   ...(await bundle({ serve: SIDECAR }, SIDECAR_PLUGINS)),
 ];
-for (const name of globSync("*.mjs", { cwd: OUT })) {
-  const path = join(OUT, name);
-  writeFileSync(path, compileEagerly(readFileSync(path, "utf8")));
-}
 cpSync(join(ROOT, "src/onceward.js"), join(OUT, "onceward.mjs"));
 const assets = globSync(ASSETS, { cwd: ROOT });
 for (const asset of assets) place(asset);

@@ -1,5 +1,4 @@
 import { existsSync, readFileSync } from "node:fs";
-import { ruleTests } from "../monitoring/rule-cases/rule-tests.ts";
 import { dashboard } from "../monitoring/source/dashboard.ts";
 import { metricsPage } from "../monitoring/source/metrics-page.ts";
 import { rulesFile } from "../monitoring/source/rules.ts";
@@ -36,7 +35,6 @@ const WRITTEN: readonly Document[] = [
   { path: "docs/metrics.md", render: metricsPage },
   { path: "monitoring/grafana-dashboard.json", render: dashboard },
   { path: "monitoring/prometheus-rules.yaml", render: rulesFile },
-  { path: "monitoring/rule-cases/prometheus-rules.test.yaml", render: ruleTests },
   { path: LIBRARY_SCHEMA, render: librarySchema },
   ...PARTLY.map((path) => ({ path, render: () => fill(path) })),
 ];

@@ -1,5 +1,5 @@
 /**
- * Writes every file that follows from another one: the compiled proto, the types of its messages, the generated pages.
+ * Writes every file that follows from another one: the compiled proto, the codecs, the generated pages.
  * All are made in a folder of their own first; then they replace what is there, or, with `--check`, are only compared
  * with it, each difference named.
  */
@@ -23,18 +23,13 @@ const STANDARD = {
   "google/rpc/status.proto": `${GOOGLE}/google/rpc/status.proto`,
   "grpc/health/v1/health.proto": "node_modules/grpc-health-check/proto/health/v1/health.proto",
 };
-/** Nothing else may lie in this folder: files whose proto is gone are removed. */
 const TYPES = "src/api/gen";
-/** The same: what reads requests and writes answers. */
+/** The codec. Nothing else may lie in this folder: files whose proto is gone are removed. */
 const CODEC = "src/api/codec";
 /** The same: what the TypeScript client knows of the contract. */
 const CLIENT = "clients/typescript/src/gen";
 /** Written once and copied there: the client is a package of its own. */
 const COPIED = ["protobuf-reader.ts", "protobuf-writer.ts"];
-/** Ours are found by pattern; of Google's only what our errors carry. */
-const PROTO_FILES = ["google/rpc/error_details.proto", "google/rpc/status.proto"];
-/** What src/server/grpc loads the proto files with: the types are wrong under any other option. */
-const LOADER_OPTIONS = ["--longs=String", "--enums=String", "--defaults", "--oneofs"];
 const TOOL_MINUTES_MAX = 2;
 
 class ToolFailed extends Error {}
@@ -45,18 +40,9 @@ function tool(command: string, args: readonly string[]): void {
 }
 
 function produce(folder: string): void {
-  const ours = globSync("onceward/**/*.proto", { cwd: join(ROOT, "proto") }).sort();
   mkdirSync(join(folder, dirname(DESCRIPTORS)), { recursive: true });
   const files = describe(join(folder, DESCRIPTORS));
-  tool("proto-loader-gen-types", [
-    ...LOADER_OPTIONS,
-    "--grpcLib=@grpc/grpc-js",
-    "--importFileExtension=.ts",
-    ...["-I", "proto", GOOGLE],
-    ...["-O", join(folder, TYPES)],
-    ...ours,
-    ...PROTO_FILES,
-  ]);
+  mkdirSync(join(folder, TYPES), { recursive: true });
   writeFileSync(join(folder, TYPES, "messages.ts"), renderMessageTables(files));
   mkdirSync(join(folder, CODEC), { recursive: true });
   for (const [name, code] of Object.entries(renderApiCodec(files))) writeFileSync(join(folder, CODEC, name), code);
@@ -90,7 +76,7 @@ function generatedIn(folder: string): string[] {
   const patterns = [
     DESCRIPTORS,
     `${CLIENT}/*.ts`,
-    `${TYPES}/**/*.ts`,
+    `${TYPES}/messages.ts`,
     `${CODEC}/*.ts`,
     ...DOCUMENTS.map(({ path }) => path),
   ];
@@ -114,7 +100,7 @@ function differences(fresh: string): Difference[] {
 }
 
 function replace(fresh: string): void {
-  for (const folder of [TYPES, CODEC, CLIENT]) rmSync(join(ROOT, folder), { recursive: true, force: true });
+  for (const folder of [CODEC, CLIENT]) rmSync(join(ROOT, folder), { recursive: true, force: true });
   cpSync(fresh, ROOT, { recursive: true });
 }
 
@@ -124,6 +110,7 @@ try {
   produce(fresh);
   const found = differences(fresh);
   if (!checkOnly) replace(fresh);
+  if (!checkOnly) tool("node", ["scripts/generate-types.ts"]);
   for (const { path, kind } of found) {
     const done = kind === "left over" ? "removed" : "wrote";
     process.stdout.write(`${checkOnly ? kind : done}: ${path}\n`);

@@ -18,47 +18,18 @@ interface Step {
   readonly remedy?: string;
 }
 
-const REDIS: Step = { name: "a Redis server to test with", command: "node", args: ["scripts/ensure-redis.ts"] };
-
-const REDIS_8: Step = {
-  name: "Redis 8 to test durability with",
+const ensure = (tool: string): Step => ({
+  name: `${tool} to test with`,
   command: "node",
-  args: ["scripts/ensure-redis-versions.ts", "redis-8.8"],
-};
+  args: ["scripts/ensure.ts", tool],
+});
 
-const POSTGRES: Step = { name: "a PostgreSQL to test with", command: "node", args: ["scripts/ensure-postgres.ts"] };
-
-const MARIADB: Step = { name: "a MariaDB to test with", command: "node", args: ["scripts/ensure-mariadb.ts"] };
-
-const NATS: Step = { name: "a NATS server to test with", command: "node", args: ["scripts/ensure-nats.ts"] };
-
-const JAVA: Step = { name: "a JDK and Maven to test with", command: "node", args: ["scripts/ensure-java.ts"] };
-
-const PHP: Step = { name: "a PHP to test with", command: "node", args: ["scripts/ensure-php.ts"] };
-
-const KAFKA: Step = { name: "a Kafka broker to test with", command: "node", args: ["scripts/ensure-kafka.ts"] };
-
-const RABBITMQ: Step = { name: "a RabbitMQ to test with", command: "node", args: ["scripts/ensure-rabbitmq.ts"] };
-
-const ELASTICMQ: Step = { name: "an ElasticMQ to test with", command: "node", args: ["scripts/ensure-elasticmq.ts"] };
+const REDIS = ensure("redis");
+const KUBERNETES = ensure("kubernetes");
+/** Kafka and ElasticMQ are fetched with Maven, so Java comes first. */
+const SERVERS = ["redis-8.8", "postgres", "mariadb", "nats", "java", "kafka", "rabbitmq", "elasticmq"].map(ensure);
 
 const GO: Step = { name: "Go to test with", command: "go", args: ["version"], remedy: "install Go 1.26" };
-
-const CHROMIUM: Step = { name: "a browser to test with", command: "node", args: ["scripts/ensure-chromium.ts"] };
-
-const PROMETHEUS: Step = { name: "a Prometheus to test with", command: "node", args: ["scripts/ensure-prometheus.ts"] };
-
-const KUBERNETES: Step = {
-  name: "Helm, kubectl and schemas to test the charts with",
-  command: "node",
-  args: ["scripts/ensure-kubernetes.ts"],
-};
-
-const PROXIES: Step = {
-  name: "nginx, HAProxy and Envoy to test with",
-  command: "node",
-  args: ["scripts/ensure-proxies.ts"],
-};
 
 const DOCKERFILE: Step = { name: "lint of the Dockerfile", command: "node", args: ["scripts/lint-dockerfile.ts"] };
 
@@ -71,6 +42,7 @@ const ADMISSION: Step = {
 };
 
 const STATIC: readonly Step[] = [
+  { name: "types of the messages, generated", command: "node", args: ["scripts/generate-types.ts"] },
   {
     name: "format and lint",
     command: "biome",
@@ -125,11 +97,11 @@ const PARTS = {
   quick: { prepare: [], covers: "logic that needs no server" },
   servers: { prepare: [REDIS], covers: "the running sidecar and the TypeScript client (needs redis-server 7)" },
   extended: {
-    prepare: [REDIS, REDIS_8, POSTGRES, MARIADB, NATS, JAVA, KAFKA, RABBITMQ, ELASTICMQ, GO, PHP, CHROMIUM, PROMETHEUS],
+    prepare: [REDIS, ...SERVERS, GO, ensure("php"), ensure("chromium"), ensure("prometheus")],
     covers: "the other clients, installation, examples and slow tests (needs Python, Go, Java, PHP and databases)",
   },
   chart: { prepare: [KUBERNETES], covers: "the Helm charts (downloads Helm and kubectl)" },
-  proxy: { prepare: [REDIS, PROXIES], covers: "load balancers (downloads nginx, HAProxy and Envoy)" },
+  proxy: { prepare: [REDIS, ensure("proxies")], covers: "load balancers (downloads nginx, HAProxy and Envoy)" },
   image: { prepare: [DOCKERFILE, IMAGE], covers: "the container image (needs root, or buildah and runc)" },
   admission: { prepare: [KUBERNETES, ADMISSION], covers: "the charts in the Kubernetes API server's code (needs Go)" },
 } as const satisfies Record<string, Part>;

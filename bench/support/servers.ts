@@ -111,7 +111,10 @@ export async function startProgram(
 
 /** Makes sure that a Redis can be started. */
 export function ensureRedis(): void {
-  const { ok, output } = run("node", ["scripts/ensure-redis.ts"], { output: "pipe", minutesMax: ENSURE_MINUTES_MAX });
+  const { ok, output } = run("node", ["scripts/ensure.ts", "redis"], {
+    output: "pipe",
+    minutesMax: ENSURE_MINUTES_MAX,
+  });
   if (!ok) throw new Error(output.trimEnd());
 }
 

@@ -3,19 +3,9 @@ import { RULES, YAML } from "../source/rules.ts";
 import type { RuleCase } from "./rule-case.ts";
 import { RULE_CASES } from "./rule-cases.ts";
 
-const HEAD = `# Generated from monitoring/rule-cases/rule-cases.ts by \`npm run generate\`; do not edit.
-# To run: promtool test rules prometheus-rules.test.yaml
-`;
-
-/** `monitoring/rule-cases/prometheus-rules.test.yaml`, for promtool. */
-export function ruleTests(): string {
-  return (
-    HEAD +
-    stringify(
-      { rule_files: ["../prometheus-rules.yaml"], evaluation_interval: "1m", tests: RULE_CASES.map(test) },
-      YAML,
-    )
-  );
+/** The input of `promtool test rules`, for the rules in that file. */
+export function ruleTests(rulesPath: string): string {
+  return stringify({ rule_files: [rulesPath], evaluation_interval: "1m", tests: RULE_CASES.map(test) }, YAML);
 }
 
 function test({ rule: name, story, series, at, fires }: RuleCase) {

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { CACHE, DONE, makeOnce } from "./cache.ts";
 import { run } from "./run.ts";
+import { Failed } from "./unpack.ts";
 
 /** In each conda-forge package, the server program has the package's name. */
 export const REDIS_VERSIONS = {
@@ -33,7 +34,7 @@ export function hasRedisVersion(name: RedisVersion): boolean {
 /** Returns the path of the server program. @throws if it is not installed. */
 export function redisProgram(name: RedisVersion): string {
   if (hasRedisVersion(name)) return join(folderOf(name), "env", "bin", REDIS_VERSIONS[name].program);
-  throw new Error(`${name} is not installed: run "npx node scripts/ensure-redis-versions.ts ${name}"`);
+  throw new Error(`${name} is not installed: run "npx node scripts/ensure.ts ${name}"`);
 }
 
 /** Does nothing if the version is already in the cache. @throws if micromamba is missing or fails. */
@@ -42,12 +43,12 @@ export async function installRedisVersion(name: RedisVersion): Promise<void> {
   await makeOnce(folderOf(name), (fresh) => {
     const options = { output: "pipe", minutesMax: INSTALL_MINUTES_MAX } as const;
     if (!run("micromamba", ["--version"], options).ok) {
-      throw new Error(`${name} is installed from conda-forge with micromamba: put micromamba on the PATH`);
+      throw new Failed(`${name} is installed from conda-forge with micromamba: put micromamba on the PATH`);
     }
     const { ok, output } = run("micromamba", ["create", "-y", "-p", join(fresh, "env"), "-c", "conda-forge", spec], {
       ...options,
       env: { MAMBA_ROOT_PREFIX: join(CACHE, "micromamba") },
     });
-    if (!ok) throw new Error(`micromamba could not install ${spec}:\n${output}`);
+    if (!ok) throw new Failed(`micromamba could not install ${spec}:\n${output}`);
   });
 }

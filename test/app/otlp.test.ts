@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
-import { CERTIFICATE } from "../support/certificate.ts";
+import { CERTIFICATE } from "../support/certificates.ts";
 import { type Receiver, startReceiver } from "../support/otlp-receiver.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { openTlsFront } from "../support/tls-front.ts";

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ROOT } from "../../scripts/support/run.ts";
-import { CERTIFICATE, KEY } from "../support/certificate.ts";
+import { CERTIFICATE, KEY } from "../support/certificates.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
 
 const { path: folder, remove } = freshFolder();

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { type Environment, loadSettings } from "../../src/config/load.ts";
 import { parseYaml } from "../../src/config/yaml.ts";
-import { CERTIFICATE } from "../support/certificate.ts";
+import { CERTIFICATE } from "../support/certificates.ts";
 import { freshFolder } from "../support/sidecar.ts";
 
 const folder = freshFolder();

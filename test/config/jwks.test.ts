@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { readKeyFile } from "../../src/config/jwks.ts";
-import { CERTIFICATE } from "../support/certificate.ts";
+import { CERTIFICATE } from "../support/certificates.ts";
 import { freshFolder } from "../support/sidecar.ts";
 
 const folder = freshFolder();

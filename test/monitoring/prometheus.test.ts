@@ -2,7 +2,8 @@ import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { ruleTests } from "../../monitoring/rule-cases/rule-tests.ts";
 import { ROWS } from "../../monitoring/source/panels.ts";
 import { QUESTIONS } from "../../monitoring/source/questions.ts";
 import { RULES } from "../../monitoring/source/rules.ts";
@@ -151,9 +152,10 @@ describe("the alerts", () => {
   });
 
   it("fire and keep silent as their unit tests say", { timeout: 270_000 }, async () => {
-    expect(
-      await promtool(["test", "rules", "prometheus-rules.test.yaml"], "", join(MONITORING, "rule-cases")),
-    ).toMatchObject({ ok: true });
+    const folder = freshFolder();
+    onTestFinished(folder.remove);
+    writeFileSync(join(folder.path, "cases.yaml"), ruleTests(join(MONITORING, "prometheus-rules.yaml")));
+    expect(await promtool(["test", "rules", "cases.yaml"], "", folder.path)).toMatchObject({ ok: true });
   });
 });
 

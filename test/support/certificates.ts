@@ -94,6 +94,11 @@ function sign(name: string, by: Signer | undefined, { names, notAfter = new Date
   };
 }
 
+/** A self-signed certificate for `localhost` and 127.0.0.1, and its key. They differ in each process. */
+export const { certificate: CERTIFICATE, privateKey: KEY } = sign("localhost", undefined, {
+  names: ["localhost", "127.0.0.1"],
+});
+
 /** A self-signed CA. */
 export function authority(name: string): Authority {
   return authorityOf(sign(name, undefined, {}));

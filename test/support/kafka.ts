@@ -65,7 +65,7 @@ export async function startKafka(): Promise<RunningKafka> {
   const format = java("kafka.tools.StorageTool", "format", "-t", "b25jZXdhcmQtdGVzdHMtMQ", "-c", settings);
   if ((await format.exited).code !== 0) {
     folder.remove();
-    throw new Error(`Cannot run Kafka; run scripts/ensure-kafka.ts first: ${format.stdout()}${format.stderr()}`);
+    throw new Error(`Cannot run Kafka; run scripts/ensure.ts kafka first: ${format.stdout()}${format.stderr()}`);
   }
   const broker = java("kafka.Kafka", settings);
   let hasExited = false;

@@ -1,6 +1,6 @@
 import { connect, type Server } from "node:net";
 import { createServer } from "node:tls";
-import { CERTIFICATE, KEY } from "./certificate.ts";
+import { CERTIFICATE, KEY } from "./certificates.ts";
 
 export interface TlsFront {
   readonly port: number;

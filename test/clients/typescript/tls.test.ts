@@ -1,7 +1,7 @@
 import { credentials } from "@grpc/grpc-js";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { openOnceward } from "../../../clients/typescript/src/index.ts";
-import { CERTIFICATE } from "../../support/certificate.ts";
+import { CERTIFICATE } from "../../support/certificates.ts";
 import { openTlsFront } from "../../support/tls-front.ts";
 import { openWire, type Wire } from "../../support/wire.ts";
 import { anAddress } from "./lab.ts";

@@ -1,0 +1,66 @@
+/** Installs the programs that tests start, such as `node scripts/ensure.ts redis postgres`. */
+import { KAFKA } from "../test/support/kafka.ts";
+import { hasTool, POSTGRES_MAJOR_MIN } from "../test/support/tools.ts";
+import { ELASTICMQ, rabbitmqFolder } from "./support/brokers.ts";
+import { ensureKubernetesTools } from "./support/kubernetes.ts";
+import { fetchJars } from "./support/maven.ts";
+import { ensureProxies } from "./support/proxies.ts";
+import { installRedisVersion, REDIS_VERSIONS, toRedisVersion } from "./support/redis-versions.ts";
+import * as system from "./support/system-programs.ts";
+import { Failed } from "./support/unpack.ts";
+
+interface Tool {
+  /** Does nothing if the tool is already there. @throws {Failed} */
+  ensure(): unknown;
+  /** Completes the sentence "The tests need …". */
+  readonly needs: string;
+}
+
+const TOOLS: Readonly<Record<string, Tool>> = {
+  redis: { ensure: system.ensureRedis, needs: "redis-server 7 or later on the PATH" },
+  ...Object.fromEntries(
+    Object.keys(REDIS_VERSIONS).map((name) => {
+      return [name, { ensure: () => installRedisVersion(toRedisVersion(name)), needs: "micromamba" }];
+    }),
+  ),
+  postgres: { ensure: system.ensurePostgres, needs: `PostgreSQL ${POSTGRES_MAJOR_MIN} or later` },
+  // The package `mariadb-server` would also start a service on port 3306.
+  mariadb: {
+    ensure: () => system.installUnless(system.linkMariadb, "mariadb-server-core", "mariadb-client-core"),
+    needs: "MariaDB 10.5 or later",
+  },
+  nats: { ensure: system.ensureNats, needs: "nats-server 2.9 or later on the PATH, or Debian 12" },
+  java: {
+    ensure: () => system.installUnless(system.hasJava, "default-jdk-headless", "maven"),
+    needs: "JDK 17 or later, and Maven",
+  },
+  php: {
+    ensure: () => system.installUnless(system.hasPhp, "php-cli", "php-pgsql", "php-codesniffer"),
+    needs: "PHP 8.1 or later with pdo_pgsql, and phpcs",
+  },
+  kafka: { ensure: () => fetchJars(KAFKA), needs: "a JDK and Maven" },
+  elasticmq: { ensure: () => fetchJars(ELASTICMQ), needs: "a JDK and Maven" },
+  rabbitmq: { ensure: rabbitmqFolder, needs: "Debian 12's packages of RabbitMQ" },
+  chromium: { ensure: () => system.installUnless(() => hasTool("chromium"), "chromium"), needs: "Chromium" },
+  prometheus: { ensure: system.ensurePrometheus, needs: "prometheus and promtool 2.40 or later" },
+  kubernetes: {
+    ensure: ensureKubernetesTools,
+    needs: "Linux on x86-64, tar, Python 3 with venv, and the registries of npm and PyPI",
+  },
+  proxies: {
+    ensure: ensureProxies,
+    needs: "nginx 1.22, HAProxy 2.6 and Envoy 1.40 or later on the PATH, or Debian 12 on x86-64 with Python 3",
+  },
+};
+
+for (const name of process.argv.slice(2)) {
+  const tool = TOOLS[name];
+  try {
+    if (tool === undefined) throw new Failed(`unknown tool "${name}": choose from ${Object.keys(TOOLS).join(", ")}`);
+    await tool.ensure();
+  } catch (error) {
+    if (!(error instanceof Failed)) throw error;
+    process.stderr.write(`${error.message}\n${tool === undefined ? "" : `\nThe tests need ${tool.needs}.\n`}`);
+    process.exitCode = 1;
+  }
+}

@@ -1,0 +1,112 @@
+/** Finds programs on this machine or gets them from Debian, and lets npm scripts start them by name. */
+import { spawnSync } from "node:child_process";
+import { existsSync, globSync, mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { findTool, hasTool } from "../../test/support/tools.ts";
+import { BIN, canInstall, download, install, linkTool, onPath, pathFolders } from "./apt.ts";
+import { ROOT } from "./run.ts";
+import { type DebianProgram, Failed, tool, unpack } from "./unpack.ts";
+
+const outputOf = (file: string, ...args: readonly string[]) =>
+  spawnSync(file, args, { encoding: "utf8", timeout: 30_000 });
+
+/** @throws {Failed} if `isThere` is still false afterwards */
+export function installUnless(isThere: () => boolean, ...packages: readonly string[]): void {
+  if (isThere() || (canInstall() && install(...packages) && isThere())) return;
+  throw new Failed(`cannot install Debian's packages ${packages.join(", ")}: install them as root`);
+}
+
+/** `redis-tools` contains the server as `redis-check-rdb`, which acts according to the name it is started under. */
+const REDIS = {
+  name: "redis-server",
+  file: "redis-check-rdb",
+  packages: [
+    ["redis-tools", "5:7.0.15-1~deb12u10"],
+    ["libatomic1", "12.2.0-14+deb12u1"],
+    ["libjemalloc2", "5.3.0-1"],
+    ["liblzf1", "3.6-3"],
+  ],
+} as const satisfies DebianProgram;
+
+/** Needs no root, and does not change the system. */
+export async function ensureRedis(): Promise<void> {
+  const links = (file: string | undefined) => {
+    if (file === undefined) return false;
+    linkTool(REDIS.name, file);
+    const { stdout } = outputOf(join(BIN, REDIS.name), "--version");
+    return Number(/^(?:Redis|Valkey) server v=(\d+)\./.exec(stdout ?? "")?.[1] ?? 0) >= 7;
+  };
+  if (links(onPath(REDIS.name)) || links(onPath(REDIS.file)) || links(await unpack(REDIS))) return;
+  throw new Failed("this system's redis-tools package is too old or does not run");
+}
+
+/** Debian keeps these programs off the PATH. */
+function linkPostgres(): boolean {
+  const installed = onPath("postgres");
+  const onThePath = installed === undefined ? [] : [dirname(realpathSync(installed)), dirname(installed)];
+  const newestFirst = globSync("/usr/lib/postgresql/*/bin").sort((a, b) => b.localeCompare(a, "en", { numeric: true }));
+  const folder = [...newestFirst, ...onThePath].find((one) => hasTool("postgres", [one]));
+  if (folder === undefined) return false;
+  for (const name of ["initdb", "postgres", "psql"]) linkTool(name, join(folder, name));
+  return true;
+}
+
+/** Without this file, installing Debian's package creates a database and serves it on port 5432 after every boot. */
+const NO_DATABASE = "/etc/postgresql-common/createcluster.d/onceward-tests.conf";
+
+export function ensurePostgres(): void {
+  if (linkPostgres()) return;
+  if (canInstall()) {
+    mkdirSync(dirname(NO_DATABASE), { recursive: true });
+    writeFileSync(NO_DATABASE, "create_main_cluster = false\n");
+  }
+  try {
+    installUnless(linkPostgres, "postgresql");
+  } finally {
+    if (canInstall()) rmSync(NO_DATABASE);
+  }
+}
+
+export function linkMariadb(): boolean {
+  const folders = [...pathFolders().filter((folder) => folder !== BIN), "/usr/sbin"]; // only on root's PATH
+  const [server, client] = [findTool("mariadbd", folders), findTool("mariadb", folders)];
+  if (server === undefined || client === undefined) return false;
+  linkTool("mariadbd", server);
+  linkTool("mariadb", client);
+  return true;
+}
+
+/** The package is only unpacked, because installing it would start a service on port 4222. */
+export async function ensureNats(): Promise<void> {
+  const nats = { name: "nats-server", packages: [["nats-server", "2.9.10-1+b3"]] } as const;
+  linkTool(nats.name, onPath(nats.name) ?? (await unpack(nats)));
+}
+
+export function hasJava(): boolean {
+  const major = Number(/^javac (\d+)/.exec(outputOf("javac", "-version").stdout ?? "")?.[1] ?? 0);
+  return major >= 17 && onPath("mvn") !== undefined;
+}
+
+export function hasPhp(): boolean {
+  return outputOf("php", "--ri", "pdo_pgsql").status === 0 && onPath("phpcs") !== undefined;
+}
+
+/** The package is only unpacked, because installing it would start a service on port 9090. */
+export function ensurePrometheus(): void {
+  const folder = join(ROOT, "node_modules", ".cache", "prometheus");
+  const links = () =>
+    ["prometheus", "promtool"].every((name) => {
+      const installed = onPath(name) ?? join(folder, "usr", "bin", name);
+      if (!existsSync(installed) || outputOf(installed, "--version").status !== 0) return false;
+      linkTool(name, installed);
+      return true;
+    });
+  if (links()) return;
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  for (const archive of download("prometheus", folder) ? globSync(join(folder, "prometheus_*.deb")) : []) {
+    tool("dpkg-deb", "--extract", archive, folder);
+    rmSync(archive);
+  }
+  if (!links()) throw new Failed("cannot unpack Debian's package prometheus");
+}

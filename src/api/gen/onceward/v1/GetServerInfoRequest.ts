@@ -1,8 +1,0 @@
-// Original file: proto/onceward/v1/admin.proto
-
-
-export interface GetServerInfoRequest {
-}
-
-export interface GetServerInfoRequest__Output {
-}
