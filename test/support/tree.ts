@@ -30,12 +30,6 @@ export function importsOf({ path, text }: SourceFile): string[] {
   return named.map((name) => (name.startsWith(".") ? join(dirname(path), name) : name));
 }
 
-/** A TypeScript file's text with every comment blanked out, lines kept in place. */
-export function withoutComments(text: string): string {
-  const blank = (comment: string) => comment.replace(/[^\n]/g, " ");
-  return text.replace(/\/\*[\s\S]*?\*\//g, blank).replace(/(?<=^|\s)\/\/.*$/gm, blank);
-}
-
 /** `path:line` of every place where a pattern holds. */
 export function placesOf(pattern: RegExp, path: string, text: string): string[] {
   const holds = (line: string) => new RegExp(pattern, pattern.flags.replace("g", "")).test(line);

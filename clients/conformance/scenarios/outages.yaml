@@ -1,7 +1,6 @@
 # The store executed a Begin, its response was lost, and the outage outlasted the lease.
 
 - name: a lapsed attempt that is the caller's own is released, and the effect runs with a new id
-  only: [typescript, python]
   call: { once: { key: k, effect: { returns: receipt } } }
   sidecar:
     - { expect: { begin: { attempt_id: $lost } }, answer: drop }

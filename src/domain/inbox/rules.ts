@@ -4,7 +4,7 @@ import { countedBytes, type EventHead } from "./event.ts";
 /** How far events that may close a gap can exceed `backlogEntries`. */
 export const GAP_ENTRIES = 1000;
 /** A rate limit lets this much unused time be spent at once, ms. */
-export const RATE_BURST_MS = 100;
+const RATE_BURST_MS = 100;
 
 export interface SourceCounts {
   backlogBytes: number;

@@ -37,7 +37,7 @@ interface ItemCall<Request, Prepared, Response> {
  * Does what the single call does with every item; they reach the store in their order. A bad item is an error of its
  * own and stops no other. `items` is empty afterwards.
  */
-export async function runBatch<Request extends Addressed, Prepared, Response extends BeginResponse | CompleteResponse>(
+async function runBatch<Request extends Addressed, Prepared, Response extends BeginResponse | CompleteResponse>(
   deps: ServiceDeps,
   items: Request[],
   { identity, prepare, run }: ItemCall<Request, Prepared, Response>,

@@ -13,7 +13,7 @@ export function pauseQueue(deps: ServiceDeps, request: PauseQueueRequest__Output
 }
 
 /** Stores and audits a pause, or its end. */
-export async function changePause(
+async function changePause(
   deps: ServiceDeps,
   action: "pause" | "resume",
   request: PauseQueueRequest__Output,
