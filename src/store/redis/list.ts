@@ -1,4 +1,4 @@
-/** Lists and counts a namespace's unfinished records, a page of each shard's index at a time. Redis does the counting. */
+/** Lists and counts the unfinished records of a namespace, one page of the index of each shard at a time. */
 
 import { durationMs, type EpochMs, epochUs, latestOf, toEpochMs } from "../../base/units.ts";
 import type { RecordState } from "../../domain/record.ts";
