@@ -2,7 +2,7 @@
  * Makes the packaged program in `dist/`: a few bundled files, and beside them what they read, laid out as in the
  * repository. What is native stays a dependency of the package. With `--image` it lies there too, so that the
  * folder needs nothing but Node. With `--package` nothing is made for this very Node, and so
- * nothing is started: npm builds like that wherever it installs from a checkout or from git.
+ * nothing is started: npm builds like that wherever it installs from a checkout or from git. `--out=` names another folder.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -19,7 +19,7 @@ import { buildConsole } from "./support/console-bundle.ts";
 import { folderOf, noticesOf, type Package, readPackage, withNeeds } from "./support/packages.ts";
 import { ROOT } from "./support/run.ts";
 
-const OUT = join(ROOT, "dist");
+const OUT = process.argv.find((arg) => arg.startsWith("--out="))?.slice("--out=".length) ?? join(ROOT, "dist");
 
 /** Packages that are not bundled. */
 const NATIVE = ["classic-level"];

@@ -8,7 +8,7 @@ import manifest from "../package.json" with { type: "json" };
 import { oldestNodeFolder } from "../test/package/stranger.ts";
 import { hasTool } from "../test/support/tools.ts";
 import { CACHE } from "./support/cache.ts";
-import { run } from "./support/run.ts";
+import { ROOT, run } from "./support/run.ts";
 
 interface Step {
   readonly name: string;
@@ -122,6 +122,15 @@ function allHold(steps: readonly Step[]): boolean {
   return false;
 }
 
+/** The tests of the package rebuild `dist/`, so the others get a build of their own. See test/support/program.ts. */
+function buildProgram(): boolean {
+  const folder = join(ROOT, "node_modules", ".cache", "tested-program");
+  process.env.TESTED_PROGRAM = join(folder, "onceward.mjs");
+  return allHold([
+    { name: "the program, built", command: "node", args: ["scripts/build.ts", "--package", `--out=${folder}`] },
+  ]);
+}
+
 function testsPass(parts: readonly PartName[]): boolean {
   const projects = parts.flatMap((name) => ["--project", name]);
   const tests = run("vitest", ["run", ...projects], { output: "inherit", minutesMax: TESTS_MINUTES_MAX });
@@ -133,7 +142,7 @@ function testsPass(parts: readonly PartName[]): boolean {
 function verifyUsual(): boolean {
   process.env.XDG_DATA_HOME = join(CACHE, "data"); // where vitest stores a token
   const parts: readonly PartName[] = holds(REDIS) ? ["quick", "servers"] : ["quick"];
-  const ok = allHold(STATIC) && testsPass(parts);
+  const ok = allHold(STATIC) && buildProgram() && testsPass(parts);
   const skipped = ALL.filter((name) => !parts.includes(name)).map((name) => `${name}: ${PARTS[name].covers}`);
   const missing = OPTIONAL_TOOLS.filter((name) => !hasTool(name));
   if (missing.length > 0)
@@ -144,7 +153,7 @@ function verifyUsual(): boolean {
 
 /** The proxy's tests also run on the oldest supported Node, because `node:http` differs between versions. */
 async function verifyAll(): Promise<boolean> {
-  if (!allHold([...prepareFor(ALL), ...STATIC])) return false;
+  if (!allHold([...prepareFor(ALL), ...STATIC]) || !buildProgram()) return false;
   const onOldestNode = holds({
     name: `the proxy's tests on the oldest Node of ${manifest.engines.node}`,
     command: join(await oldestNodeFolder(manifest), "node"),
@@ -160,7 +169,7 @@ async function verify(args: readonly string[]): Promise<boolean> {
   if (args.includes("--quick")) return allHold(STATIC) && testsPass(["quick"]);
   const only = args.includes("--only") ? (args[args.indexOf("--only") + 1] ?? "").split(",") : [];
   const parts = ALL.filter((name) => only.includes(name));
-  return parts.length === 0 ? verifyUsual() : allHold(prepareFor(parts)) && testsPass(parts);
+  return parts.length === 0 ? verifyUsual() : allHold(prepareFor(parts)) && buildProgram() && testsPass(parts);
 }
 
 process.exitCode = (await verify(process.argv.slice(2))) ? 0 : 1;

@@ -2,15 +2,14 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type Client, openClient } from "../support/grpc.ts";
+import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, type RunningSidecar, spawnSidecar, startProcess } from "../support/sidecar.ts";
 import { fresh } from "../support/wire.ts";
 
 /** Longest time to wait for a condition, ms. */
 const BOUND = { timeout: 25_000 };
-const MAIN = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
 /** Time limit of tests that start several processes, ms. Each start may be slow on a busy machine. */
 const SEVERAL_STARTS = { timeout: 120_000 };
 /** A lease that outlasts every test, ms. */

@@ -1,15 +1,14 @@
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterEach, expect, it } from "vitest";
+import { MAIN } from "../support/program.ts";
 import { redisLab, SOON } from "../support/redis-lab.ts";
 import { killAll, startProcess } from "../support/sidecar.ts";
 
 const lab = redisLab();
 afterEach(killAll);
-const MAIN = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
 
 it("a sidecar whose inbox lacks a Redis permission names it in its log, /readyz and `onceward check`", async () => {
   const server = await lab.server();

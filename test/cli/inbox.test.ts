@@ -2,7 +2,8 @@ import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { run } from "../docs/followed.ts";
 import { type InboxLab, keys, ORDERS, openLab, POLL } from "../service/inbox/lab.ts";
-import { labels, MAIN, onceward } from "./process.ts";
+import { MAIN } from "../support/program.ts";
+import { labels, onceward } from "./process.ts";
 
 const HOSTILE = "o'1 $(echo x) `y` \\ \u001b[2J\u202e\n#é";
 const CONTROL = /[^\n\P{Cc}]|\u202e/u;

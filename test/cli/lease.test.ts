@@ -4,9 +4,10 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest
 import { uniqueId } from "../../src/base/random.ts";
 import { sleep } from "../../src/base/wait.ts";
 import { type Client, openClient } from "../support/grpc.ts";
+import { MAIN } from "../support/program.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, type SidecarProcess, spawnSidecar, startProcess } from "../support/sidecar.ts";
-import { type Beside, labels, MAIN, startBeside } from "./process.ts";
+import { type Beside, labels, startBeside } from "./process.ts";
 
 /** Longest that something is waited for, ms. */
 const BOUND = { timeout: 25_000, interval: 5 };
@@ -68,7 +69,7 @@ describe("onceward lease run", () => {
     ["0 when it is done", ["true"], 0],
     ["128 and the signal that ended it", ["sh", "-c", "kill -9 $$"], 137],
     ["127 when there is no such command", ["no-such-command"], 127],
-    ["126 when it cannot be run", [join(MAIN, "..", "..", "package.json")], 126],
+    ["126 when it cannot be run", [join(import.meta.dirname, "../../package.json")], 126],
   ])("exits with %s, and gives the lease back", async (_what, command, code) => {
     const resource = uniqueId();
     expect((await run(resource, "--", ...command)).code).toBe(code);

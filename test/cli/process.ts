@@ -1,15 +1,13 @@
 /** Commands as people run them: processes of their own, beside a sidecar in this one. */
+
 import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { startSidecar } from "../../src/app/sidecar.ts";
 import { readSettings } from "../../src/config/load.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
-import { COMPILE_CACHE } from "../support/compile-cache.ts";
-
-export const MAIN = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
+import { COMPILE_CACHE, MAIN } from "../support/program.ts";
 
 export interface Ended {
   readonly code: number | null;

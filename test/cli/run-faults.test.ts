@@ -7,9 +7,10 @@ import { uniqueId } from "../../src/base/random.ts";
 import { sleep } from "../../src/base/wait.ts";
 import { openRelay } from "../clients/typescript/relay.ts";
 import { type Client, openClient } from "../support/grpc.ts";
+import { MAIN } from "../support/program.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, spawnSidecar, startProcess } from "../support/sidecar.ts";
-import { type Beside, MAIN, startBeside } from "./process.ts";
+import { type Beside, startBeside } from "./process.ts";
 
 /** Longest that something is waited for, and that a test of many processes takes on a busy machine, ms. */
 const BOUND = { timeout: 60_000, interval: 5 };

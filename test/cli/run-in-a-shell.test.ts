@@ -6,8 +6,9 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest
 import { uniqueId } from "../../src/base/random.ts";
 import { sleep } from "../../src/base/wait.ts";
 import { type Client, openClient } from "../support/grpc.ts";
+import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
-import { type Beside, MAIN, onceward, startBeside } from "./process.ts";
+import { type Beside, onceward, startBeside } from "./process.ts";
 
 /** Longest that something is waited for, and that a test of many processes takes on a busy machine, ms. */
 const BOUND = { timeout: 60_000, interval: 5 };

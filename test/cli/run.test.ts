@@ -6,8 +6,9 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { uniqueId } from "../../src/base/random.ts";
 import { sleep } from "../../src/base/wait.ts";
 import { type Client, openClient } from "../support/grpc.ts";
+import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
-import { type Beside, type Ended, MAIN, onceward, startBeside } from "./process.ts";
+import { type Beside, type Ended, onceward, startBeside } from "./process.ts";
 
 /** Longest that something is waited for, and that a test of many processes takes on a busy machine, ms. */
 const BOUND = { timeout: 60_000, interval: 5 };
@@ -125,7 +126,7 @@ describe("onceward run", TIME, () => {
 
   it.each([
     ["no-such-command", 127],
-    [join(MAIN, "..", "..", "package.json"), 126],
+    [join(import.meta.dirname, "../../package.json"), 126],
   ])("gives the attempt up when there is no running %s", async (command, code) => {
     const key = uniqueId();
     const { stderr, ...ended } = await run(key, "--", command);

@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { MAIN, onceward } from "./process.ts";
+import { MAIN } from "../support/program.ts";
+import { onceward } from "./process.ts";
 
 describe("onceward serve", () => {
   let folder: string;

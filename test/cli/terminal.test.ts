@@ -3,7 +3,8 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { bodyFor, commandOutputFor, textFor } from "../../src/cli/terminal.ts";
 import { openClient } from "../support/grpc.ts";
-import { type Beside, MAIN, startBeside } from "./process.ts";
+import { MAIN } from "../support/program.ts";
+import { type Beside, startBeside } from "./process.ts";
 
 /** Sets the window title, clears the screen with a C1 control, returns the cursor and reverses the text. */
 const HOSTILE = "a\u001b]0;title\u0007\u009b2J\r\u202ez";

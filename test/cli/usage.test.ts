@@ -3,7 +3,8 @@ import { createServer } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
 import { COMMANDS } from "../../src/cli/commands.ts";
-import { type Beside, MAIN, onceward, startBeside } from "./process.ts";
+import { MAIN } from "../support/program.ts";
+import { type Beside, onceward, startBeside } from "./process.ts";
 
 /** Answers nothing: whatever is asked of it runs into its deadline. */
 async function listenSilently() {

@@ -7,9 +7,10 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { buildConsole } from "../../scripts/support/console-bundle.ts";
 import { ROUTES } from "../../src/server/http/rpc-routes.ts";
 import { openService } from "../support/guarded.ts";
+import { MAIN } from "../support/program.ts";
 import { accessFileText, ENTRIES, TOKENS } from "../support/secured.ts";
 import { freshFolder, spawnSidecar } from "../support/sidecar.ts";
-import { addUnknown, flaws, type Lab, launchChromium, MAIN, openTab, startConsole, startLab } from "./lab.ts";
+import { addUnknown, flaws, type Lab, launchChromium, openTab, startConsole, startLab } from "./lab.ts";
 import { User } from "./user.ts";
 
 const address = { namespace: "payments", operation: "charge", key: "bulk-0" };

@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
+import { MAIN } from "../support/program.ts";
 import { startProcess } from "../support/sidecar.ts";
-import { launchChromium, MAIN, openTab } from "./lab.ts";
+import { launchChromium, openTab } from "./lab.ts";
 import { User } from "./user.ts";
 
 it("onceward demo --console serves an incident until Ctrl-C, then cleans up", { timeout: 240_000 }, async () => {

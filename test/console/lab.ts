@@ -1,4 +1,5 @@
 /** A sidecar with its console, and Chromium to use it. Also used by the screenshot script and the benchmark. */
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import axe from "axe-core";
@@ -6,10 +7,9 @@ import { type Browser, type BrowserContextOptions, chromium, type Page } from "p
 import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { openTargets } from "../../examples/webhooks/incident-targets.ts";
 import type { CallSidecar } from "../../src/cli/sidecar.ts";
+import { MAIN } from "../support/program.ts";
 import { freshFolder, startProcess } from "../support/sidecar.ts";
 import { findTool } from "../support/tools.ts";
-
-export const MAIN = join(import.meta.dirname, "../../src/main.ts");
 
 export function launchChromium(): Promise<Browser> {
   const args = ["--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost", "--no-proxy-server"];

@@ -5,8 +5,9 @@ import { promisify } from "node:util";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { stageIncident } from "../../examples/webhooks/incident.ts";
+import { MAIN } from "../support/program.ts";
 import { RedisServer } from "../support/redis-server.ts";
-import { awkward, flaws, type Lab, launchChromium, MAIN, openTab, pagesOf, settled, startLab } from "./lab.ts";
+import { awkward, flaws, type Lab, launchChromium, openTab, pagesOf, settled, startLab } from "./lab.ts";
 import { User } from "./user.ts";
 
 const namespace = "payments";

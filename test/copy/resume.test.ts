@@ -7,7 +7,7 @@ import { abortCopy, copyStore } from "../../src/store/copy/copy.ts";
 import { CopyInterrupted, type CopySource, type CopyTarget } from "../../src/store/copy/port.ts";
 import { LANES } from "../../src/store/redis/cluster/lanes.ts";
 import { Server } from "../../src/store/redis/copy/server.ts";
-import { MAIN } from "../cli/process.ts";
+import { MAIN } from "../support/program.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { spawnSidecar } from "../support/sidecar.ts";
 import {

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from "vitest";
-import { MAIN } from "../cli/process.ts";
 import { countReplays, folder, readySidecar, redis, runEffects } from "../copy/lab.ts";
+import { MAIN } from "../support/program.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { page, run } from "./followed.ts";
 

@@ -3,7 +3,7 @@ import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
-import { COMPILE_CACHE } from "../support/compile-cache.ts";
+import { COMPILE_CACHE } from "../support/program.ts";
 import type { Charge, Step } from "./charge.ts";
 
 const PROGRAM = fileURLToPath(new URL("charge.ts", import.meta.url));

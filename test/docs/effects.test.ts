@@ -5,6 +5,7 @@ import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { POLICIES } from "../../src/config/settings.ts";
 import { DAY } from "../support/commands.ts";
 import { type DatabaseKind, type RunningDatabase, startDatabase } from "../support/database.ts";
+import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../support/sidecar.ts";
 import { openSql, type Sql } from "../support/sql.ts";
 import { Caller } from "./callers.ts";
@@ -134,7 +135,7 @@ describe.each(DATABASES)("an effect beside its row in %s", { timeout: TEST_MS_MA
 
   it("happens again after `onceward forget` and the DELETE that it prints, and not before", async () => {
     const forget = async () => {
-      const args = ["src/main.ts", "forget", `${kind}-again`, "--operation", "charge", "--reason", "a test", "--json"];
+      const args = [MAIN, "forget", `${kind}-again`, "--operation", "charge", "--reason", "a test", "--json"];
       return JSON.parse(await run(process.execPath, args, { ONCEWARD_ADDRESS: sidecar.ready.listen }));
     };
     expect(await toItsEnd(of("again", "one"))).toBe("stored one");

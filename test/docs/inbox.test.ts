@@ -3,6 +3,7 @@ import { createServer } from "node:http";
 import { DatabaseSync } from "node:sqlite";
 import { json } from "node:stream/consumers";
 import { expect, it, onTestFinished } from "vitest";
+import { MAIN } from "../support/program.ts";
 import { freePort } from "../support/redis-server.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
@@ -71,7 +72,7 @@ it("processes a repeated event once, and once more per replay run", { timeout: 1
     ONCEWARD_STORE: `embedded:${folder.path}/store`,
   });
   const inbox = (...args: readonly string[]) =>
-    run(process.execPath, ["src/main.ts", "inbox", ...args], { ONCEWARD_ADDRESS: ready.listen });
+    run(process.execPath, [MAIN, "inbox", ...args], { ONCEWARD_ADDRESS: ready.listen });
   const poll = () => expect.poll(target.state, { timeout: 60_000 });
 
   await inbox("enqueue", "credits", "first", "--body", '{"cents":100}');

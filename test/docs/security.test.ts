@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, it, onTestFinished } from "vitest";
-import { MAIN } from "../cli/process.ts";
+import { MAIN } from "../support/program.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { linesOf, page } from "./followed.ts";
 

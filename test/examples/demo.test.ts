@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { FAULT_NAMES } from "../../examples/webhooks/faults.ts";
-import { type Beside, type Ended, MAIN, onceward, startBeside } from "../cli/process.ts";
+import { type Beside, type Ended, onceward, startBeside } from "../cli/process.ts";
+import { MAIN } from "../support/program.ts";
 import { startCareless } from "./careless-sidecar.ts";
 
 /** Starts some fifty processes; on a busy two-core machine that can take a minute. */

@@ -1,4 +1,5 @@
 /** Sidecars to call: in this process over a store of the test's, or as processes of their own. */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,11 +10,9 @@ import type { Policies } from "../../src/config/settings.ts";
 import { startGrpcServer } from "../../src/server/grpc/server.ts";
 import type { IdempotencyStore, LeaseStore } from "../../src/store/port.ts";
 import type { Logger } from "../../src/telemetry/logger.ts";
-import { COMPILE_CACHE } from "./compile-cache.ts";
 import { openClient } from "./grpc.ts";
+import { COMPILE_CACHE, MAIN } from "./program.ts";
 import { serviceOver } from "./service.ts";
-
-const MAIN = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
 
 interface Given {
   /** Settings, as variables. */

@@ -1,4 +1,5 @@
 /** An injector as its pod starts it, from what the chart renders: files, a process, and the calls of an API server. */
+
 import { once } from "node:events";
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { request as httpsRequest } from "node:https";
@@ -6,10 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TLSSocket } from "node:tls";
 import { fileURLToPath } from "node:url";
+import { MAIN } from "../../support/program.ts";
 import { spawnSidecar, startProcess } from "../../support/sidecar.ts";
 import { type Charts, type Manifest, only } from "./helm.ts";
 
-const MAIN = fileURLToPath(new URL("../../../src/main.ts", import.meta.url));
 const COMMAND = [process.execPath, MAIN, "inject"] as const;
 type CommandLine = readonly [string, ...string[]];
 const WITHOUT_IPV6 = fileURLToPath(new URL("./without-ipv6.py", import.meta.url));

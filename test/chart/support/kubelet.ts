@@ -1,11 +1,10 @@
 /** Runs the containers of a rendered pod as local processes, with their arguments, environment and mounted files. */
+
 import { mkdirSync, mkdtempSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { MAIN } from "../../support/program.ts";
 import { type RunningSidecar, spawnSidecar, startProcess } from "../../support/sidecar.ts";
 import type { Manifest } from "./helm.ts";
-
-const MAIN = fileURLToPath(new URL("../../../src/main.ts", import.meta.url));
 
 /** The keys of Secrets and ConfigMaps, by the object's name. */
 export type Objects = Readonly<Record<string, Readonly<Record<string, string>>>>;

@@ -1,6 +1,8 @@
 /** What an adapter does with single records. The cases run concurrently, each in a partition or topic of its own. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
+import { MAIN } from "../../support/program.ts";
 import { spawnSidecar } from "../../support/sidecar.ts";
 import { CALLER_SPAN, trace } from "../../support/traced.ts";
 import { eventually } from "../lab.ts";
@@ -141,15 +143,7 @@ export function deadLetterCases(context: Context): void {
     expect(await rows(/^recovered/)).toEqual([]);
     const address = ["-o", `${topicOf("held")}/${topicOf("held")}`, dead.headers?.["idempotency-key"] ?? ""];
     await eventually(async () => {
-      const command = [
-        process.execPath,
-        "src/main.ts",
-        "resolve",
-        "--retry",
-        "--reason",
-        "checked",
-        ...address,
-      ] as const;
+      const command = [process.execPath, MAIN, "resolve", "--retry", "--reason", "checked", ...address] as const;
       const resolve = spawnSidecar({ ONCEWARD_ADDRESS: lab.address }, command);
       expect((await resolve.exited).code, resolve.stdout() + resolve.stderr()).toBe(0);
     });
