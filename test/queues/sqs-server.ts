@@ -24,6 +24,13 @@ const COUNTS = [
 export const strings = (values: Readonly<Record<string, string>>) =>
   Object.fromEntries(Object.entries(values).map(([name, StringValue]) => [name, { DataType: "String", StringValue }]));
 
+/** A message as SNS delivers it by default. No two envelopes are the same. */
+export function envelope(Message: string, attributes: Record<string, string> = {}, MessageId = randomUUID()): string {
+  const entries = Object.entries(attributes).map(([name, Value]) => [name, { Type: "String", Value }]);
+  const from = { Type: "Notification", TopicArn: "arn:aws:sns:us-east-1:000000000000:orders", MessageId };
+  return JSON.stringify({ ...from, Message, Signature: randomUUID(), MessageAttributes: Object.fromEntries(entries) });
+}
+
 export async function startSqs() {
   const folder = freshFolder();
   const [port] = await freePorts(1);

@@ -12,6 +12,7 @@ import { describeFaults } from "./faults.ts";
 import { eventually } from "./lab.ts";
 import { PROGRAMS } from "./programs.ts";
 import { failing, type Start, startAdapter } from "./sqs-adapter.ts";
+import { describeSqsCases } from "./sqs-cases.ts";
 import { type Sqs, type SqsQueue, startSqs, strings } from "./sqs-server.ts";
 
 const folder = freshFolder();
@@ -108,7 +109,7 @@ describe.concurrent("the SQS adapter", () => {
     await queue.sendOne("reused", keyed("good"));
     const consumer = start(queue, options);
     expect(await consumer.drain()).toEqual([]);
-    expect(await deadLettersOf(queue)).toEqual([
+    expect(await deadLettersOf(queue)).toMatchObject([
       { body: "fatal", tenant: "a", "idempotency-key": "fatal", ...reason(/^FAILED: no such order \?x{900,999}$/) },
       { body: "reused", "idempotency-key": "good", ...reason(/^MISMATCH: /) },
       { body: "throws", tenant: "a", "idempotency-key": "throws", ...reason(/^UNRESOLVED: last error: bad row; /) },
@@ -152,7 +153,7 @@ describe.concurrent("the SQS adapter", () => {
     const stuck = start(open, { ...inOrder(), holdForMs: 1000 }).drain();
     expect(await start(queue, { ...inOrder(), concurrency: 1 }).drain()).toEqual(["1", "2", "3"]);
     expect(await stuck).toEqual([]);
-    expect(await deadLettersOf(open)).toEqual([
+    expect(await deadLettersOf(open)).toMatchObject([
       { body: "2", "idempotency-key": expect.any(String), ...reason(/^GAP: /) },
     ]);
   });
@@ -184,33 +185,11 @@ describe.concurrent("the SQS adapter", () => {
     expect(await queue.countDeadLetters()).toBe(1);
   });
 
-  it.each(["DeleteMessageCommand", "ReceiveMessageCommand"])("survives a failed %s", async (command) => {
+  it.each(["DeleteMessageBatchCommand", "ReceiveMessageCommand"])("survives a failed %s", async (command) => {
     const queue = await queueWith(["a"]);
     let calls = 0;
     const consumer = start(queue, { sqs: failing(sqs.connect(), command, () => calls++ === 0) });
     expect([await consumer.drain(), consumer.warnings]).toEqual([["a"], [expect.stringContaining("SQS is down")]]);
-  });
-
-  it("leaves a message without room for attributes to the redrive policy", async () => {
-    const queue = await sqs.createQueue({ maxReceiveCount: 2 });
-    const full = Object.fromEntries(Array.from({ length: 9 }, (_, n) => [`a${n}`, "x"]));
-    await queue.sendOne("a", { MessageAttributes: strings(full) });
-    await start(queue, { effect: throwsFor("a", new Fatal("no")) }).drain();
-    expect(await deadLettersOf(queue)).toEqual([{ body: "a", ...full }]);
-  });
-
-  it("leaves a message that its attributes would make too large to the redrive policy", async () => {
-    const queue = await queueWith(["a"], { maxReceiveCount: 1 });
-    // Unlike AWS, ElasticMQ does not count attributes towards the size.
-    const client = failing(
-      sqs.connect(),
-      "SendMessageCommand",
-      () => true,
-      "Message must be shorter than 262144 bytes",
-    );
-    const consumer = start(queue, { sqs: client, effect: throwsFor("a", new Fatal("no")) });
-    await consumer.drain();
-    expect(consumer.warnings.join()).toContain("left to the redrive policy");
   });
 
   it("passes dead letters to a function, or stops", async () => {
@@ -220,8 +199,9 @@ describe.concurrent("the SQS adapter", () => {
     expect(await queue.backlog()).toBe(1);
     const letters: unknown[] = [];
     await start(queue, { effect, deadLetters: ({ Body }, why) => letters.push({ Body, ...why }) }).drain();
+    const headers = expect.objectContaining({ "onceward-operation": queue.name, ...reason(/^FAILED: /) });
     expect(letters).toEqual([
-      { Body: "a", key: expect.any(String), reason: expect.stringMatching(/^FAILED: .*order/) },
+      { Body: "a", key: expect.any(String), reason: expect.stringMatching(/^FAILED: .*order/), headers },
     ]);
   });
 
@@ -264,6 +244,8 @@ describe.concurrent("the SQS adapter", () => {
     expect(await start(queue).drain()).toEqual(["2"]);
   });
 });
+
+describeSqsCases(() => ({ sqs, onceward }));
 
 it("continues a message's trace, with and without OpenTelemetry", async () => {
   const traced = async (effect: NonNullable<Start["effect"]>) => {

@@ -12,12 +12,17 @@ const COMPLETE_MS_MAX = 30_000;
 /** Between two tries of it that were answered at once, ms. */
 const AGAIN_MS = 100;
 
+/** Called when a Complete has failed. It pauses and resolves to true to have the call sent again. */
+export type RetryComplete = (error: OncewardError) => Promise<boolean>;
+
 /** An attempt that ends. */
 export interface Ending {
   readonly client: IdempotencyCalls;
   readonly address: Address;
   readonly attempt: Attempt;
   readonly tombstoneRetentionMs: number | undefined;
+  /** Extends the retries beyond 30 s. */
+  readonly retryComplete?: RetryComplete | undefined;
 }
 
 /**
@@ -33,16 +38,17 @@ export async function completed(ending: Ending, options: CompleteOptions): Promi
     try {
       return await client.complete(address, asked);
     } catch (error) {
-      if (!(error instanceof OncewardError) || error.reason === "PERMISSION_DENIED") throw error;
+      if (!(error instanceof OncewardError)) throw error;
       const passing = isTransient(error);
-      if (passing && performance.now() > until) {
+      const less = passing || error.reason === "PERMISSION_DENIED" ? undefined : withLess(asked);
+      asked = less ?? asked;
+      if (less !== undefined || (await ending.retryComplete?.(error))) continue;
+      if (!passing) throw error;
+      if (performance.now() > until) {
         backlogOf(client)?.add(lateComplete(address, asked), error);
         throw error;
       }
-      const next = passing ? asked : withLess(asked);
-      if (next === undefined) throw error;
-      if (passing) await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
-      asked = next;
+      await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
     }
   }
 }

@@ -3,26 +3,28 @@
 import { createHash } from "node:crypto";
 import type { Ordering } from "./arguments.ts";
 import type { Ask } from "./ask.ts";
+import { Breaker } from "./breaker.ts";
 import { messageOf, OncewardError, type Violation } from "./errors.ts";
 import { fingerprintsOf } from "./fingerprint.ts";
-import { isClosed, withRetries } from "./handle.ts";
+import { completeRetries, handleOnce, hasThrown, isClosed, pause, pauseFor, withRetries } from "./handle.ts";
 import { idText, type OnceOptions } from "./once.ts";
 import type { OnceAttempt } from "./once-attempt.ts";
+import { NotRun, notRun } from "./once-errors.ts";
 import type { Onceward } from "./onceward.ts";
 import { brand } from "./shared.ts";
 import { inTraceOf } from "./trace.ts";
-import type { Handled } from "./verdict.ts";
+import { DELAY_MS_MIN, type Handled, handled, type Later, later, ofNotRun } from "./verdict.ts";
 
 type Id = string | number | bigint;
 type Shared = "namespace" | "repeatable" | "owner" | "leaseMs" | "retentionMs" | "timeoutMs";
 
 /** Options that `once` also has mean the same. If a function of the message throws, the message is dead-lettered. */
 export interface ConsumerOptions<Message> extends Pick<OnceOptions, Shared> {
-  /** Default: the attribute `idempotency-key`, or else the broker's id of the message. */
+  /** Default: the attribute `idempotency-key` in any letter case, or else the broker's id of the message. */
   readonly key?: ((message: Message) => Id) | undefined;
   /** Default: the name of the queue. */
   readonly operation?: string | undefined;
-  /** Default: the raw body. Return undefined for no fingerprint. */
+  /** Default: the raw body, without an SNS envelope. Return undefined for no fingerprint. */
   readonly fingerprint?: ((message: Message) => unknown) | undefined;
   readonly stream?: string | ((message: Message) => Id) | undefined;
   readonly ordering?: ((message: Message) => Ordering) | undefined;
@@ -52,9 +54,23 @@ export interface Decision extends DeadLetter {
 export interface Delivery<Message> {
   readonly message: Message;
   readonly body: string;
-  /** Used unless the options or the headers give a key. */
-  readonly brokerKey: string | undefined;
+  /** The default key. */
+  readonly key: string | undefined;
+  /** The default key and fingerprint that release 0.1.0 used for this message. */
+  readonly released: Pick<Delivery<Message>, "key" | "body">;
+  /** Where the producer sent the message, as JSON. */
+  readonly origin: string;
   header(name: string): string | undefined;
+}
+
+/** How an adapter holds a message. */
+export interface Holding {
+  /** Ends the retries, but not a running effect or the retries of its Complete. */
+  readonly signal: AbortSignal;
+  /** Aborts when the consumer stops, which also ends the retries of a Complete. */
+  readonly stopping: AbortSignal;
+  /** Lets other messages run during a pause. Resolves to false if the message must not continue. */
+  idle(pausing: Promise<boolean>): Promise<boolean>;
 }
 
 /** A queue consumer cannot continue. Messages that it has not finished stay on the broker. */
@@ -64,12 +80,17 @@ export class ConsumerStopped extends Error {
 brand(ConsumerStopped, "ConsumerStopped");
 
 export const KEY_HEADER = "idempotency-key";
-export const REASON_HEADER = "onceward-reason";
+export const ORIGIN_HEADER = "onceward-origin";
+const REASON_HEADER = "onceward-reason";
+const RECORD_KEY_HEADER = "onceward-key";
+const OPERATION_HEADER = "onceward-operation";
+const OWN_HEADERS = new Set([REASON_HEADER, ORIGIN_HEADER, RECORD_KEY_HEADER, OPERATION_HEADER]);
 
 const DEFAULTS = { maxAttempts: 10, tombstoneRetentionMs: 30 * 86_400_000 };
 const BYTES_MAX = { key: 512, operation: 128, stream: 256 };
 const REASON_LENGTH_MAX = 1000;
 const WARNING_INTERVAL_MS = 60_000;
+const BREAKER_POLL_MS = 250;
 /** The fields of a call whose values come from the message. */
 const FROM_MESSAGE = /^(address\.(key|stream)|ordering\.(sequence|epoch|tiebreak))$/;
 
@@ -81,17 +102,36 @@ interface Setup<Message> {
   readonly warn: (text: string) => void;
 }
 
+/** One message on its way through `handle`. */
+interface Call<Message> {
+  readonly message: Message;
+  readonly key: string;
+  readonly options: OnceOptions;
+  readonly holding: Holding;
+}
+
+interface Ended {
+  readonly verdict: Handled;
+  readonly hasRun: boolean;
+  /** The effect's last error. The sidecar does not store one that left the outcome unknown. */
+  readonly thrown: string;
+}
+
 export class Consumer<Message> {
   readonly #setup: Setup<Message>;
   readonly #operation: string;
   /** The options that are the same for every message. */
   readonly #fixed: OnceOptions;
+  readonly #breaker: Breaker;
+  /** The records whose effect is running, or whose outcome the sidecar has not stored yet. */
+  readonly #running = new Set<string>();
   #warnedAt = Number.NEGATIVE_INFINITY;
 
   constructor(setup: Setup<Message>) {
     const { key, operation, fingerprint, stream, ordering, ask, ...fixed } = setup.options;
     const { maxAttempts = DEFAULTS.maxAttempts, tombstoneRetentionMs = DEFAULTS.tombstoneRetentionMs } = fixed;
     this.#setup = setup;
+    this.#breaker = new Breaker(setup.warn);
     this.#operation = shortened(operation ?? setup.queueName, "operation");
     this.#fixed = { ...fixed, maxAttempts, tombstoneRetentionMs };
   }
@@ -110,28 +150,114 @@ export class Consumer<Message> {
     return [...problems, ...others.map(({ field, problem }) => `${field} ${problem}`)];
   }
 
-  /** Processes a message. The signal ends the retries, but not a running effect. @throws {ConsumerStopped} */
-  async decide(delivery: Delivery<Message>, signal: AbortSignal): Promise<Decision> {
-    const { onceward, apply } = this.#setup;
+  /** Processes a message. @throws {ConsumerStopped} */
+  async decide(delivery: Delivery<Message>, holding: Holding): Promise<Decision> {
+    const { message, released } = delivery;
+    const { key: keyOf, fingerprint: fingerprintOf } = this.#setup.options;
     let key = "";
     let options: OnceOptions;
     try {
-      const chosen = this.#setup.options.key;
-      key = nameOf(chosen ? chosen(delivery.message) : (delivery.header(KEY_HEADER) ?? delivery.brokerKey), "key");
+      key = nameOf(keyOf ? keyOf(message) : delivery.key, "key");
       options = this.#optionsOf(delivery);
     } catch (error) {
       return { action: "dead", key, reason: reasonOf("BAD_MESSAGE", error) };
     }
-    let thrown = "";
-    const onRetry = ({ outcome, error }: Handled) => {
-      if (outcome === "unknown") thrown = `last error: ${messageOf(error)}; `;
-      if (outcome === "inProgress" || performance.now() - this.#warnedAt < WARNING_INTERVAL_MS) return;
-      this.#warnedAt = performance.now();
-      this.#setup.warn(`retrying the message ${JSON.stringify(key)}: ${reasonOf(outcome, error)}`);
+    const call = { message, key, options, holding };
+    const isSameBody = fingerprintOf !== undefined || released.body === delivery.body;
+    const earlier = {
+      ...call,
+      key: keyOf || !released.key ? key : shortened(released.key, "key"),
+      options: isSameBody ? options : { ...options, fingerprint: released.body },
     };
-    const tryOnce = () => onceward.handle(this.#operation, key, (attempt) => apply(delivery.message, attempt), options);
-    const retries = { ...options, retryForMs: Number.POSITIVE_INFINITY, signal, onRetry };
-    return this.#decision(key, await inTraceOf(delivery.header, () => withRetries(tryOnce, retries)), thrown);
+    return inTraceOf(delivery.header, async () => {
+      if (earlier.key !== key) {
+        const decision = await this.#continueReleased(earlier);
+        if (decision !== undefined) return decision;
+      }
+      const ended = await this.#handle(call);
+      // The record may have the fingerprint of release 0.1.0.
+      const mayBeReleased = !isSameBody && !ended.hasRun && ended.verdict.outcome === "mismatch";
+      return this.#decision(key, mayBeReleased ? await this.#handle({ ...earlier, key }) : ended);
+    });
+  }
+
+  /** The headers that a copy of the message gains, in order of priority. */
+  headersOf(delivery: Delivery<Message>, { action, key, reason }: Decision): Record<string, string> {
+    // Without `key`, the record's key is the default key, or that of release 0.1.0 if the record is that old.
+    const defaultKey = (!this.#setup.options.key && key) || shortened(delivery.key ?? "", "key");
+    const record = action === "dead" && { [RECORD_KEY_HEADER]: key, [OPERATION_HEADER]: this.#operation };
+    const all = { [KEY_HEADER]: defaultKey, [REASON_HEADER]: reason, [ORIGIN_HEADER]: delivery.origin, ...record };
+    return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== ""));
+  }
+
+  /** Whether a copy drops this header. Another spelling of the key's name stays if `key` may read it. */
+  isReplaced(name: string): boolean {
+    return OWN_HEADERS.has(name) || (this.#setup.options.key ? name : name.toLowerCase()) === KEY_HEADER;
+  }
+
+  /** Continues with the record that release 0.1.0 created for this message. Undefined if there is none. */
+  async #continueReleased(call: Call<Message>): Promise<Decision | undefined> {
+    const { key, options, holding } = call;
+    const address = { namespace: options.namespace, stream: options.stream, operation: this.#operation, key };
+    let isFound = false;
+    const get = async () => {
+      isFound = (await this.#setup.onceward.get(address)).kind === "found";
+      return handled("done", { action: "ack" });
+    };
+    const wait = (last: Later) => this.#wait(call, last);
+    const verdict = await withRetries(() => get().catch((error) => ofNotRun(notRun(error))), { ...holding, wait });
+    if (verdict.action !== "ack") return this.#decision("", { verdict, thrown: "" });
+    if (!isFound) return undefined;
+    const ended = await this.#handle(call);
+    return ended.verdict.outcome === "mismatch" ? undefined : this.#decision(key, ended);
+  }
+
+  async #handle(call: Call<Message>): Promise<Ended> {
+    const { onceward, apply } = this.#setup;
+    const { message, key, options, holding } = call;
+    const record = JSON.stringify([options.stream, key]);
+    const isHold = !options.repeatable && options.ask === undefined;
+    const retryComplete = completeRetries((verdict) => {
+      this.#warnOfRetry(key, verdict);
+      return pause(DELAY_MS_MIN, holding.stopping);
+    });
+    let [hasRun, thrown] = [false, ""];
+    const tryOnce = async () => {
+      // The message keeps its slot, so that a paused consumer receives no others.
+      while (!this.#breaker.admit(call)) {
+        if (!(await pause(BREAKER_POLL_MS, holding.signal))) return later("backingOff", "the consumer is paused");
+      }
+      let isRunning = false;
+      const effect = (attempt: OnceAttempt) => {
+        hasRun = isRunning = true;
+        this.#running.add(record);
+        return apply(message, attempt);
+      };
+      // After an outage, the Begin of a duplicate could overtake the first delivery's Complete.
+      const verdict = this.#running.has(record)
+        ? later("inProgress", new NotRun("inProgress"))
+        : await handleOnce(onceward, { operation: this.#operation, key, effect, options, retryComplete });
+      if (isRunning) this.#running.delete(record);
+      if (!isRunning) this.#breaker.skipped(call);
+      else if (verdict.outcome === "done") this.#breaker.succeeded();
+      else if (isHold && hasThrown(verdict)) this.#breaker.failed(call);
+      if (verdict.outcome === "unknown") thrown = `last error: ${messageOf(verdict.error)}; `;
+      return verdict;
+    };
+    const wait = (last: Later) => this.#wait(call, last);
+    const verdict = await withRetries(tryOnce, { ...options, signal: holding.signal, wait });
+    return { verdict, hasRun, thrown };
+  }
+
+  #wait({ key, holding }: Call<Message>, verdict: Later): Promise<boolean> {
+    this.#warnOfRetry(key, verdict);
+    return holding.idle(pauseFor(verdict.delayMs, holding.signal));
+  }
+
+  #warnOfRetry(key: string, { outcome, error }: Later): void {
+    if (outcome === "inProgress" || performance.now() - this.#warnedAt < WARNING_INTERVAL_MS) return;
+    this.#warnedAt = performance.now();
+    this.#setup.warn(`retrying the message ${JSON.stringify(key)}: ${reasonOf(outcome, error)}`);
   }
 
   #optionsOf({ message, body }: Delivery<Message>): OnceOptions {
@@ -148,8 +274,7 @@ export class Consumer<Message> {
     };
   }
 
-  /** `thrown` is the effect's last error. The sidecar does not store one that left the outcome unknown. */
-  #decision(key: string, verdict: Handled, thrown: string): Decision {
+  #decision(key: string, { verdict, thrown }: Omit<Ended, "hasRun">): Decision {
     const { action, outcome, error } = verdict;
     if (isClosed(verdict)) throw new ConsumerStopped("the onceward client was closed", { cause: error });
     if (action === "dead" && outcome === "refused") {

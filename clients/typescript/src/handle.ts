@@ -1,19 +1,20 @@
 /** Runs the effect of a queue message, and retries it in process on request. */
 
 import { setTimeout as sleep } from "node:timers/promises";
+import type { RetryComplete } from "./complete.ts";
 import { OncewardError } from "./errors.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { isOfInnerRun } from "./inner-runs.ts";
 import { force } from "./lazy.ts";
 import { type OnceCall, type OnceOptions, once } from "./once.ts";
-import { NotRun, NotStored } from "./once-errors.ts";
-import { DELAY_MS_MIN, type Handled, handled, later, ofEffect, ofNotRun, ofStoring } from "./verdict.ts";
+import { NotRun, NotStored, notStored } from "./once-errors.ts";
+import { DELAY_MS_MIN, type Handled, handled, type Later, later, ofEffect, ofNotRun, ofStoring } from "./verdict.ts";
 
 export interface HandleOptions extends OnceOptions {
   /**
    * Retries in process instead of returning `later`, for this long (`Infinity` is allowed) or until `signal` aborts.
    * A `gap` is returned immediately. An effect that throws is retried with backoff if it is `repeatable` or has `ask`,
-   * and is `dead` otherwise. Default: no retries.
+   * and is `dead` otherwise. Once the outcome is known, only the call that stores it is retried. Default: no retries.
    */
   readonly retryForMs?: number | undefined;
 }
@@ -27,11 +28,16 @@ export async function handle(client: IdempotencyCalls, call: OnceCall<unknown>):
   if (typeof retryForMs !== "number" || !(retryForMs >= 0)) {
     return ofNotRun(new NotRun("refused", { cause: "retryForMs must be a number of milliseconds, 0 or more" }));
   }
-  const tryOnce = () => handleOnce(client, { ...call, options });
-  return retryForMs === 0 ? tryOnce() : withRetries(tryOnce, { ...options, retryForMs });
+  if (retryForMs === 0) return handleOnce(client, { ...call, options });
+  const deadline = performance.now() + retryForMs;
+  const wait = async (ms: number) => performance.now() + ms <= deadline && pauseFor(ms, options.signal);
+  const retryComplete = completeRetries(() => wait(DELAY_MS_MIN));
+  const tryOnce = () => handleOnce(client, { ...call, options, retryComplete });
+  return withRetries(tryOnce, { ...options, wait: ({ delayMs }) => wait(delayMs) });
 }
 
-async function handleOnce(client: IdempotencyCalls, call: OnceCall<unknown>): Promise<Handled> {
+/** One try of `handle`. */
+export async function handleOnce(client: IdempotencyCalls, call: OnceCall<unknown>): Promise<Handled> {
   /** The error of the effect, and whether that of a `once` within it. */
   let thrown: { readonly error: unknown; readonly isInner: boolean } | undefined;
   const effect: OnceCall<void>["effect"] = async (attempt) => {
@@ -54,16 +60,16 @@ async function handleOnce(client: IdempotencyCalls, call: OnceCall<unknown>): Pr
   }
 }
 
+/** Pauses after a verdict. Resolves to false to end the retries. */
+type Wait = (verdict: Later) => Promise<boolean>;
+
 interface Retries extends Pick<OnceOptions, "repeatable" | "ask" | "signal"> {
-  readonly retryForMs: number;
-  /** Called before each pause. */
-  readonly onRetry?: (verdict: Handled) => void;
+  readonly wait: Wait;
 }
 
 /** Repeats `tryOnce` while its verdict is `later` and a retry can help. Resolves to the last verdict. */
 export async function withRetries(tryOnce: () => Promise<Handled>, retries: Retries): Promise<Handled> {
-  const { repeatable, ask, signal } = retries;
-  const deadline = performance.now() + retries.retryForMs;
+  const { repeatable, ask, signal, wait } = retries;
   let backoffMs = DELAY_MS_MIN;
   for (;;) {
     const verdict = await tryOnce();
@@ -75,11 +81,21 @@ export async function withRetries(tryOnce: () => Promise<Handled>, retries: Retr
       backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX);
     }
     const last = later(outcome, error, delayMs);
-    if (performance.now() + delayMs > deadline) return last;
-    retries.onRetry?.(last);
-    // A long delay is taken in steps: the sidecar reports what is left, and an operator may have ended it.
-    if (!(await pause(Math.min(delayMs, BACKOFF_MS_MAX), signal))) return last;
+    if (!(await wait(last))) return last;
   }
+}
+
+/** Keeps retrying a Complete: after an outage, a new Begin would find the lease lapsed and the outcome unknown. */
+export function completeRetries(wait: Wait): RetryComplete {
+  return async (error) => {
+    const verdict = ofStoring(notStored(error, undefined));
+    return verdict.action === "later" && !isClosed(verdict) && wait(verdict);
+  };
+}
+
+/** A long delay is taken in steps: the sidecar reports what is left, and an operator may have ended it. */
+export function pauseFor(delayMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+  return pause(Math.min(delayMs, BACKOFF_MS_MAX), signal);
 }
 
 /** Resolves to false as soon as the signal aborts. */
@@ -88,7 +104,7 @@ export function pause(ms: number, signal: AbortSignal | undefined): Promise<bool
 }
 
 /** Whether the effect threw, as opposed to the sidecar returning an outcome that this client does not know. */
-function hasThrown({ outcome, error }: Handled): boolean {
+export function hasThrown({ outcome, error }: Handled): boolean {
   return outcome === "unknown" && !(error instanceof NotRun && error.outcome === "unknown");
 }
 

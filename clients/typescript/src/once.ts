@@ -43,7 +43,7 @@ export interface OnceOptions<Result = unknown> extends Omit<RunOptions, "fingerp
 }
 
 /** One call of `once`. */
-export interface OnceCall<T> {
+export interface OnceCall<T> extends Pick<RunHooks, "retryComplete"> {
   readonly operation: string;
   readonly key: string;
   readonly effect: (attempt: OnceAttempt) => Promise<T> | T;
@@ -90,6 +90,7 @@ export async function onceStored(client: IdempotencyCalls, call: StoredCall): Pr
     endsLease: (error) => scope.canRetry && ask === undefined && !(error instanceof StillRunning),
     releases: (error) => scope.canRetry && error !== undefined && error === scope.mismatch,
     defer: undefined,
+    retryComplete: call.retryComplete,
   };
   let hasRun = false;
   const effect: Effect = async (context) => {

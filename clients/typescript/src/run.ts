@@ -50,7 +50,7 @@ export interface RunResult {
 }
 
 /** How `once` changes the end of a run. The fields are read after the effect has ended. */
-export interface RunHooks {
+export interface RunHooks extends Pick<Ending, "retryComplete"> {
   /** Whether an unknown outcome ends the lease instead of letting it expire. */
   endsLease(error?: unknown): boolean;
   /** Whether the error means that nothing was executed, so that the attempt is released. */
@@ -133,7 +133,7 @@ async function runOnce(
   const heartbeat = new AttemptHeartbeat({ client, address, attempt, signal });
   try {
     const running = { client, address, attempt, heartbeat, tombstoneRetentionMs, hooks };
-    return await noteInnerRuns(() => perform(running, effect));
+    return await noteInnerRuns(() => perform({ ...running, retryComplete: hooks?.retryComplete }, effect));
   } finally {
     heartbeat.stop();
   }
@@ -202,7 +202,8 @@ async function perform(running: Running, effect: Effect): Promise<RunResult> {
   const succeeded = { kind: "succeeded", token: running.attempt.token, result } as const;
   const { hooks, heartbeat } = running;
   if (hooks?.defer !== undefined) {
-    hooks.defer(() => completed(running, succeeded).then(ignore, ignore));
+    // A commit hook must not block its commit for a whole outage.
+    hooks.defer(() => completed({ ...running, retryComplete: undefined }, succeeded).then(ignore, ignore));
     if (hooks.endsLease()) await heartbeat.endLease();
     return { result, replayed: false, resultOmitted: false, completion: undefined };
   }

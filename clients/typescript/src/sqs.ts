@@ -4,7 +4,7 @@ import type { Message, SQSClient } from "@aws-sdk/client-sqs";
 import { type Apply, Consumer, type ConsumerOptions, ConsumerStopped } from "./consumer.ts";
 import { messageOf } from "./errors.ts";
 import type { Onceward } from "./onceward.ts";
-import { isMissing, SqsQueue, visibilityOf } from "./sqs/queue.ts";
+import { describeQueue, isMissing, SqsQueue } from "./sqs/queue.ts";
 import { type DeadLetters, receiveAll } from "./sqs/receiver.ts";
 
 export interface SqsOptions extends ConsumerOptions<Message> {
@@ -13,7 +13,7 @@ export interface SqsOptions extends ConsumerOptions<Message> {
   readonly deadLetters: DeadLetters;
   /** Stops the consumer. It starts nothing new, and waits up to 10 s for running effects without aborting them. */
   readonly signal?: AbortSignal | undefined;
-  /** How many messages, or FIFO groups, are processed at a time. Default: 16. */
+  /** How many effects run at a time. A message that waits for a retry does not count. Default: 16. */
   readonly concurrency?: number | undefined;
   /** How long a message is retried in process before it returns to the queue. Default: 20 minutes. */
   readonly holdForMs?: number | undefined;
@@ -56,11 +56,18 @@ export async function consume(
 
   const unreadable = (url: string, cause: unknown) =>
     Promise.reject(new ConsumerStopped(`cannot use the queue ${url}: ${messageOf(cause)}`, { cause }));
-  const visibilitySeconds = await visibilityOf(sqs, queueUrl).catch((error) => unreadable(queueUrl, error));
+  const { arn, visibilitySeconds } = await describeQueue(sqs, queueUrl).catch((error) => unreadable(queueUrl, error));
   if (typeof deadLetters === "string" && deadLetters !== "stop") {
     // Other errors are ignored, because the consumer may only have permission to send to this queue.
-    await visibilityOf(sqs, deadLetters).catch((error) => isMissing(error) && unreadable(deadLetters, error));
+    const target = await describeQueue(sqs, deadLetters).catch((error) =>
+      isMissing(error) ? unreadable(deadLetters, error) : undefined,
+    );
+    if (arn !== undefined && target?.arn === arn) {
+      throw new ConsumerStopped(
+        `deadLetters is the consumer's own queue ${arn}, so copies would loop: use another queue`,
+      );
+    }
   }
   const queue = new SqsQueue({ sqs, url: queueUrl, visibilitySeconds, warn });
-  await receiveAll({ consumer, queue, queueUrl, deadLetters, concurrency, holdForMs, warn }, signal);
+  await receiveAll({ consumer, queue, queueUrl, queueName, deadLetters, concurrency, holdForMs, warn }, signal);
 }

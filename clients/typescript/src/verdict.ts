@@ -28,6 +28,8 @@ export type VerdictOutcome =
 /** The result of `handle`. `outcome` is not enumerable, so code that compares whole verdicts is unaffected by it. */
 export type Handled = Verdict & { readonly outcome: VerdictOutcome };
 
+export type Later = Extract<Handled, { readonly action: "later" }>;
+
 /** The delay where nothing better is known, ms. The next delivery is told how long the attempt may take. */
 export const DELAY_MS_MIN = 1000;
 
@@ -35,8 +37,8 @@ export function handled(outcome: VerdictOutcome, verdict: Verdict): Handled {
   return Object.defineProperty(verdict, "outcome", { value: outcome }) as Handled;
 }
 
-export function later(outcome: VerdictOutcome, error: unknown, delayMs = 0): Handled {
-  return handled(outcome, { action: "later", delayMs: Math.max(delayMs, DELAY_MS_MIN), error });
+export function later(outcome: VerdictOutcome, error: unknown, delayMs = 0): Later {
+  return handled(outcome, { action: "later", delayMs: Math.max(delayMs, DELAY_MS_MIN), error }) as Later;
 }
 
 /** A failure that is not recorded would hold up those behind it in a stream. */

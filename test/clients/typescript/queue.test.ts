@@ -1,11 +1,11 @@
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { withRetries } from "../../../clients/typescript/src/handle.ts";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { handle, withRetries } from "../../../clients/typescript/src/handle.ts";
 import {
   Fatal,
   type OnceOptions,
+  OncewardError,
   openOnceward,
   Retryable,
-  type Verdict,
 } from "../../../clients/typescript/src/index.ts";
 import { ofEffect } from "../../../clients/typescript/src/verdict.ts";
 import { SECOND } from "../../support/commands.ts";
@@ -71,15 +71,50 @@ describe("a message", () => {
 describe("retryForMs", () => {
   const retryForMs = Number.POSITIVE_INFINITY;
 
-  it("doubles the pause after each exception, and ends when the signal aborts", async () => {
-    const caller = new AbortController();
+  it("doubles the pause after each exception", async () => {
     const delays: number[] = [];
-    const onRetry = (verdict: Verdict) => {
-      if (verdict.action === "later" && delays.push(verdict.delayMs) === 2) caller.abort();
-    };
+    const wait = async ({ delayMs }: { delayMs: number }) => delays.push(delayMs) < 2;
     const fail = async () => ofEffect(new Error("connection reset"));
-    const verdict = await withRetries(fail, { repeatable: true, retryForMs, signal: caller.signal, onRetry });
+    const verdict = await withRetries(fail, { repeatable: true, wait });
     expect([verdict.action, verdict.outcome, delays]).toEqual(["later", "unknown", [1000, 2000]]);
+  });
+
+  it("ends when the signal aborts", async () => {
+    const caller = new AbortController();
+    const busy = () => {
+      setTimeout(() => caller.abort(), 50);
+      throw new Retryable("busy", { retryAfterMs: 60_000 });
+    };
+    const verdict = await lab.client.handle("apply", "aborted", busy, { retryForMs, signal: caller.signal });
+    expect([verdict.action, verdict.outcome]).toEqual(["later", "retryable"]);
+  });
+
+  it.each([
+    ["done", false, undefined],
+    ["done", true, undefined],
+    ["failed", false, new Fatal("no such order")],
+  ])("retries only Complete after the outcome %s (repeatable: %s)", async (outcome, repeatable, error) => {
+    let [begins, completes] = [0, 0];
+    const client: typeof lab.client = {
+      ...lab.client,
+      begin(...call) {
+        begins++;
+        return lab.client.begin(...call);
+      },
+      async complete(...call) {
+        if (++completes > 1) return lab.client.complete(...call);
+        // The outage outlasts the lease, and the 30 s for which once retries.
+        await lab.advance(60 * SECOND);
+        const now = performance.now.bind(performance);
+        const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + 60 * SECOND);
+        onTestFinished(() => clock.mockRestore());
+        throw new OncewardError("UNAVAILABLE", "the sidecar is down");
+      },
+    };
+    const effect = () => (error ? Promise.reject(error) : undefined);
+    const options = { retryForMs, repeatable };
+    const verdict = await handle(client, { operation: "apply", key: `${outcome}-${repeatable}`, effect, options });
+    expect([verdict.action, verdict.outcome, begins, completes]).toEqual(["ack", outcome, 1, 2]);
   });
 
   it("ends when the client is closed", async () => {

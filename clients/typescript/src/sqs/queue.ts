@@ -1,8 +1,9 @@
 /** The SQS calls of one consumer. It keeps every message that it has received invisible until it lets go of it. */
 
 import {
+  type BatchResultErrorEntry,
   ChangeMessageVisibilityBatchCommand,
-  DeleteMessageCommand,
+  DeleteMessageBatchCommand,
   GetQueueAttributesCommand,
   type Message,
   type MessageAttributeValue,
@@ -16,7 +17,7 @@ import { messageOf } from "../errors.ts";
 export const GAP_ATTRIBUTE = "onceward-gap-since";
 
 /** Limits of SQS. */
-const BATCH_MAX = 10;
+export const BATCH_MAX = 10;
 const ATTRIBUTES_MAX = 10;
 const WAIT_SECONDS = 20;
 const FORBIDDEN_CHARACTERS = /[^\t\n\r\x20-\u{d7ff}\u{e000}-\u{fffd}\u{10000}-\u{10ffff}]/gu;
@@ -27,18 +28,39 @@ const FORBIDDEN_CHARACTERS = /[^\t\n\r\x20-\u{d7ff}\u{e000}-\u{fffd}\u{10000}-\u
 const VISIBILITY_SECONDS = { min: 2, max: 30 };
 /** The SDK has no timeout by default. */
 const CALL_MS_MAX = 30_000;
+/** How long a delete waits for others to share its call. */
+const DELETE_WAIT_MS = 20;
 
 export const isFifo = (url: string): boolean => url.endsWith(".fifo");
 export const isMissing = (error: unknown): boolean => Object(error).name === "QueueDoesNotExist";
 
 const limited = () => ({ abortSignal: AbortSignal.timeout(CALL_MS_MAX) });
 
-/** Resolves to a queue's visibility timeout in seconds. */
-export async function visibilityOf(sqs: SQSClient, QueueUrl: string): Promise<number> {
-  const command = new GetQueueAttributesCommand({ QueueUrl, AttributeNames: ["VisibilityTimeout"] });
+interface Description {
+  readonly arn: string | undefined;
+  readonly visibilitySeconds: number;
+}
+
+export async function describeQueue(sqs: SQSClient, QueueUrl: string): Promise<Description> {
+  const command = new GetQueueAttributesCommand({ QueueUrl, AttributeNames: ["VisibilityTimeout", "QueueArn"] });
   const { Attributes } = await sqs.send(command, limited());
   const seconds = Number(Attributes?.VisibilityTimeout) || 0;
-  return Math.min(Math.max(seconds, VISIBILITY_SECONDS.min), VISIBILITY_SECONDS.max);
+  const visibilitySeconds = Math.min(Math.max(seconds, VISIBILITY_SECONDS.min), VISIBILITY_SECONDS.max);
+  return { arn: Attributes?.QueueArn, visibilitySeconds };
+}
+
+interface Copy {
+  readonly url: string;
+  /** In order of priority. */
+  readonly added: Readonly<Record<string, string>>;
+  /** How many of the added attributes must fit. */
+  readonly required: number;
+  readonly isReplaced: (name: string) => boolean;
+  readonly delaySeconds?: number;
+}
+
+interface BatchResult {
+  readonly Failed?: BatchResultErrorEntry[] | undefined;
 }
 
 interface QueueSetup {
@@ -54,6 +76,10 @@ export class SqsQueue {
   readonly #held = new Map<string | undefined, string | undefined>();
   readonly #extensions = new Set<Promise<void>>();
   #timer: NodeJS.Timeout | undefined;
+  /** The receipt handles of the next batch of deletes. */
+  readonly #finished: (string | undefined)[] = [];
+  readonly #deletes = new Set<Promise<void>>();
+  #deleteTimer: NodeJS.Timeout | undefined;
 
   constructor(setup: QueueSetup) {
     this.#setup = setup;
@@ -81,11 +107,16 @@ export class SqsQueue {
     return fresh;
   }
 
-  /** A failure is only logged: the message comes back, and is skipped as a duplicate. */
-  async delete(message: Message): Promise<void> {
-    const { sqs, url, warn } = this.#setup;
-    const command = new DeleteMessageCommand({ QueueUrl: url, ReceiptHandle: this.#drop(message) });
-    await sqs.send(command, limited()).catch((error) => warn(`could not delete a message: ${messageOf(error)}`));
+  /** Deletes the message with the next batch. */
+  delete(message: Message): void {
+    if (this.#finished.push(this.#drop(message)) >= BATCH_MAX) this.#sendDeletes();
+    else this.#deleteTimer ??= setTimeout(() => this.#sendDeletes(), DELETE_WAIT_MS);
+  }
+
+  /** Resolves when SQS has responded to all deletes. */
+  async flush(): Promise<void> {
+    if (this.#finished.length > 0) this.#sendDeletes();
+    await Promise.all(this.#deletes);
   }
 
   /** Stops extending the messages. They become visible now, or when their visibility timeout ends. */
@@ -96,31 +127,67 @@ export class SqsQueue {
     await this.#setVisibility(receipts, 0);
   }
 
-  /** Sends a copy with more attributes. Resolves to false if SQS's limits leave no room for them. */
-  async copy(message: Message, url: string, added: Record<string, string>, delaySeconds?: number): Promise<boolean> {
-    const attributes: Record<string, MessageAttributeValue> = {};
-    for (const [name, { DataType, StringValue, BinaryValue }] of Object.entries(message.MessageAttributes ?? {})) {
-      if (name !== GAP_ATTRIBUTE) attributes[name] = { DataType, StringValue, BinaryValue };
-    }
-    for (const [name, value] of Object.entries(added)) {
-      if (value !== "")
-        attributes[name] = { DataType: "String", StringValue: value.replace(FORBIDDEN_CHARACTERS, "?") };
-    }
-    if (Object.keys(attributes).length > ATTRIBUTES_MAX) return false;
+  /**
+   * Sends a copy with as many added attributes as the limits of SQS allow, and resolves to the names of the others.
+   * Resolves to undefined, and sends nothing, if the required ones do not fit.
+   */
+  async copy(
+    message: Message,
+    { url, added, required, isReplaced, delaySeconds }: Copy,
+  ): Promise<string[] | undefined> {
+    const kept = Object.entries(message.MessageAttributes ?? {})
+      .filter(([name]) => name !== GAP_ATTRIBUTE && !isReplaced(name))
+      .map(([name, { DataType, StringValue, BinaryValue }]) => [name, { DataType, StringValue, BinaryValue }]);
+    const more = Object.entries(added).map(([name, value]) => [
+      name,
+      { DataType: "String", StringValue: value.replace(FORBIDDEN_CHARACTERS, "?") },
+    ]);
     const { MessageGroupId: group, AWSTraceHeader: trace } = message.Attributes ?? {};
-    const command = new SendMessageCommand({
-      QueueUrl: url,
-      MessageBody: message.Body,
-      MessageAttributes: attributes,
-      MessageSystemAttributes: trace ? { AWSTraceHeader: { DataType: "String", StringValue: trace } } : undefined,
-      DelaySeconds: delaySeconds,
-      ...(url === this.#setup.url && { MessageGroupId: group }),
-      ...(isFifo(url) && { MessageGroupId: group ?? message.MessageId, MessageDeduplicationId: message.MessageId }),
-    });
-    return this.#setup.sqs.send(command, limited()).then(
-      () => true,
-      (error) => (/must be shorter|too ?long/i.test(String(error)) ? false : Promise.reject(error)),
-    );
+    const send = (MessageAttributes: Record<string, MessageAttributeValue>) => {
+      const command = new SendMessageCommand({
+        QueueUrl: url,
+        MessageBody: message.Body,
+        MessageAttributes,
+        MessageSystemAttributes: trace ? { AWSTraceHeader: { DataType: "String", StringValue: trace } } : undefined,
+        DelaySeconds: delaySeconds,
+        ...(url === this.#setup.url && { MessageGroupId: group }),
+        ...(isFifo(url) && { MessageGroupId: group ?? message.MessageId, MessageDeduplicationId: message.MessageId }),
+      });
+      return this.#setup.sqs.send(command, limited());
+    };
+    for (let count = Math.min(more.length, ATTRIBUTES_MAX - kept.length); count >= required; count--) {
+      try {
+        await send(Object.fromEntries([...kept, ...more.slice(0, count)]));
+        return Object.keys(added).slice(count);
+      } catch (error) {
+        if (count === 0 || !/must be shorter|too ?long/i.test(String(error))) throw error;
+      }
+    }
+    return undefined;
+  }
+
+  /** A failure is only logged: the message comes back, and is skipped as a duplicate. */
+  #sendDeletes(): void {
+    const { sqs, url } = this.#setup;
+    clearTimeout(this.#deleteTimer);
+    this.#deleteTimer = undefined;
+    const Entries = this.#finished.splice(0).map((ReceiptHandle, index) => ({ Id: String(index), ReceiptHandle }));
+    const call = sqs.send(new DeleteMessageBatchCommand({ QueueUrl: url, Entries }), limited());
+    const deleting = this.#report("delete", [call]);
+    this.#deletes.add(deleting);
+    void deleting.then(() => this.#deletes.delete(deleting));
+  }
+
+  /** A batch call succeeds even if all its entries have failed. */
+  async #report(action: string, calls: readonly Promise<BatchResult>[]): Promise<void> {
+    const { warn } = this.#setup;
+    try {
+      const failed = (await Promise.all(calls)).flatMap(({ Failed = [] }) => Failed);
+      const [first] = failed;
+      if (first) warn(`could not ${action} ${failed.length} of the messages: ${first.Code}: ${first.Message}`);
+    } catch (error) {
+      warn(`could not ${action} messages: ${messageOf(error)}`);
+    }
   }
 
   #drop({ MessageId }: Message): string | undefined {
@@ -142,14 +209,14 @@ export class SqsQueue {
 
   /** A failure is only logged: another consumer may then receive the message, and waits for this attempt. */
   async #setVisibility(receipts: readonly (string | undefined)[], VisibilityTimeout: number): Promise<void> {
-    const { sqs, url, warn } = this.#setup;
+    const { sqs, url } = this.#setup;
     const entries = receipts.map((ReceiptHandle, index) => ({ Id: String(index), ReceiptHandle, VisibilityTimeout }));
-    const calls: Promise<unknown>[] = [];
+    const calls: Promise<BatchResult>[] = [];
     while (entries.length > 0) {
       const command = new ChangeMessageVisibilityBatchCommand({ QueueUrl: url, Entries: entries.splice(0, BATCH_MAX) });
       calls.push(sqs.send(command, limited()));
     }
-    await Promise.all(calls).catch((error) => warn(`could not change the visibility of messages: ${messageOf(error)}`));
+    await this.#report("change the visibility of", calls);
   }
 }
 

@@ -1,6 +1,5 @@
 /** The receive loop of an SQS consumer, and what it does with each decision. */
 
-import { isUtf8 } from "node:buffer";
 import { setMaxListeners } from "node:events";
 import type { Message } from "@aws-sdk/client-sqs";
 import {
@@ -8,32 +7,42 @@ import {
   ConsumerStopped,
   type DeadLetter,
   type Decision,
+  type Delivery,
   KEY_HEADER,
-  REASON_HEADER,
+  ORIGIN_HEADER,
 } from "../consumer.ts";
 import { messageOf } from "../errors.ts";
 import { pause } from "../handle.ts";
-import { GAP_ATTRIBUTE, isFifo, isMissing, type SqsQueue, within } from "./queue.ts";
+import { deliveryOf } from "./delivery.ts";
+import { BATCH_MAX, GAP_ATTRIBUTE, isFifo, isMissing, type SqsQueue, within } from "./queue.ts";
 
-export type DeadLetters = string | ((message: Message, why: DeadLetter) => unknown);
+/** A function also gets the `headers` to set on a copy of the message, so that it can be sent back safely. */
+export type DeadLetters =
+  | string
+  | ((message: Message, why: DeadLetter & { readonly headers: Readonly<Record<string, string>> }) => unknown);
 
 interface Setup {
   readonly consumer: Consumer<Message>;
   readonly queue: SqsQueue;
   readonly queueUrl: string;
+  readonly queueName: string;
   readonly deadLetters: DeadLetters;
   readonly concurrency: number;
   readonly holdForMs: number;
   readonly warn: (text: string) => void;
 }
 
-/** What becomes of a message: it is deleted, or becomes visible again now or after its visibility timeout. */
-type Fate = "delete" | "now" | "afterTimeout";
+/** What becomes of a message: it is deleted, or returned to the queue. */
+type Fate = "delete" | "return";
 
 const SHUTDOWN_WAIT_MS = 10_000;
 const GAP_DELAY_SECONDS = 5;
 /** How long a gap may block a FIFO group. The missing message may be behind it in the same group. */
 const FIFO_GAP_MS_MAX = 60_000;
+/** The consumer receives nothing while this many messages, or characters in their bodies, wait for a retry. */
+const WAITING_MAX = { messages: 1000, size: 64 * 1024 * 1024 };
+/** How long a receive waits for more free slots, so that it fetches a whole batch. */
+const RECEIVE_WAIT_MS = 10;
 const PAUSE_MS = { first: 1000, max: 60_000 };
 
 const backoffMs = (failures: number) => Math.min(PAUSE_MS.first * 2 ** failures, PAUSE_MS.max);
@@ -53,6 +62,11 @@ class Receiver {
   /** The unfinished messages of each FIFO group, in order. In a standard queue each message is its own group. */
   readonly #groups = new Map<string | undefined, Message[]>();
   readonly #working = new Set<Promise<void>>();
+  /** Groups that wait for a slot. They go before new messages. */
+  readonly #ready: (() => void)[] = [];
+  /** The groups that have a slot. */
+  #busy = 0;
+  readonly #waiting = { messages: 0, size: 0 };
   #failure: { readonly error: unknown } | undefined;
   #wake = () => {};
 
@@ -64,21 +78,24 @@ class Receiver {
   stop(failure?: { readonly error: unknown }): void {
     this.#failure ??= failure;
     this.#stopping.abort();
-    this.#wake();
+    this.#fillSlots();
   }
 
   async run(): Promise<void> {
     const { queue, concurrency, warn } = this.#setup;
+    const batch = Math.min(concurrency, BATCH_MAX);
     const { signal } = this.#stopping;
     for (let failures = 0; !signal.aborted; ) {
-      if (this.#groups.size >= concurrency) {
+      if (this.#room() > 0 && this.#room() < batch) await pause(RECEIVE_WAIT_MS, signal);
+      if (signal.aborted) break;
+      if (this.#room() === 0) {
         await new Promise<void>((resolve) => {
           this.#wake = resolve;
         });
         continue;
       }
       try {
-        this.#start(await queue.receive(concurrency - this.#groups.size, signal));
+        this.#start(await queue.receive(this.#room(), signal));
         failures = 0;
       } catch (cause) {
         if (isMissing(cause)) this.stop({ error: new ConsumerStopped("the queue no longer exists", { cause }) });
@@ -87,15 +104,59 @@ class Receiver {
       }
     }
     const ended = new AbortController();
-    await Promise.race([Promise.all(this.#working), pause(SHUTDOWN_WAIT_MS, ended.signal)]);
+    await Promise.race([Promise.all(this.#working).then(() => queue.flush()), pause(SHUTDOWN_WAIT_MS, ended.signal)]);
     ended.abort();
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
+  /** How many messages to receive. */
+  #room(): number {
+    const { messages, size } = this.#waiting;
+    return messages >= WAITING_MAX.messages || size >= WAITING_MAX.size ? 0 : this.#setup.concurrency - this.#busy;
+  }
+
+  #takeSlot(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#ready.push(resolve);
+      this.#fillSlots();
+    });
+  }
+
+  #freeSlot(): void {
+    this.#busy--;
+    this.#fillSlots();
+  }
+
+  /** After a stop every group continues, to return its messages. */
+  #fillSlots(): void {
+    while (this.#ready.length > 0 && (this.#busy < this.#setup.concurrency || this.#stopping.signal.aborted)) {
+      this.#busy++;
+      this.#ready.shift()?.();
+    }
+    this.#wake();
+  }
+
+  /** Gives up the group's slot during a pause. Resolves to false if the pause was aborted or the consumer stops. */
+  async #idle(message: Message, pausing: Promise<boolean>): Promise<boolean> {
+    const group = this.#groups.get(this.#groupOf(message)) ?? [];
+    const [count, size] = [group.length, group.reduce((sum, { Body = "" }) => sum + Body.length, 0)];
+    this.#waiting.messages += count;
+    this.#waiting.size += size;
+    this.#freeSlot();
+    const isOver = await pausing;
+    this.#waiting.messages -= count;
+    this.#waiting.size -= size;
+    await this.#takeSlot();
+    return isOver && !this.#stopping.signal.aborted;
+  }
+
+  #groupOf({ Attributes, MessageId }: Message): string | undefined {
+    return isFifo(this.#setup.queueUrl) ? Attributes?.MessageGroupId : MessageId;
+  }
+
   #start(messages: readonly Message[]): void {
-    const byGroup = isFifo(this.#setup.queueUrl);
     for (const message of messages) {
-      const id = byGroup ? message.Attributes?.MessageGroupId : message.MessageId;
+      const id = this.#groupOf(message);
       if (this.#groups.get(id)?.push(message)) continue;
       const group = [message];
       this.#groups.set(id, group);
@@ -107,96 +168,100 @@ class Receiver {
   /** Once a message is not deleted, the rest of its group returns to the queue with it, or it would overtake. */
   async #work(id: string | undefined, group: Message[]): Promise<void> {
     const { queue } = this.#setup;
-    let fate: Fate = "delete";
+    await this.#takeSlot();
     for (let message = group[0]; message !== undefined; message = group[0]) {
-      fate = await this.#process(message).catch((error: unknown) => {
-        this.stop({ error });
-        return "afterTimeout";
-      });
+      const fate = await this.#process(message).catch((error: unknown) => this.stop({ error }));
       if (fate !== "delete") break;
-      await queue.delete(message);
+      queue.delete(message);
       group.shift();
     }
     this.#groups.delete(id);
     // After a failure, an immediate return would let a restarting consumer use up the messages' receive counts.
-    const released = queue.letGo(group, fate === "now" && this.#failure === undefined ? "now" : "afterTimeout");
-    this.#wake();
+    const released = queue.letGo(group, this.#failure === undefined ? "now" : "afterTimeout");
+    this.#freeSlot();
     await released;
   }
 
   async #process(message: Message): Promise<Fate> {
-    const { queueUrl, holdForMs } = this.#setup;
-    if (this.#stopping.signal.aborted) return "now";
-    const decision = await this.#decide(message);
-    if (decision.action === "ack") return "delete";
-    if (decision.action === "later") return "now";
-    const since = Number(attributeOf(message, GAP_ATTRIBUTE)) || Date.now();
-    if (decision.action === "gap" && Date.now() - since < holdForMs) {
-      const added = { ...attributesOf(decision), [GAP_ATTRIBUTE]: String(since) };
-      return this.#copied(decision, () => this.#setup.queue.copy(message, queueUrl, added, GAP_DELAY_SECONDS));
+    const { queueUrl, queueName, holdForMs } = this.#setup;
+    if (this.#stopping.signal.aborted) return "return";
+    const delivery = deliveryOf(message, queueName);
+    // In a FIFO queue a gap is waited for, because a resent message would lose its position.
+    let decision = await this.#decide(delivery, isFifo(queueUrl) ? Math.min(FIFO_GAP_MS_MAX, holdForMs) : 0);
+    const since = Number(message.MessageAttributes?.[GAP_ATTRIBUTE]?.StringValue) || Date.now();
+    const gapMsLeft = since + holdForMs - Date.now();
+    if (decision.action === "gap" && !isFifo(queueUrl) && gapMsLeft > 0) {
+      const fate = await this.#resend(delivery, decision, since);
+      if (fate !== undefined) return fate;
+      decision = await this.#decide(delivery, gapMsLeft);
     }
-    return this.#deadLetter(message, decision);
+    if (decision.action === "ack") return "delete";
+    return decision.action === "later" ? "return" : this.#deadLetter(delivery, { ...decision, action: "dead" });
   }
 
-  /** In a FIFO queue a gap is waited for, because a resent message would lose its position. */
-  async #decide(message: Message): Promise<Decision> {
-    const { consumer, queueUrl, holdForMs } = this.#setup;
-    const header = (name: string) => attributeOf(message, name);
-    const delivery = { message, body: message.Body ?? "", brokerKey: message.MessageId, header };
-    const holding = within(this.#stopping.signal, holdForMs);
+  /** Waits up to `gapMs` for a gap to close. */
+  async #decide(delivery: Delivery<Message>, gapMs: number): Promise<Decision> {
+    const { consumer, holdForMs } = this.#setup;
+    const stopping = this.#stopping.signal;
+    const { signal, end } = within(stopping, holdForMs);
+    const idle = (pausing: Promise<boolean>) => this.#idle(delivery.message, pausing);
     try {
-      let decision = await consumer.decide(delivery, holding.signal);
-      if (!isFifo(queueUrl)) return decision;
-      const gapEnd = performance.now() + Math.min(FIFO_GAP_MS_MAX, holdForMs);
-      while (decision.action === "gap") {
-        if (performance.now() >= gapEnd) return { ...decision, action: "dead" };
-        if (!(await pause(PAUSE_MS.first, this.#stopping.signal))) return { ...decision, action: "later" };
-        decision = await consumer.decide(delivery, holding.signal);
+      let decision = await consumer.decide(delivery, { signal, stopping, idle });
+      const gapEnd = performance.now() + gapMs;
+      while (decision.action === "gap" && performance.now() < gapEnd) {
+        if (!(await idle(pause(PAUSE_MS.first, stopping)))) return { ...decision, action: "later" };
+        decision = await consumer.decide(delivery, { signal, stopping, idle });
       }
       return decision;
     } finally {
-      holding.end();
+      end();
     }
   }
 
-  #deadLetter(message: Message, { key, reason }: DeadLetter): Promise<Fate> {
-    const { queue, deadLetters, warn } = this.#setup;
-    const why = { key, reason };
+  /** Sends a message that met a gap to the tail. Undefined if it has no room for its key and the gap's start. */
+  async #resend(delivery: Delivery<Message>, decision: Decision, since: number): Promise<Fate | undefined> {
+    const { consumer, queue, queueUrl: url } = this.#setup;
+    const headers = consumer.headersOf(delivery, decision);
+    // The first three fix the order of priority.
+    const added = { [KEY_HEADER]: "", [GAP_ATTRIBUTE]: String(since), [ORIGIN_HEADER]: "", ...headers };
+    const isReplaced = (name: string) => consumer.isReplaced(name);
+    const copy = { url, added, required: 2, isReplaced, delaySeconds: GAP_DELAY_SECONDS };
+    let hasRoom = true;
+    const fate = await this.#copied(delivery.message, decision, async () => {
+      hasRoom = (await queue.copy(delivery.message, copy)) !== undefined;
+    });
+    return hasRoom ? fate : undefined;
+  }
+
+  #deadLetter(delivery: Delivery<Message>, decision: Decision): Promise<Fate> {
+    const { consumer, queue, deadLetters, warn } = this.#setup;
+    const [{ message }, { key, reason }] = [delivery, decision];
     const text = `the message ${JSON.stringify(key)} cannot be processed: ${reason}`;
     if (deadLetters === "stop") throw new ConsumerStopped(text);
     warn(text);
-    return this.#copied(why, async () => {
-      if (typeof deadLetters === "string") return queue.copy(message, deadLetters, attributesOf(why));
-      await deadLetters(message, why);
-      return true;
+    const headers = consumer.headersOf(delivery, decision);
+    const isReplaced = (name: string) => consumer.isReplaced(name);
+    return this.#copied(message, decision, async () => {
+      if (typeof deadLetters !== "string") return deadLetters(message, { key, reason, headers });
+      const omitted = await queue.copy(message, { url: deadLetters, added: headers, required: 0, isReplaced });
+      if (omitted?.length) warn(`the dead letter ${JSON.stringify(key)} has no room for ${omitted.join(", ")}`);
+      return undefined;
     });
   }
 
-  /** Retries a copy for as long as a message may be held. `copy` resolves to false if it has no room. */
-  async #copied({ key }: DeadLetter, copy: () => Promise<boolean>): Promise<Fate> {
+  /** Retries a copy for as long as a message may be held. */
+  async #copied(message: Message, { key }: DeadLetter, copy: () => Promise<unknown>): Promise<Fate> {
     const { holdForMs, warn } = this.#setup;
     const deadline = performance.now() + holdForMs;
     for (let failures = 0; ; failures++) {
       try {
-        if (await copy()) return "delete";
-        warn(`the message ${JSON.stringify(key)} has no room for more attributes, and is left to the redrive policy`);
-        return "afterTimeout";
+        await copy();
+        return "delete";
       } catch (error) {
         warn(`could not copy the message ${JSON.stringify(key)}, so it is not deleted: ${messageOf(error)}`);
       }
-      if (performance.now() >= deadline || !(await pause(backoffMs(failures), this.#stopping.signal))) return "now";
+      if (performance.now() >= deadline) return "return";
+      if (!(await this.#idle(message, pause(backoffMs(failures), this.#stopping.signal)))) return "return";
     }
   }
-}
-
-function attributeOf({ MessageAttributes }: Message, name: string): string | undefined {
-  const { StringValue, BinaryValue } = MessageAttributes?.[name] ?? {};
-  if (StringValue !== undefined || BinaryValue === undefined) return StringValue;
-  // Decoding binary ids as UTF-8 would map different ids to one key.
-  const bytes = Buffer.from(BinaryValue);
-  return bytes.toString(isUtf8(bytes) ? "utf8" : "hex");
-}
-
-function attributesOf({ key, reason }: DeadLetter): Record<string, string> {
-  return { [KEY_HEADER]: key, [REASON_HEADER]: reason };
 }
