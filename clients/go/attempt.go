@@ -41,6 +41,8 @@ type Attempt struct {
 	fingerprints [][]byte
 	// mismatch is set once an effect's row turns out to belong to a different request.
 	mismatch atomic.Pointer[NotRun]
+	// retryComplete is that of the settings. It may be nil.
+	retryComplete func() bool
 
 	mu        sync.Mutex
 	step      uint64
@@ -83,6 +85,7 @@ func newAttempt(client *Client, s *settings, given *oncewardv1.Attempt) *Attempt
 		ordered:       s.begin.Ordering != nil,
 		hasAsk:        s.ask != nil,
 		fingerprints:  s.fingerprints,
+		retryComplete: s.retryComplete,
 		lease:         milliseconds(given.LeaseMs),
 		lose:          func(error) {},
 	}

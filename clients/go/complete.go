@@ -79,20 +79,33 @@ func (r Result) message() *oncewardv1.Result {
 	return &oncewardv1.Result{Body: r.Body, ContentType: plain(r.ContentType), Metadata: metadata}
 }
 
-// complete retries a Complete until it gets a response, even if the caller has gone. After completeTimeout it returns
-// the error, and the retries continue in the background.
+// complete retries a Complete until it gets a response, even if the caller has gone. After completeTimeout the retries
+// continue in the background, and it returns the error unless [RetryFor] leaves more time.
 func (a *Attempt) complete(
 	ctx context.Context, request *oncewardv1.CompleteRequest,
 ) (*oncewardv1.CompleteResponse, error) {
-	if a.client.cleaning.TryRLock() {
-		defer a.client.cleaning.RUnlock()
-	}
 	request.Address, request.FencingToken = a.address, a.Token
-	response, err := a.client.askComplete(ctx, request, completeTimeout)
-	if client := a.client; isTransient(err) {
+	response, err := a.client.completeOrDefer(ctx, request)
+	for err != nil && a.retryComplete != nil {
+		if outcome, _ := failureOf(err); outcome == Refused || !a.retryComplete() {
+			break
+		}
+		response, err = a.client.askComplete(ctx, request, callTimeout)
+	}
+	return response, err
+}
+
+func (c *Client) completeOrDefer(
+	ctx context.Context, request *oncewardv1.CompleteRequest,
+) (*oncewardv1.CompleteResponse, error) {
+	if c.cleaning.TryRLock() {
+		defer c.cleaning.RUnlock()
+	}
+	response, err := c.askComplete(ctx, request, completeTimeout)
+	if isTransient(err) {
 		request = proto.CloneOf(request) // The application may reuse the bytes of its result.
-		client.backlog.add(func() error {
-			_, err := client.askComplete(ctx, request, callTimeout)
+		c.backlog.add(func() error {
+			_, err := c.askComplete(ctx, request, callTimeout)
 			return err
 		}, proto.Size(request))
 	}

@@ -77,7 +77,8 @@ const Forever = time.Duration(math.MaxInt64)
 // the context ends. A [Gap] is returned immediately, because the missing message may be behind this one.
 //
 // After an error with an unknown outcome, the delay doubles from 1 s to 1 min. Without [Repeatable] or [Ask] no retry
-// can help, so the verdict is [Dead]. Other calls ignore this option.
+// can help, so the verdict is [Dead]. Once the outcome is known, only the call that stores it is retried. Other calls
+// ignore this option.
 func RetryFor(duration time.Duration) Option {
 	return func(s *settings) {
 		if duration < 0 {
@@ -95,8 +96,21 @@ func Handle(
 ) Verdict {
 	options = append([]Option{Wait(0)}, options...)
 	var last *settings
-	options = append(options, func(s *settings) { last = s })
 	start, backoff := time.Now(), laterPause
+	pause := func(delay time.Duration) bool {
+		if delay > last.retryFor-time.Since(start) {
+			return false
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(min(delay, backoffMax)): // In steps, because an operator may end a long delay.
+			return true
+		}
+	}
+	// After an outage, a new Begin would find the lease lapsed and the outcome unknown.
+	retryComplete := func() bool { return pause(laterPause) }
+	options = append(options, func(s *settings) { last, s.retryComplete = s, retryComplete })
 	for {
 		var failed error
 		_, err := client.run(ctx, operation, key, func(ctx context.Context, attempt *Attempt) (Result, error) {
@@ -116,13 +130,8 @@ func Handle(
 			}
 			verdict.Delay, backoff = backoff, min(2*backoff, backoffMax)
 		}
-		if verdict.Delay > last.retryFor-time.Since(start) {
+		if !pause(verdict.Delay) {
 			return verdict
-		}
-		select {
-		case <-ctx.Done():
-			return verdict
-		case <-time.After(min(verdict.Delay, backoffMax)): // In steps, because an operator may end a long delay.
 		}
 	}
 }

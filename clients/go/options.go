@@ -29,16 +29,18 @@ const (
 type Option func(*settings)
 
 type settings struct {
-	begin       *oncewardv1.BeginRequest
-	wait        time.Duration
-	tombstone   time.Duration
-	retryFor    time.Duration
-	detached    bool
-	ask         func(context.Context, *Attempt) (Result, bool, error)
-	traceparent func(context.Context) string
-	contentType string
-	dial        access.Config
-	faults      []error
+	begin     *oncewardv1.BeginRequest
+	wait      time.Duration
+	tombstone time.Duration
+	retryFor  time.Duration
+	// retryComplete is called when a Complete has failed. It pauses and returns true to have the call sent again.
+	retryComplete func() bool
+	detached      bool
+	ask           func(context.Context, *Attempt) (Result, bool, error)
+	traceparent   func(context.Context) string
+	contentType   string
+	dial          access.Config
+	faults        []error
 	// fingerprints has the request's fingerprint, and a second one if earlier releases computed it differently.
 	fingerprints [][]byte
 }

@@ -81,17 +81,28 @@ func resultOf(record *oncewardv1.Record) Result {
 func (c *Client) Lookup(
 	ctx context.Context, operation, key string, options ...Option,
 ) (result Result, found bool, err error) {
+	response, err := c.get(ctx, operation, key, options)
+	if response.GetRecord().GetState() != oncewardv1.Record_SUCCEEDED {
+		return Result{}, false, err
+	}
+	return resultOf(response.Record), true, nil
+}
+
+// Exists reports whether the key has a record in any state, without starting an attempt. The error is a [*NotRun].
+func (c *Client) Exists(ctx context.Context, operation, key string, options ...Option) (bool, error) {
+	response, err := c.get(ctx, operation, key, options)
+	return response.GetFound(), err
+}
+
+func (c *Client) get(ctx context.Context, operation, key string, options []Option) (*oncewardv1.GetResponse, error) {
 	s, err := c.settingsOf(operation, key, options)
 	if err != nil {
-		return Result{}, false, &NotRun{Outcome: Refused, Err: err}
+		return nil, &NotRun{Outcome: Refused, Err: err}
 	}
 	response, err := unary(s.traced(ctx), c.calls.client.Get, &oncewardv1.GetRequest{Address: s.begin.Address})
 	if err != nil {
 		outcome, cause := failureOf(err)
-		return Result{}, false, &NotRun{Outcome: outcome, RetryAfter: retryDelay(err), Err: cause}
+		return nil, &NotRun{Outcome: outcome, RetryAfter: retryDelay(err), Err: cause}
 	}
-	if response.Record.GetState() != oncewardv1.Record_SUCCEEDED {
-		return Result{}, false, nil
-	}
-	return resultOf(response.Record), true, nil
+	return response, nil
 }

@@ -22,6 +22,33 @@ func TestRetryForReturnsTheLastVerdictWhenCancelled(t *testing.T) {
 	})
 }
 
+func TestRetryForRetriesOnlyCompleteAfterAKnownOutcome(t *testing.T) {
+	for want, outcome := range map[onceward.Outcome]error{onceward.Done: nil, onceward.Failed: onceward.Fatal(errBroken)} {
+		t.Run(string(want), func(t *testing.T) {
+			t.Parallel()
+			o, runs, verdicts := &outage{retryDelay: time.Minute}, 0, make(chan onceward.Verdict, 1)
+			client := o.client(t)
+			o.completes.Store(true)
+			equal(t, need(client.Exists(t.Context(), "pay", keyOf(t))), false)
+			go func() {
+				verdicts <- onceward.Handle(t.Context(), client, "pay", keyOf(t), func(context.Context, *onceward.Attempt) error {
+					runs++
+					o.begins.Store(true) // A second Begin would never get a response.
+					return outcome
+				}, onceward.Repeatable(), onceward.RetryFor(time.Minute))
+			}()
+			eventually(t, "the effect", o.begins.Load)
+			equal(t, need(client.Exists(t.Context(), "pay", keyOf(t))), true)
+			time.Sleep(2 * time.Second) // Longer than the lease, and than the pause before a retry.
+			o.completes.Store(false)
+			verdict := <-verdicts
+			equal(t, verdict.Action, onceward.Ack)
+			equal(t, verdict.Outcome(), want)
+			equal(t, runs, 1)
+		})
+	}
+}
+
 func TestTheFailureOfAnInnerCallIsAnUnknownOutcomeOfTheMessage(t *testing.T) {
 	beside(t, func(t *testing.T, client *onceward.Client) {
 		inner := func(context.Context, *onceward.Attempt) (int, error) { return 0, onceward.Fatal(errors.New("no")) }
