@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from ._decorator import decorator
 from ._enqueue import Enqueued, EventOptions, enqueue
+from ._exists import exists
 from ._handle import Verdict, handle_message, pause_unless
 from ._lease import AsyncHolding, Holding, Lease
 from ._once import run_once
@@ -156,6 +157,10 @@ class AsyncClient(_Configured):
         """Reads and moves the position of a stream: `advance`, `get`, `reset` and `skip`."""
         return AsyncSequences(self._sidecar, self._defaults)
 
+    async def exists(self, operation: str, key: Key, **options: Unpack[Options]) -> bool:
+        """Whether the key has a record in any state. It starts no attempt. Raises `NotRun` if the call fails."""
+        return await exists(self._sidecar(), settings_of(operation, key, self._defaults, options))
+
     async def enqueue(self, topic: str, key: Key, body: Any, **options: Unpack[EventOptions]) -> Enqueued:
         """Stores an event, which the sidecar then delivers to every target of the topic at least once.
 
@@ -269,6 +274,10 @@ class Client(_Configured):
     def sequences(self) -> Sequences:
         """Reads and moves the position of a stream: `advance`, `get`, `reset` and `skip`."""
         return Sequences(AsyncSequences(self._sidecar, self._defaults))
+
+    def exists(self, operation: str, key: Key, **options: Unpack[Options]) -> bool:
+        """Whether the key has a record in any state. It starts no attempt. Raises `NotRun` if the call fails."""
+        return run_blocking(exists(self._sidecar(), settings_of(operation, key, self._defaults, options)))
 
     def enqueue(self, topic: str, key: Key, body: Any, **options: Unpack[EventOptions]) -> Enqueued:
         """Stores an event, which the sidecar then delivers to every target of the topic at least once.

@@ -18,6 +18,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict
 
 from ._errors import NotRun, NotStored, OncewardError, Outcome, Retryable
+from ._exists import exists
 from ._handle import Action, Pause, Verdict, handle_message, verdict_of
 from ._options import TRACEPARENT, Duration, Key, Settings, seconds_of, settings_of
 from ._queues.breaker import Breaker
@@ -32,8 +33,6 @@ from ._queues.delivery import (
     shortened,
 )
 from ._queues.transient import is_transient
-from ._transport.status import CallError
-from .v1.idempotency_pb2 import GetRequest, SessionRequest
 
 if TYPE_CHECKING:
     from ._client import AsyncClient, Client
@@ -193,15 +192,13 @@ class Consumer(Generic[Message]):
         """Continues with the record that release 0.1.0 created for this message. None if there is no such record."""
         key, sidecar = call.released_key, self._client._sidecar()
         call = replace(call, key=key, settings=settings_of(call.operation, key, call.options))
-        request = SessionRequest(get=GetRequest(address=call.settings.begin.address))
         while True:
             try:
-                if not (await sidecar.ask(request, call.settings.traceparent, sidecar.call_timeout)).get.found:
+                if not await exists(sidecar, call.settings):
                     return None
                 break
-            except CallError as error:
-                reason = error.reason(sidecar.runtime.connection.address)
-                verdict = verdict_of(NotRun(error.outcome, error.retry_delay, reason))
+            except NotRun as error:
+                verdict = verdict_of(error)
             if verdict.action is not Action.LATER or not await self._warn_and_pause(key, verdict, pause):
                 return _decision("", verdict, None)
         verdict, raised = await self._handle(delivery.message, call, pause)
