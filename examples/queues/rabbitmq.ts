@@ -1,15 +1,20 @@
 /** Inserts each order from a RabbitMQ queue into PostgreSQL once, even if this process is killed. */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { isUtf8 } from "node:buffer";
+import { setTimeout as sleep } from "node:timers/promises";
 import amqp, { type Message } from "amqplib";
 import pg from "pg";
 import { Fatal, type OnceAttempt, openOnceward } from "../../clients/typescript/src/index.ts";
 
 const { AMQP_URL = "amqp://127.0.0.1", QUEUE = "orders", DEAD_LETTERS = "orders.dead", DATABASE_URL } = process.env;
 const options = { repeatable: true, maxAttempts: 10, retryForMs: 1_200_000, tombstoneRetentionMs: 30 * 86_400_000 };
+const operation = `/${QUEUE}`;
 const current = new AsyncLocalStorage<Message | null>();
 const onceward = openOnceward({ traceparent: () => current.getStore()?.properties.headers?.traceparent?.toString() });
-const database = new pg.Pool({ connectionString: DATABASE_URL, max: 16 });
-const channel = await (await amqp.connect(AMQP_URL)).createConfirmChannel();
+const database = new pg.Pool({ connectionString: DATABASE_URL, max: 16 }); // This limits the running effects.
+const channel = await (await amqp.connect(AMQP_URL)).createChannel();
+// A memory alarm blocks a connection that publishes, and would block its acknowledgements too.
+const publisher = await (await amqp.connect(AMQP_URL)).createConfirmChannel();
 
 async function apply({ content }: Message, attempt: OnceAttempt): Promise<void> {
   const { id } = Object(await new Response(content).json().catch(() => undefined));
@@ -19,28 +24,67 @@ async function apply({ content }: Message, attempt: OnceAttempt): Promise<void> 
   });
 }
 
+const isValid = (key: string) => key !== "" && Buffer.byteLength(key) <= 512;
+
+/** The producer's id, or else the message id. */
+async function keyOf({ properties: { headers = {}, messageId } }: Message): Promise<string> {
+  const exact = headers["idempotency-key"];
+  const id = exact ?? Object.entries(headers).find(([name, id]) => /^idempotency-key$/i.test(name) && id)?.[1];
+  const key = Buffer.isBuffer(id) && !isUtf8(id) ? id.toString("hex") : String(id ?? messageId ?? "");
+  // The recipe of release 0.1.0 ignored other spellings, and read any id as text. A new consumer can return `key`.
+  const old = String(exact ?? messageId ?? "");
+  while (old !== key && isValid(old)) {
+    const outcome = await onceward.get({ operation, key: old }).catch(console.warn);
+    if (outcome) return outcome.kind === "found" ? old : key;
+    await sleep(1000);
+  }
+  return key;
+}
+
+/** Gives a copy the exchange and routing key of its original. */
+function restoreOrigin({ fields, properties }: Message): void {
+  try {
+    const { queue, exchange, routingKey } = JSON.parse(properties.headers?.["onceward-origin"] ?? "{}");
+    if (queue === QUEUE) Object.assign(fields, { exchange: String(exchange), routingKey: String(routingKey) });
+  } catch (error) {
+    console.warn(`ignoring onceward-origin: ${error}`);
+  }
+}
+
 /** Resolves when the broker has confirmed the copy. */
-function copy({ content, properties }: Message, queue: string, reason: string): Promise<void> {
+function copy({ content, fields, properties }: Message, queue: string, key: string, reason: string): Promise<void> {
   const { expiration, userId, ...kept } = properties; // With these, the copy could expire or be rejected.
-  const headers = { ...properties.headers, CC: undefined, "onceward-reason": reason.slice(0, 1000) };
-  channel.sendToQueue(queue, content, { ...kept, headers, persistent: true, mandatory: true });
-  return channel.waitForConfirms();
+  const origin = JSON.stringify({ queue: QUEUE, exchange: fields.exchange, routingKey: fields.routingKey });
+  const others = Object.entries(properties.headers ?? {}).filter(([name]) => !/^idempotency-key$/i.test(name));
+  const headers = {
+    ...Object.fromEntries(others),
+    CC: undefined,
+    "idempotency-key": key || undefined,
+    "onceward-reason": reason.slice(0, 1000),
+    "onceward-origin": origin.replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`),
+    "onceward-key": isValid(key) ? key : undefined,
+    "onceward-operation": operation,
+  };
+  publisher.sendToQueue(queue, content, { ...kept, headers, persistent: true, mandatory: true });
+  return publisher.waitForConfirms();
 }
 
 async function receive(message: Message | null): Promise<void> {
   if (message === null) return stop("the broker cancelled the consumer");
-  const key = String(message.properties.headers?.["idempotency-key"] ?? message.properties.messageId ?? "");
-  if (key === "" || Buffer.byteLength(key) > 512) {
-    await copy(message, DEAD_LETTERS, "BAD_MESSAGE: the message needs an id of 1 to 512 bytes");
+  restoreOrigin(message);
+  const key = await keyOf(message);
+  if (!isValid(key)) {
+    await copy(message, DEAD_LETTERS, key, "BAD_MESSAGE: the message needs an id of 1 to 512 bytes");
     return channel.ack(message);
   }
   const effect = (attempt: OnceAttempt) => apply(message, attempt);
   const call = { ...options, fingerprint: message.content };
-  const { action, outcome, error } = await onceward.handle(`/${QUEUE}`, key, effect, call);
+  const { action, outcome, error } = await onceward.handle(operation, key, effect, call);
   if (outcome === "refused") return stop(error); // An option is wrong; the message is not.
+  const reason = `${outcome.replace(/[A-Z]/g, "_$&").toUpperCase()}: ${error}`;
   // Never requeue: that counts towards the delivery limit. A copy starts again at zero.
-  if (action === "later") await copy(message, QUEUE, `${outcome}: ${error}`);
-  else if (action === "dead" || outcome === "failed") await copy(message, DEAD_LETTERS, `${outcome}: ${error}`);
+  if (action === "later") await copy(message, QUEUE, key, reason);
+  else if (action === "dead" || outcome === "failed") await copy(message, DEAD_LETTERS, key, reason);
   channel.ack(message);
 }
 
@@ -50,7 +94,9 @@ function stop(reason: unknown): never {
   process.exit(1);
 }
 
-channel.on("return", ({ fields }) => stop(`the queue ${fields.routingKey} does not exist`));
-channel.on("close", () => stop("the channel was closed"));
-await channel.prefetch(16);
+if (DEAD_LETTERS === QUEUE) stop("DEAD_LETTERS must be another queue than QUEUE, or dead letters would loop");
+await publisher.checkQueue(DEAD_LETTERS);
+publisher.on("return", ({ fields }) => stop(`the queue ${fields.routingKey} does not exist`));
+for (const each of [channel, publisher]) each.on("close", () => stop("a channel was closed"));
+await channel.prefetch(1000); // Messages that wait for a retry count towards this, and must not block the others.
 await channel.consume(QUEUE, (message) => void current.run(message, receive, message).catch(stop));

@@ -100,7 +100,7 @@ async function poisonedRecipe(lab: Lab, subject: Subject): Promise<void> {
     (await queue.deadLetterHeaders()).map((all) => [all["idempotency-key"], all["onceward-reason"]]),
   );
   expect([await lab.rows(), reasons.size]).toEqual([idsOf(good), 2]);
-  expect(reasons.get("no-order")).toMatch(/^failed: .*the body is not an order/i);
+  expect(reasons.get("no-order")).toMatch(/^FAILED: .*the body is not an order/);
   expect(reasons.get("x".repeat(513))).toContain("512");
 }
 

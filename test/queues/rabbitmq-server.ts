@@ -73,6 +73,8 @@ export async function startRabbitmq() {
   let queues = 0;
   return {
     url,
+    channel,
+    evaluate,
     /** A command that evaluates the Erlang expression on its standard input in the broker. */
     evaluator: erlCall("evaluator"),
     /** A new quorum queue, with a queue for its dead letters. */

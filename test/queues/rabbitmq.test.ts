@@ -5,6 +5,7 @@ import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { describeFaults } from "./faults.ts";
 import { PROGRAMS } from "./programs.ts";
 import { type Rabbitmq, startRabbitmq } from "./rabbitmq-server.ts";
+import { describeRabbitmqRecipe } from "./recipe-cases.ts";
 
 const folder = freshFolder();
 let rabbitmq: Rabbitmq;
@@ -27,6 +28,8 @@ it("passes the tests of the Python adapter", { timeout: PYTHON_MS_MAX }, async (
   const printed = await execute({ cwd, env }, await pythonWithTools(), "-m", "pytest", "-q", "test_rabbitmq.py");
   expect(printed).toMatch(/^\d+ passed/m);
 });
+
+describeRabbitmqRecipe(() => rabbitmq);
 
 describeFaults({
   createQueue: () => rabbitmq.createQueue(),

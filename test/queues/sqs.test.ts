@@ -11,6 +11,7 @@ import { trace } from "../support/traced.ts";
 import { describeFaults } from "./faults.ts";
 import { eventually } from "./lab.ts";
 import { PROGRAMS } from "./programs.ts";
+import { describeSqsRecipe } from "./recipe-cases.ts";
 import { failing, type Start, startAdapter } from "./sqs-adapter.ts";
 import { describeSqsCases } from "./sqs-cases.ts";
 import { type Sqs, type SqsQueue, startSqs, strings } from "./sqs-server.ts";
@@ -265,5 +266,7 @@ it("continues a message's trace, with and without OpenTelemetry", async () => {
   });
   expect(parents).toEqual({ a: traceparent.split("-")[1], b: undefined });
 });
+
+describeSqsRecipe(() => sqs);
 
 describeFaults({ createQueue: () => sqs.createQueue(), program: PROGRAMS.sqsAdapter, recipe: PROGRAMS.sqsRecipe });

@@ -9,6 +9,7 @@ import { eventually } from "../lab.ts";
 export interface Outgoing {
   readonly partition?: number;
   readonly key?: string;
+  readonly timestamp?: bigint;
   /** Absent for a null value. */
   readonly value?: string;
   readonly headers?: Record<string, string>;

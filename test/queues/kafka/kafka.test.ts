@@ -1,7 +1,6 @@
 /** The Kafka adapters and recipes on a real broker. All tests are in this file, so that one broker serves them. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { JAVA_MS_MAX } from "../../clients/java/java.ts";
-import { trace } from "../../support/traced.ts";
 import { DRILL_MS_MAX, IS_FULL_DRILL, inWaves, PASSED, runKillDrill } from "../drill.ts";
 import { type Consumer, eventually } from "../lab.ts";
 import { batchCases, switchingCase } from "./batch-cases.ts";
@@ -9,6 +8,7 @@ import { type Broker, drillQueue, openBroker } from "./broker.ts";
 import { JAVA_CONSUMERS, javaCases, javaOutageCase, springCases } from "./java-cases.ts";
 import { ADAPTERS, CONTROL, JAVA_BATCHED, RECIPES } from "./programs.ts";
 import { pythonCases } from "./python-cases.ts";
+import { recipeCases } from "./recipe-cases.ts";
 import { type Context, casesWithoutSpring, deadLetterCases, keyCases, retryCases, stopCases } from "./record-cases.ts";
 import { order, type Setup, setUp } from "./setup.ts";
 
@@ -124,25 +124,7 @@ ordinary.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX
 ordinary("a Java group", { timeout: JAVA_MS_MAX }, () => switchingCase(() => broker));
 
 ordinary.each(Object.entries(RECIPES))("the %s recipe", { timeout: JAVA_MS_MAX }, (name, program) => {
-  it("skips a duplicate, dead-letters what it cannot process, and continues a trace", async () => {
-    const { lane, rows, start, deadLetter, collector, stop } = await setUp(broker, name, await program());
-    try {
-      const { traceId, metadata } = trace();
-      const [garbled, keyless] = [{ key: "k", value: "{not json" }, order("keyless", { "idempotency-key": "" })];
-      const last = order("b", { traceparent: "é\n1" });
-      const reused = order("other", { "idempotency-key": "a" });
-      await lane("orders").send(order("a", metadata), order("a"), garbled, keyless, reused, order("flaky"), last);
-      await start();
-      await lane("orders").drained();
-      expect(await rows(/./)).toEqual(["a", "flaky", "b"]);
-      expect(await deadLetter(garbled)).toMatchObject({ ...garbled, reason: expect.stringMatching(/^FAILED: /i) });
-      expect((await deadLetter(keyless)).reason).toMatch(/^BAD_MESSAGE: /);
-      expect((await deadLetter(reused)).reason).toMatch(/^MISMATCH: /i);
-      await eventually(() => expect(collector.spans.map((span) => span.traceId)).toContain(traceId));
-    } finally {
-      await stop();
-    }
-  });
+  describe("on one consumer", { concurrent: false }, () => recipeCases(() => broker, name, program));
 });
 
 describe.concurrent("the kill drill", { timeout: JAVA_MS_MAX + DRILL_MS_MAX }, () => {
