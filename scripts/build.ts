@@ -2,7 +2,8 @@
  * Makes the packaged program in `dist/`: a few bundled files, and beside them what they read, laid out as in the
  * repository. What is native stays a dependency of the package. With `--image` it lies there too, so that the
  * folder needs nothing but Node. With `--package` nothing is made for this very Node, and so
- * nothing is started: npm builds like that wherever it installs from a checkout or from git. `--out=` names another folder.
+ * nothing is started: npm builds like that wherever it installs from a checkout or from git.
+ * `--out=` names another folder than `dist/`.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -141,7 +141,7 @@ describe("the tree", () => {
   });
 
   it("has no line that is too wide", () => {
-    const tooWide = new RegExp(`.{${LINE_COLUMNS_MAX + 1}}`, "u");
+    const tooWide = new RegExp(`^.{${LINE_COLUMNS_MAX + 1}}`, "u");
     expect(code.flatMap(({ path, text }) => placesOf(tooWide, path, text))).toEqual([]);
   });
 
