@@ -2,6 +2,7 @@ import { hash, randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { attemptOf, idempotencyKey } from "../../../clients/typescript/src/fetch.ts";
 import { type OnceAttempt, Retryable, type Tx } from "../../../clients/typescript/src/index.ts";
 import { page } from "../../docs/followed.ts";
 import { SECOND } from "../../support/commands.ts";
@@ -33,6 +34,16 @@ const fail = () => Promise.reject(new Error("injected"));
 const SHORT_LIVED = { retentionMs: SECOND, tombstoneRetentionMs: SECOND };
 const RECEIPT = "it's $1 ? \\ 💶";
 const NAMES = ["pool", "TypeORM", "Knex", "Drizzle", "Prisma", "Kysely", "Sequelize"];
+/** Makes the payment `invalid` violate a constraint, and the payment `timeout` time out. */
+const FAILING_PAYMENTS = {
+  postgres: `CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+      RAISE USING ERRCODE = CASE NEW.ref WHEN 'invalid' THEN '23514' ELSE '57014' END; END $$;
+    CREATE TRIGGER fail BEFORE INSERT ON payments FOR EACH ROW WHEN (NEW.ref IN ('invalid', 'timeout'))
+      EXECUTE FUNCTION fail()`,
+  mariadb: `CREATE TRIGGER fail BEFORE INSERT ON payments FOR EACH ROW
+    IF NEW.ref = 'invalid' THEN SIGNAL SQLSTATE '23000';
+    ELSEIF NEW.ref = 'timeout' THEN SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205; END IF`,
+};
 
 for (const [kind, tool, names] of [
   ["postgres", "postgres", [...NAMES, "Drizzle with Postgres.js", "pg 8.16", "Prisma with an extension"]],
@@ -42,6 +53,7 @@ for (const [kind, tool, names] of [
     let db: Awaited<ReturnType<typeof openStacks>>;
     beforeAll(async () => {
       db = await openStacks(kind, libraries.path);
+      await db.sql(FAILING_PAYMENTS[kind]);
     });
     afterAll(() => db?.stop());
 
@@ -130,6 +142,35 @@ for (const [kind, tool, names] of [
         );
         expect([await once(charge), await db.rows(key)]).toEqual([RECEIPT, 1]);
       });
+
+      /** What the error handler of a repeatable HTTP request gets from `inTx`. */
+      const errorInRequest = async (effect: Parameters<Stack["inTx"]>[1]) => {
+        let seen: unknown;
+        const handler = idempotencyKey(lab.client, () => "u1", { repeatable: true })(async (request) => {
+          seen = await stack.inTx(attemptOf(request)!, effect).catch((error: unknown) => error);
+          return new Response();
+        });
+        const headers = { "idempotency-key": randomUUID() };
+        await handler(new Request("http://localhost/pay", { method: "POST", headers })).catch(() => {});
+        return seen;
+      };
+
+      it("gives an error handler only the errors that a retry would meet again", async () => {
+        const declined = Object.assign(new Error("declined"), { code: 40001 });
+        expect(await errorInRequest(() => Promise.reject(declined))).toBe(declined);
+        const violation = await errorInRequest((pay) => pay("invalid"));
+        expect([violation instanceof Error, violation instanceof Retryable]).toEqual([true, false]);
+        expect(await errorInRequest((pay) => pay("timeout"))).toBeInstanceOf(Retryable);
+      });
+
+      // With the other libraries, the application must handle the idle connection's `error` event.
+      if (["pool", "Prisma", "Sequelize"].includes(name) && kind === "postgres") {
+        it("gives an error handler Retryable after a lost connection", async () => {
+          const kill =
+            "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE state = 'idle in transaction'";
+          expect(await errorInRequest((pay) => db.sql(kill).then(() => pay(key)))).toBeInstanceOf(Retryable);
+        });
+      }
 
       // Prisma reports such a COMMIT as a success, and its transaction offers no other connection to ask on.
       if (kind !== "postgres" || name.startsWith("Prisma")) return;

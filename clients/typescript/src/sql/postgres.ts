@@ -22,7 +22,7 @@ export interface PgClient {
   off?(event: "drain", listener: () => void): unknown;
 }
 
-const IN_FAILED_TRANSACTION = "25P02";
+export const IN_FAILED_TRANSACTION = "25P02";
 
 export function isPg(client: object): boolean {
   return hasMethod(client, "getTransactionStatus") || hasMethod(client, "escapeIdentifier");

@@ -114,15 +114,6 @@ export function errorCode(error: unknown): unknown {
   return code ?? cause?.code ?? original?.code;
 }
 
-/** SQLSTATE classes for a lost connection, a conflict, a lack of resources and a cancellation, and Prisma's codes. */
-const TEMPORARY = /^((08|40|53|57)[0-9A-Z]{3}|55P03|P1\d{3}|P20(24|28|34))$/;
-
-/** Whether the database failed for a reason that a retry may not meet, such as a deadlock. */
-export function isTemporaryFailure(error: unknown): boolean {
-  const { sqlState, cause, original } = Object(error);
-  return [errorCode(error), sqlState, cause?.sqlState, original?.sqlState].some((code) => TEMPORARY.test(code));
-}
-
 /** How Postgres.js and Prisma reject a query on a finished transaction. Other libraries set no code. */
 const FINISHED: ReadonlySet<unknown> = new Set([undefined, "UNSAFE_TRANSACTION", "P2028"]);
 

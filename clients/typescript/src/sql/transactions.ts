@@ -12,8 +12,9 @@ import { transaction, type Work } from "./begin.ts";
 import type { Database, OrmTransaction, SyncTx, TransactionOf, Tx } from "./databases.ts";
 import { sessionOf } from "./drivers.ts";
 import { type EffectRow, ENDED_EARLY, effectRow, fingerprintRow, type StoredRow } from "./effect-row.ts";
+import { isTemporaryFailure } from "./failures.ts";
 import { type Entry, Ledger } from "./ledger.ts";
-import { isTemporaryFailure, type Session, UsageError } from "./session.ts";
+import { type Session, UsageError } from "./session.ts";
 
 /** What SQLite answers is there at once: its transaction can end before anything else runs on the connection. */
 export interface Transactions {
@@ -78,7 +79,7 @@ interface Use {
   readonly ledger: Ledger;
   undone(error: unknown): unknown;
   entry?: Entry;
-  /** What the effect of `inTx` threw. */
+  /** What the effect of `inTx` threw in an HTTP integration, unless the database caused it. */
   thrown?: unknown;
 }
 
@@ -172,9 +173,8 @@ function inTx(use: Use, database: object, effect: TxEffect): Maybe<unknown> {
       return orElse(
         () => perform(use, row, tx === undefined ? effect : () => effect(tx)),
         (error) => {
-          use.thrown = error;
           if (tx !== undefined && effect.length === 0) warnOnce(use.scope.operation, "connection", IGNORES_TX);
-          return rethrow(session, row, error);
+          return andThen(noteThrown(use, session, error), () => rethrow(session, row, error));
         },
       );
     });
@@ -187,6 +187,14 @@ function inTx(use: Use, database: object, effect: TxEffect): Maybe<unknown> {
   );
   if (result instanceof Promise) use.ledger.track(result);
   return result;
+}
+
+/** An error handler might turn a deadlock or a lost connection into a 4xx, which would be stored. */
+function noteThrown(use: Use, session: Session, error: unknown): Maybe<void> {
+  if (use.scope.onRollback === undefined) return undefined;
+  return andThen(isTemporaryFailure(error, session), (isTemporary) => {
+    if (!isTemporary) use.thrown = error;
+  });
 }
 
 /** Rethrows the effect's error, unless the effect has committed: then no rollback undoes it. */
@@ -212,8 +220,7 @@ function noteFailure(use: Use, failed: Fatal): Work<void> {
 /** What `inTx` throws after its transaction has failed. */
 function afterRollback({ scope, thrown }: Use, error: unknown): unknown {
   const isApplications = error === thrown && !(error instanceof UsageError) && !isOwn(error);
-  // An error handler might turn a deadlock into a 4xx, which would be stored.
-  if (scope.onRollback === undefined || !isApplications || isTemporaryFailure(error)) return undone(scope, error);
+  if (scope.onRollback === undefined || !isApplications) return undone(scope, error);
   scope.onRollback(error, scope.canRetry);
   return error;
 }

@@ -1,0 +1,34 @@
+/** Distinguishes a failure of the database, which a retry may not meet, from an error in the request. */
+import { andThen, type Maybe, orElse } from "../maybe.ts";
+import { IN_FAILED_TRANSACTION } from "./postgres.ts";
+import type { Session } from "./session.ts";
+
+const TEMPORARY = [
+  // SQLSTATEs: a lost connection, a conflict, a lack of resources, a cancellation, and a primary that became a replica.
+  /^(08[0PS]0\d|400(00|01|02|03)|40P01|53[0-4]00|55P03|57(000|014|P0\d)|70100|25006)$/,
+  // MySQL and SQLite have no SQLSTATE for a lock timeout.
+  /^(ER_LOCK_WAIT_TIMEOUT|1205|SQLITE_BUSY\w*)$/,
+  // Prisma.
+  /^(P1\d{3}|P20(24|28|34))$/,
+];
+const CAUSES_MAX = 8;
+
+/** The codes of an error and of the errors that it wraps. A number is the application's own code. */
+function codesOf(error: unknown, depth = CAUSES_MAX): string[] {
+  if (Object(error) !== error || depth === 0) return [];
+  const { code, sqlState, originalCode, cause, original, meta } = Object(error);
+  const own = [code, sqlState, originalCode, meta?.code].filter((value) => typeof value === "string");
+  return [...own, ...codesOf(cause ?? original ?? meta?.driverAdapterError, depth - 1)];
+}
+
+/**
+ * Call it before the rollback. Drivers have no common error for a lost connection, so a query shows whether the
+ * transaction is still reachable.
+ */
+export function isTemporaryFailure(error: unknown, session: Session): Maybe<boolean> {
+  if (codesOf(error).some((code) => TEMPORARY.some((pattern) => pattern.test(code)))) return true;
+  return orElse(
+    () => andThen(session.run("SELECT 1"), () => false),
+    (failure) => !codesOf(failure).includes(IN_FAILED_TRANSACTION),
+  );
+}
