@@ -1,5 +1,6 @@
 """Which error responses are stored, whoever has turned the exception into a response; and Flask's view decorator."""
 
+import contextlib
 import io
 import time
 
@@ -124,6 +125,42 @@ async def test_an_exception_in_in_tx_reaches_its_error_handler(serve, bank, key,
         statuses.append(await post())
         time.sleep(0.01)  # noqa: ASYNC251  # Outlasts the backoff of 1 ms.
     assert (statuses, rows()) == ([500, 503, 402, 402], 0)
+
+
+def _raise_state(state):
+    return f"DO $$ BEGIN RAISE USING ERRCODE = '{state}'; END $$"
+
+
+DISCONNECT = "SELECT pg_terminate_backend(pg_backend_pid()), pg_sleep(60)"
+POSTGRES_DRIVERS = ("psycopg", "psycopg2", "pg8000", "a connection of SQLAlchemy")
+
+
+@pytest.mark.parametrize("serve", ["flask"], indirect=True)
+@pytest.mark.parametrize(
+    ("driver", "sql", "is_temporary"),
+    [
+        *((driver, sql, True) for driver in POSTGRES_DRIVERS for sql in (_raise_state("40P01"), DISCONNECT)),
+        *((driver, _raise_state("23505"), False) for driver in POSTGRES_DRIVERS),
+        ("a session of SQLAlchemy", "SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205", True),
+        ("a session of SQLAlchemy", "SIGNAL SQLSTATE '45000'", False),
+    ],
+)
+async def test_a_4xx_for_a_database_failure_is_not_stored(serve, places, *, driver, sql, is_temporary):
+    statements = ["SELECT 1", sql]
+
+    def view():
+        connection = contextlib.ExitStack()
+        tx = connection.enter_context(BLOCKING[driver](places))
+        try:
+            return {"value": onceward.attempt().in_tx(tx, ask, tx, statements.pop())}
+        finally:
+            with contextlib.suppress(Exception):  # It may be lost.
+                connection.close()
+
+    post = serve(view, {Exception: 409}, **LONG_LEASE)
+    assert await post() == 409
+    time.sleep(0.01)  # noqa: ASYNC251  # Outlasts the backoff of 1 ms.
+    assert await post() == (200 if is_temporary else 409)
 
 
 def test_the_documented_flask_view_is_scoped_by_the_logged_in_user(client, bank, key, rows):

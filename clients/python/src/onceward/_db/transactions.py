@@ -14,6 +14,7 @@ from .._transport.runtime import checked_result
 from .commits import Commit, follow
 from .django_writes import other_aliases
 from .drivers import RowError, TransactionMisuse, external_connection, is_django, now
+from .failures import is_temporary_failure
 from .rows import Row
 from .turns import inside, turn_on
 
@@ -207,7 +208,8 @@ class Transactions:
             outer = self.undone(error)
             if outer is error:
                 raise
-            if self.is_request and not isinstance(error, RowError):
+            # An error handler might turn a deadlock or a lost connection into a 4xx, which would be stored.
+            if self.is_request and not isinstance(error, RowError) and not is_temporary_failure(error):
                 self._rolled_back_by = error  # The application's error handlers need its own exception.
                 raise
             raise outer from error
