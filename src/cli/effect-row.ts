@@ -11,11 +11,12 @@ export function effectIdOf(address: RecordAddress): string {
   return Buffer.from(digest, "base64url").toString("hex");
 }
 
-/** The id of the second row, which has a hash of the request. */
-export function fingerprintRowIdOf(address: RecordAddress): string {
-  return createHash("sha256")
+/** Deletes the second row, which has a hash of the request. */
+export function fingerprintDeletionOf(address: RecordAddress): string {
+  const id = createHash("sha256")
     .update(`fingerprint:${effectIdOf(address)}`)
     .digest("hex");
+  return `DELETE FROM onceward_effects WHERE id = '${id}';`;
 }
 
 /** What lets the effect run again there. */

@@ -1,6 +1,8 @@
+import { hash } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { sleep } from "../../src/base/wait.ts";
+import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { type Beside, labels, startBeside } from "./process.ts";
 
 /** More than fit on one page. */
@@ -61,6 +63,16 @@ describe("what an operator does on the command line", { timeout: COMMANDS_MS_MAX
     const said = /^FORGOTTEN: [\s\S]*^DELETE FROM onceward_effects WHERE id = '[0-9a-f]{64}';$/m;
     expect(await beside.onceward(...forget)).toMatchObject({ code: 0, stdout: expect.stringMatching(said) });
     expect(await beside.json(...forget)).toMatchObject({ code: 1, value: { outcome: "NOT_FOUND" } });
+  });
+
+  it("prints the statements that delete an effect's row and its fingerprint row", async () => {
+    const forget = ["forget", "paid", "-o", "charge", "--reason", "a test"];
+    const id = effectIdOf({ namespace: "default", operation: "charge", stream: "", key: "paid" });
+    const [deleteRow, deleteFingerprintRow] = [id, hash("sha256", `fingerprint:${id}`)].map(
+      (row) => `DELETE FROM onceward_effects WHERE id = '${row}';`,
+    );
+    expect((await beside.onceward(...forget)).stdout).toContain(`${deleteRow}\n${deleteFingerprintRow}`);
+    expect(await beside.json(...forget)).toMatchObject({ value: { deleteRow, deleteFingerprintRow } });
   });
 
   it("forgets only what list showed, where it is told what that was", async () => {

@@ -2,7 +2,7 @@ import { Command } from "commander";
 import type { Messages } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
 import { eraseAllPages } from "../../reconcile/erase.ts";
-import { effectIdOf, fingerprintRowIdOf } from "../effect-row.ts";
+import { effectIdOf, fingerprintDeletionOf } from "../effect-row.ts";
 import { withExitCode } from "../exit.ts";
 import { printable } from "../format.ts";
 import {
@@ -90,6 +90,6 @@ function rowHint(address: Messages["RecordAddress"]): string {
     "\nIf your database has a row for this effect, keep the row and remove personal data from its result:\n" +
     `SELECT result FROM onceward_effects WHERE id = '${effectIdOf(address)}';\n` +
     "A second row may hold a hash of the request:\n" +
-    `DELETE FROM onceward_effects WHERE id = '${fingerprintRowIdOf(address)}';`
+    fingerprintDeletionOf(address)
   );
 }

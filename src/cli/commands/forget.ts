@@ -4,7 +4,7 @@ import { systemClock } from "../../base/clock.ts";
 import { onlyIfUnchanged } from "../../reconcile/bulk.ts";
 import { actOnMatching, type BulkOptions, withAll } from "../bulk/action.ts";
 import { warnIfInbox } from "../bulk/inbox.ts";
-import { deletionOf } from "../effect-row.ts";
+import { deletionOf, fingerprintDeletionOf } from "../effect-row.ts";
 import { withExitCode } from "../exit.ts";
 import {
   type AddressOptions,
@@ -71,9 +71,12 @@ async function forget(key: string, options: ForgetOptions, command: Command) {
   }
   // Also where there was no record: the row may have outlived it, and is then all that keeps the effect from running.
   const deleteRow = deletionOf({ ...options, key });
-  printAnswer({ ...response, deleteRow }, options, () => {
+  // A client that writes no hash would leave the old one beside its new row, and its retry would be a mismatch.
+  const deleteFingerprintRow = fingerprintDeletionOf({ ...options, key });
+  printAnswer({ ...response, deleteRow, deleteFingerprintRow }, options, () => {
     const forgotten = `${headline(response.outcome, text)}\n${formatFields(addressFields(address))}`;
-    return `${forgotten}\n\nIf your database has a row for this effect, delete it too:\n${deleteRow}`;
+    const advice = "If your database has a row for this effect, delete it too, and the row with its request's hash:";
+    return `${forgotten}\n\n${advice}\n${deleteRow}\n${deleteFingerprintRow}`;
   });
   return text.exit;
 }
