@@ -7,7 +7,7 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, globSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -64,6 +64,14 @@ const inputs = [
   ...(await bundle({ main: join(ROOT, "src/main.ts") }, COMMAND_PLUGINS)),
   ...(await bundle({ serve: SIDECAR }, SIDECAR_PLUGINS)),
 ];
+const unbundled = inputs.filter(
+  (file) =>
+    file.startsWith("node_modules/") &&
+    readFileSync(join(ROOT, file), "utf8").includes("createRequire(import.meta.url)"),
+);
+if (unbundled.length > 0) {
+  throw new Error(`these files load packages that an installation lacks, see bundling.ts: ${unbundled.join(", ")}`);
+}
 cpSync(join(ROOT, "src/onceward.js"), join(OUT, "onceward.mjs"));
 const assets = globSync(ASSETS, { cwd: ROOT });
 for (const asset of assets) place(asset);

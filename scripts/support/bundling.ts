@@ -62,6 +62,19 @@ const databaseBeside: Plugin = {
   },
 };
 
+/**
+ * The ES module build of this package loads grpc-js through `createRequire`, which a bundler cannot follow. At run time
+ * that finds no grpc-js, or a second copy. Its CommonJS build has a plain `require`.
+ */
+const grpcExporterAsCommonJs: Plugin = {
+  name: "grpc-exporter-as-commonjs",
+  setup({ onResolve, resolve }) {
+    onResolve({ filter: /^@opentelemetry\/otlp-grpc-exporter-base$/ }, ({ path, kind, resolveDir }) =>
+      kind === "import-statement" ? resolve(path, { kind: "require-call", resolveDir }) : undefined,
+    );
+  },
+};
+
 /** The sidecar is bundled apart from the commands. Sharing files with them would split it into dozens more. */
 export const SIDECAR = join(ROOT, "src/app/serve.ts");
 
@@ -89,5 +102,11 @@ const oneCore: Plugin = {
   },
 };
 
-export const COMMAND_PLUGINS: readonly Plugin[] = [sidecarApart, placed, required, databaseBeside];
-export const SIDECAR_PLUGINS: readonly Plugin[] = [oneCore, placed, required, databaseBeside];
+export const COMMAND_PLUGINS: readonly Plugin[] = [
+  sidecarApart,
+  placed,
+  required,
+  databaseBeside,
+  grpcExporterAsCommonJs,
+];
+export const SIDECAR_PLUGINS: readonly Plugin[] = [oneCore, placed, required, databaseBeside, grpcExporterAsCommonJs];
