@@ -14,6 +14,7 @@ from uuid import uuid4
 
 import httpx
 import pytest
+from confluent_kafka import Consumer, Producer, TopicPartition
 from support import record_of, until
 from test_outages import Relay
 from topics import BROKERS, Topic, admin, create, keyed
@@ -21,6 +22,7 @@ from topics import BROKERS, Topic, admin, create, keyed
 import onceward
 import onceward.kafka
 from onceward import _complete
+from onceward._kafka import poll_loop
 from onceward._transport import recovery
 from onceward.v1.types_pb2 import Record
 
@@ -170,6 +172,30 @@ def test_a_failing_schema_registry_is_retried_and_an_unknown_schema_is_dead_lett
             topic.drained()
         server.shutdown()
     assert (topic.applied, topic.reasons()) == (["a"], [(b"unknown", "BAD_MESSAGE")])
+
+
+def test_a_record_that_arrives_while_the_consumer_stops_is_not_committed(topic, monkeypatch):
+    monkeypatch.setattr(poll_loop, "_STORE_INTERVAL", 0)
+    monkeypatch.setattr(poll_loop, "_POLL_TIMEOUT", 2)
+    other, may_fail = Topic(topic.client), threading.Event()
+
+    def stop(message, letter):
+        may_fail.wait(120)
+        raise onceward.ConsumerStopped(letter.reason)
+
+    topic.send("a")
+    producer = Producer(BROKERS)
+    with (
+        pytest.raises(onceward.ConsumerStopped),
+        topic.consuming(lambda m: topic.record(m) or fatal(m), topics=[topic.name, other.name], dead_letters=stop),
+    ):
+        until(lambda: topic.applied)
+        time.sleep(0.2)  # Usually the consumer is now in a poll, which returns the next record after the failure.
+        may_fail.set()
+        producer.produce(other.name, "b")
+        assert producer.flush(60) == 0
+    with contextlib.closing(Consumer(topic.config())) as consumer:
+        assert consumer.committed([TopicPartition(other.name, 0)], 60)[0].offset <= 0
 
 
 def test_no_lag_stays_after_a_transactional_producer(topic):

@@ -78,7 +78,9 @@ class PollLoop:
         """One message at a time: a batch could hold messages from before a rebalance that happened in the same call."""
         for count in range(_POLL_RECORDS_MAX):
             message = self._kafka.poll(0 if count else _POLL_TIMEOUT)
-            if message is None or self._processing.failures:
+            if self._processing.failures:  # Raising also keeps `run` from storing the position after this message.
+                raise self._processing.failures[0]
+            if message is None:
                 return
             if (error := message.error()) is None:
                 self._add(message)
