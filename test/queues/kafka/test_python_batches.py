@@ -180,6 +180,32 @@ def test_a_function_that_rolls_back_or_hides_an_error_loses_and_repeats_nothing(
     assert (ledger.rows(), topic.reasons()) == (list("abcde"), [])
 
 
+@pytest.mark.parametrize("autocommit", [True, False])
+def test_a_function_that_commits_loses_nothing_silently(topic, ledger, monkeypatch, autocommit):
+    monkeypatch.setattr(batches, "_SECONDS_MAX", 600)
+    monkeypatch.setattr(partition, "_BATCH_WAIT", 1)
+
+    def apply(message, db):
+        ledger.insert(message, db)
+        if message.value() in (b"b", b"e", b"h"):
+            db.execute("COMMIT")
+        if message.value() == b"h":
+            raise ConnectionError("the commit was the last thing that worked")
+
+    connect = partial(ledger.connect, autocommit=autocommit)
+    with topic.running(onceward.kafka.consume_in_tx, connect, apply, max_attempts=1):
+        topic.send(*"abc")
+        topic.drained()
+        assert (ledger.rows(), topic.reasons()) == (list("abc"), [])
+        for values in (["d", "e", "poison", "f"], "ghi"):
+            topic.send(*values)
+            topic.drained()
+    rows = ledger.rows()
+    reported = {value.decode() for value, headers in topic.dead_letters() if "committed" in headers["onceward-reason"]}
+    assert len(rows) == len(set(rows))
+    assert reported | set(rows) >= set("abcdefghi")
+
+
 @pytest.mark.parametrize("kind", ["sqlite3", "session"])
 def test_other_connections_work(topic, tmp_path, caplog, kind):
     def plain():

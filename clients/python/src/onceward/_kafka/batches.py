@@ -107,9 +107,8 @@ class Batches:
                 continue
             with trace_of(record.delivery.headers), inside(target):
                 self._call(record.delivery.message, tx)
-            if await autocommits(target):
-                raise batch_rows.rolled_back()
-            if monotonic() >= deadline:
+            # If the function has ended the transaction, `save` finds out whether it committed or rolled back.
+            if await autocommits(target) or monotonic() >= deadline:
                 break
         return applied
 

@@ -28,6 +28,14 @@ public final class TxBatch {
   /** What {@code inTx} stores for an effect that returns nothing. */
   private static final String DONE = "null";
 
+  /**
+   * The result until all effects have run. Others see it only if an effect commits, for example
+   * with SQL text. Every client then reports a failure, instead of skipping an effect that never
+   * ran.
+   */
+  private static final String UNFINISHED =
+      "failed: the handler committed its batch early, so check whether this effect was applied";
+
   private static final Set<String> ENDING = Set.of("commit", "rollback", "close");
 
   /** The digest is null without a fingerprint, and the released ID if the key has not changed. */
@@ -75,7 +83,7 @@ public final class TxBatch {
     return nanosPerEffect;
   }
 
-  /** Runs the effects that have no row yet, and commits. After an exception, none or all have. */
+  /** Runs the effects that have no row yet, and commits. After an exception, retry each alone. */
   public void run(DataSource database) throws Exception {
     try {
       Jdbc.inTransaction(database, tx -> apply(tx, entries.values()));
@@ -95,8 +103,11 @@ public final class TxBatch {
       entry.work.run(guarded);
     }
     nanosPerEffect = (System.nanoTime() - start) / batch.size();
-    // PostgreSQL turns COMMIT into ROLLBACK after a caught SQL error, but fails this query.
-    if (read(tx, List.of(batch.iterator().next().id)).isEmpty()) {
+    // PostgreSQL turns COMMIT into ROLLBACK after a caught SQL error, but fails this statement.
+    List<String> values = new ArrayList<>(List.of(DONE, UNFINISHED));
+    batch.forEach(entry -> values.add(entry.id));
+    String save = "UPDATE onceward_effects SET result = ? WHERE result = ? AND id IN (%s)";
+    if (update(tx, save.formatted(repeat("?", batch.size())), values) != batch.size()) {
       throw new SQLException("the handler has rolled back the transaction");
     }
     return null;
@@ -108,7 +119,7 @@ public final class TxBatch {
     Map<String, String> rows = new TreeMap<>();
     List<String> releasedIds = new ArrayList<>();
     for (Entry entry : batch) {
-      rows.put(entry.id, DONE);
+      rows.put(entry.id, UNFINISHED);
       if (entry.releasedId != null) {
         releasedIds.add(entry.releasedId);
       }

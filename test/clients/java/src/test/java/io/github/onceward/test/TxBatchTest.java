@@ -114,4 +114,32 @@ class TxBatchTest extends ClientTestBase {
     batch("a", "b").run(database);
     expectMails(database, 1, "a", "b");
   }
+
+  @ParameterizedTest
+  @MethodSource("databases")
+  void aCommitInSqlTextLosesNoEffectSilently(DataSource database) throws Exception {
+    TxWork<SQLException> commit =
+        tx -> {
+          try (Statement statement = tx.createStatement()) {
+            statement.execute("COMMIT");
+            statement.execute("BEGIN"); // SQLite's driver needs an open transaction.
+          }
+        };
+    TxBatch harmless = batch("a");
+    harmless.add(call("commit-0", "body"), null, commit);
+    harmless.add(call("b", "body"), null, mail("b"));
+    harmless.run(database);
+    assertEquals(Verdict.Outcome.DONE, alone(database, "b", "body"));
+
+    TxBatch failing = batch("c");
+    failing.add(call("commit-1", "body"), null, commit);
+    failing.add(call("d", "body"), null, mail("d"));
+    failing.add(call("poison", "body"), null, tx -> tx.prepareStatement("no SQL").execute());
+    assertThrows(SQLException.class, () -> failing.run(database));
+    assertThrows(SQLException.class, () -> batch("c", "d").run(database));
+    assertEquals(Verdict.Outcome.FAILED, alone(database, "c", "body"));
+    assertEquals(Verdict.Outcome.FAILED, alone(database, "d", "body"));
+    expectMails(database, 1, "a", "b", "c");
+    expectMails(database, 0, "d");
+  }
 }
