@@ -51,13 +51,14 @@ async function deadLetter(message: Message, headers: Headers, key: string, reaso
   const { topic, partition, offset, value } = message;
   const [first, start] = [String(headers["onceward-origin"]), `{"topic":"${topic}",`];
   const added = {
-    "idempotency-key": key,
+    // The producer's header stays in any spelling, because another group may read it.
+    ...(headers["idempotency-key"] === undefined && { "idempotency-key": key }),
     "onceward-reason": reason,
     "onceward-origin": first.startsWith(start) ? first : `${start}"partition":${partition},"offset":${offset}}`,
     "onceward-key": isValid(key) ? key : "",
     "onceward-operation": operation,
   };
-  const copied = new Map([...message.headers].filter(([name]) => !Object.hasOwn(added, String(name).toLowerCase())));
+  const copied = new Map([...message.headers].filter(([name]) => !Object.hasOwn(added, String(name))));
   for (const [name, text] of Object.entries(added)) if (text !== "") copied.set(Buffer.from(name), Buffer.from(text));
   await producer.send({ messages: [{ topic: `${topic}.dead`, key: message.key, value, headers: copied }] });
 }

@@ -74,12 +74,16 @@ func process(
 		reason, recordKey = fmt.Sprintf("%s: %.1000v", verdict.Outcome(), verdict.Err), key
 	}
 	added := map[string]string{
-		keyHeader: key, "onceward-reason": reason, "onceward-origin": originOf(record, headers),
+		"onceward-reason": reason, "onceward-origin": originOf(record, headers),
 		"onceward-key": recordKey, "onceward-operation": operation,
+	}
+	// The producer's header stays in any spelling, because another group may read it.
+	if _, found := headers[keyHeader]; !found {
+		added[keyHeader] = key
 	}
 	dead := &kgo.Record{Topic: record.Topic + ".dead", Key: record.Key, Value: record.Value}
 	dead.Headers = slices.DeleteFunc(record.Headers, func(header kgo.RecordHeader) bool {
-		_, isReplaced := added[strings.ToLower(header.Key)]
+		_, isReplaced := added[header.Key]
 		return isReplaced
 	})
 	for name, text := range added {

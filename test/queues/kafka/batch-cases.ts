@@ -1,11 +1,11 @@
-/** Java's runInTx, and a group that moves between it, single records and the last release. */
+/** Java's runInTx, and a group that moves between it, single records, Python and the last release. */
 import { expect, it } from "vitest";
 import { LATEST_RELEASE } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { trace } from "../../support/traced.ts";
 import { eventually, kill, type Program } from "../lab.ts";
 import type { Broker, Outgoing } from "./broker.ts";
-import { ADAPTERS, JAVA_BATCHED, releasedJava } from "./programs.ts";
+import { ADAPTERS, JAVA_BATCHED, PYTHON_BATCHED, releasedJava } from "./programs.ts";
 import { body, type Context, ids } from "./record-cases.ts";
 import { order, setUp } from "./setup.ts";
 
@@ -45,7 +45,7 @@ export function batchCases(context: Context): void {
 }
 
 export function switchingCase(brokerOf: () => Broker): void {
-  it("repeats no effect from the last release to runInTx, to single records and back", async ({ skip }) => {
+  it("repeats no effect between the last release, Java and Python, in batches or not", async ({ skip }) => {
     const tree = (LATEST_RELEASE && treeOf(LATEST_RELEASE)) ?? skip("the clone has no history");
     const broker = brokerOf();
     const { lane, rows, startWith, topicOf, stop } = await setUp(broker, "switching", await JAVA_BATCHED());
@@ -55,6 +55,14 @@ export function switchingCase(brokerOf: () => Broker): void {
       const spelt = { value: body(`${name}-spelt`), headers: { "Idempotency-Key": `${name}-spelt` } };
       await lane("plain").send(order(name), spelt, { key: name }, { value: body(`${name}-position`) }, ...more);
       expected.push(name, `${name}-spelt`, `null-${name}`, `${name}-position`);
+      if (name !== "released") {
+        const long = order(`${name}-long`, { "idempotency-key": name + "é".repeat(300) });
+        const event = { value: body(`${name}-event`), headers: { ce_source: "/shop", ce_id: name } };
+        await lane("plain").send(long, event, spelt, long, event);
+        const binary = Buffer.concat([Buffer.from([0xff]), Buffer.from(name)]);
+        await broker.sendBinaryKey(topicOf("plain"), 0, body(`${name}-binary`), binary);
+        expected.push(`${name}-long`, `${name}-event`, `${name}-binary`);
+      }
       const consumer = await startWith(program, "plain");
       await lane("plain").drained();
       await kill(consumer);
@@ -66,12 +74,14 @@ export function switchingCase(brokerOf: () => Broker): void {
       await consume("released", await releasedJava(tree.path), failing);
       const [released = {}] = await broker.read(topicOf("dead"));
       await consume("batched", await JAVA_BATCHED(), released);
+      await consume("python-batched", await PYTHON_BATCHED());
       await consume("single", await ADAPTERS.java());
+      await consume("python", await ADAPTERS.python());
       await consume("spring", await ADAPTERS.spring());
       await consume("again", await JAVA_BATCHED());
       const [, ...copies] = (await broker.read(topicOf("dead"))).map(({ headers }) => headers);
       const key = released.headers?.["idempotency-key"];
-      expect(copies.length).toBeGreaterThanOrEqual(8);
+      expect(copies.length).toBeGreaterThanOrEqual(12);
       for (const copy of copies) {
         expect(copy).toMatchObject({ "idempotency-key": key, "onceward-key": key });
         expect(copy?.["onceward-reason"]).toContain("an earlier attempt failed permanently");

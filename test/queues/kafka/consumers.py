@@ -50,13 +50,17 @@ def connection() -> Any:
     return local.database
 
 
+def id_of(message: Any) -> str:
+    return f"null-{message.key().decode()}" if message.value() is None else message.value()["id"]
+
+
 def apply_in_batch(message: Any, database: Any) -> None:
-    insert(database, message.value()["id"])
+    insert(database, id_of(message))
 
 
 def apply(name: str, message: Any) -> None:
     database = connection()
-    order_id = f"null-{message.key().decode()}" if message.value() is None else message.value()["id"]
+    order_id = id_of(message)
     if name == "held":
         insert(database, order_id)
     else:

@@ -121,7 +121,7 @@ ordinary.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX
   });
 });
 
-ordinary("a Java group", { timeout: JAVA_MS_MAX }, () => switchingCase(() => broker));
+ordinary("a group that changes its consumer", { timeout: JAVA_MS_MAX }, () => switchingCase(() => broker));
 
 ordinary.each(Object.entries(RECIPES))("the %s recipe", { timeout: JAVA_MS_MAX }, (name, program) => {
   describe("on one consumer", { concurrent: false }, () => recipeCases(() => broker, name, program));

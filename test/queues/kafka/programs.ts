@@ -36,6 +36,10 @@ export const ADAPTERS = {
 
 export const JAVA_BATCHED = async (): Promise<Program> => ({ ...(await ADAPTERS.java()), env: { BATCHED: "1" } });
 
+export async function PYTHON_BATCHED(): Promise<Program> {
+  return { ...(await ADAPTERS.python()), env: { ...CLIENT, BATCHED: "1" } };
+}
+
 /** Compiles the Java client and `PlainConsumers` of a release's tree, in that tree. */
 export async function releasedJava(tree: string): Promise<Program> {
   await buildJava();

@@ -7,15 +7,14 @@ import { treeOf } from "../../contract/tree.ts";
 import { DRILL_MS_MAX, IS_FULL_DRILL, inWaves, PASSED, runKillDrill } from "../drill.ts";
 import { openLab } from "../lab.ts";
 import { type Broker, drillQueue } from "./broker.ts";
-import { ADAPTERS } from "./programs.ts";
+import { PYTHON_BATCHED } from "./programs.ts";
 
 const SUPPORT = join(import.meta.dirname, "../../clients/python");
 
 export function pythonCases(brokerOf: () => Broker): void {
   it("passes the kill drill with consume_in_tx", { timeout: PYTHON_MS_MAX + DRILL_MS_MAX }, async () => {
     const queue = inWaves(await drillQueue(brokerOf(), "drill-python-batched"));
-    const program = { ...(await ADAPTERS.python()), env: { ...CLIENT, BATCHED: "1" } };
-    expect(await runKillDrill(queue, program)).toEqual(PASSED);
+    expect(await runKillDrill(queue, await PYTHON_BATCHED())).toEqual(PASSED);
   });
 
   it.skipIf(IS_FULL_DRILL)("passes its pytest files", { timeout: PYTHON_MS_MAX }, async () => {

@@ -52,6 +52,7 @@ export function recipeCases(broker: () => Broker, topic: string, program: () => 
       .then(() => deadLetter({ value: "{2" }));
     const { headers = {} } = letter;
     const expected = (code: string) => ({
+      "Idempotency-Key": "c",
       "idempotency-key": "c",
       "onceward-reason": expect.stringMatching(`^${code}: `),
       "onceward-origin": JSON.stringify({ topic, partition: 2, offset: 0 }),
@@ -61,6 +62,10 @@ export function recipeCases(broker: () => Broker, topic: string, program: () => 
     expect(headers).toEqual(expected("FAILED"));
     await lane("orders", 2).send({ headers });
     expect((await deadLetter({})).headers).toEqual(expected("MISMATCH"));
+    const binary = Buffer.of(0xfe, 1);
+    await broker().sendBinaryKey(topic, 2, "{3", binary);
+    const kept = { "idempotency-key": String(binary), "onceward-key": "fe01" };
+    expect((await deadLetter({ value: "{3" })).headers).toMatchObject(kept);
   });
 
   it("leaves no lag after a producer's transaction", async () => {

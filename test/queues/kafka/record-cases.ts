@@ -116,7 +116,7 @@ export function deadLetterCases(context: Context): void {
     await lane("orders", 6).send(poison, order("after-poison"));
     const dead = await deadLetter(poison);
     expect(dead).toMatchObject(poison);
-    expect(dead.headers?.["idempotency-key"]).toMatch(/^\w+\/6\/0\/\d{13}$/);
+    expect(dead.headers?.["idempotency-key"]).toMatch(/^\w+\/6\/\d\/\d{13}$/);
     expect(dead.reason).toMatch(/^UNRESOLVED: .*bad row poison-/s);
     await lane("orders", 6).drained();
     expect(await rows(/^after-poison/)).toHaveLength(1);
@@ -127,11 +127,36 @@ export function deadLetterCases(context: Context): void {
     { name: "an undecodable body", partition: 8, record: { value: "{not json" }, reason: /^BAD_MESSAGE: / },
     { name: "an empty key", partition: 9, record: order("bad", { "idempotency-key": "" }), reason: /^BAD_MESSAGE: / },
   ])("dead-letters $name, and continues", async ({ partition, record, reason }) => {
-    const { lane, rows, deadLetter } = context();
+    const { lane, rows, deadLetter, topicOf } = context();
     await lane("orders", partition).send(order(`around${partition}-0`), record, order(`around${partition}-1`));
-    expect((await deadLetter(record)).reason).toMatch(reason);
+    const dead = await deadLetter(record);
+    expect(dead.reason).toMatch(reason);
+    expect(dead.headers?.["onceward-operation"]).toBe(`${topicOf("orders")}/${topicOf("orders")}`);
     await lane("orders", partition).drained();
     expect(await rows(new RegExp(`^around${partition}|^fatal|^bad`))).toEqual(ids(`around${partition}`, 2));
+  });
+
+  it("keeps the producer's key headers in a dead letter, and replaces a forwarded origin", async () => {
+    const { lane, deadLetter, broker, topicOf } = context();
+    const [topic, binary] = [topicOf("orders"), Buffer.alloc(16, 0xfe)];
+    const forwarded = { "onceward-origin": '{"topic":"upstream","partition":3,"offset":9}', "onceward-key": "old" };
+    const spelt = { value: body("fatal-spelt"), headers: { "Idempotency-Key": "F", ...forwarded } };
+    const long = order("fatal-long", { "idempotency-key": "x".repeat(600) });
+    await lane("orders", 6).send(spelt, long);
+    await broker.sendBinaryKey(topic, 6, body("fatal-binary"), binary);
+    expect((await deadLetter(spelt)).headers).toEqual({
+      "Idempotency-Key": "F",
+      "idempotency-key": "F",
+      "onceward-reason": "FAILED: no such customer",
+      "onceward-origin": expect.stringMatching(`^{"topic":"${topic}","partition":6,"offset":\\d}$`),
+      "onceward-key": "F",
+      "onceward-operation": `${topic}/${topic}`,
+    });
+    expect((await deadLetter(long)).headers).toMatchObject({ ...long.headers });
+    expect((await deadLetter({ value: body("fatal-binary") })).headers).toMatchObject({
+      "idempotency-key": String(binary),
+      "onceward-key": binary.toString("hex"),
+    });
   });
 
   it("dead-letters an exception under HOLD, and applies the dead letter after onceward resolve", async () => {

@@ -74,6 +74,11 @@ class DeadLetter:
     """The headers to set on a copy of the message, so that it can be sent back safely."""
 
 
+def is_replaced(name: str, letter: DeadLetter) -> bool:
+    """Whether a dead letter drops this header. Other spellings of the key's name stay for any group's `key`."""
+    return name in OWN_HEADERS or name in letter.headers
+
+
 class ConsumerOptions(TypedDict, total=False):
     """Options of a queue consumer. Those that `once` also has mean the same, and each function takes the message."""
 
@@ -273,11 +278,6 @@ class Consumer(Generic[Message]):
         headers = self.copy_headers(delivery, decision) | ({RECORD_KEY_HEADER: decision.key} if decision.key else {})
         headers[OPERATION_HEADER] = self._operation_of(delivery)
         return DeadLetter(decision.key or headers.get(KEY_HEADER, ""), decision.reason, headers)
-
-    def is_replaced(self, name: str, letter: DeadLetter) -> bool:
-        """Whether a dead letter drops this header. Another spelling of the key's name stays if `key` may read it."""
-        is_key = (name.lower() if self._key is None else name) == KEY_HEADER
-        return name in OWN_HEADERS or (is_key and KEY_HEADER in letter.headers)
 
     def _operation_of(self, delivery: Delivery[Message]) -> str:
         return self._operation or shortened(delivery.operation, "operation")

@@ -120,7 +120,7 @@ def _consume(
     processing = Processing(
         consumer=consumer,
         delivery_of=partial(delivery_of, config["group.id"], decode),
-        dead_letter=dead_letters if callable(dead_letters) else DeadLetterTopic.of(dead_letters, config, consumer),
+        dead_letter=dead_letters if callable(dead_letters) else DeadLetterTopic.of(dead_letters, config),
         gap_timeout=checked_duration("gap_timeout", gap_timeout),
         batches=batches,
         slots=threading.Semaphore(concurrency),

@@ -23,6 +23,7 @@ from ._consumer import (
     ConsumerStopped,
     DeadLetter,
     checked_duration,
+    is_replaced,
     log,
 )
 from ._errors import NotStored
@@ -274,7 +275,7 @@ class _Run:
 
     async def _dead_letter(self, message: AbstractIncomingMessage, letter: DeadLetter) -> None:
         if isinstance(self._dead_letters, str):
-            kept = {n: v for n, v in _copied_headers(message).items() if not self._consumer.is_replaced(n, letter)}
+            kept = {n: v for n, v in _copied_headers(message).items() if not is_replaced(n, letter)}
             await self._copy(message, self._dead_letters, {**kept, **letter.headers})
         elif inspect.isawaitable(result := self._dead_letters(message, letter)):
             await result

@@ -9,7 +9,7 @@ from typing import Any
 
 from confluent_kafka import KafkaError, KafkaException, Message, Producer
 
-from .._consumer import STOP, Consumer, ConsumerStopped, DeadLetter
+from .._consumer import STOP, ConsumerStopped, DeadLetter, is_replaced
 from .records import headers_of
 from .settings import connection_settings
 
@@ -20,24 +20,21 @@ _DEFAULTS = {"message.timeout.ms": 10_000, "message.max.bytes": 32 << 20, "compr
 class DeadLetterTopic:
     """Connects at the first dead letter, with the connection and security settings of the consumer."""
 
-    def __init__(self, topic: str, config: Mapping[str, Any], consumer: Consumer[Message]) -> None:
+    def __init__(self, topic: str, config: Mapping[str, Any]) -> None:
         if not re.fullmatch(r"[\w.-]{1,249}", topic, re.ASCII):
             raise ValueError(f"dead_letters is not a valid topic name: {topic!r}")
         self._topic, self._config = topic, {**_DEFAULTS, **connection_settings(config), "acks": "all"}
-        self._consumer = consumer
         self._lock = threading.Lock()
         self._producer: Producer | None = None
 
     @classmethod
-    def of(
-        cls, destination: str, config: Mapping[str, Any], consumer: Consumer[Message]
-    ) -> Callable[[Message, DeadLetter], object]:
+    def of(cls, destination: str, config: Mapping[str, Any]) -> Callable[[Message, DeadLetter], object]:
         """The function for a topic's name, or for "stop"."""
-        return _stop if destination == STOP else cls(destination, config, consumer).copy
+        return _stop if destination == STOP else cls(destination, config).copy
 
     def copy(self, message: Message, letter: DeadLetter) -> None:
         """Returns once all in-sync replicas have the copy."""
-        headers = [header for header in headers_of(message) if not self._consumer.is_replaced(header[0], letter)]
+        headers = [header for header in headers_of(message) if not is_replaced(header[0], letter)]
         reports: list[KafkaError | None] = []
         with self._lock:
             if self._producer is None:

@@ -57,6 +57,8 @@ class Delivery(Generic[Message]):
         """The headers that every copy gains."""
         with contextlib.suppress(ValueError):
             default_key = default_key or self.default_keys()[0]
+        if (own := self.headers.get(KEY_HEADER)) is not None and own not in (default_key, default_key.encode()):
+            default_key = ""  # A binary or long header already gives that key, and any group's `key` may read it.
         origin = json.dumps(self.origin, separators=(",", ":"))
         return ({KEY_HEADER: default_key} if default_key else {}) | {REASON_HEADER: reason, ORIGIN_HEADER: origin}
 

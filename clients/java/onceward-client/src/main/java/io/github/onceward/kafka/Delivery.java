@@ -114,10 +114,16 @@ public final class Delivery {
    * as an unavailable schema registry, is retried instead.
    */
   public Duration afterBadRecord(Exception error) {
+    return afterBadRecord(error, null);
+  }
+
+  /** As {@link #afterBadRecord(Exception)}, and names the operation, by which a redrive selects. */
+  public Duration afterBadRecord(Exception error, String operation) {
     if (causesOf(error).anyMatch(TemporaryErrors::isTemporary)) {
       return afterError(error);
     }
-    return deadLetter(null, "BAD_MESSAGE: " + describe(error));
+    RecordCalls.Try tried = operation == null ? null : RecordCalls.untried(operation);
+    return deadLetter(tried, "BAD_MESSAGE: " + describe(error));
   }
 
   /** Retries after an error that says nothing about the record. */

@@ -248,7 +248,7 @@ public final class KafkaOnce<K, V> extends RecordCalls<KafkaOnce<K, V>> implemen
               call -> setUp(call, raw, record),
               attempt -> handler.handle(record, attempt));
     } catch (RuntimeException e) {
-      return delivery.afterBadRecord(e);
+      return delivery.afterBadRecord(e, operationOf(raw));
     }
     return delivery.after(tried);
   }

@@ -135,7 +135,7 @@ public final class KafkaRecords {
     }
   }
 
-  private static byte[] valueOf(ConsumerRecord<?, ?> record, String name) {
+  static byte[] valueOf(ConsumerRecord<?, ?> record, String name) {
     Header header = record.headers().lastHeader(name);
     return header == null ? null : header.value();
   }

@@ -70,6 +70,11 @@ public abstract class RecordCalls<S extends RecordCalls<S>> extends ConsumerOpti
         operationName(operation), keyName(id), verdict == null ? paced(call, effect) : verdict);
   }
 
+  /** Stands for a record that could not be tried, so that its dead letter names the operation. */
+  static Try untried(String operation) {
+    return new Try(operationName(operation), null, null);
+  }
+
   static boolean isKeyOf(String key, String recordKey) {
     return keyName(key).equals(recordKey);
   }

@@ -36,11 +36,11 @@ final class ListenerCalls extends RecordCalls<ListenerCalls> {
     }
   }
 
-  private final String operation;
+  private final Once once;
 
   ListenerCalls(Onceward client, Once once) {
     super(client);
-    operation = once.operation();
+    this.once = once;
     if (once.inTx() || once.repeatable()) {
       repeatable();
     }
@@ -59,7 +59,7 @@ final class ListenerCalls extends RecordCalls<ListenerCalls> {
                 .filter(ConsumerRecord.class::isInstance)
                 .findFirst()
                 .orElse(null);
-    String name = operation.isEmpty() ? groupId() + "/" + record.topic() : operation;
+    String name = operationOf(once, record == null ? null : record.topic());
     ListenerThread thread = ListenerThread.current();
     Try tried;
     try {
@@ -109,6 +109,11 @@ final class ListenerCalls extends RecordCalls<ListenerCalls> {
     }
     var raw = KafkaRecords.isPosition(record, key) ? null : thread.rawRecords.find(record);
     return raw == null ? null : KafkaRecords.fingerprintOf(raw.value());
+  }
+
+  /** Must be called on the listener's thread. */
+  static String operationOf(Once once, String topic) {
+    return once.operation().isEmpty() ? groupId() + "/" + topic : once.operation();
   }
 
   private static String groupId() {

@@ -82,7 +82,7 @@ final class OnceListeners
         container -> {
           if (isAccepted(
               once, method, problemOf(container.getContainerProperties(), deadLetters))) {
-            configure(container, method, attributes, deadLetters);
+            configure(container, once, method, attributes, deadLetters);
           }
         };
     String name = "oncewardListener" + count.incrementAndGet();
@@ -183,6 +183,7 @@ final class OnceListeners
 
   private void configure(
       AbstractMessageListenerContainer<?, ?> container,
+      Once once,
       Method method,
       Map<String, Object> attributes,
       String deadLetters) {
@@ -215,7 +216,7 @@ final class OnceListeners
     watchers.add(watcher);
     ListenerThread.install(container, method, config, watcher);
     container.setCommonErrorHandler(
-        new OncewardErrorHandler(destinationOf(deadLetters, config), watcher));
+        new OncewardErrorHandler(once, destinationOf(deadLetters, config), watcher));
   }
 
   private AbstractKafkaListenerContainerFactory<?, ?, ?> factoryOf(Map<String, Object> attributes) {

@@ -44,11 +44,13 @@ final class OncewardErrorHandler implements CommonErrorHandler {
 
   private record Blocked(long offset, Delivery delivery) {}
 
+  private final Once once;
   private final DeadLetters deadLetters;
   private final RecreatedTopics topics;
   private final Map<TopicPartition, Blocked> blocked = new ConcurrentHashMap<>();
 
-  OncewardErrorHandler(DeadLetters deadLetters, RecreatedTopics topics) {
+  OncewardErrorHandler(Once once, DeadLetters deadLetters, RecreatedTopics topics) {
+    this.once = once;
     this.deadLetters = deadLetters;
     this.topics = topics;
   }
@@ -80,7 +82,7 @@ final class OncewardErrorHandler implements CommonErrorHandler {
     settle(
         partitionOf(record),
         record.offset(),
-        delivery -> decide(delivery, thrown),
+        delivery -> decide(delivery, thrown, record.topic()),
         consumer,
         container);
   }
@@ -95,7 +97,7 @@ final class OncewardErrorHandler implements CommonErrorHandler {
       settle(
           bad.topicPartition(),
           bad.offset(),
-          delivery -> delivery.afterBadRecord(bad),
+          delivery -> afterBadRecord(delivery, bad, bad.topicPartition().topic()),
           consumer,
           container);
     } else {
@@ -103,21 +105,25 @@ final class OncewardErrorHandler implements CommonErrorHandler {
     }
   }
 
-  private static Duration decide(Delivery delivery, Exception thrown) {
+  private Duration afterBadRecord(Delivery delivery, Exception error, String topic) {
+    return delivery.afterBadRecord(error, ListenerCalls.operationOf(once, topic));
+  }
+
+  private Duration decide(Delivery delivery, Exception thrown, String topic) {
     for (Throwable cause :
         Stream.<Throwable>iterate(thrown, Objects::nonNull, Throwable::getCause)
             .limit(CAUSES_MAX)
             .toList()) {
       if (cause instanceof ListenerCalls.UnfinishedException unfinished) {
         return unfinished.tried == null
-            ? delivery.afterBadRecord(unfinished)
+            ? afterBadRecord(delivery, unfinished, topic)
             : delivery.after(unfinished.tried);
       }
       if (cause instanceof ConsumerStoppedException stopped) {
         throw stopped;
       }
       if (BAD_RECORD.stream().anyMatch(type -> type.isInstance(cause))) {
-        return delivery.afterBadRecord((Exception) cause);
+        return afterBadRecord(delivery, (Exception) cause, topic);
       }
     }
     return delivery.afterError(thrown);
