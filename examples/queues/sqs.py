@@ -100,10 +100,9 @@ def dead_letter(message: dict[str, Any], key: str, reason: str) -> None:
 def process(message: dict[str, Any]) -> None:
     body, attributes = unwrapped(message)
     key, trace = key_of(message, attributes), lambda: attributes.get("traceparent")
-    for fingerprint in dict.fromkeys([body, message["Body"]]):  # Release 0.1.0 used the whole envelope.
-        verdict = client.handle(NAME, key, apply, body, fingerprint=fingerprint, retry_for=1200, traceparent=trace)
-        if verdict.outcome != "MISMATCH":
-            break
+    verdict = client.handle(NAME, key, apply, body, fingerprint=body, retry_for=1200, traceparent=trace)
+    if verdict.outcome == "MISMATCH" and body != message["Body"]:  # Release 0.1.0 used the whole envelope.
+        verdict = client.handle(NAME, key, apply, body, fingerprint=message["Body"], retry_for=1200, traceparent=trace)
     if verdict.outcome == "REFUSED" and len(key.encode()) <= 512:
         print(verdict.error, file=sys.stderr)  # An option is wrong; the message is not.
         os._exit(1)
