@@ -66,9 +66,15 @@ public class SpringConsumers {
     }
 
     @KafkaListener(id = "${TOPIC}.held", topics = "${TOPIC}.held")
-    @KafkaListener(id = "${TOPIC}.failing", topics = "${TOPIC}.failing")
     @Once
     void held(ConsumerRecord<String, Order> record) {
+      insert("", record);
+    }
+
+    /** Unknown outcomes are counted per method, so concurrent cases must not share this one. */
+    @KafkaListener(id = "${TOPIC}.failing", topics = "${TOPIC}.failing")
+    @Once
+    void failing(ConsumerRecord<String, Order> record) {
       insert("", record);
     }
 
