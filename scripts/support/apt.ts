@@ -1,5 +1,5 @@
 /** Programs of the system: whether they are there, and how they are got from Debian where they are missing. */
-import { accessSync, constants, mkdirSync, rmSync, statSync, symlinkSync } from "node:fs";
+import { accessSync, constants, lstatSync, mkdirSync, readlinkSync, rmSync, statSync, symlinkSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import { CACHE } from "./cache.ts";
 import { ROOT, run } from "./run.ts";
@@ -32,6 +32,8 @@ export function onPath(name: string): string | undefined {
 /** Makes a program one that npm scripts, and tests, find by this name. */
 export function linkTool(name: string, file: string): void {
   const link = join(BIN, name);
+  // A benchmark's test links Redis again while other tests start it.
+  if (lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink() && readlinkSync(link) === file) return;
   rmSync(link, { force: true });
   symlinkSync(file, link);
 }

@@ -20,10 +20,20 @@ export async function cloneTo(folder: string): Promise<void> {
   await succeed(there, "git", ...GIT, "commit", "--quiet", "--no-verify", "--message", "as it is now");
   const modules = join(ROOT, "node_modules");
   mkdirSync(join(folder, "node_modules"));
-  // But for what other tests have fetched and built there.
-  const installed = readdirSync(modules).filter((name) => name !== ".cache");
-  // Linked, since it has 600 MB; copied only where the folder lies on another disk.
-  const copy = 'cp -al "$@" 2>/dev/null || cp -a "$@"';
+  // The other hidden folders are caches, in which concurrent tests create and delete files.
+  const installed = readdirSync(modules).filter((name) => /^([^.]|\.bin$|\.package-lock\.json$)/.test(name));
+  // Linked, since it has 600 MB. It is copied only if the file system allows no link.
+  const copy = 'ln "$1" "$2/probe" && rm "$2/probe" && flags=-al || flags=-a; shift 2; cp "$flags" "$@"';
   const from = installed.map((name) => join(modules, name));
-  await succeed(there, "sh", "-c", copy, "sh", ...from, join(folder, "node_modules"));
+  await succeed(
+    there,
+    "sh",
+    "-c",
+    copy,
+    "sh",
+    join(modules, ".package-lock.json"),
+    folder,
+    ...from,
+    join(folder, "node_modules"),
+  );
 }
