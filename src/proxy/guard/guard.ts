@@ -41,9 +41,14 @@ export function openGuard(deps: ServiceDeps, upstream: Upstream): Guard {
         detail: "The idempotency proxy failed. Contact the service's operator.",
       });
     });
+  let overloaded: Problem | undefined;
   return (request, response, route) => {
     const exchange = { request, response, answers: deps.http };
-    const reject = () => refuse(exchange, problemOfError(overloadStatus(deps)));
+    const reject = () => {
+      const status = overloadStatus(deps);
+      overloaded ??= problemOfError(status);
+      refuse(exchange, overloaded);
+    };
     const decision = deps.intake.decide();
     if (decision === "start") return upstream.hold(serve(exchange, route));
     if (decision === "reject") return reject();

@@ -51,6 +51,7 @@ export function operationOf({ operation }: Pick<HttpRoute, "operation">, method 
 
 /** The path of a request's target, which may be a whole URL, without its query. */
 function pathOf(url: string): string {
+  if (url.startsWith("/") && !/[?#%]|\/[/.]/.test(url)) return url;
   const [path = ""] = url.replace(/^https?:\/\/[^/?#]*/i, "").split(/[?#]/, 1);
   if (path === "") return "/";
   return /%|\/\/|\/\./.test(path) ? plainPath(path) : path;

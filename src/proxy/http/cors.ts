@@ -11,11 +11,12 @@ export const EXPOSED_HEADERS = "Idempotent-Replayed, Retry-After";
  * allowed. Any page can send other requests, so their errors stay unreadable.
  */
 export function corsHeadersForError({ headers }: IncomingMessage, key: HttpField | undefined): RawHeaders {
+  if (headers.origin === undefined) return [];
   const neededPreflight =
     (key?.kind === "header" && headers[key.names[0] ?? ""] !== undefined) ||
     /^(Bearer|DPoP)\s/i.test(headers.authorization ?? "") ||
     /^application\/([\w.-]+\+)?json\s*(;[^,]*)?$/i.test(headers["content-type"] ?? "");
-  if (headers.origin === undefined || !neededPreflight) return [];
+  if (!neededPreflight) return [];
   return Object.entries({
     "Access-Control-Allow-Origin": headers.origin,
     "Access-Control-Allow-Credentials": "true",

@@ -86,14 +86,19 @@ interface ErrorBody {
   readonly text: string;
 }
 
+/** The last problem and the start of its JSON. During an overload, most responses are for the same problem. */
+let last: { readonly problem: Problem; readonly json: string } | undefined;
+
 /** Formats a problem as `application/problem+json`. */
 export function problemText(problem: Problem): ErrorBody {
   const { name, detail, status = PROBLEMS[name].status, retry = PROBLEMS[name].retry } = problem;
-  const page = name.startsWith("webhook_") ? "webhooks" : "guard";
-  const type = `${DOCS}/${page}.md#${name.replaceAll("_", "-")}`;
-  const instance = `urn:uuid:${randomUUID()}`;
-  const value = { type, title: STATUS_CODES[status], status, detail, instance, retryable: retry === true };
-  return { status, contentType: PROBLEM_TYPE, text: `${JSON.stringify(value)}\n` };
+  if (last?.problem !== problem) {
+    const page = name.startsWith("webhook_") ? "webhooks" : "guard";
+    const type = `${DOCS}/${page}.md#${name.replaceAll("_", "-")}`;
+    last = { problem, json: JSON.stringify({ type, title: STATUS_CODES[status], status, detail }).slice(0, -1) };
+  }
+  const text = `${last.json},"instance":"urn:uuid:${randomUUID()}","retryable":${retry === true}}\n`;
+  return { status, contentType: PROBLEM_TYPE, text };
 }
 
 /** Formats a problem for a preset. */
@@ -122,12 +127,12 @@ export function problemResponse(
 ): ErrorBody & { readonly headers: RawHeaders } {
   const { name, retryAfterMs, retry = PROBLEMS[name].retry } = problem;
   const { preset = "ietf", key } = routeFinders.get(request.socket)?.(request) ?? {};
-  const body = presetText(request, problem, preset);
-  const headers = ["content-type", body.contentType, "content-length", String(Buffer.byteLength(body.text))];
+  const { status, contentType, text } = presetText(request, problem, preset);
+  const headers = ["content-type", contentType, "content-length", String(Buffer.byteLength(text))];
   headers.push(...corsHeadersForError(request, key));
   if (retryAfterMs !== undefined) headers.push("retry-after", String(Math.ceil(retryAfterMs / 1000)));
   if (name === "scope_invalid") headers.push("www-authenticate", 'Bearer error="invalid_token"');
-  return { ...body, headers: retry === false ? withoutRetry(headers, preset) : headers };
+  return { status, contentType, text, headers: retry === false ? withoutRetry(headers, preset) : headers };
 }
 
 /** Responds with a problem, unless a response has begun. */
@@ -137,7 +142,7 @@ export function sendProblem(response: ServerResponse, problem: Problem): void {
   serverSpanOf(request)?.set({ "onceward.http.problem": problem.name });
   const { status, headers, text } = problemResponse(request, problem);
   const isCutShort = !request.complete && mayGoOn(request);
-  response.writeHead(status, [...headers, ...(isCutShort ? ["connection", "close"] : [])]);
+  response.writeHead(status, isCutShort ? [...headers, "connection", "close"] : [...headers]);
   const body = request.method === "HEAD" ? "" : text;
   request.resume();
   if (!isCutShort) {
