@@ -5,6 +5,13 @@ import type { Attempt, CheckpointOutcome, RenewOutcome } from "./outcomes.ts";
 
 /** The shortest lease, ms. A sidecar that does not know `endLease` extends nothing with it. */
 const LEASE_MS_MIN = 100;
+/**
+ * While the process has this many renewals in flight, an attempt that only waits for its Complete skips its own. Each
+ * costs more CPU than a whole effect, so thousands would delay those Completes and the renewals of running effects.
+ */
+const RENEWALS_MAX = 64;
+
+let renewals = 0;
 
 interface HeldAttempt {
   readonly client: IdempotencyCalls;
@@ -25,6 +32,8 @@ export class AttemptHeartbeat {
   /** Resolves when every Renew and Checkpoint sent so far has ended. */
   #inFlight: Promise<void> | undefined;
   #isEnding = false;
+  /** Set it once the effect has returned or thrown. */
+  hasEffectEnded = false;
   /** Aborted when the attempt is somebody else's or over; its reason says which. And with the caller's. */
   readonly signal: AbortSignal;
 
@@ -37,8 +46,13 @@ export class AttemptHeartbeat {
       lengthMs: Math.max(attempt.leaseMs, 1),
       validUntil: Number.POSITIVE_INFINITY,
       renew: async (timeoutMs, ended) => {
-        if (this.#isEnding) return renewalOf({ kind: "unknown" });
-        return renewalOf(await this.#track(client.renew(address, { token, timeoutMs, signal: ended })));
+        if (this.#isEnding || (this.hasEffectEnded && renewals >= RENEWALS_MAX)) return renewalOf({ kind: "unknown" });
+        renewals++;
+        try {
+          return renewalOf(await this.#track(client.renew(address, { token, timeoutMs, signal: ended })));
+        } finally {
+          renewals--;
+        }
       },
     });
     const lost = this.#heartbeat.signal;

@@ -13,7 +13,15 @@ const GROWTH = 1.5;
 const OVERLOAD_MS = 5000;
 /** With fewer unanswered Begins, nothing is rejected. */
 const UNANSWERED_MIN = 500;
+const BURST_CALLS = 10_000;
 export const RETRY_AFTER_MS = 1000;
+
+/** The property of a client that holds its limit. */
+export const BEGIN_LIMIT = Symbol.for("onceward.beginLimit");
+
+export function beginLimitOf(client: object): BeginLimit | undefined {
+  return (client as { [BEGIN_LIMIT]?: BeginLimit })[BEGIN_LIMIT];
+}
 
 export class BeginLimit {
   #unanswered = 0;
@@ -24,22 +32,54 @@ export class BeginLimit {
   #slow: { readonly since: number; readonly unanswered: number } | undefined;
   /** One error for all rejections, because a stack trace for each would add to the load. */
   #rejection: OncewardError | undefined;
+  readonly #timeoutMs: number;
+  #isWatching = false;
+
+  constructor(timeoutMs: number) {
+    this.#timeoutMs = timeoutMs;
+  }
 
   /**
-   * Returns the error to reject a new Begin with. Without one, the caller must call {@link leave}. A Begin within an
-   * effect is never rejected, because that would leave the outcome of the enclosing effect unknown.
+   * Returns the error to reject a new Begin with, if any. A Begin within an effect is never rejected, because that
+   * would leave the outcome of the enclosing effect unknown.
    */
-  enter(): OncewardError | undefined {
+  check(): OncewardError | undefined {
     const isOverloaded = this.#slow && this.#unanswered >= UNANSWERED_MIN && (this.#hasStarted || this.#hasRejected);
-    if (isOverloaded && !isWithinEffect()) {
-      this.#overloadedUntil = performance.now() + OVERLOAD_MS;
-      const details = { reason: "CLIENT_OVERLOADED", retryAfterMs: RETRY_AFTER_MS, outcomeUnknown: false };
-      const message = "the sidecar or this process is overloaded, so the call was not sent";
-      this.#rejection ??= new OncewardError("RESOURCE_EXHAUSTED", message, details);
-      return this.#rejection;
-    }
-    this.#unanswered++;
-    return undefined;
+    if (!isOverloaded || isWithinEffect()) return undefined;
+    this.#overloadedUntil = performance.now() + OVERLOAD_MS;
+    const details = { reason: "CLIENT_OVERLOADED", retryAfterMs: RETRY_AFTER_MS, outcomeUnknown: false };
+    const message = "the sidecar or this process is overloaded, so the call was not sent";
+    this.#rejection ??= new OncewardError("RESOURCE_EXHAUSTED", message, details);
+    return this.#rejection;
+  }
+
+  /** Like {@link check}. Without an error the Begin is counted, and the caller must call {@link leave}. */
+  enter(): OncewardError | undefined {
+    const rejection = this.check();
+    if (rejection === undefined && ++this.#unanswered >= UNANSWERED_MIN && !this.#isWatching) this.#watchEventLoop();
+    return rejection;
+  }
+
+  /**
+   * A saturated event loop reads responses too late to show an overload, but a late timer shows it. A timer cannot
+   * interrupt a turn, so calls that are made in one turn are all accepted.
+   */
+  #watchEventLoop(): void {
+    this.#isWatching = true;
+    const slowMs = SLOW * this.#timeoutMs;
+    const since = performance.now();
+    let checkedAt = since;
+    let lowest = Number.POSITIVE_INFINITY;
+    const timer = setInterval(() => {
+      const now = performance.now();
+      const isLate = now - checkedAt > 2 * slowMs;
+      checkedAt = now;
+      lowest = Math.min(lowest, this.#unanswered);
+      const exceedsBurst = (isLate && now - since > BURST * this.#timeoutMs) || this.#unanswered > BURST_CALLS;
+      this.#isWatching = this.#unanswered >= UNANSWERED_MIN;
+      if (!this.#isWatching) clearInterval(timer);
+      else if ((isLate && this.#hasRejected) || (exceedsBurst && this.#unanswered > GROWTH * lowest)) this.#start();
+    }, slowMs).unref();
   }
 
   leave(): void {
@@ -66,7 +106,10 @@ export class BeginLimit {
   }
 
   tryFailed({ reason }: OncewardError): void {
-    if (reason !== "OVERLOADED") return;
+    if (reason === "OVERLOADED") this.#start();
+  }
+
+  #start(): void {
     this.#slow ??= { since: performance.now(), unanswered: this.#unanswered };
     this.#hasStarted = true;
   }

@@ -1,5 +1,6 @@
 import { adminOver } from "./admin.ts";
 import { BACKLOG, Backlog } from "./backlog.ts";
+import { BEGIN_LIMIT } from "./begin-limit.ts";
 import { Checks } from "./checks.ts";
 import { Connection, TIMEOUT } from "./connection.ts";
 import { CREDENTIAL_OPTIONS, type CredentialOptions, credentialSources } from "./credential-options.ts";
@@ -57,7 +58,7 @@ export function openOnceward(options: OpenOptions = {}): Onceward {
     connection.close();
     void backlog.close();
   });
-  return Object.assign(client, { [BACKLOG]: backlog });
+  return Object.assign(client, { [BACKLOG]: backlog, [BEGIN_LIMIT]: connection.begins });
 }
 
 /** Builds the rest of the API on the basic calls. */

@@ -44,6 +44,7 @@ type CallKind = "begin" | "attempt";
 /** The way to one sidecar, and all calls on it that have no answer yet. */
 export class Connection {
   readonly stream: Stream;
+  readonly begins: BeginLimit;
   /** For calls that are answered at once. */
   readonly send: Send;
   /** For calls that wait, which never hold up the others. */
@@ -54,7 +55,6 @@ export class Connection {
   readonly #traceparent: Traceparent;
   readonly #retry: boolean;
   readonly #pending = new PendingCalls();
-  readonly #begins = new BeginLimit();
   /** One for all calls: each is written before the next one is made. */
   readonly #builder: RequestBuilder = { checks: new Checks(), writer: new ProtobufWriter() };
   #closed = false;
@@ -66,6 +66,7 @@ export class Connection {
     this.#traceparent = traceparent;
     this.#retry = retry;
     this.#waits = new Waits(() => new CallChannel(address, credentials, WAITING_OPTIONS));
+    this.begins = new BeginLimit(timeoutMs);
     this.stream = new Stream(channel);
     this.send = (message, done) => send(channel, message, done);
     this.sendWaiting = this.#waits.send;
@@ -94,7 +95,7 @@ export class Connection {
     const deadline = Date.now() + longest;
     const pending = this.#pending;
     const traceparent = sampledTrace(this.#traceparent);
-    const limit = kind === "begin" ? this.#begins : undefined;
+    const limit = kind === "begin" ? this.begins : undefined;
     const rejection = limit?.enter();
     if (rejection !== undefined) return Promise.reject(rejection);
     return new Promise<Out>((resolve, reject) => {

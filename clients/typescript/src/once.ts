@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import type { Address, Fingerprint, ResultInput } from "./arguments.ts";
 import { type Ask, isSettled } from "./ask.ts";
+import { beginLimitOf } from "./begin-limit.ts";
 import { type Fingerprints, fingerprintsOf } from "./fingerprint.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
 import { noteThrown } from "./inner-runs.ts";
@@ -175,6 +176,13 @@ function replayable(ended: RunResult): RunResult {
 
 /** `run` for an effect's own value rather than a stored result, and with errors that say what has become of it. */
 export async function once<T>(client: IdempotencyCalls, call: OnceCall<T>): Promise<T> {
+  // Begin would be rejected too, but preparing it costs so much that rejections alone could saturate the event loop.
+  const overload = beginLimitOf(client)?.check();
+  if (overload !== undefined) {
+    const rejection = notRun(overload);
+    noteThrown(rejection);
+    throw rejection;
+  }
   const course: Course<T> = {};
   const encoding = { operation: call.operation, codec: call.options?.codec };
   const effect: OnceCall<ResultInput>["effect"] = async (attempt) => {

@@ -17,8 +17,8 @@ const BATCH_ITEMS_MAX = 500;
 const BATCH_BYTES_MAX = 1024 * 1024;
 /** Messages of one queue under way; calls beyond it wait, and leave in fewer and larger messages. */
 const BATCHES_MAX = 32;
-/** The same for the calls in those messages. A backlog waits here, where a renewal is not behind it. */
-const CALLS_MAX = 2000;
+/** The same for the calls in those messages. A backlog waits here, where a Complete is not behind it. */
+const CALLS_MAX = 1000;
 /** A call that may be settled that much after its deadline needs no timer besides its batch's, ms. */
 const DEADLINE_SLACK_MS = 10;
 

@@ -201,6 +201,7 @@ async function perform(running: Running, effect: Effect): Promise<RunResult> {
   const result = resultOf(given);
   const succeeded = { kind: "succeeded", token: running.attempt.token, result } as const;
   const { hooks, heartbeat } = running;
+  heartbeat.hasEffectEnded = true;
   if (hooks?.defer !== undefined) {
     // A commit hook must not block its commit for a whole outage.
     hooks.defer(() => completed({ ...running, retryComplete: undefined }, succeeded).then(ignore, ignore));
@@ -247,6 +248,7 @@ async function performed(running: Running, effect: Effect): Promise<ResultInput 
     });
     return isLazy(given) ? await force(given) : given;
   } catch (error) {
+    heartbeat.hasEffectEnded = true;
     // The caller gets what the effect threw. If this is not recorded, the lease lapses: still the safe side.
     const isOwn = !isOfInnerRun(error);
     if (isOwn && error instanceof Retryable) {
