@@ -1,6 +1,9 @@
 """New calls are rejected, unsent, while the sidecar is behind."""
 
 import asyncio
+from concurrent.futures import Future
+from contextlib import nullcontext
+from types import SimpleNamespace
 
 import grpc
 import pytest
@@ -9,7 +12,9 @@ from google.rpc.error_details_pb2 import ErrorInfo, RetryInfo
 
 from onceward import NotRun, testing
 from onceward._transport import begin_limit
+from onceward._transport.mailbox import Call, Mailbox
 from onceward._transport.status import CallError
+from onceward.v1.idempotency_pb2 import BeginRequest, SessionRequest
 
 
 def packed(detail):
@@ -74,3 +79,50 @@ def test_slow_responses_start_an_overload(unanswered, responses, rejects, monkey
             pass
     else:
         assert limit.__enter__() is None
+
+
+@pytest.mark.parametrize(
+    ("turn", "turns", "rejects"),
+    [
+        pytest.param(0.4, [1000] * 4, True, id="a backlog that grows over long turns"),
+        pytest.param(0.125, [4000] * 3, True, id="a backlog that outgrows a burst"),
+        pytest.param(2, [30_000, 10, 10], False, id="a burst in one turn"),
+        pytest.param(0.3, [2500] * 4, False, id="a burst over a few turns"),
+        pytest.param(0.125, [500] + [200] * 24, False, id="a short outage of the sidecar"),
+    ],
+)
+def test_a_saturated_loop_starts_an_overload_without_a_response(turn, turns, rejects, monkeypatch):
+    now, timers = 1.0, []
+    monkeypatch.setattr(begin_limit, "monotonic", lambda: now)
+    limit = begin_limit.BeginLimit(SimpleNamespace(call_later=lambda _, callback: timers.append(callback)))
+    for calls in turns:
+        for _ in range(calls):
+            limit.__enter__()
+        now += turn
+        timers.pop()()
+    with pytest.raises(NotRun) if rejects else nullcontext():
+        limit.check()
+    for _ in range(sum(turns)):
+        limit.__exit__()
+    timers.pop()()
+    assert timers == []
+
+
+def test_a_timeout_does_not_scan_the_whole_backlog():
+    class Counted(Future):
+        checks = 0
+
+        def done(self):
+            Counted.checks += 1
+            return super().done()
+
+    mailbox, answers = Mailbox(1), [Counted() for _ in range(2000)]
+    for answer in answers:
+        mailbox.add(Call(SessionRequest(begin=BeginRequest()), 1, answer))
+    assert len(mailbox.next().begin_batch.items) == 500
+    for answer in answers:
+        assert not mailbox.ended
+        answer.cancel()
+        mailbox.retire()
+    assert mailbox.ended
+    assert Counted.checks < 3 * len(answers)

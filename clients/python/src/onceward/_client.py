@@ -82,7 +82,7 @@ class AsyncClient(_Configured):
         if sidecar is None:
             for old in [old for old in self._sidecars if old.is_closed()]:
                 self._sidecars.pop(old, None)
-            sidecar = self._sidecars[loop] = Sidecar(AioRuntime(self._connect(self._endpoint)))
+            sidecar = self._sidecars[loop] = Sidecar(AioRuntime(self._connect(self._endpoint)), loop)
         return sidecar
 
     @overload

@@ -21,6 +21,8 @@ from .runtime import Work
 from .status import CallError, closed_error, error_of_call
 
 _UNLIMITED = 1 << 30
+_UNARY_RENEWALS_MAX = 128
+"""Further renewals use the stream, because the sidecar closes a connection on which 1,000 calls time out together."""
 _LAST_WORDS = 0.01
 """How long gRPC has to tell what a stream came to before its loop is closed, in seconds. It complains otherwise."""
 
@@ -50,6 +52,7 @@ class AioConnection:
         self._link = _Link(endpoint.target, endpoint.credentials().tls)
         self._closing: set[asyncio.Task[None]] = set()
         self._is_closed = False
+        self._unary_renewals = 0
 
     def ask(self, request: SessionRequest, timeout: float, traceparent: str) -> Work[SessionResponse]:
         return self._send(self._ask, request, timeout, traceparent)
@@ -89,6 +92,13 @@ class AioConnection:
 
     async def _ask(self, link: _Link, request: SessionRequest, timeout: float, traceparent: str) -> SessionResponse:
         size = request.ByteSize()
+        # Each message on the stream takes several turns of the loop, so on a busy loop renewals would block it.
+        if request.HasField("renew") and self._unary_renewals < _UNARY_RENEWALS_MAX:
+            self._unary_renewals += 1
+            try:
+                return await self._ask_alone(link, request, timeout, traceparent)
+            finally:
+                self._unary_renewals -= 1
         if goes_alone(size, traceparent):
             return await self._ask_alone(link, request, timeout, traceparent)
         stream, credentials = link.stream, self._endpoint.credentials()

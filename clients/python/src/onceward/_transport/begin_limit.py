@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import math
 import threading
+from asyncio import AbstractEventLoop
 from time import monotonic
 
 from .._errors import NotRun, Outcome
@@ -18,13 +20,16 @@ _OVERLOAD_TIME = 5.0
 """An overload ends this many seconds after its last rejection. It must outlast a long turn of the event loop."""
 _UNANSWERED_MIN = 500
 """With fewer unanswered Begins, nothing is rejected."""
+_BURST_CALLS = 10_000
 _RETRY_AFTER = 1.0
 
 
 class BeginLimit:
     """A context manager around each new Begin. Entering it raises `NotRun` if the Begin is rejected."""
 
-    def __init__(self) -> None:
+    def __init__(self, loop: AbstractEventLoop | None = None) -> None:
+        self._loop = loop
+        self._is_watching = False
         self._lock = threading.Lock()
         self._unanswered = 0
         self._overloaded_until = 0.0
@@ -37,6 +42,8 @@ class BeginLimit:
         self.check()
         with self._lock:
             self._unanswered += 1
+        if self._unanswered >= _UNANSWERED_MIN and self._loop and not self._is_watching:
+            self._watch(self._loop, monotonic(), monotonic(), math.inf)
 
     def __exit__(self, *_error: object) -> None:
         with self._lock:
@@ -55,6 +62,26 @@ class BeginLimit:
             self._overloaded_until = now + _OVERLOAD_TIME
             reason = "the sidecar or this process is overloaded, so the call was not sent"
             raise NotRun(Outcome.NO_ANSWER, _RETRY_AFTER, reason)
+
+    def _watch(self, loop: AbstractEventLoop, since: float, checked_at: float, lowest: float) -> None:
+        """A saturated event loop reads responses too late to show an overload, but a late timer shows it.
+
+        A timer cannot interrupt a turn, so calls that are made in one turn are all accepted.
+        """
+
+        def on_timer() -> None:
+            now, backlog = monotonic(), self._unanswered
+            if backlog < _UNANSWERED_MIN:
+                self._is_watching = False
+                return
+            is_late = now - checked_at > 2 * _SLOW
+            exceeds_burst = (is_late and now - since > _BURST) or backlog > _BURST_CALLS
+            if (is_late and now < self._overloaded_until) or (exceeds_burst and backlog > _GROWTH * lowest):
+                self.note_overload()
+            self._watch(loop, since, now, min(lowest, backlog))
+
+        self._is_watching = True
+        loop.call_later(_SLOW, on_timer)
 
     def responded(self, took: float) -> None:
         """Takes the duration of a successful try, in seconds."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from itertools import chain
 from time import monotonic
 from typing import Protocol
 
@@ -66,7 +67,11 @@ class Mailbox:
     @property
     def ended(self) -> bool:
         """Whether nobody waits for the stream, nor will."""
-        return self.retired and not self._sent and not any(self._waiting.values())
+        if not self.retired:
+            return False
+        # Newest first, because the oldest calls time out first.
+        groups = chain(self._waiting.values(), reversed(self._sent.values()))
+        return all(call.answer.done() for calls in groups for call in reversed(calls))
 
     @property
     def is_idle(self) -> bool:
@@ -81,11 +86,6 @@ class Mailbox:
     def retire(self) -> None:
         """Lets the stream end. It may be dead while its connection lives, so the next call takes another one."""
         self._retired = True
-        for calls in self._waiting.values():
-            for call in [call for call in calls if call.answer.done()]:
-                calls.remove(call)
-        for number in [number for number, calls in self._sent.items() if all(call.answer.done() for call in calls)]:
-            del self._sent[number]
 
     def add(self, call: Call) -> None:
         """Queues a call."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from asyncio import AbstractEventLoop
 from collections.abc import Awaitable, Callable
 from random import random
 from time import monotonic
@@ -32,10 +33,10 @@ _DENIED_LOG_PAUSE = 60.0
 class Sidecar:
     """The sidecar as the rest of the client sees it."""
 
-    def __init__(self, runtime: Runtime) -> None:
+    def __init__(self, runtime: Runtime, loop: AbstractEventLoop | None = None) -> None:
         self.runtime = runtime
         self.recovery = Recovery(runtime)
-        self.begins = BeginLimit()
+        self.begins = BeginLimit(loop)
         self._has_answered = False
         self._quiet_until = 0.0
         self.pending: WeakValueDictionary[bytes, Pending] = WeakValueDictionary()
