@@ -16,6 +16,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /**
@@ -34,6 +35,7 @@ final class Calls {
   final ScheduledExecutorService timer;
   final Backlog backlog;
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
+  private final AtomicBoolean isClosed = new AtomicBoolean();
 
   Calls(Transport transport, ScheduledExecutorService timer) {
     this.transport = transport;
@@ -69,8 +71,8 @@ final class Calls {
     transport.close();
     timer.shutdown();
     transport.giveUp();
-    if (backlog.size() > 0) {
-      Warnings.once(
+    if (!isClosed.getAndSet(true) && backlog.size() > 0) {
+      Warnings.log(
           "the client was closed before it could report the outcome of %d keys, which may stay unresolved"
               .formatted(backlog.size()));
     }

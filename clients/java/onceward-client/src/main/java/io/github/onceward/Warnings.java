@@ -21,10 +21,10 @@ final class Warnings {
     }
   }
 
-  /** Logs a warning about the whole client once. */
+  /** Logs a warning once per process. */
   static void once(String message) {
     if (isNew(List.of(message))) {
-      LOGGER.log(System.Logger.Level.WARNING, message);
+      log(message);
     }
   }
 
@@ -36,6 +36,10 @@ final class Warnings {
   }
 
   static void log(String operation, String message) {
-    LOGGER.log(System.Logger.Level.WARNING, "operation " + operation + ": " + message);
+    log("operation " + operation + ": " + message);
+  }
+
+  static void log(String message) {
+    LOGGER.log(System.Logger.Level.WARNING, message);
   }
 }

@@ -39,6 +39,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 
 /** An outage that outlasts the lease and the caller's patience leaves no key unresolved. */
@@ -198,12 +199,14 @@ class OutageTest extends ClientTestBase {
         Verdict.Outcome.DONE, 2, new RetryableException("busy", null, Duration.ofMillis(1)));
   }
 
-  @Test
+  /** Repeated, because every client must report its own keys. */
+  @RepeatedTest(2)
   void closeTriesOnceMoreAndReportsWhatIsLeft() {
     isDropped = SessionRequest::hasComplete;
     assertThrows(OncewardNotStoredException.class, () -> charge().run(attempt -> "receipt"));
     client.close();
-    expectText("the outcome of 1 keys", warnings);
+    client.close();
+    assertEquals(1, warnings.stream().filter(text -> text.contains("outcome of 1 keys")).count());
     assertEquals(Optional.empty(), once().peek());
   }
 }
