@@ -6,12 +6,12 @@ import type { Attempt, CheckpointOutcome, RenewOutcome } from "./outcomes.ts";
 /** The shortest lease, ms. A sidecar that does not know `endLease` extends nothing with it. */
 const LEASE_MS_MIN = 100;
 /**
- * While the process has this many renewals in flight, an attempt that only waits for its Complete skips its own. Each
+ * While a client has this many renewals in flight, an attempt that only waits for its Complete skips its own. Each
  * costs more CPU than a whole effect, so thousands would delay those Completes and the renewals of running effects.
  */
 const RENEWALS_MAX = 64;
 
-let renewals = 0;
+const renewalsByClient = new WeakMap<IdempotencyCalls, { count: number }>();
 
 interface HeldAttempt {
   readonly client: IdempotencyCalls;
@@ -46,12 +46,15 @@ export class AttemptHeartbeat {
       lengthMs: Math.max(attempt.leaseMs, 1),
       validUntil: Number.POSITIVE_INFINITY,
       renew: async (timeoutMs, ended) => {
-        if (this.#isEnding || (this.hasEffectEnded && renewals >= RENEWALS_MAX)) return renewalOf({ kind: "unknown" });
-        renewals++;
+        const renewals = renewalsByClient.get(client) ?? { count: 0 };
+        renewalsByClient.set(client, renewals);
+        const isSkipped = this.#isEnding || (this.hasEffectEnded && renewals.count >= RENEWALS_MAX);
+        if (isSkipped) return renewalOf({ kind: "unknown" });
+        renewals.count++;
         try {
           return renewalOf(await this.#track(client.renew(address, { token, timeoutMs, signal: ended })));
         } finally {
-          renewals--;
+          renewals.count--;
         }
       },
     });

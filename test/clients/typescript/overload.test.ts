@@ -8,9 +8,9 @@ import { serveStore } from "../../support/sidecar.ts";
 
 const POLL = { timeout: 60_000 };
 
-async function stalledSidecar(env = {}) {
+async function stalledSidecar() {
   const { store, gate } = gated((await openReference()).store, "beginMany");
-  const served = await serveStore(store, { env });
+  const served = await serveStore(store);
   const client = openOnceward({ address: served.address, timeoutMs: 600_000 });
   onTestFinished(async () => {
     gate.open();
@@ -22,12 +22,12 @@ async function stalledSidecar(env = {}) {
 
 describe("a client during an overload", { timeout: 120_000 }, () => {
   it("rejects new calls unsent, and finishes those that it has accepted", async () => {
-    const { client, gate } = await stalledSidecar({ ONCEWARD_IN_FLIGHT: "8" });
+    const { client, gate } = await stalledSidecar();
     const ran: string[] = [];
     const rejected = new Map<string, unknown>();
     const calls: Promise<unknown>[] = [];
     await vi.waitUntil(() => {
-      for (let n = 0; n < 50; n++) {
+      for (let n = 0; n < 500; n++) {
         const key = `key-${calls.length}`;
         calls.push(client.once("pay", key, () => ran.push(key)).catch((error) => rejected.set(key, error)));
       }
@@ -142,6 +142,8 @@ describe("a client whose event loop is saturated", { timeout: 120_000 }, () => {
     const running = start("running", () => recovered.promise);
     await vi.waitUntil(() => renewed.includes("running"), POLL);
     expect(renewed).toHaveLength(65);
+    ended.push(run({ ...slow }, { key: "other-client" }, { leaseMs: 600 }, () => undefined));
+    await vi.waitUntil(() => renewed.includes("other-client"), POLL);
     recovered.resolve();
     for (const { completion } of await Promise.all([...ended, running])) expect(completion?.kind).toBe("stored");
   });
