@@ -70,7 +70,7 @@ describe("the queue of Begins", { timeout: 60_000 }, () => {
 
   it("serves a burst long after a backlog that ended with a store outage", async () => {
     let now = 0;
-    const queue = new BeginQueue(16_384, () => now);
+    const queue = new BeginQueue(16_384, { now: () => now, onOverload() {} });
     const outage = Promise.withResolvers<void>();
     const failing = queue.run(1, caller(), () => outage.promise);
     await queue.run(1, caller(), async () => (now += 2000));

@@ -1,14 +1,14 @@
 /** Open-loop load on the sidecar's two queues, in simulated time. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { seeded } from "../../bench/random.ts";
 import { BeginQueue } from "../../src/service/overload/begin-queue.ts";
 import { Intake } from "../../src/service/overload/intake.ts";
 import { SEED } from "../support/seeded.ts";
 
-const TICK_MS = 16;
+const TICK_MS = 12;
 /** Under load, the intake starts this many calls per turn, so both bottlenecks serve 2,000 calls per second. */
-const PER_TICK = 32;
+const PER_TICK = 24;
 const TIMEOUT_MS = 5000;
 
 interface Call {
@@ -20,16 +20,20 @@ interface Call {
 /** Each tick is one turn of the event loop. `arrivals` says how many calls arrive at a time. */
 async function simulate(bottleneck: "cpu" | "store", ms: number, arrivals: (now: number) => number) {
   let now = 0;
-  const begins = new BeginQueue(16_384, () => now);
-  const intake = new Intake(begins, 16_384, () => now);
+  let idleMs = 0;
+  const deps = { now: () => now, idleMs: () => idleMs, onOverload() {} };
+  const begins = new BeginQueue(16_384, deps);
+  const intake = new Intake(begins, 16_384, deps);
   const [calls, atStore]: [Call[], (() => void)[]] = [[], []];
   let mostAtStore = 0;
+  let busyAt = 0;
   for (; now < ms; now += TICK_MS) {
     for (let count = arrivals(now); count > 0; count--) {
       const call: Call = { at: now };
       calls.push(call);
       const timeLeft = () => call.at + TIMEOUT_MS - now;
-      const start = () => (call.startedAt = now);
+      busyAt = now;
+      const start = () => (call.startedAt = busyAt = now);
       const reject = () => (call.rejectedAt = now);
       const work = () => new Promise<void>((resolve) => atStore.push(resolve)).then(start);
       if (bottleneck === "store") begins.run(1, { timeLeft }, work).catch(reject);
@@ -38,6 +42,7 @@ async function simulate(bottleneck: "cpu" | "store", ms: number, arrivals: (now:
     mostAtStore = Math.max(mostAtStore, atStore.length);
     for (const respond of atStore.splice(0, PER_TICK)) respond();
     await nextTurn();
+    if (busyAt < now) idleMs += TICK_MS;
   }
   expect(mostAtStore).toBeLessThanOrEqual(1024);
   expect(calls.filter((call) => (call.startedAt === undefined) === (call.rejectedAt === undefined))).toEqual([]);
@@ -56,13 +61,22 @@ describe.each(["cpu", "store"] as const)("when the %s is the bottleneck", (bottl
     expect(calls.filter(({ at, startedAt = Infinity }) => at > 22_000 && startedAt - at > TICK_MS)).toEqual([]);
   });
 
+  it.each([3, 8, 42])("after an overload, half of the peak is served in clumps of %i ticks", async (ticks) => {
+    const clump = (now: number) => (now % (ticks * TICK_MS) === 0 ? (ticks * PER_TICK) / 2 : 0);
+    const calls = await simulate(bottleneck, 13_000, (now) =>
+      now < 5000 ? 2 * PER_TICK : now < 12_000 ? clump(now) : 0,
+    );
+    expect(calls.some(({ rejectedAt }) => rejectedAt !== undefined)).toBe(true);
+    expect(calls.filter(({ at, rejectedAt }) => at > 7000 && rejectedAt !== undefined)).toEqual([]);
+  });
+
   it("a burst that finishes within the timeout is served", async () => {
-    const calls = await simulate(bottleneck, 6000, (now) => (now < 40 * TICK_MS ? 225 : 0));
+    const calls = await simulate(bottleneck, 6000, (now) => (now < 50 * TICK_MS ? 180 : 0));
     expect(calls.filter(({ rejectedAt }) => rejectedAt !== undefined)).toEqual([]);
   });
 
   it("a burst right after another is served", async () => {
-    const calls = await simulate(bottleneck, 7000, (now) => (now === 0 || now === 200 * TICK_MS ? 6000 : 0));
+    const calls = await simulate(bottleneck, 7000, (now) => (now === 0 || now === 267 * TICK_MS ? 6000 : 0));
     expect(calls.filter(({ rejectedAt }) => rejectedAt !== undefined)).toEqual([]);
   });
 
@@ -73,27 +87,49 @@ describe.each(["cpu", "store"] as const)("when the %s is the bottleneck", (bottl
   });
 });
 
+/** An intake whose turns take as long as the test says. */
+function timedIntake() {
+  let now = 0;
+  const onOverload = vi.fn();
+  const intake = new Intake({ rejects: () => false }, 16_384, { now: () => now, idleMs: () => 0, onOverload });
+  const waiting = new Set<object>();
+  /** Returns how many calls started immediately. */
+  const turn = async (ms: number, arrivals: number) => {
+    const decisions = Array.from({ length: arrivals }, () => {
+      now += ms / arrivals;
+      const decision = intake.decide();
+      const leave = () => waiting.delete(call);
+      const call = { timeLeft: () => Infinity, start: leave, reject: leave };
+      if (decision === "wait") intake.hold(call);
+      if (decision === "wait") waiting.add(call);
+      return decision;
+    });
+    await nextTurn();
+    return decisions.filter((decision) => decision === "start").length;
+  };
+  return { turn, waiting, onOverload };
+}
+
 describe("the intake during an overload", () => {
-  it("rejects the waiting calls once more have arrived than a burst has", async () => {
-    const calls = await simulate("cpu", 4000, (now) => (now < 3000 ? 160 : 0));
-    expect(calls.filter(({ at, startedAt = at, rejectedAt = startedAt }) => rejectedAt - at > 1000)).toEqual([]);
-    expect(calls.filter(({ startedAt = Infinity }) => startedAt < 3000).length).toBeGreaterThan(0.9 * 6000);
+  it("rejects only the recent waiting calls once more have arrived than a burst has", async () => {
+    const calls = await simulate("cpu", 6000, (now) => (now < 5000 ? 120 : 0));
+    const waitedMs = calls.map(({ at, rejectedAt = at }) => rejectedAt - at);
+    expect(waitedMs.reduce((longest, ms) => Math.max(longest, ms))).toBe(300 - TICK_MS);
+    expect(calls.filter(({ startedAt = Infinity }) => startedAt < 5000).length).toBeGreaterThan(0.9 * 10_000);
+  });
+
+  it("rejects all waiting calls if rejections fall behind", async () => {
+    const { turn, waiting } = timedIntake();
+    for (let n = 0; n < 12; n++) await turn(100, 1000);
+    expect(waiting.size).toBeGreaterThan(5000);
+    await turn(600, 6000);
+    expect(waiting.size).toBe(0);
   });
 
   it("starts nothing after a long turn, and starts calls again after a short one", async () => {
-    let now = 0;
-    const intake = new Intake({ rejects: () => false }, 16_384, () => now);
-    const turn = async (ms: number, arrivals: number) => {
-      const decisions = Array.from({ length: arrivals }, () => {
-        now += ms / arrivals;
-        const decision = intake.decide();
-        if (decision === "wait") intake.hold({ timeLeft: () => Infinity, start() {}, reject() {} });
-        return decision;
-      });
-      await nextTurn();
-      return decisions.filter((decision) => decision === "start").length;
-    };
+    const { turn, onOverload } = timedIntake();
     await turn(1500, 15_000);
-    expect([await turn(500, 5000), await turn(10, 100), await turn(10, 100)]).toEqual([0, 0, 32]);
+    expect([await turn(500, 5000), await turn(10, 100), await turn(10, 100)]).toEqual([0, 0, PER_TICK]);
+    expect(onOverload).toHaveBeenCalledOnce();
   });
 });

@@ -12,8 +12,8 @@ import type { ServiceDeps } from "../../service/context.ts";
 import { RPCS, type StreamRpc } from "../../service/rpcs.ts";
 import { openListener } from "../listen.ts";
 import { usesTls } from "../tls/listener.ts";
+import { prepareForBacklogs } from "./backlog.ts";
 import type { GrpcDeps } from "./caller.ts";
-import { widenConnectionWindows } from "./connection-window.ts";
 import { serveHealth } from "./health.ts";
 import { useHighChurnTables } from "./http2-stream-tables.ts";
 import { intakeInterceptor } from "./intake.ts";
@@ -68,7 +68,7 @@ export async function startGrpcServer(deps: ServiceDeps, listen: string): Promis
   useHighChurnTables(server);
   allowLongDeadlines(server);
   pingWhileClosing(server);
-  widenConnectionWindows();
+  prepareForBacklogs();
   return {
     address,
     announceStop: () => health.stop(),

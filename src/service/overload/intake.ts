@@ -6,38 +6,52 @@
  * Calls that live for long make garbage collection so expensive that rejections cannot keep up. So during an overload
  * nothing waits, and turns are kept short.
  */
-import { monotonicMs } from "../../base/clock.ts";
 import type { BeginQueue } from "./begin-queue.ts";
-import { GROWING_MS, OverloadDetector } from "./detector.ts";
+import { GROWING_MS, type OverloadDeps, OverloadDetector } from "./detector.ts";
 import { type Waiting, WaitingLine } from "./waiting-line.ts";
 
 const STARTS_PER_TURN = 128;
-/** The same while calls wait or are rejected. */
-const STARTS_UNDER_LOAD = 32;
+/** The same while calls wait or are rejected. With more, a call outlives the young generation. */
+const STARTS_UNDER_LOAD = 24;
 /** After a rejection, no call may wait for this long, ms. */
 const NO_WAITING_MS = 50;
 /** During an overload, nothing starts after a longer turn, because its Complete would be read late, ms. */
 const TURN_MS_MAX = 250;
-/** If more calls arrive while some are waiting, it is no burst, and the waiting ones are rejected too. */
+/** If more calls arrive while some are waiting, it is no burst. */
 const BURST_CALLS_MAX = 11_000;
+/** Then the calls that have waited less than this are rejected too, which is still soon enough for them, ms. */
+const RECENT_MS = 300;
+/** If a turn takes longer even so, rejections are falling behind, and all waiting calls are rejected, ms. */
+const BEHIND_MS = 500;
+/** An overload also ends if the event loop was idle for this share of a period. */
+const IDLE_SHARE = 1 / 3;
+const IDLE_PERIOD_MS = 500;
+
+export interface IntakeDeps extends OverloadDeps {
+  /** The total time that the event loop has been idle, ms. */
+  idleMs(): number;
+}
 
 export class Intake {
   readonly #begins: Pick<BeginQueue, "rejects">;
   readonly #waitingMax: number;
-  readonly #now: () => number;
+  readonly #deps: IntakeDeps;
   readonly #line = new WaitingLine();
-  readonly #overload = new OverloadDetector();
+  readonly #overload: OverloadDetector;
   /** It is refilled only once it is used up, so that light traffic needs no callback per turn. */
   #startsLeft = STARTS_PER_TURN;
   #refilledAt = 0;
   #noWaitingUntil = 0;
-  /** Since the line was last empty. */
+  #period = { since: 0, idleMs: 0 };
+  /** These two count since the line was last empty. */
   #arrived = 0;
+  #hasRejectedRecent = false;
 
-  constructor(begins: Pick<BeginQueue, "rejects">, waitingMax: number, now: () => number = monotonicMs) {
+  constructor(begins: Pick<BeginQueue, "rejects">, waitingMax: number, deps: IntakeDeps) {
     this.#begins = begins;
     this.#waitingMax = waitingMax;
-    this.#now = now;
+    this.#deps = deps;
+    this.#overload = new OverloadDetector(deps);
   }
 
   /** What to do with a new request. After `wait`, pass it to {@link hold}. */
@@ -48,25 +62,41 @@ export class Intake {
       return "start";
     }
     const { length } = this.#line;
-    const now = this.#now();
+    const now = this.#deps.now();
+    this.#endOverloadIfIdle(now);
     this.#arrived = length === 0 ? 1 : this.#arrived + 1;
-    if (length >= this.#waitingMax) return "reject";
-    if (now >= this.#noWaitingUntil && !this.#exceedsBurst && !this.#overload.rejects(length, this.#now)) return "wait";
+    this.#hasRejectedRecent &&= length > 0;
+    const exceedsBurst = this.#arrived > BURST_CALLS_MAX && this.#line.delayMs(now) > GROWING_MS;
+    if (exceedsBurst) this.#shortenLine(now);
+    else if (length >= this.#waitingMax) return "reject";
+    else if (now >= this.#noWaitingUntil && !this.#overload.rejects(length)) return "wait";
     this.#overload.extend(now);
     this.#noWaitingUntil = now + NO_WAITING_MS;
     return "reject";
   }
 
-  /** Calls either `start` or `reject` in a later turn. */
+  /** Calls either `start` or `reject` later. */
   hold({ timeLeft, start, reject }: Omit<Waiting, "arrivedAt">): void {
-    const now = this.#now();
+    const now = this.#deps.now();
     this.#line.add({ arrivedAt: now, timeLeft, start, reject });
     // One turn can read thousands of requests.
     this.#overload.observe(this.#line.delayMs(now), this.#line.length, now);
   }
 
-  get #exceedsBurst(): boolean {
-    return this.#arrived > BURST_CALLS_MAX && this.#line.delayMs(this.#now()) > GROWING_MS;
+  /** Light traffic that comes in clumps also uses up a turn's starts, so its rejections would never end otherwise. */
+  #endOverloadIfIdle(now: number): void {
+    const { since, idleMs } = this.#period;
+    if (now - since < IDLE_PERIOD_MS) return;
+    this.#period = { since: now, idleMs: this.#deps.idleMs() };
+    if (this.#period.idleMs - idleMs < IDLE_SHARE * (now - since)) return;
+    this.#noWaitingUntil = 0;
+    this.#overload.end();
+  }
+
+  #shortenLine(now: number): void {
+    if (now - this.#refilledAt > BEHIND_MS) this.#line.rejectSince(-Infinity);
+    else if (!this.#hasRejectedRecent) this.#line.rejectSince(now - RECENT_MS);
+    this.#hasRejectedRecent = true;
   }
 
   #useStart(): void {
@@ -74,17 +104,13 @@ export class Intake {
   }
 
   readonly #nextTurn = (): void => {
-    const now = this.#now();
+    const now = this.#deps.now();
     const isRejecting = now < this.#noWaitingUntil;
     const isLate = isRejecting && now - this.#refilledAt > TURN_MS_MAX;
     this.#refilledAt = now;
-    if (isRejecting && this.#exceedsBurst) while (this.#line.length > 0) this.#line.rejectFirst();
     if (isLate) setImmediate(this.#nextTurn);
     else this.#startsLeft = isRejecting || this.#line.length > 0 ? STARTS_UNDER_LOAD : STARTS_PER_TURN;
-    while (this.#startsLeft > 0 && this.#line.length > 0) {
-      this.#useStart();
-      this.#line.serveFirst(now);
-    }
+    while (this.#startsLeft > 0 && this.#line.length > 0) if (this.#line.serveFirst(now)) this.#useStart();
     this.#overload.observe(this.#line.delayMs(now), this.#line.length, now);
   };
 }

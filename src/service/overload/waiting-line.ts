@@ -33,20 +33,26 @@ export class WaitingLine {
   /**
    * Starts the first call. It rejects the call instead if its caller would probably miss the response,
    * because an attempt that nobody knows of holds its key. `takesMs` is how long it should take once started.
+   * @returns whether a call was started
    */
-  serveFirst(now: number, takesMs = 0): void {
+  serveFirst(now: number, takesMs = 0): boolean {
     const call = this.#take();
-    if (call === undefined) return;
+    if (call === undefined) return false;
     const waitedMs = now - call.arrivedAt;
     // A call with a short deadline that has hardly waited gets its chance.
     const neededMs = Math.min(takesMs + TIME_LEFT_MS_MIN, waitedMs);
-    if (waitedMs + takesMs > WAIT_MS_MAX || call.timeLeft() < neededMs) call.reject();
+    const isLate = waitedMs + takesMs > WAIT_MS_MAX || call.timeLeft() < neededMs;
+    if (isLate) call.reject();
     else call.start();
+    return !isLate;
   }
 
-  /** Rejects the first call. */
-  rejectFirst(): void {
-    this.#take()?.reject();
+  /** Rejects the calls that arrived after `time`. */
+  rejectSince(time: number): void {
+    this.#back = [...this.#front.reverse(), ...this.#back];
+    this.#front = [];
+    const kept = this.#back.findLastIndex(({ arrivedAt }) => arrivedAt <= time) + 1;
+    for (const call of this.#back.splice(kept)) call.reject();
   }
 
   #take(): Waiting | undefined {
