@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { createInterface, type Interface } from "node:readline";
+import type { Role } from "../support/pin.ts";
 import type { Started, Workspace } from "../support/workspace.ts";
 import type { Command, Language } from "./languages.ts";
 
@@ -21,6 +22,8 @@ export interface CallerOptions {
   readonly command: Command;
   /** Who is called: the sidecar, or Redis. */
   readonly address: string;
+  /** Undefined = it runs on any core. */
+  readonly role?: Role | undefined;
 }
 
 /** A process that makes pairs in one way, and tells what they cost it. */
@@ -41,9 +44,10 @@ export class Caller {
   }
 
   static async start(workspace: Workspace, options: CallerOptions): Promise<Caller> {
-    const { language, way, address, command } = options;
+    const { language, way, address, command, role } = options;
     const args = [...command.args, way, address];
-    const started = await workspace.start(`${language}, ${way}`, command.file, args, { env: command.env, input: true });
+    const settings = { env: command.env, input: true, ...(role !== undefined && { role }) };
+    const started = await workspace.start(`${language}, ${way}`, command.file, args, settings);
     const caller = new Caller(options, started);
     await caller.#answer(ANSWER_MS_MAX);
     return caller;

@@ -21,7 +21,8 @@ type Path = (typeof OVERLOAD_PATHS)[number];
 
 const CALLERS = 64;
 const WARM_UP_PAIRS = 10_000;
-const PEAK_MS = 2000;
+/** A shared machine changes its speed every few seconds. */
+const PEAK_MS = { full: 8000, quick: 2000 };
 const OVERLOAD_MS = { full: 20_000, quick: 7000 };
 /** Half of the peak rate follows the overload for this long. */
 const NORMAL_MS = 4000;
@@ -55,7 +56,8 @@ export async function overload(options: Options, deps: SuiteDeps): Promise<Suite
       progress.note(overloadTable(rows).split("\n").at(-1) ?? "");
     }
   }
-  const method = `a burst of ${BURST}, then twice the peak for ${overloadMsOf(options) / 1000} s, leases of ${LEASE}`;
+  const seconds = OVERLOAD_MS[sizeOf(options)] / 1000;
+  const method = `a burst of ${BURST}, then twice the peak for ${seconds} s, leases of ${LEASE}`;
   return {
     heading: [...machineLines(machine), `run       ${method}`],
     tables: [overloadTable(rows)],
@@ -69,8 +71,8 @@ function languageOf(path: Path): Language {
   return path === "unary" || path === "guard" ? "go" : path;
 }
 
-function overloadMsOf({ size }: Options): number {
-  return size.burstMs === QUICK.burstMs ? OVERLOAD_MS.quick : OVERLOAD_MS.full;
+function sizeOf({ size }: Options): "quick" | "full" {
+  return size.burstMs === QUICK.burstMs ? "quick" : "full";
 }
 
 interface Subject {
@@ -84,14 +86,17 @@ async function measure({ store, path, command }: Subject, options: Options, deps
   const sidecar = await startSubject({ store, path, command }, options, { ...deps, cleanup });
   const way = path === "unary" || path === "guard" ? path : "client";
   const address = sidecar.http ?? sidecar.address;
-  const caller = await Caller.start(deps.workspace, { language: languageOf(path), way, command, address });
+  // A generator that is not measured itself must not take the sidecar's CPU.
+  const role = way === "client" ? undefined : "caller";
+  const caller = await Caller.start(deps.workspace, { language: languageOf(path), way, command, address, role });
   cleanup.defer(() => caller.end());
   const { admin } = cleanup.adopt(openOnceward({ address: sidecar.address }), (client) => client.close());
   const keysIn = (...states: ("unknown" | "inProgress")[]) =>
     Array.fromAsync(admin.list({ states, timeoutMs: 60_000 }), (record) => record.address.key);
 
   await caller.warmUp(CALLERS, WARM_UP_PAIRS);
-  const closedLoop = (await caller.burst(CALLERS, PEAK_MS)).pairs / (PEAK_MS / 1000);
+  const peakMs = PEAK_MS[sizeOf(options)];
+  const closedLoop = (await caller.burst(CALLERS, peakMs)).pairs / (peakMs / 1000);
   const burst = await offer(caller, 0, { count: BURST, rate: 1e9 }, { count: 0, rate: 1 });
   const done = burst.filter(({ outcome }) => outcome === "done");
   const burstMs = Math.max(1, ...done.map(({ latencyMs }) => latencyMs));
@@ -99,7 +104,7 @@ async function measure({ store, path, command }: Subject, options: Options, deps
   await sleep(PAUSE_MS);
 
   const phase = (rate: number, ms: number) => ({ count: Math.round((rate * ms) / 1000), rate: Math.round(rate) });
-  const overloadMs = overloadMsOf(options);
+  const overloadMs = OVERLOAD_MS[sizeOf(options)];
   const slow = overloadMs > SLOW_EFFECT_MS ? SLOW_EFFECTS : 0;
   const offered = offer(caller, slow, phase(2 * peak, overloadMs), phase(peak / 2, NORMAL_MS));
   const lapsed = new Set<string>();

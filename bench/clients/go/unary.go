@@ -10,7 +10,6 @@ import (
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 )
 
@@ -19,7 +18,7 @@ const timeout = 5 * time.Second
 
 // openUnary makes pairs with unary calls of the generated stub. It retries nothing.
 func openUnary(address string) (pair, error) {
-	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := dialUnary(address)
 	if err != nil {
 		return nil, err
 	}
