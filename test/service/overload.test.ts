@@ -126,6 +126,15 @@ describe("the intake during an overload", () => {
     expect(waiting.size).toBe(0);
   });
 
+  it("keeps no call waiting past its timeout while turns are too long to start any", async () => {
+    const { turn, waiting } = timedIntake();
+    for (let n = 0; n < 12; n++) await turn(100, 1000);
+    for (let n = 0; n < 8; n++) await turn(400, 4000);
+    expect(waiting.size).toBeGreaterThan(5000);
+    for (let n = 0; n < 3; n++) await turn(400, 4000);
+    expect(waiting.size).toBe(0);
+  });
+
   it("starts nothing after a long turn, and starts calls again after a short one", async () => {
     const { turn, onOverload } = timedIntake();
     await turn(1500, 15_000);

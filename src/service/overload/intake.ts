@@ -108,6 +108,7 @@ export class Intake {
     const isRejecting = now < this.#noWaitingUntil;
     const isLate = isRejecting && now - this.#refilledAt > TURN_MS_MAX;
     this.#refilledAt = now;
+    this.#line.rejectOverdue(now);
     if (isLate) setImmediate(this.#nextTurn);
     else this.#startsLeft = isRejecting || this.#line.length > 0 ? STARTS_UNDER_LOAD : STARTS_PER_TURN;
     while (this.#startsLeft > 0 && this.#line.length > 0) if (this.#line.serveFirst(now)) this.#useStart();

@@ -47,6 +47,11 @@ export class WaitingLine {
     return !isLate;
   }
 
+  /** Rejects the calls that have waited too long to be started. */
+  rejectOverdue(now: number): void {
+    while (this.delayMs(now) > WAIT_MS_MAX) this.#take()?.reject();
+  }
+
   /** Rejects the calls that arrived after `time`. */
   rejectSince(time: number): void {
     this.#back = [...this.#front.reverse(), ...this.#back];
