@@ -95,7 +95,7 @@ class Session implements InterceptingListener {
 
   send({ member, message, deadline }: StreamMessage, done: Done): Sent {
     const at = this.#free.pop() ?? this.#open.length;
-    const timer = setTimeout(() => this.#leave(request)?.(TOO_LATE), deadline - Date.now());
+    const timer = setTimeout(() => this.#leave(request)?.(TOO_LATE), Math.max(0, deadline - Date.now()));
     const request: OpenRequest = { at, done, message: sessionRequest(at + 1, member, message), timer };
     this.#open[at] = request;
     this.#waiting++;
