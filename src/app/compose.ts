@@ -1,4 +1,4 @@
-import { eventLoopIdleMs, monotonicMs, systemClock } from "../base/clock.ts";
+import { systemClock } from "../base/clock.ts";
 import { systemRandom } from "../base/random.ts";
 import { durationMs } from "../base/units.ts";
 import { readVersion } from "../base/version.ts";
@@ -23,7 +23,6 @@ import type { IdempotencyStore, LeaseStore } from "../store/port.ts";
 import { RecordLeases } from "../store/record-leases.ts";
 import type { Logger } from "../telemetry/logger.ts";
 import { openTelemetry, type Telemetry } from "../telemetry/telemetry.ts";
-import { throttledWarnings } from "../telemetry/throttled-warnings.ts";
 import { FIRST_CHECK_MS, redisFiles } from "./stores.ts";
 
 /** Opens the lease nodes that the settings name. Without any, the store of the records is the only node. */
@@ -85,7 +84,7 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
     access: new Access({ settings, files, logger, clock: systemClock }),
     readAudit: new ReadAudit(),
     admission: new Admission(settings.in_flight),
-    ...overloadQueues(settings.in_flight, logger),
+    ...overloadQueues(settings.in_flight),
     answers: new AnswerMemory(Math.max(settings.result_inline, settings.checkpoint_inline)),
     census,
     indexer,
@@ -99,13 +98,7 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
 }
 
 /** With the default limit of calls in flight, each queue has room for a burst. */
-function overloadQueues(inFlight: number, logger: Logger): Pick<ServiceDeps, "begins" | "intake"> {
-  const warn = throttledWarnings(logger);
-  const depsFor = (backlog: string, fix: string) => ({
-    now: monotonicMs,
-    idleMs: eventLoopIdleMs,
-    onOverload: () => warn(backlog, { backlog }, `the sidecar is overloaded and rejects new calls; ${fix}`),
-  });
-  const begins = new BeginQueue(4 * inFlight, depsFor("store", "check the store's latency, or send fewer calls"));
-  return { begins, intake: new Intake(begins, 4 * inFlight, depsFor("cpu", "give it more CPU, or add sidecars")) };
+function overloadQueues(inFlight: number): Pick<ServiceDeps, "begins" | "intake"> {
+  const begins = new BeginQueue(4 * inFlight);
+  return { begins, intake: new Intake(begins, 4 * inFlight) };
 }

@@ -16,11 +16,6 @@ export function monotonicMs(): number {
   return performance.now();
 }
 
-/** How long the event loop has waited for events since the process started, ms. */
-export function eventLoopIdleMs(): number {
-  return performance.eventLoopUtilization().idle;
-}
-
 /** Formats seconds since 1970-01-01 UTC without the time zone: `2026-11-22T13:07:06`. */
 export function utcText(seconds: number): string {
   return new Date(seconds * 1000).toISOString().slice(0, -".000Z".length);

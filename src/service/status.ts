@@ -6,6 +6,8 @@ import { writeMessage } from "../api/table-codec.ts";
 import { ERRORS, type ErrorCode, OncewardError, TRAILER_TEXT_BYTES_MAX, trailerBytes } from "../base/errors.ts";
 import { uniqueId } from "../base/random.ts";
 import { truncateUtf8 } from "../base/text.ts";
+import type { Logger } from "../telemetry/logger.ts";
+import { type ThrottledWarn, throttledWarnings } from "../telemetry/throttled-warnings.ts";
 import type { ServiceDeps } from "./context.ts";
 import { TOO_MANY_BEGINS } from "./overload/detector.ts";
 
@@ -60,6 +62,7 @@ export function toErrorStatus(
   const error = thrown instanceof OncewardError ? thrown : new OncewardError("INTERNAL", "a defect", { cause: thrown });
   const { status, meaning } = ERRORS[error.code];
   counters.countError(error.code);
+  if (error.code === "OVERLOADED") warnOfOverload(logger, error);
   const metadata: Record<string, string> = {};
   if (error.shard !== undefined) metadata.shard = truncateUtf8(error.shard, METADATA_BYTES_MAX);
   if (error.refusal !== undefined) metadata.refusal = truncateUtf8(error.refusal, REFUSAL_BYTES_MAX);
@@ -80,9 +83,21 @@ let overloaded: ErrorStatus | undefined;
 
 /** Like {@link toErrorStatus} for a Begin that is rejected during an overload, but encoded only once. */
 export function overloadStatus(deps: Pick<ServiceDeps, "logger" | "counters">): ErrorStatus {
-  if (overloaded === undefined) overloaded = toErrorStatus(deps, TOO_MANY_BEGINS);
-  else deps.counters.countError(overloaded.reason);
+  if (overloaded === undefined) {
+    overloaded = toErrorStatus(deps, TOO_MANY_BEGINS);
+  } else {
+    deps.counters.countError(overloaded.reason);
+    warnOfOverload(deps.logger, TOO_MANY_BEGINS);
+  }
   return overloaded;
+}
+
+const overloadWarnings = new WeakMap<Logger, ThrottledWarn>();
+
+function warnOfOverload(logger: Logger, { message: detail }: OncewardError): void {
+  const warn = overloadWarnings.get(logger) ?? throttledWarnings(logger);
+  overloadWarnings.set(logger, warn);
+  warn("overload", { detail }, "rejecting calls as OVERLOADED; check the sidecar's CPU and the store's latency");
 }
 
 function detailsOf(error: OncewardError, metadata: Record<string, string>, retryAfterMs: number | undefined) {

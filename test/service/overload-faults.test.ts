@@ -1,9 +1,14 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
+import { OncewardError } from "../../src/base/errors.ts";
 import { beginAttempt } from "../../src/service/attempt.ts";
 import { BeginQueue } from "../../src/service/overload/begin-queue.ts";
+import { TOO_MANY_BEGINS } from "../../src/service/overload/detector.ts";
 import { Intake } from "../../src/service/overload/intake.ts";
+import { overloadStatus, toErrorStatus } from "../../src/service/status.ts";
+import { CallCounters } from "../../src/telemetry/call-counters.ts";
+import { silentLogger } from "../../src/telemetry/logger.ts";
 import { refusalOf } from "../support/grpc.ts";
 import { gated, interposed, unavailable } from "../support/interposed.ts";
 import { openReference } from "../support/reference-store.ts";
@@ -70,7 +75,7 @@ describe("the queue of Begins", { timeout: 60_000 }, () => {
 
   it("serves a burst long after a backlog that ended with a store outage", async () => {
     let now = 0;
-    const queue = new BeginQueue(16_384, { now: () => now, onOverload() {} });
+    const queue = new BeginQueue(16_384, () => now);
     const outage = Promise.withResolvers<void>();
     const failing = queue.run(1, caller(), () => outage.promise);
     await queue.run(1, caller(), async () => (now += 2000));
@@ -94,5 +99,41 @@ describe("the intake", { timeout: 60_000 }, () => {
     expect(first).toMatchObject({ errorInfo: { reason: "OVERLOADED" } });
     expect(await refusalOf(served.client.begin({ address }))).toEqual(first);
     expect(await served.client.get({ address })).toMatchObject({ found: false });
+  });
+});
+
+describe("a sidecar that stops", { timeout: 60_000 }, () => {
+  it("rejects the unary Begins that wait in the intake", async () => {
+    const { store } = await openReference();
+    const begin = vi.spyOn(store, "begin");
+    const served = await serveStore(store);
+    const { intake } = served.deps;
+    const decide = intake.decide.bind(intake);
+    const stopped = Promise.withResolvers<void>();
+    vi.spyOn(intake, "decide").mockImplementationOnce(() => {
+      while (decide() === "start");
+      stopped.resolve(served.stop(20_000));
+      return decide();
+    });
+    const refusal = await refusalOf(served.client.begin({ address: fresh() }));
+    await stopped.promise;
+    expect(refusal).toMatchObject({ errorInfo: { reason: "OVERLOADED" } });
+    expect(begin).not.toHaveBeenCalled();
+  });
+});
+
+describe("an overload", () => {
+  it("is logged once a minute for as long as it lasts, whatever its cause", () => {
+    const now = vi.spyOn(performance, "now");
+    onTestFinished(() => now.mockRestore());
+    const warn = vi.fn();
+    const deps = { logger: { ...silentLogger, warn }, counters: new CallCounters() };
+    for (let seconds = 0; seconds < 150; seconds++) {
+      now.mockReturnValue(1000 * seconds);
+      if (seconds < 100) overloadStatus(deps);
+      else toErrorStatus(deps, new OncewardError("OVERLOADED", "slow shard"));
+    }
+    const details = warn.mock.calls.map(([{ detail }]) => detail);
+    expect(details).toEqual([TOO_MANY_BEGINS.message, TOO_MANY_BEGINS.message, "slow shard"]);
   });
 });

@@ -1,6 +1,6 @@
 /** Open-loop load on the sidecar's two queues, in simulated time. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { seeded } from "../../bench/random.ts";
 import { BeginQueue } from "../../src/service/overload/begin-queue.ts";
 import { Intake } from "../../src/service/overload/intake.ts";
@@ -21,9 +21,9 @@ interface Call {
 async function simulate(bottleneck: "cpu" | "store", ms: number, arrivals: (now: number) => number) {
   let now = 0;
   let idleMs = 0;
-  const deps = { now: () => now, idleMs: () => idleMs, onOverload() {} };
-  const begins = new BeginQueue(16_384, deps);
-  const intake = new Intake(begins, 16_384, deps);
+  const [clock, idleClock] = [() => now, () => idleMs];
+  const begins = new BeginQueue(16_384, clock);
+  const intake = new Intake(begins, 16_384, clock, idleClock);
   const [calls, atStore]: [Call[], (() => void)[]] = [[], []];
   let mostAtStore = 0;
   let busyAt = 0;
@@ -90,8 +90,8 @@ describe.each(["cpu", "store"] as const)("when the %s is the bottleneck", (bottl
 /** An intake whose turns take as long as the test says. */
 function timedIntake() {
   let now = 0;
-  const onOverload = vi.fn();
-  const intake = new Intake({ rejects: () => false }, 16_384, { now: () => now, idleMs: () => 0, onOverload });
+  const clock = () => now;
+  const intake = new Intake({ rejects: () => false }, 16_384, clock, () => 0);
   const waiting = new Set<object>();
   /** Returns how many calls started immediately. */
   const turn = async (ms: number, arrivals: number) => {
@@ -107,7 +107,7 @@ function timedIntake() {
     await nextTurn();
     return decisions.filter((decision) => decision === "start").length;
   };
-  return { turn, waiting, onOverload };
+  return { turn, waiting };
 }
 
 describe("the intake during an overload", () => {
@@ -136,9 +136,8 @@ describe("the intake during an overload", () => {
   });
 
   it("starts nothing after a long turn, and starts calls again after a short one", async () => {
-    const { turn, onOverload } = timedIntake();
+    const { turn } = timedIntake();
     await turn(1500, 15_000);
     expect([await turn(500, 5000), await turn(10, 100), await turn(10, 100)]).toEqual([0, 0, PER_TICK]);
-    expect(onOverload).toHaveBeenCalledOnce();
   });
 });

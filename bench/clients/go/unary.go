@@ -32,7 +32,7 @@ func openUnary(address string) (pair, error) {
 			return errRejected
 		}
 		if begun.GetOutcome() != oncewardv1.BeginResponse_STARTED {
-			return fmt.Errorf("Begin returned %v: %w", begun.GetOutcome(), err)
+			return fmt.Errorf("unexpected outcome %v: %w", begun.GetOutcome(), err)
 		}
 		token := begun.Attempt.FencingToken
 		renewal := time.Duration(begun.Attempt.LeaseMs) * time.Millisecond / 3

@@ -19,7 +19,8 @@ export function intakeInterceptor(deps: ServiceDeps): grpc.ServerInterceptor {
     if (decision === "reject") rejectCall(call);
     // grpc-js needs only the interface, although it declares the class.
     if (decision !== "wait") return call as grpc.ServerInterceptingCall;
-    const timeLeft = () => Number(call.getDeadline()) - systemClock.now();
+    // A sidecar that is stopping accepts no Complete, so an attempt would stay unresolved.
+    const timeLeft = () => (deps.stopping.aborted ? -Infinity : Number(call.getDeadline()) - systemClock.now());
     const reject = () => rejectCall(call);
     return new grpc.ServerInterceptingCall(call, { start: (start) => deps.intake.hold({ timeLeft, start, reject }) });
   };

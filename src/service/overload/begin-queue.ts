@@ -1,6 +1,7 @@
 /** Limits the Begins that are at the store, so that Complete and Renew do not wait behind a backlog there. */
+import { monotonicMs } from "../../base/clock.ts";
 import type { Caller } from "../caller.ts";
-import { type OverloadDeps, OverloadDetector, TOO_MANY_BEGINS } from "./detector.ts";
+import { OverloadDetector, TOO_MANY_BEGINS } from "./detector.ts";
 import { WaitingLine } from "./waiting-line.ts";
 
 /** Further calls wait while this many Begins are at the store. */
@@ -12,7 +13,7 @@ export class BeginQueue {
   readonly #waitingMax: number;
   readonly #now: () => number;
   readonly #line = new WaitingLine();
-  readonly #overload: OverloadDetector;
+  readonly #overload = new OverloadDetector();
   /** These two count Begins, of which a batch has many. */
   #running = 0;
   #unanswered = 0;
@@ -20,17 +21,16 @@ export class BeginQueue {
   #storeMs = 0;
 
   /** At most `waitingMax` calls wait. */
-  constructor(waitingMax: number, deps: OverloadDeps) {
+  constructor(waitingMax: number, now: () => number = monotonicMs) {
     this.#waitingMax = waitingMax;
-    this.#now = deps.now;
-    this.#overload = new OverloadDetector(deps);
+    this.#now = now;
   }
 
   /** Whether to reject a new Begin. A rejection extends the overload. */
   rejects(): boolean {
     if (this.#line.length >= this.#waitingMax) return true;
     // A distant store needs many Begins in flight to reach its peak, so their number alone is no reason to reject.
-    return this.#overload.isSlow && this.#overload.rejects(this.#unanswered);
+    return this.#overload.isSlow && this.#overload.rejects(this.#unanswered, this.#now);
   }
 
   /** Runs a call with `count` Begins when it is its turn. @throws {OncewardError} OVERLOADED, without running it */

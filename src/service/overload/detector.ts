@@ -20,24 +20,12 @@ export const TOO_MANY_BEGINS = new OncewardError(
   { retryAfterMs: 100 },
 );
 
-export interface OverloadDeps {
-  /** A monotonic clock, ms. */
-  now(): number;
-  /** Called when an overload starts. */
-  onOverload(): void;
-}
-
 export class OverloadDetector {
-  readonly #deps: OverloadDeps;
   /** Since when all calls have been slow, and the backlog then. */
   #slow: { readonly since: number; readonly backlog: number } | undefined;
   /** A delay has started an overload. If nothing is rejected before the backlog is gone, it was a burst. */
   #hasStarted = false;
   #until = 0;
-
-  constructor(deps: OverloadDeps) {
-    this.#deps = deps;
-  }
 
   get isSlow(): boolean {
     return this.#slow !== undefined;
@@ -56,15 +44,14 @@ export class OverloadDetector {
   }
 
   /** Whether to reject a new Begin. A rejection extends the overload. */
-  rejects(backlog: number): boolean {
-    if (backlog < BACKLOG_MIN || !(this.#hasStarted || this.#deps.now() < this.#until)) return false;
-    this.extend(this.#deps.now());
+  rejects(backlog: number, now: () => number): boolean {
+    if (backlog < BACKLOG_MIN || !(this.#hasStarted || now() < this.#until)) return false;
+    this.extend(now());
     return true;
   }
 
   /** Starts or extends an overload. */
   extend(now: number): void {
-    if (now >= this.#until) this.#deps.onOverload();
     this.#until = now + ENDS_MS;
   }
 

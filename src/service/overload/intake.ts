@@ -6,8 +6,10 @@
  * Calls that live for long make garbage collection so expensive that rejections cannot keep up. So during an overload
  * nothing waits, and turns are kept short.
  */
+import { performance } from "node:perf_hooks";
+import { monotonicMs } from "../../base/clock.ts";
 import type { BeginQueue } from "./begin-queue.ts";
-import { GROWING_MS, type OverloadDeps, OverloadDetector } from "./detector.ts";
+import { GROWING_MS, OverloadDetector } from "./detector.ts";
 import { type Waiting, WaitingLine } from "./waiting-line.ts";
 
 const STARTS_PER_TURN = 128;
@@ -27,17 +29,15 @@ const BEHIND_MS = 500;
 const IDLE_SHARE = 1 / 3;
 const IDLE_PERIOD_MS = 500;
 
-export interface IntakeDeps extends OverloadDeps {
-  /** The total time that the event loop has been idle, ms. */
-  idleMs(): number;
-}
+const eventLoopIdleMs = (): number => performance.eventLoopUtilization().idle;
 
 export class Intake {
   readonly #begins: Pick<BeginQueue, "rejects">;
   readonly #waitingMax: number;
-  readonly #deps: IntakeDeps;
+  readonly #now: () => number;
+  readonly #idleMs: () => number;
   readonly #line = new WaitingLine();
-  readonly #overload: OverloadDetector;
+  readonly #overload = new OverloadDetector();
   /** It is refilled only once it is used up, so that light traffic needs no callback per turn. */
   #startsLeft = STARTS_PER_TURN;
   #refilledAt = 0;
@@ -47,11 +47,11 @@ export class Intake {
   #arrived = 0;
   #hasRejectedRecent = false;
 
-  constructor(begins: Pick<BeginQueue, "rejects">, waitingMax: number, deps: IntakeDeps) {
+  constructor(begins: Pick<BeginQueue, "rejects">, waitingMax: number, now = monotonicMs, idleMs = eventLoopIdleMs) {
     this.#begins = begins;
     this.#waitingMax = waitingMax;
-    this.#deps = deps;
-    this.#overload = new OverloadDetector(deps);
+    this.#now = now;
+    this.#idleMs = idleMs;
   }
 
   /** What to do with a new request. After `wait`, pass it to {@link hold}. */
@@ -62,14 +62,14 @@ export class Intake {
       return "start";
     }
     const { length } = this.#line;
-    const now = this.#deps.now();
+    const now = this.#now();
     this.#endOverloadIfIdle(now);
     this.#arrived = length === 0 ? 1 : this.#arrived + 1;
     this.#hasRejectedRecent &&= length > 0;
     const exceedsBurst = this.#arrived > BURST_CALLS_MAX && this.#line.delayMs(now) > GROWING_MS;
     if (exceedsBurst) this.#shortenLine(now);
     else if (length >= this.#waitingMax) return "reject";
-    else if (now >= this.#noWaitingUntil && !this.#overload.rejects(length)) return "wait";
+    else if (now >= this.#noWaitingUntil && !this.#overload.rejects(length, this.#now)) return "wait";
     this.#overload.extend(now);
     this.#noWaitingUntil = now + NO_WAITING_MS;
     return "reject";
@@ -77,7 +77,7 @@ export class Intake {
 
   /** Calls either `start` or `reject` later. */
   hold({ timeLeft, start, reject }: Omit<Waiting, "arrivedAt">): void {
-    const now = this.#deps.now();
+    const now = this.#now();
     this.#line.add({ arrivedAt: now, timeLeft, start, reject });
     // One turn can read thousands of requests.
     this.#overload.observe(this.#line.delayMs(now), this.#line.length, now);
@@ -87,7 +87,7 @@ export class Intake {
   #endOverloadIfIdle(now: number): void {
     const { since, idleMs } = this.#period;
     if (now - since < IDLE_PERIOD_MS) return;
-    this.#period = { since: now, idleMs: this.#deps.idleMs() };
+    this.#period = { since: now, idleMs: this.#idleMs() };
     if (this.#period.idleMs - idleMs < IDLE_SHARE * (now - since)) return;
     this.#noWaitingUntil = 0;
     this.#overload.end();
@@ -104,7 +104,7 @@ export class Intake {
   }
 
   readonly #nextTurn = (): void => {
-    const now = this.#deps.now();
+    const now = this.#now();
     const isRejecting = now < this.#noWaitingUntil;
     const isLate = isRejecting && now - this.#refilledAt > TURN_MS_MAX;
     this.#refilledAt = now;
