@@ -93,8 +93,8 @@ function timedIntake() {
   const clock = () => now;
   const intake = new Intake({ rejects: () => false }, 16_384, clock, () => 0);
   const waiting = new Set<object>();
-  /** Returns how many calls started immediately. */
-  const turn = async (ms: number, arrivals: number) => {
+  /** Returns how many calls started immediately. `afterMs` passes between the last call and the end of the turn. */
+  const turn = async (ms: number, arrivals: number, afterMs = 0) => {
     const decisions = Array.from({ length: arrivals }, () => {
       now += ms / arrivals;
       const decision = intake.decide();
@@ -104,6 +104,7 @@ function timedIntake() {
       if (decision === "wait") waiting.add(call);
       return decision;
     });
+    now += afterMs;
     await nextTurn();
     return decisions.filter((decision) => decision === "start").length;
   };
@@ -135,9 +136,10 @@ describe("the intake during an overload", () => {
     expect(waiting.size).toBe(0);
   });
 
-  it("starts nothing after a long turn, and starts calls again after a short one", async () => {
-    const { turn } = timedIntake();
-    await turn(1500, 15_000);
-    expect([await turn(500, 5000), await turn(10, 100), await turn(10, 100)]).toEqual([0, 0, PER_TICK]);
+  it.each([0, 100])("starts nothing after a long turn that ends with %i ms of other work", async (afterMs) => {
+    const { turn, waiting } = timedIntake();
+    await turn(1500, 15_000, afterMs);
+    expect([await turn(500, 5000, afterMs), await turn(10, 100), await turn(10, 100)]).toEqual([0, 0, PER_TICK]);
+    expect(waiting.size).toBe(0);
   });
 });

@@ -15,7 +15,7 @@ import { type Waiting, WaitingLine } from "./waiting-line.ts";
 const STARTS_PER_TURN = 128;
 /** The same while calls wait or are rejected. With more, a call outlives the young generation. */
 const STARTS_UNDER_LOAD = 24;
-/** After a rejection, no call may wait for this long, ms. */
+/** After a turn with a rejection, no call may wait for this long, ms. */
 const NO_WAITING_MS = 50;
 /** During an overload, nothing starts after a longer turn, because its Complete would be read late, ms. */
 const TURN_MS_MAX = 250;
@@ -71,7 +71,7 @@ export class Intake {
     else if (length >= this.#waitingMax) return "reject";
     else if (now >= this.#noWaitingUntil && !this.#overload.rejects(length, this.#now)) return "wait";
     this.#overload.extend(now);
-    this.#noWaitingUntil = now + NO_WAITING_MS;
+    this.#noWaitingUntil = Infinity;
     return "reject";
   }
 
@@ -105,6 +105,8 @@ export class Intake {
 
   readonly #nextTurn = (): void => {
     const now = this.#now();
+    // A long turn can end long after its last rejection, because Node frees its streams first.
+    this.#noWaitingUntil = Math.min(this.#noWaitingUntil, now + NO_WAITING_MS);
     const isRejecting = now < this.#noWaitingUntil;
     const isLate = isRejecting && now - this.#refilledAt > TURN_MS_MAX;
     this.#refilledAt = now;
