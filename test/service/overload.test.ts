@@ -1,6 +1,6 @@
 /** Open-loop load on the sidecar's two queues, in simulated time. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { seeded } from "../../bench/random.ts";
 import { BeginQueue } from "../../src/service/overload/begin-queue.ts";
 import { Intake } from "../../src/service/overload/intake.ts";
@@ -92,6 +92,9 @@ function timedIntake() {
   let now = 0;
   const clock = () => now;
   const intake = new Intake({ rejects: () => false }, 16_384, clock, () => 0);
+  onTestFinished(() => {
+    now += 60_000; // ends a pause
+  });
   const waiting = new Set<object>();
   /** Returns how many calls started immediately. `afterMs` passes between the last call and the end of the turn. */
   const turn = async (ms: number, arrivals: number, afterMs = 0) => {
@@ -139,7 +142,10 @@ describe("the intake during an overload", () => {
   it.each([0, 100])("starts nothing after a long turn that ends with %i ms of other work", async (afterMs) => {
     const { turn, waiting } = timedIntake();
     await turn(1500, 15_000, afterMs);
-    expect([await turn(500, 5000, afterMs), await turn(10, 100), await turn(10, 100)]).toEqual([0, 0, PER_TICK]);
+    expect(await turn(800 - afterMs, 8000, afterMs)).toBe(0);
+    const started: number[] = [];
+    for (let n = 0; n < 5; n++) started.push(await turn(60, 100));
+    expect(started).toEqual([0, 0, 0, 0, PER_TICK]);
     expect(waiting.size).toBe(0);
   });
 });

@@ -19,6 +19,9 @@ const STARTS_UNDER_LOAD = 24;
 const NO_WAITING_MS = 50;
 /** During an overload, nothing starts after a longer turn, because its Complete would be read late, ms. */
 const TURN_MS_MAX = 250;
+/** That lasts for this share of the turn. Short turns can follow while a caller's backlog waits for flow control. */
+const PAUSE_SHARE = 1 / 4;
+const PAUSE_MS_MAX = 500;
 /** If more calls arrive while some are waiting, it is no burst. */
 const BURST_CALLS_MAX = 11_000;
 /** Then the calls that have waited less than this are rejected too, which is still soon enough for them, ms. */
@@ -42,6 +45,7 @@ export class Intake {
   #startsLeft = STARTS_PER_TURN;
   #refilledAt = 0;
   #noWaitingUntil = 0;
+  #pausedUntil = 0;
   #period = { since: 0, idleMs: 0 };
   /** These two count since the line was last empty. */
   #arrived = 0;
@@ -108,10 +112,11 @@ export class Intake {
     // A long turn can end long after its last rejection, because Node frees its streams first.
     this.#noWaitingUntil = Math.min(this.#noWaitingUntil, now + NO_WAITING_MS);
     const isRejecting = now < this.#noWaitingUntil;
-    const isLate = isRejecting && now - this.#refilledAt > TURN_MS_MAX;
+    const turnMs = now - this.#refilledAt;
+    if (isRejecting && turnMs > TURN_MS_MAX) this.#pausedUntil = now + Math.min(PAUSE_SHARE * turnMs, PAUSE_MS_MAX);
     this.#refilledAt = now;
     this.#line.rejectOverdue(now);
-    if (isLate) setImmediate(this.#nextTurn);
+    if (now < this.#pausedUntil) setImmediate(this.#nextTurn);
     else this.#startsLeft = isRejecting || this.#line.length > 0 ? STARTS_UNDER_LOAD : STARTS_PER_TURN;
     while (this.#startsLeft > 0 && this.#line.length > 0) if (this.#line.serveFirst(now)) this.#useStart();
     this.#overload.observe(this.#line.delayMs(now), this.#line.length, now);
