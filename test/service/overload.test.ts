@@ -96,13 +96,16 @@ function timedIntake() {
     now += 60_000; // ends a pause
   });
   const waiting = new Set<object>();
+  const startedAfterMs: number[] = [];
   /** Returns how many calls started immediately. `afterMs` passes between the last call and the end of the turn. */
   const turn = async (ms: number, arrivals: number, afterMs = 0) => {
     const decisions = Array.from({ length: arrivals }, () => {
       now += ms / arrivals;
       const decision = intake.decide();
       const leave = () => waiting.delete(call);
-      const call = { timeLeft: () => Infinity, start: leave, reject: leave };
+      const arrivedAt = now;
+      const start = () => leave() && startedAfterMs.push(now - arrivedAt);
+      const call = { timeLeft: () => Infinity, start, reject: leave };
       if (decision === "wait") intake.hold(call);
       if (decision === "wait") waiting.add(call);
       return decision;
@@ -111,7 +114,7 @@ function timedIntake() {
     await nextTurn();
     return decisions.filter((decision) => decision === "start").length;
   };
-  return { turn, waiting };
+  return { turn, waiting, startedAfterMs };
 }
 
 describe("the intake during an overload", () => {
@@ -137,6 +140,14 @@ describe("the intake during an overload", () => {
     expect(waiting.size).toBeGreaterThan(5000);
     for (let n = 0; n < 3; n++) await turn(400, 4000);
     expect(waiting.size).toBe(0);
+  });
+
+  it("leaves a waiting call three turns before its timeout", async () => {
+    const { turn, waiting, startedAfterMs } = timedIntake();
+    for (let n = 0; n < 12; n++) await turn(100, 1000);
+    for (let n = 0; n < 25; n++) await turn(200, 2000);
+    expect(waiting.size).toBe(0);
+    expect(Math.max(...startedAfterMs)).toBeCloseTo(4500 - 3 * 200, -1);
   });
 
   it.each([0, 100])("starts nothing after a long turn that ends with %i ms of other work", async (afterMs) => {

@@ -22,6 +22,8 @@ const TURN_MS_MAX = 250;
 /** That lasts for this share of the turn. Short turns can follow while a caller's backlog waits for flow control. */
 const PAUSE_SHARE = 1 / 4;
 const PAUSE_MS_MAX = 500;
+/** Besides its wait, a call takes a turn in the socket, one at the store and one for its response. */
+const TURNS_PER_CALL = 3;
 /** If more calls arrive while some are waiting, it is no burst. */
 const BURST_CALLS_MAX = 11_000;
 /** Then the calls that have waited less than this are rejected too, which is still soon enough for them, ms. */
@@ -118,7 +120,8 @@ export class Intake {
     this.#line.rejectOverdue(now);
     if (now < this.#pausedUntil) setImmediate(this.#nextTurn);
     else this.#startsLeft = isRejecting || this.#line.length > 0 ? STARTS_UNDER_LOAD : STARTS_PER_TURN;
-    while (this.#startsLeft > 0 && this.#line.length > 0) if (this.#line.serveFirst(now)) this.#useStart();
+    const takesMs = isRejecting ? TURNS_PER_CALL * turnMs : 0;
+    while (this.#startsLeft > 0 && this.#line.length > 0) if (this.#line.serveFirst(now, takesMs)) this.#useStart();
     this.#overload.observe(this.#line.delayMs(now), this.#line.length, now);
   };
 }
