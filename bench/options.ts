@@ -109,7 +109,7 @@ export const USAGE = `npm run bench -- [suite] [options]
   kafka           the Java Kafka adapter's throughput compared with no deduplication, and its memory by backlog
   clients         each client's CPU use, compared with a generated stub and with direct Redis calls;
                   --only accepts languages: ${LANGUAGES.join(", ")}
-  overload        twice the peak rate for 20 s, and a burst, on every store and path (12 minutes); --only accepts
+  overload        twice the peak rate for 20 s, and a burst, on every store and path (14 minutes); --only accepts
                   ${[...OVERLOAD_STORES, ...OVERLOAD_PATHS].join(", ")}
   soak            whether memory, file descriptors, store size and p99 latency level off under gRPC, guard and
                   inbox traffic; --only accepts stores: ${SOAK_STORES.join(", ")}
