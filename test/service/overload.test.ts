@@ -97,8 +97,9 @@ function timedIntake() {
   });
   const waiting = new Set<object>();
   const startedAfterMs: number[] = [];
-  /** Returns how many calls started immediately. `afterMs` passes between the last call and the end of the turn. */
+  /** Returns how many calls started. `afterMs` passes between the last call and the end of the turn. */
   const turn = async (ms: number, arrivals: number, afterMs = 0) => {
+    const startedBefore = startedAfterMs.length;
     const decisions = Array.from({ length: arrivals }, () => {
       now += ms / arrivals;
       const decision = intake.decide();
@@ -112,51 +113,49 @@ function timedIntake() {
     });
     now += afterMs;
     await nextTurn();
-    return decisions.filter((decision) => decision === "start").length;
+    return decisions.filter((decision) => decision === "start").length + startedAfterMs.length - startedBefore;
   };
   return { turn, waiting, startedAfterMs };
 }
 
 describe("the intake during an overload", () => {
-  it("rejects only the recent waiting calls once more have arrived than a burst has", async () => {
+  it("rejects new calls once more have arrived than a burst has", async () => {
     const calls = await simulate("cpu", 6000, (now) => (now < 5000 ? 120 : 0));
-    const waitedMs = calls.map(({ at, rejectedAt = at }) => rejectedAt - at);
-    expect(waitedMs.reduce((longest, ms) => Math.max(longest, ms))).toBe(300 - TICK_MS);
+    expect(calls.findIndex(({ at, rejectedAt }) => rejectedAt === at)).toBe(128 + 11_000);
     expect(calls.filter(({ startedAt = Infinity }) => startedAt < 5000).length).toBeGreaterThan(0.9 * 10_000);
   });
 
-  it("rejects all waiting calls if rejections fall behind", async () => {
-    const { turn, waiting } = timedIntake();
+  it.each([
+    ["short", 100, 10],
+    ["too long to start any", 4000, 400],
+  ])("rejects at most 512 overdue calls per turn while turns are %s", async (_, arrivals, turnMs) => {
+    const { turn, waiting, startedAfterMs } = timedIntake();
     for (let n = 0; n < 12; n++) await turn(100, 1000);
-    expect(waiting.size).toBeGreaterThan(5000);
-    await turn(600, 6000);
+    const rejected: number[] = [];
+    for (let n = 0; n < 25; n++) {
+      const before = waiting.size + startedAfterMs.length;
+      await turn(turnMs, arrivals, n === 0 ? TIMEOUT_MS : 0);
+      rejected.push(before - waiting.size - startedAfterMs.length);
+    }
+    expect(Math.max(...rejected)).toBe(512);
     expect(waiting.size).toBe(0);
-  });
-
-  it("keeps no call waiting past its timeout while turns are too long to start any", async () => {
-    const { turn, waiting } = timedIntake();
-    for (let n = 0; n < 12; n++) await turn(100, 1000);
-    for (let n = 0; n < 8; n++) await turn(400, 4000);
-    expect(waiting.size).toBeGreaterThan(5000);
-    for (let n = 0; n < 3; n++) await turn(400, 4000);
-    expect(waiting.size).toBe(0);
+    expect(startedAfterMs.filter((ms) => ms > TIMEOUT_MS)).toEqual([]);
   });
 
   it("leaves a waiting call three turns before its timeout", async () => {
     const { turn, waiting, startedAfterMs } = timedIntake();
     for (let n = 0; n < 12; n++) await turn(100, 1000);
-    for (let n = 0; n < 25; n++) await turn(200, 2000);
+    for (let n = 0; n < 40; n++) await turn(200, 2000);
     expect(waiting.size).toBe(0);
     expect(Math.max(...startedAfterMs)).toBeCloseTo(4500 - 3 * 200, -1);
   });
 
   it.each([0, 100])("starts nothing after a long turn that ends with %i ms of other work", async (afterMs) => {
-    const { turn, waiting } = timedIntake();
+    const { turn } = timedIntake();
     await turn(1500, 15_000, afterMs);
     expect(await turn(800 - afterMs, 8000, afterMs)).toBe(0);
     const started: number[] = [];
     for (let n = 0; n < 5; n++) started.push(await turn(60, 100));
-    expect(started).toEqual([0, 0, 0, 0, PER_TICK]);
-    expect(waiting.size).toBe(0);
+    expect(started).toEqual([0, 0, 0, PER_TICK, PER_TICK]);
   });
 });

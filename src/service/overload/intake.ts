@@ -26,10 +26,11 @@ const PAUSE_MS_MAX = 500;
 const TURNS_PER_CALL = 3;
 /** If more calls arrive while some are waiting, it is no burst. */
 const BURST_CALLS_MAX = 11_000;
-/** Then the calls that have waited less than this are rejected too, which is still soon enough for them, ms. */
-const RECENT_MS = 300;
-/** If a turn takes longer even so, rejections are falling behind, and all waiting calls are rejected, ms. */
-const BEHIND_MS = 500;
+/**
+ * At most this many waiting calls are rejected per turn. Node cannot write over 1,024 HTTP/2 frames in one system call.
+ * It would send nothing more on that connection until the next turn, and keep every call that it reads until then.
+ */
+const REJECTIONS_PER_TURN = 512;
 /** An overload also ends if the event loop was idle for this share of a period. */
 const IDLE_SHARE = 1 / 3;
 const IDLE_PERIOD_MS = 500;
@@ -49,9 +50,8 @@ export class Intake {
   #noWaitingUntil = 0;
   #pausedUntil = 0;
   #period = { since: 0, idleMs: 0 };
-  /** These two count since the line was last empty. */
+  /** Calls since the line was last empty. */
   #arrived = 0;
-  #hasRejectedRecent = false;
 
   constructor(begins: Pick<BeginQueue, "rejects">, waitingMax: number, now = monotonicMs, idleMs = eventLoopIdleMs) {
     this.#begins = begins;
@@ -64,18 +64,18 @@ export class Intake {
   decide(): "start" | "wait" | "reject" {
     if (this.#begins.rejects()) return "reject";
     if (this.#startsLeft > 0) {
-      this.#useStart();
+      if (--this.#startsLeft === 0) setImmediate(this.#nextTurn);
       return "start";
     }
     const { length } = this.#line;
     const now = this.#now();
     this.#endOverloadIfIdle(now);
     this.#arrived = length === 0 ? 1 : this.#arrived + 1;
-    this.#hasRejectedRecent &&= length > 0;
     const exceedsBurst = this.#arrived > BURST_CALLS_MAX && this.#line.delayMs(now) > GROWING_MS;
-    if (exceedsBurst) this.#shortenLine(now);
-    else if (length >= this.#waitingMax) return "reject";
-    else if (now >= this.#noWaitingUntil && !this.#overload.rejects(length, this.#now)) return "wait";
+    if (!exceedsBurst) {
+      if (length >= this.#waitingMax) return "reject";
+      if (now >= this.#noWaitingUntil && !this.#overload.rejects(length, this.#now)) return "wait";
+    }
     this.#overload.extend(now);
     this.#noWaitingUntil = Infinity;
     return "reject";
@@ -99,14 +99,15 @@ export class Intake {
     this.#overload.end();
   }
 
-  #shortenLine(now: number): void {
-    if (now - this.#refilledAt > BEHIND_MS) this.#line.rejectSince(-Infinity);
-    else if (!this.#hasRejectedRecent) this.#line.rejectSince(now - RECENT_MS);
-    this.#hasRejectedRecent = true;
-  }
-
-  #useStart(): void {
-    if (--this.#startsLeft === 0) setImmediate(this.#nextTurn);
+  /** @returns how many of the starts are left for new calls */
+  #serveLine(now: number, starts: number, takesMs: number): number {
+    let [startsLeft, rejectionsLeft] = [starts, REJECTIONS_PER_TURN];
+    while (this.#line.length > 0) {
+      if (rejectionsLeft === 0 || (startsLeft === 0 && !this.#line.isFirstOverdue(now))) return 0;
+      if (this.#line.serveFirst(now, takesMs)) startsLeft--;
+      else rejectionsLeft--;
+    }
+    return startsLeft;
   }
 
   readonly #nextTurn = (): void => {
@@ -117,11 +118,10 @@ export class Intake {
     const turnMs = now - this.#refilledAt;
     if (isRejecting && turnMs > TURN_MS_MAX) this.#pausedUntil = now + Math.min(PAUSE_SHARE * turnMs, PAUSE_MS_MAX);
     this.#refilledAt = now;
-    this.#line.rejectOverdue(now);
-    if (now < this.#pausedUntil) setImmediate(this.#nextTurn);
-    else this.#startsLeft = isRejecting || this.#line.length > 0 ? STARTS_UNDER_LOAD : STARTS_PER_TURN;
+    const starts = isRejecting || this.#line.length > 0 ? STARTS_UNDER_LOAD : STARTS_PER_TURN;
     const takesMs = isRejecting ? TURNS_PER_CALL * turnMs : 0;
-    while (this.#startsLeft > 0 && this.#line.length > 0) if (this.#line.serveFirst(now, takesMs)) this.#useStart();
+    this.#startsLeft = this.#serveLine(now, now < this.#pausedUntil ? 0 : starts, takesMs);
+    if (this.#startsLeft === 0) setImmediate(this.#nextTurn);
     this.#overload.observe(this.#line.delayMs(now), this.#line.length, now);
   };
 }

@@ -47,17 +47,9 @@ export class WaitingLine {
     return !isLate;
   }
 
-  /** Rejects the calls that have waited too long to be started. */
-  rejectOverdue(now: number): void {
-    while (this.delayMs(now) > WAIT_MS_MAX) this.#take()?.reject();
-  }
-
-  /** Rejects the calls that arrived after `time`. */
-  rejectSince(time: number): void {
-    this.#back = [...this.#front.reverse(), ...this.#back];
-    this.#front = [];
-    const kept = this.#back.findLastIndex(({ arrivedAt }) => arrivedAt <= time) + 1;
-    for (const call of this.#back.splice(kept)) call.reject();
+  /** Whether the first call has waited so long that {@link serveFirst} will reject it. */
+  isFirstOverdue(now: number): boolean {
+    return this.delayMs(now) > WAIT_MS_MAX;
   }
 
   #take(): Waiting | undefined {
