@@ -96,7 +96,7 @@ function timedIntake() {
     now += 60_000; // ends a pause
   });
   const waiting = new Set<object>();
-  const startedAfterMs: number[] = [];
+  const [startedAfterMs, rejectedAfterMs]: [number[], number[]] = [[], []];
   /** Returns how many calls started. `afterMs` passes between the last call and the end of the turn. */
   const turn = async (ms: number, arrivals: number, afterMs = 0) => {
     const startedBefore = startedAfterMs.length;
@@ -106,7 +106,8 @@ function timedIntake() {
       const leave = () => waiting.delete(call);
       const arrivedAt = now;
       const start = () => leave() && startedAfterMs.push(now - arrivedAt);
-      const call = { timeLeft: () => Infinity, start, reject: leave };
+      const reject = () => leave() && rejectedAfterMs.push(now - arrivedAt);
+      const call = { timeLeft: () => Infinity, start, reject };
       if (decision === "wait") intake.hold(call);
       if (decision === "wait") waiting.add(call);
       return decision;
@@ -115,7 +116,7 @@ function timedIntake() {
     await nextTurn();
     return decisions.filter((decision) => decision === "start").length + startedAfterMs.length - startedBefore;
   };
-  return { turn, waiting, startedAfterMs };
+  return { turn, waiting, startedAfterMs, rejectedAfterMs };
 }
 
 describe("the intake during an overload", () => {
@@ -125,19 +126,27 @@ describe("the intake during an overload", () => {
     expect(calls.filter(({ startedAt = Infinity }) => startedAt < 5000).length).toBeGreaterThan(0.9 * 10_000);
   });
 
+  it("shortens a line that is served too slowly from half of the longest wait on", async () => {
+    const { turn, waiting, rejectedAfterMs } = timedIntake();
+    for (let n = 0; n < 12; n++) await turn(100, 1000);
+    for (let n = 0; n < 100; n++) await turn(25, 250);
+    expect(Math.min(...rejectedAfterMs)).toBeCloseTo(4500 / 2, -1);
+    expect(rejectedAfterMs.length).toBeGreaterThan(5000);
+    expect(waiting.size).toBeGreaterThan(1000);
+  });
+
   it.each([
     ["short", 100, 10],
     ["too long to start any", 4000, 400],
-  ])("rejects at most 512 overdue calls per turn while turns are %s", async (_, arrivals, turnMs) => {
-    const { turn, waiting, startedAfterMs } = timedIntake();
+  ])("rejects at most 256 overdue calls per turn while turns are %s", async (_, arrivals, turnMs) => {
+    const { turn, waiting, startedAfterMs, rejectedAfterMs } = timedIntake();
     for (let n = 0; n < 12; n++) await turn(100, 1000);
     const rejected: number[] = [];
-    for (let n = 0; n < 25; n++) {
-      const before = waiting.size + startedAfterMs.length;
+    for (let n = 0; n < 50; n++) {
       await turn(turnMs, arrivals, n === 0 ? TIMEOUT_MS : 0);
-      rejected.push(before - waiting.size - startedAfterMs.length);
+      rejected.push(rejectedAfterMs.splice(0).length);
     }
-    expect(Math.max(...rejected)).toBe(512);
+    expect(Math.max(...rejected)).toBe(256);
     expect(waiting.size).toBe(0);
     expect(startedAfterMs.filter((ms) => ms > TIMEOUT_MS)).toEqual([]);
   });
@@ -145,17 +154,20 @@ describe("the intake during an overload", () => {
   it("leaves a waiting call three turns before its timeout", async () => {
     const { turn, waiting, startedAfterMs } = timedIntake();
     for (let n = 0; n < 12; n++) await turn(100, 1000);
+    for (let n = 0; n < 180; n++) await turn(TICK_MS, 120);
     for (let n = 0; n < 40; n++) await turn(200, 2000);
     expect(waiting.size).toBe(0);
-    expect(Math.max(...startedAfterMs)).toBeCloseTo(4500 - 3 * 200, -1);
+    expect(Math.floor((4500 - Math.max(...startedAfterMs)) / 200)).toBe(3);
   });
 
   it.each([0, 100])("starts nothing after a long turn that ends with %i ms of other work", async (afterMs) => {
-    const { turn } = timedIntake();
+    const { turn, waiting } = timedIntake();
     await turn(1500, 15_000, afterMs);
-    expect(await turn(800 - afterMs, 8000, afterMs)).toBe(0);
+    // Overdue calls would take the turns that are counted below.
+    while (waiting.size > 0) await turn(100, 1000);
+    await turn(800 - afterMs, 8000, afterMs);
     const started: number[] = [];
     for (let n = 0; n < 5; n++) started.push(await turn(60, 100));
-    expect(started).toEqual([0, 0, 0, PER_TICK, PER_TICK]);
+    expect(started).toEqual([0, 0, 0, 0, PER_TICK]);
   });
 });

@@ -10,7 +10,7 @@ import { performance } from "node:perf_hooks";
 import { monotonicMs } from "../../base/clock.ts";
 import type { BeginQueue } from "./begin-queue.ts";
 import { GROWING_MS, OverloadDetector } from "./detector.ts";
-import { type Waiting, WaitingLine } from "./waiting-line.ts";
+import { WAIT_MS_MAX, type Waiting, WaitingLine } from "./waiting-line.ts";
 
 const STARTS_PER_TURN = 128;
 /** The same while calls wait or are rejected. With more, a call outlives the young generation. */
@@ -27,10 +27,16 @@ const TURNS_PER_CALL = 3;
 /** If more calls arrive while some are waiting, it is no burst. */
 const BURST_CALLS_MAX = 11_000;
 /**
- * At most this many waiting calls are rejected per turn. Node cannot write over 1,024 HTTP/2 frames in one system call.
- * It would send nothing more on that connection until the next turn, and keep every call that it reads until then.
+ * At most this many waiting calls are rejected per turn. They are written together with the rejections for the next
+ * 64 kB that Node reads. Over 1,024 HTTP/2 frames do not fit in one system call, and Node would then send nothing more
+ * on that connection until the next turn, while it keeps reading.
  */
-const REJECTIONS_PER_TURN = 512;
+const REJECTIONS_PER_TURN = 256;
+/**
+ * During an overload, calls wait only half as long if this many are waiting for each one that was served. Most of them
+ * will be late, and rejecting them all at their deadline would take too many turns.
+ */
+const WAITING_PER_SERVED_MAX = 2;
 /** An overload also ends if the event loop was idle for this share of a period. */
 const IDLE_SHARE = 1 / 3;
 const IDLE_PERIOD_MS = 500;
@@ -50,8 +56,9 @@ export class Intake {
   #noWaitingUntil = 0;
   #pausedUntil = 0;
   #period = { since: 0, idleMs: 0 };
-  /** Calls since the line was last empty. */
+  /** These two count since the line was last empty. */
   #arrived = 0;
+  #served = 0;
 
   constructor(begins: Pick<BeginQueue, "rejects">, waitingMax: number, now = monotonicMs, idleMs = eventLoopIdleMs) {
     this.#begins = begins;
@@ -70,7 +77,8 @@ export class Intake {
     const { length } = this.#line;
     const now = this.#now();
     this.#endOverloadIfIdle(now);
-    this.#arrived = length === 0 ? 1 : this.#arrived + 1;
+    if (length === 0) this.#arrived = this.#served = 0;
+    this.#arrived++;
     const exceedsBurst = this.#arrived > BURST_CALLS_MAX && this.#line.delayMs(now) > GROWING_MS;
     if (!exceedsBurst) {
       if (length >= this.#waitingMax) return "reject";
@@ -103,9 +111,13 @@ export class Intake {
   #serveLine(now: number, starts: number, takesMs: number): number {
     let [startsLeft, rejectionsLeft] = [starts, REJECTIONS_PER_TURN];
     while (this.#line.length > 0) {
-      if (rejectionsLeft === 0 || (startsLeft === 0 && !this.#line.isFirstOverdue(now))) return 0;
-      if (this.#line.serveFirst(now, takesMs)) startsLeft--;
-      else rejectionsLeft--;
+      if (rejectionsLeft === 0 || (startsLeft === 0 && !this.#line.isFirstOverdue(now, takesMs))) return 0;
+      if (this.#line.serveFirst(now, takesMs)) {
+        startsLeft--;
+        this.#served++;
+      } else {
+        rejectionsLeft--;
+      }
     }
     return startsLeft;
   }
@@ -119,7 +131,8 @@ export class Intake {
     if (isRejecting && turnMs > TURN_MS_MAX) this.#pausedUntil = now + Math.min(PAUSE_SHARE * turnMs, PAUSE_MS_MAX);
     this.#refilledAt = now;
     const starts = isRejecting || this.#line.length > 0 ? STARTS_UNDER_LOAD : STARTS_PER_TURN;
-    const takesMs = isRejecting ? TURNS_PER_CALL * turnMs : 0;
+    const isTooLong = this.#line.length > WAITING_PER_SERVED_MAX * this.#served;
+    const takesMs = isRejecting ? Math.max(TURNS_PER_CALL * turnMs, isTooLong ? WAIT_MS_MAX / 2 : 0) : 0;
     this.#startsLeft = this.#serveLine(now, now < this.#pausedUntil ? 0 : starts, takesMs);
     if (this.#startsLeft === 0) setImmediate(this.#nextTurn);
     this.#overload.observe(this.#line.delayMs(now), this.#line.length, now);

@@ -1,7 +1,7 @@
 import type { Caller } from "../caller.ts";
 
 /** A call that would take longer in all is rejected, because a client might time out before the response, ms. */
-const WAIT_MS_MAX = 4500;
+export const WAIT_MS_MAX = 4500;
 /** The same for a call whose own deadline is this close, ms. */
 const TIME_LEFT_MS_MIN = 250;
 
@@ -48,8 +48,8 @@ export class WaitingLine {
   }
 
   /** Whether the first call has waited so long that {@link serveFirst} will reject it. */
-  isFirstOverdue(now: number): boolean {
-    return this.delayMs(now) > WAIT_MS_MAX;
+  isFirstOverdue(now: number, takesMs: number): boolean {
+    return this.delayMs(now) + takesMs > WAIT_MS_MAX;
   }
 
   #take(): Waiting | undefined {
