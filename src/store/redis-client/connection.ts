@@ -43,6 +43,8 @@ export class Connection {
   readonly #loading = new Map<string, Promise<unknown>>();
   /** True once login and database are accepted. Until then nothing is sent. */
   #ready = false;
+  /** Set if this side has closed the connection because no reply came. The driver reports no error then. */
+  #silence: ReplyTimeout | undefined;
   #preloaded = false;
   #keepAwakeMs = 0;
   #stopKeepingAwake = () => {};
@@ -51,17 +53,24 @@ export class Connection {
     this.#name = deps.name;
     this.#server = { ...deps, isClusterNode: deps.onError !== undefined };
     this.#onError = deps.onError;
-    this.#timer = new ReplyTimer({ timeout: deps.commandTimeout, onSilent: () => this.reconnect() });
+    const onSilent = () => {
+      this.#silence = new ReplyTimeout("the server is silent");
+      this.reconnect();
+    };
+    this.#timer = new ReplyTimer({ timeout: deps.commandTimeout, onSilent });
     this.#redis = newDriver({
       ...deps,
       onReady: () => {
         this.#ready = true;
+        this.#silence = undefined;
         this.#preloaded = false;
         deps.onReady();
       },
       onDown: (fault) => {
         this.#ready = false;
-        deps.onDown(whyDown(fault, deps));
+        const why = whyDown(fault ?? this.#silence, deps);
+        this.#silence = undefined;
+        deps.onDown(why);
       },
     });
   }

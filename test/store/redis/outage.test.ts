@@ -52,6 +52,22 @@ describe("a Redis that is down", () => {
     }
   });
 
+  it("is reported as not responding when it is frozen, and not as having closed the connection", async () => {
+    const server = await lab.server();
+    const store = await lab.open(main(server), { commandTimeout: BRIEF });
+    server.hold();
+    const errors: string[] = [];
+    const errorOfBegin = async () => {
+      await subjectOf(live(store))
+        .begin()
+        .catch(({ message }: Error) => errors.push(message));
+      return errors.at(-1);
+    };
+    await expect.poll(errorOfBegin, SOON).toMatch(/is not served: \S+ does not respond: check that it is running/);
+    await server.kill();
+    expect(errors.filter((message) => message.includes("closed the connection"))).toEqual([]);
+  });
+
   it("settles what was in flight when it goes", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
