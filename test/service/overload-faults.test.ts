@@ -99,6 +99,7 @@ describe("the intake", { timeout: 60_000 }, () => {
     expect(first).toMatchObject({ errorInfo: { reason: "OVERLOADED" } });
     expect(await refusalOf(served.client.begin({ address }))).toEqual(first);
     expect(await served.client.get({ address })).toMatchObject({ found: false });
+    expect(hold.mock.calls.map(([call]) => call.isMultiplexed)).toEqual(decision === "wait" ? [true, true] : []);
   });
 });
 

@@ -37,7 +37,10 @@ async function simulate(bottleneck: "cpu" | "store", ms: number, arrivals: (now:
       const reject = () => (call.rejectedAt = now);
       const work = () => new Promise<void>((resolve) => atStore.push(resolve)).then(start);
       if (bottleneck === "store") begins.run(1, { timeLeft }, work).catch(reject);
-      else ({ start, reject, wait: () => intake.hold({ timeLeft, start, reject }) })[intake.decide()]();
+      else
+        ({ start, reject, wait: () => intake.hold({ timeLeft, isMultiplexed: true, start, reject }) })[
+          intake.decide()
+        ]();
     }
     mostAtStore = Math.max(mostAtStore, atStore.length);
     for (const respond of atStore.splice(0, PER_TICK)) respond();
@@ -88,7 +91,7 @@ describe.each(["cpu", "store"] as const)("when the %s is the bottleneck", (bottl
 });
 
 /** An intake whose turns take as long as the test says. */
-function timedIntake() {
+function timedIntake({ isMultiplexed = true } = {}) {
   let now = 0;
   const clock = () => now;
   const intake = new Intake({ rejects: () => false }, 16_384, clock, () => 0);
@@ -107,7 +110,7 @@ function timedIntake() {
       const arrivedAt = now;
       const start = () => leave() && startedAfterMs.push(now - arrivedAt);
       const reject = () => leave() && rejectedAfterMs.push(now - arrivedAt);
-      const call = { timeLeft: () => Infinity, start, reject };
+      const call = { timeLeft: () => Infinity, isMultiplexed, start, reject };
       if (decision === "wait") intake.hold(call);
       if (decision === "wait") waiting.add(call);
       return decision;
@@ -150,6 +153,26 @@ describe("the intake during an overload", () => {
     expect(waiting.size).toBe(0);
     expect(startedAfterMs.filter((ms) => ms > TIMEOUT_MS)).toEqual([]);
   });
+
+  it("rejects waiting HTTP/1 requests before their timeout while turns are long", async () => {
+    const { turn, waiting, rejectedAfterMs } = timedIntake({ isMultiplexed: false });
+    for (let n = 0; n < 12; n++) await turn(100, 1000);
+    for (let n = 0; n < 12; n++) await turn(400, 4000);
+    expect(waiting.size).toBe(0);
+    expect(rejectedAfterMs.length).toBeGreaterThan(10_000);
+    expect(Math.max(...rejectedAfterMs)).toBeLessThan(TIMEOUT_MS);
+  });
+
+  it.each([true, false])(
+    "serves the calls that one long turn has accepted (multiplexed: %s)",
+    async (isMultiplexed) => {
+      const { turn, startedAfterMs, rejectedAfterMs } = timedIntake({ isMultiplexed });
+      await turn(1400, 10_000);
+      for (let n = 0; n < 500; n++) await turn(0, 0, 6);
+      expect(rejectedAfterMs).toEqual([]);
+      expect(startedAfterMs.length).toBeGreaterThan(8900);
+    },
+  );
 
   it("leaves a waiting call three turns before its timeout", async () => {
     const { turn, waiting, startedAfterMs } = timedIntake();

@@ -56,6 +56,7 @@ export function openGuard(deps: ServiceDeps, upstream: Upstream): Guard {
     const served = new Promise<void>((resolve) => {
       deps.intake.hold({
         timeLeft: () => (response.closed ? 0 : Infinity),
+        isMultiplexed: false,
         start: () => resolve(serve(exchange, route)),
         reject: () => resolve(reject()),
       });

@@ -22,6 +22,8 @@ export function intakeInterceptor(deps: ServiceDeps): grpc.ServerInterceptor {
     // A sidecar that is stopping accepts no Complete, so an attempt would stay unresolved.
     const timeLeft = () => (deps.stopping.aborted ? -Infinity : Number(call.getDeadline()) - systemClock.now());
     const reject = () => rejectCall(call);
-    return new grpc.ServerInterceptingCall(call, { start: (start) => deps.intake.hold({ timeLeft, start, reject }) });
+    return new grpc.ServerInterceptingCall(call, {
+      start: (start) => deps.intake.hold({ timeLeft, isMultiplexed: true, start, reject }),
+    });
   };
 }

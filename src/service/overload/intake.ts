@@ -27,9 +27,9 @@ const TURNS_PER_CALL = 3;
 /** If more calls arrive while some are waiting, it is no burst. */
 const BURST_CALLS_MAX = 11_000;
 /**
- * At most this many waiting calls are rejected per turn. They are written together with the rejections for the next
- * 64 kB that Node reads. Over 1,024 HTTP/2 frames do not fit in one system call, and Node would then send nothing more
- * on that connection until the next turn, while it keeps reading.
+ * At most this many multiplexed calls are rejected per turn after waiting. They are written together with the
+ * rejections for the next 64 kB that Node reads. Over 1,024 HTTP/2 frames do not fit in one system call, and Node would
+ * then send nothing more on that connection until the next turn, while it keeps reading.
  */
 const REJECTIONS_PER_TURN = 256;
 /**
@@ -90,9 +90,9 @@ export class Intake {
   }
 
   /** Calls either `start` or `reject` later. */
-  hold({ timeLeft, start, reject }: Omit<Waiting, "arrivedAt">): void {
+  hold({ timeLeft, isMultiplexed, start, reject }: Required<Omit<Waiting, "arrivedAt">>): void {
     const now = this.#now();
-    this.#line.add({ arrivedAt: now, timeLeft, start, reject });
+    this.#line.add({ arrivedAt: now, timeLeft, isMultiplexed, start, reject });
     // One turn can read thousands of requests.
     this.#overload.observe(this.#line.delayMs(now), this.#line.length, now);
   }
@@ -107,15 +107,20 @@ export class Intake {
     this.#overload.end();
   }
 
-  /** @returns how many of the starts are left for new calls */
-  #serveLine(now: number, starts: number, takesMs: number): number {
+  /**
+   * `turnMs` is the last turn's length during an overload. It only decides about a call that could start now, because
+   * the turn that reads a burst says nothing about the next ones.
+   * @returns how many of the starts are left for new calls
+   */
+  #serveLine(now: number, starts: number, waitMsMax: number, turnMs: number): number {
+    const takesMs = Math.max(TURNS_PER_CALL * turnMs, WAIT_MS_MAX - waitMsMax);
     let [startsLeft, rejectionsLeft] = [starts, REJECTIONS_PER_TURN];
-    while (this.#line.length > 0) {
-      if (rejectionsLeft === 0 || (startsLeft === 0 && !this.#line.isFirstOverdue(now, takesMs))) return 0;
+    for (let call = this.#line.first; call !== undefined; call = this.#line.first) {
+      if (rejectionsLeft === 0 || (startsLeft === 0 && now - call.arrivedAt <= waitMsMax)) return 0;
       if (this.#line.serveFirst(now, takesMs)) {
         startsLeft--;
         this.#served++;
-      } else {
+      } else if (call.isMultiplexed) {
         rejectionsLeft--;
       }
     }
@@ -132,8 +137,8 @@ export class Intake {
     this.#refilledAt = now;
     const starts = isRejecting || this.#line.length > 0 ? STARTS_UNDER_LOAD : STARTS_PER_TURN;
     const isTooLong = this.#line.length > WAITING_PER_SERVED_MAX * this.#served;
-    const takesMs = isRejecting ? Math.max(TURNS_PER_CALL * turnMs, isTooLong ? WAIT_MS_MAX / 2 : 0) : 0;
-    this.#startsLeft = this.#serveLine(now, now < this.#pausedUntil ? 0 : starts, takesMs);
+    const waitMsMax = isRejecting && isTooLong ? WAIT_MS_MAX / 2 : WAIT_MS_MAX;
+    this.#startsLeft = this.#serveLine(now, now < this.#pausedUntil ? 0 : starts, waitMsMax, isRejecting ? turnMs : 0);
     if (this.#startsLeft === 0) setImmediate(this.#nextTurn);
     this.#overload.observe(this.#line.delayMs(now), this.#line.length, now);
   };

@@ -7,6 +7,8 @@ const TIME_LEFT_MS_MIN = 250;
 
 export interface Waiting extends Pick<Caller, "timeLeft"> {
   readonly arrivedAt: number;
+  /** Whether its connection carries other calls at the same time. */
+  readonly isMultiplexed?: boolean;
   start(): void;
   reject(): void;
 }
@@ -21,9 +23,13 @@ export class WaitingLine {
     return this.#front.length + this.#back.length;
   }
 
+  get first(): Waiting | undefined {
+    return this.#front.at(-1) ?? this.#back[0];
+  }
+
   /** How long the first call has waited, ms. */
   delayMs(now: number): number {
-    return now - ((this.#front.at(-1) ?? this.#back[0])?.arrivedAt ?? now);
+    return now - (this.first?.arrivedAt ?? now);
   }
 
   add(call: Waiting): void {
@@ -45,11 +51,6 @@ export class WaitingLine {
     if (isLate) call.reject();
     else call.start();
     return !isLate;
-  }
-
-  /** Whether the first call has waited so long that {@link serveFirst} will reject it. */
-  isFirstOverdue(now: number, takesMs: number): boolean {
-    return this.delayMs(now) + takesMs > WAIT_MS_MAX;
   }
 
   #take(): Waiting | undefined {
