@@ -117,7 +117,7 @@ export class Intake {
     let [startsLeft, rejectionsLeft] = [starts, REJECTIONS_PER_TURN];
     for (let call = this.#line.first; call !== undefined; call = this.#line.first) {
       if (rejectionsLeft === 0 || (startsLeft === 0 && now - call.arrivedAt <= waitMsMax)) return 0;
-      if (this.#line.serveFirst(now, takesMs)) {
+      if (this.#line.serveFirst(now, startsLeft === 0 ? Infinity : takesMs)) {
         startsLeft--;
         this.#served++;
       } else if (call.isMultiplexed) {
