@@ -230,7 +230,8 @@ describe.each([
     await user.press("Forget all…");
     await user.sees("510 unknown effects may run twice");
     await user.confirm("Forget", "test data");
-    await user.sees("250 of 510");
+    // As a substring, it also matches "0 of 510" after a command that ends with a port such as 41025.
+    await user.sees(/^250 of 510$/);
     await user.press("Stop");
     held.resolve();
     await user.close("500 records forgotten. Stopped with 10 left.");
