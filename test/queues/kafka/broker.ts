@@ -27,15 +27,26 @@ export async function openBroker() {
   const producer = new Producer({ ...options, serializers: stringSerializers, idempotent: true });
   const reader = new Consumer({ ...options, groupId: "unused" });
   const ends = async (topic: string) => (await reader.listOffsets({ topics: [topic], timestamp: LATEST })).get(topic);
+  const clearMetadata = () => {
+    producer.clearMetadata();
+    reader.clearMetadata();
+  };
+  const create = async (topics: string[], partitions = 1): Promise<void> => {
+    await eventually(() => admin.createTopics({ topics, partitions }));
+    for (const topic of topics) await eventually(() => ends(topic));
+    clearMetadata();
+  };
   return {
     address: kafka.address,
     admin,
-    async create(topics: string[], partitions = 1): Promise<void> {
-      // A deleted topic of the same name disappears in the background.
-      await eventually(() => admin.createTopics({ topics, partitions }));
-      for (const topic of topics) await eventually(() => ends(topic));
-      producer.clearMetadata();
-      reader.clearMetadata();
+    create,
+    /** Replaces a topic that has records with an empty one. */
+    async recreate(topic: string, partitions = 1): Promise<void> {
+      await admin.deleteTopics({ topics: [topic] });
+      await create([topic], partitions);
+      // The controller responds before the broker has deleted the old log, which would still accept records.
+      await eventually(async () => expect(await ends(topic)).toEqual(Array(partitions).fill(0n)));
+      clearMetadata();
     },
     async send(topic: string, messages: readonly Outgoing[]): Promise<void> {
       await producer.send({ messages: messages.map((message) => ({ topic, partition: 0, ...message })) });

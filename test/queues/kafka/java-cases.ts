@@ -68,8 +68,7 @@ export function javaCases(context: Context): void {
     const last = await gate("former-9");
     await lane("recreated").send(...ids("former", 10).map((id) => ({ value: body(id) })));
     await last.reached();
-    await broker.admin.deleteTopics({ topics: [topicOf("recreated")] });
-    await broker.create([topicOf("recreated")]);
+    await broker.recreate(topicOf("recreated"));
     await lane("recreated").send(...ids("latter", 15).map((id) => ({ value: body(id) })));
     await last.open();
     await eventually(async () => expect((await rows(/^latter/)).sort()).toEqual(ids("latter", 15).sort()));

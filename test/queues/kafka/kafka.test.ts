@@ -63,8 +63,7 @@ function restartCases(context: Context): void {
   it("applies the records of a re-created topic, and none again after an offset reset", async () => {
     const { lane, rows, start, topicOf } = context();
     const before = await rows(/^(key-|null|flaky|slow|after-poison|around|outage)/);
-    await broker.admin.deleteTopics({ topics: [topicOf("plain")] });
-    await broker.create([topicOf("plain")]);
+    await broker.recreate(topicOf("plain"));
     await lane("plain").send(...Array.from({ length: 10 }, (_, n) => ({ value: JSON.stringify({ id: `new-${n}` }) })));
     await eventually(() => broker.admin.deleteGroups({ groups: [topicOf("orders")] }));
     consumer = await start("orders", "plain", "held");

@@ -80,12 +80,11 @@ export function recipeCases(broker: () => Broker, topic: string, program: () => 
     const running = await gate("before-2");
     await lane("orders", 4).send(...ids("before", 3).map((id) => order(id)));
     await running.reached();
-    await broker().admin.deleteTopics({ topics: [topic] });
-    await broker().create([topic], 16);
+    await broker().recreate(topic, 16);
     await lane("orders", 4).send(...ids("after", 5).map((id) => order(id)));
     await running.open();
     await eventually(() => expect(consumer.hasExited(), setup.output()).toBe(true));
     await start();
-    await eventually(async () => expect(await rows(/^after/)).toEqual(ids("after", 5)));
+    await eventually(async () => expect(await rows(/^after/), setup.output()).toEqual(ids("after", 5)));
   });
 }
