@@ -44,7 +44,7 @@ export async function openBroker() {
     async recreate(topic: string, partitions = 1): Promise<void> {
       await admin.deleteTopics({ topics: [topic] });
       await create([topic], partitions);
-      // The controller responds before the broker has deleted the old log, which would still accept records.
+      // The controller can respond before the broker has deleted the old log, which would still accept records.
       await eventually(async () => expect(await ends(topic)).toEqual(Array(partitions).fill(0n)));
       clearMetadata();
     },
