@@ -100,7 +100,6 @@ export async function readGuardedBody(
   // Joining the pieces of a large body afterwards would need twice its size.
   const whole = announced > JOINED_BYTES_MAX ? Buffer.allocUnsafe(announced) : undefined;
   let [length, taken, lengthBefore] = [0, announced, -1];
-  let stopLooking = () => {};
   let growing: Promise<boolean> | undefined;
   /** A chunked body takes its memory piece by piece, and is paused while it waits. */
   const grow = async (): Promise<boolean> => {
@@ -112,32 +111,32 @@ export async function readGuardedBody(
     request.resume();
     return true;
   };
-  let refused = await new Promise<Problem | "gone" | undefined>((resolve) => {
-    request.on("data", (piece: Buffer) => {
-      length += piece.length;
-      if (length > limit) return resolve(tooLong(limit, setting));
-      if (length > taken) {
-        if (memory.take(length - taken)) taken = length;
-        else {
-          growing = grow();
-          void growing.then((hasGrown) => hasGrown || resolve(busy()));
-        }
+  const { promise: outcome, resolve } = Promise.withResolvers<Problem | "gone" | undefined>();
+  const onData = (piece: Buffer) => {
+    length += piece.length;
+    if (length > limit) return resolve(tooLong(limit, setting));
+    if (length > taken) {
+      if (memory.take(length - taken)) taken = length;
+      else {
+        growing = grow();
+        void growing.then((hasGrown) => hasGrown || resolve(busy()));
       }
-      if (whole === undefined) pieces.push(piece);
-      else piece.copy(whole, length - piece.length);
-      onPiece(piece);
-      if (whole !== undefined) freeIfUnshared(piece);
-    });
-    request.once("end", () => resolve(undefined));
-    request.once("close", () => resolve("gone"));
-    request.once("error", () => resolve("gone"));
-    stopLooking = runEvery(STILL_MS_MAX, () => {
-      if (length === lengthBefore && growing === undefined) resolve(tooSlow());
-      lengthBefore = length;
-    });
+    }
+    if (whole === undefined) pieces.push(piece);
+    else piece.copy(whole, length - piece.length);
+    onPiece(piece);
+    if (whole !== undefined) freeIfUnshared(piece);
+  };
+  const [onEnd, onClose] = [() => resolve(undefined), () => resolve("gone")];
+  request.on("data", onData).on("end", onEnd).on("close", onClose);
+  const stopLooking = runEvery(STILL_MS_MAX, () => {
+    if (length === lengthBefore && growing === undefined) resolve(tooSlow());
+    lengthBefore = length;
   });
+  let refused = await outcome;
   stopLooking();
-  if (refused !== undefined || growing !== undefined) request.removeAllListeners("data");
+  // A request that has waited is in the old generation, where its listeners would outlive it until a full collection.
+  request.off("end", onEnd).off("close", onClose).removeAllListeners("data");
   if (growing !== undefined && (!(await growing) || refused === "gone")) refused = busy();
   if (refused === undefined && whole !== undefined) return whole.subarray(0, length);
   if (refused === undefined) return pieces.length === 1 && pieces[0] !== undefined ? pieces[0] : Buffer.concat(pieces);
