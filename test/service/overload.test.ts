@@ -1,14 +1,14 @@
 /** Open-loop load on the sidecar's two queues, in simulated time. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { seeded } from "../../bench/random.ts";
 import { BeginQueue } from "../../src/service/overload/begin-queue.ts";
 import { Intake } from "../../src/service/overload/intake.ts";
 import { SEED } from "../support/seeded.ts";
 
-const TICK_MS = 12;
+const TICK_MS = 24;
 /** Under load, the intake starts this many calls per turn, so both bottlenecks serve 2,000 calls per second. */
-const PER_TICK = 24;
+const PER_TICK = 48;
 const TIMEOUT_MS = 5000;
 
 interface Call {
@@ -64,7 +64,7 @@ describe.each(["cpu", "store"] as const)("when the %s is the bottleneck", (bottl
     expect(calls.filter(({ at, startedAt = Infinity }) => at > 22_000 && startedAt - at > TICK_MS)).toEqual([]);
   });
 
-  it.each([3, 8, 42])("after an overload, half of the peak is served in clumps of %i ticks", async (ticks) => {
+  it.each([2, 4, 21])("after an overload, half of the peak is served in clumps of %i ticks", async (ticks) => {
     const clump = (now: number) => (now % (ticks * TICK_MS) === 0 ? (ticks * PER_TICK) / 2 : 0);
     const calls = await simulate(bottleneck, 13_000, (now) =>
       now < 5000 ? 2 * PER_TICK : now < 12_000 ? clump(now) : 0,
@@ -74,12 +74,12 @@ describe.each(["cpu", "store"] as const)("when the %s is the bottleneck", (bottl
   });
 
   it("a burst that finishes within the timeout is served", async () => {
-    const calls = await simulate(bottleneck, 6000, (now) => (now < 50 * TICK_MS ? 180 : 0));
+    const calls = await simulate(bottleneck, 6000, (now) => (now < 25 * TICK_MS ? 360 : 0));
     expect(calls.filter(({ rejectedAt }) => rejectedAt !== undefined)).toEqual([]);
   });
 
   it("a burst right after another is served", async () => {
-    const calls = await simulate(bottleneck, 7000, (now) => (now === 0 || now === 267 * TICK_MS ? 6000 : 0));
+    const calls = await simulate(bottleneck, 7000, (now) => (now === 0 || now === 134 * TICK_MS ? 6000 : 0));
     expect(calls.filter(({ rejectedAt }) => rejectedAt !== undefined)).toEqual([]);
   });
 
@@ -91,10 +91,10 @@ describe.each(["cpu", "store"] as const)("when the %s is the bottleneck", (bottl
 });
 
 /** An intake whose turns take as long as the test says. */
-function timedIntake({ isMultiplexed = true } = {}) {
+function timedIntake({ isMultiplexed = true, isBusy = false } = {}) {
   let now = 0;
   const clock = () => now;
-  const intake = new Intake({ rejects: () => false }, 16_384, clock, () => 0);
+  const intake = new Intake({ rejects: () => false, isBusy }, 16_384, clock, () => 0);
   onTestFinished(() => {
     now += 60_000; // ends a pause
   });
@@ -119,12 +119,12 @@ function timedIntake({ isMultiplexed = true } = {}) {
     await nextTurn();
     return decisions.filter((decision) => decision === "start").length + startedAfterMs.length - startedBefore;
   };
-  return { turn, waiting, startedAfterMs, rejectedAfterMs };
+  return { intake, turn, waiting, startedAfterMs, rejectedAfterMs };
 }
 
 describe("the intake during an overload", () => {
   it("rejects new calls once more have arrived than a burst has", async () => {
-    const calls = await simulate("cpu", 6000, (now) => (now < 5000 ? 120 : 0));
+    const calls = await simulate("cpu", 6000, (now) => (now < 5000 ? 240 : 0));
     expect(calls.findIndex(({ at, rejectedAt }) => rejectedAt === at)).toBe(128 + 11_000);
     expect(calls.filter(({ startedAt = Infinity }) => startedAt < 5000).length).toBeGreaterThan(0.9 * 10_000);
   });
@@ -132,10 +132,34 @@ describe("the intake during an overload", () => {
   it("shortens a line that is served too slowly from half of the longest wait on", async () => {
     const { turn, waiting, rejectedAfterMs } = timedIntake();
     for (let n = 0; n < 12; n++) await turn(100, 1000);
-    for (let n = 0; n < 100; n++) await turn(25, 250);
+    for (let n = 0; n < 33; n++) await turn(100, 1000);
     expect(Math.min(...rejectedAfterMs)).toBeCloseTo(4500 / 2, -1);
     expect(rejectedAfterMs.length).toBeGreaterThan(5000);
     expect(waiting.size).toBeGreaterThan(1000);
+  });
+
+  it("serves the whole line if turns are short again after a slow start", async () => {
+    const { turn, waiting, rejectedAfterMs } = timedIntake();
+    for (let n = 0; n < 20; n++) await turn(100, 700);
+    expect(waiting.size).toBeGreaterThan(7000);
+    for (let n = 0; n < 200; n++) await turn(16, 112);
+    expect([waiting.size, rejectedAfterMs.length]).toEqual([0, 0]);
+  });
+
+  it("is behind only during a long turn with rejections", async () => {
+    const { intake, turn } = timedIntake();
+    const isBehindDuring = async (ms: number, arrivals: number) => {
+      const ended = turn(ms, arrivals);
+      const { isBehind } = intake;
+      await ended;
+      return isBehind;
+    };
+    expect([await isBehindDuring(1000, 10), intake.hasBacklog]).toEqual([false, false]);
+    expect([await isBehindDuring(1000, 5000), intake.hasBacklog]).toEqual([false, true]);
+    expect(await isBehindDuring(1000, 10_000)).toBe(true);
+    expect(await isBehindDuring(100, 1000)).toBe(false);
+    await turn(0, 0, 60_000);
+    expect(await isBehindDuring(0, 0)).toBe(false);
   });
 
   it.each([
@@ -168,7 +192,7 @@ describe("the intake during an overload", () => {
     async (isMultiplexed) => {
       const { turn, startedAfterMs, rejectedAfterMs } = timedIntake({ isMultiplexed });
       await turn(1400, 10_000);
-      for (let n = 0; n < 500; n++) await turn(0, 0, 6);
+      for (let n = 0; n < 250; n++) await turn(0, 0, 12);
       expect(rejectedAfterMs).toEqual([]);
       expect(startedAfterMs.length).toBeGreaterThan(8900);
     },
@@ -177,7 +201,7 @@ describe("the intake during an overload", () => {
   it("leaves a waiting call three turns before its timeout", async () => {
     const { turn, waiting, startedAfterMs } = timedIntake();
     for (let n = 0; n < 12; n++) await turn(100, 1000);
-    for (let n = 0; n < 180; n++) await turn(TICK_MS, 120);
+    for (let n = 0; n < 90; n++) await turn(TICK_MS, 240);
     for (let n = 0; n < 40; n++) await turn(200, 2000);
     expect(waiting.size).toBe(0);
     expect(Math.floor((4500 - Math.max(...startedAfterMs)) / 200)).toBe(3);
@@ -192,5 +216,30 @@ describe("the intake during an overload", () => {
     const started: number[] = [];
     for (let n = 0; n < 5; n++) started.push(await turn(60, 100));
     expect(started).toEqual([0, 0, 0, 0, PER_TICK]);
+  });
+});
+
+describe("a busy store", () => {
+  it("has 128 calls running, however many Begins each has", async () => {
+    const queue = new BeginQueue(16_384);
+    const run = (count: number) => queue.run(count, { timeLeft: () => Infinity }, nextTurn);
+    const running = Array.from({ length: 127 }, () => run(4));
+    expect(queue.isBusy).toBe(false);
+    running.push(run(1));
+    expect(queue.isBusy).toBe(true);
+    await Promise.all(running);
+    expect(queue.isBusy).toBe(false);
+  });
+
+  it("gets waiting calls every 16 ms instead of every turn", async () => {
+    vi.useFakeTimers({ toFake: ["setTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { turn, waiting } = timedIntake({ isBusy: true });
+    await turn(1, 128 + 3 * PER_TICK);
+    for (const left of [2, 1, 0]) {
+      for (let n = 0; n < 5; n++) await turn(0, 0);
+      expect(waiting.size).toBe(left * PER_TICK);
+      vi.advanceTimersByTime(16);
+    }
   });
 });

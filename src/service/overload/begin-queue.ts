@@ -7,6 +7,9 @@ import { WaitingLine } from "./waiting-line.ts";
 /** Further calls wait while this many Begins are at the store. */
 const RUNNING_MAX = 1024;
 
+/** With this many calls at the store, it has enough work for a full batch. */
+const BUSY_CALLS = 128;
+
 type QueuedCaller = Pick<Caller, "timeLeft"> & Partial<Pick<Caller, "signal">>;
 
 export class BeginQueue {
@@ -17,6 +20,7 @@ export class BeginQueue {
   /** These two count Begins, of which a batch has many. */
   #running = 0;
   #unanswered = 0;
+  #calls = 0;
   /** How long the store took for its last response. */
   #storeMs = 0;
 
@@ -24,6 +28,10 @@ export class BeginQueue {
   constructor(waitingMax: number, now: () => number = monotonicMs) {
     this.#waitingMax = waitingMax;
     this.#now = now;
+  }
+
+  get isBusy(): boolean {
+    return this.#calls >= BUSY_CALLS;
   }
 
   /** Whether to reject a new Begin. A rejection extends the overload. */
@@ -41,6 +49,7 @@ export class BeginQueue {
     if (this.#running < RUNNING_MAX) this.#running += count;
     else await this.#wait(count, arrivedAt, caller);
     const startedAt = this.#now();
+    this.#calls++;
     try {
       const response = await work();
       const now = this.#now();
@@ -48,6 +57,7 @@ export class BeginQueue {
       this.#overload.observe(now - arrivedAt, this.#unanswered - count, now);
       return response;
     } finally {
+      this.#calls--;
       this.#running -= count;
       this.#unanswered -= count;
       while (this.#line.length > 0 && this.#running < RUNNING_MAX) this.#line.serveFirst(this.#now(), this.#storeMs);

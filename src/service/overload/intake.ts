@@ -8,13 +8,20 @@
  */
 import { performance } from "node:perf_hooks";
 import { monotonicMs } from "../../base/clock.ts";
+import { runAfter } from "../../base/wait.ts";
 import type { BeginQueue } from "./begin-queue.ts";
 import { GROWING_MS, OverloadDetector } from "./detector.ts";
 import { WAIT_MS_MAX, type Waiting, WaitingLine } from "./waiting-line.ts";
 
 const STARTS_PER_TURN = 128;
 /** The same while calls wait or are rejected. With more, a call outlives the young generation. */
-const STARTS_UNDER_LOAD = 24;
+const STARTS_UNDER_LOAD = 48;
+/**
+ * While the store is busy, waiting calls start at this interval, ms. Turns are short then, and would otherwise move the
+ * backlog to the store, where a call takes several times the memory. They do not stop, because a distant store needs
+ * many calls in flight.
+ */
+const BUSY_STORE_MS = 16;
 /** After a turn with a rejection, no call may wait for this long, ms. */
 const NO_WAITING_MS = 50;
 /** During an overload, nothing starts after a longer turn, because its Complete would be read late, ms. */
@@ -24,6 +31,8 @@ const PAUSE_SHARE = 1 / 4;
 const PAUSE_MS_MAX = 500;
 /** Besides its wait, a call takes a turn in the socket, one at the store and one for its response. */
 const TURNS_PER_CALL = 3;
+/** Fewer waiting calls do not count as a backlog. */
+const LONG_LINE = 1024;
 /** If more calls arrive while some are waiting, it is no burst. */
 const BURST_CALLS_MAX = 11_000;
 /**
@@ -33,8 +42,8 @@ const BURST_CALLS_MAX = 11_000;
  */
 const REJECTIONS_PER_TURN = 256;
 /**
- * During an overload, calls wait only half as long if this many are waiting for each one that was served. Most of them
- * will be late, and rejecting them all at their deadline would take too many turns.
+ * If more calls are waiting for each one that was served, most of them may be late. During an overload, their wait is
+ * then shortened by the time that rejecting them all would take, but at most by half.
  */
 const WAITING_PER_SERVED_MAX = 2;
 /** An overload also ends if the event loop was idle for this share of a period. */
@@ -44,7 +53,7 @@ const IDLE_PERIOD_MS = 500;
 const eventLoopIdleMs = (): number => performance.eventLoopUtilization().idle;
 
 export class Intake {
-  readonly #begins: Pick<BeginQueue, "rejects">;
+  readonly #begins: Pick<BeginQueue, "rejects" | "isBusy">;
   readonly #waitingMax: number;
   readonly #now: () => number;
   readonly #idleMs: () => number;
@@ -60,18 +69,33 @@ export class Intake {
   #arrived = 0;
   #served = 0;
 
-  constructor(begins: Pick<BeginQueue, "rejects">, waitingMax: number, now = monotonicMs, idleMs = eventLoopIdleMs) {
+  constructor(
+    begins: Pick<BeginQueue, "rejects" | "isBusy">,
+    waitingMax: number,
+    now = monotonicMs,
+    idleMs = eventLoopIdleMs,
+  ) {
     this.#begins = begins;
     this.#waitingMax = waitingMax;
     this.#now = now;
     this.#idleMs = idleMs;
   }
 
+  get hasBacklog(): boolean {
+    return this.#line.length >= LONG_LINE || this.#now() < this.#noWaitingUntil;
+  }
+
+  /** Whether the current turn of an overload is too long to start a call at its end. */
+  get isBehind(): boolean {
+    const now = this.#now();
+    return now < this.#noWaitingUntil && now - this.#refilledAt > TURN_MS_MAX;
+  }
+
   /** What to do with a new request. After `wait`, pass it to {@link hold}. */
   decide(): "start" | "wait" | "reject" {
     if (this.#begins.rejects()) return "reject";
     if (this.#startsLeft > 0) {
-      if (--this.#startsLeft === 0) setImmediate(this.#nextTurn);
+      if (--this.#startsLeft === 0) this.#scheduleRefill();
       return "start";
     }
     const { length } = this.#line;
@@ -127,6 +151,11 @@ export class Intake {
     return startsLeft;
   }
 
+  #scheduleRefill(): void {
+    if (this.#line.length > 0 && this.#begins.isBusy) runAfter(BUSY_STORE_MS, this.#nextTurn);
+    else setImmediate(this.#nextTurn);
+  }
+
   readonly #nextTurn = (): void => {
     const now = this.#now();
     // A long turn can end long after its last rejection, because Node frees its streams first.
@@ -137,9 +166,10 @@ export class Intake {
     this.#refilledAt = now;
     const starts = isRejecting || this.#line.length > 0 ? STARTS_UNDER_LOAD : STARTS_PER_TURN;
     const isTooLong = this.#line.length > WAITING_PER_SERVED_MAX * this.#served;
-    const waitMsMax = isRejecting && isTooLong ? WAIT_MS_MAX / 2 : WAIT_MS_MAX;
+    const rejectingMs = isRejecting && isTooLong ? (this.#line.length / REJECTIONS_PER_TURN) * turnMs : 0;
+    const waitMsMax = Math.max(WAIT_MS_MAX - rejectingMs, WAIT_MS_MAX / 2);
     this.#startsLeft = this.#serveLine(now, now < this.#pausedUntil ? 0 : starts, waitMsMax, isRejecting ? turnMs : 0);
-    if (this.#startsLeft === 0) setImmediate(this.#nextTurn);
+    if (this.#startsLeft === 0) this.#scheduleRefill();
     this.#overload.observe(this.#line.delayMs(now), this.#line.length, now);
   };
 }
