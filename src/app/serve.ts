@@ -29,7 +29,7 @@ export async function serve(environment: Environment): Promise<number> {
     const ready = `${JSON.stringify(line)}\n`;
     stdout.begin(pretty ? prettyLine(ready) : ready);
     for (const { name, text } of hints) logger.warn({ name }, text);
-    tuneV8(store);
+    tuneV8(store, sidecar.hasBacklog);
     await stopped;
     logger.info("stopping");
   } catch (error) {

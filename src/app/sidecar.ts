@@ -31,6 +31,8 @@ export interface Sidecar {
   /** The address of the listener in front of a service; undefined = there is none. */
   readonly http: string | undefined;
   readonly store: StoreKind;
+  /** Whether unary Begins or guarded requests arrive faster than the CPU can serve them. */
+  readonly hasBacklog: () => boolean;
   /**
    * Announces the stop and serves for the configured time, or until `hurry` is aborted. Then it gives running calls the
    * configured time to end, and closes everything. Safe to call twice.
@@ -107,7 +109,7 @@ export async function startSidecar(settings: Settings, { logger, environment = {
       return closeAll();
     };
     const addresses = { listen: server.address, ops: ops.address, web: web?.address, http: guard?.address };
-    return { ...addresses, store: store.status().kind, stop };
+    return { ...addresses, store: store.status().kind, hasBacklog: () => deps.intake.hasBacklog, stop };
   } catch (error) {
     stopping.abort();
     await closeAll();

@@ -13,6 +13,10 @@ import type { StoreKind } from "../config/store-setting.ts";
  * docs/adr/0014-runtime-tuning.md.
  */
 const YOUNG_BYTES_MAX = 16 * 1024 * 1024;
+/** The same while requests have a backlog. They then run for longer, and would survive into the old generation. */
+const BACKLOG_YOUNG_BYTES_MAX = 64 * 1024 * 1024;
+/** The higher limit needs this much available memory, because the backlog itself can take 150 MB. */
+const AVAILABLE_BYTES_MIN = 256 * 1024 * 1024;
 
 /** Calls of a function until TurboFan optimizes it. It is the number after which V8 would use Maglev. */
 const CALLS_BEFORE_OPTIMIZED = 400;
@@ -30,12 +34,12 @@ const TUNED_NODE = /^2[456]\./;
  * Tunes V8 for a process that serves calls on that store. Call it after the start. The first changed flag makes V8
  * compile again what Node and the package contain in compiled form, which made a start of 230 ms 40 ms longer.
  */
-export function tuneV8(store: StoreKind): void {
+export function tuneV8(store: StoreKind, hasBacklog?: () => boolean): void {
   if (!TUNED_NODE.test(process.versions.node)) return;
   disablePretenuringAndMaglev();
   optimizeSooner();
   setHeapGrowth(store);
-  limitYoungGeneration();
+  limitYoungGeneration(hasBacklog);
   keepNextTickFast();
 }
 
@@ -91,10 +95,10 @@ export function setHeapGrowth(store: StoreKind): void {
  * checked after each collection, the only time at which V8 changes it. V8 has to fill all of it several times before it
  * grows once more.
  */
-export function limitYoungGeneration(): void {
+export function limitYoungGeneration(hasBacklog: () => boolean = () => false): void {
   let growth = 0;
   const adjust = () => {
-    const wanted = growthFactor(youngBytes());
+    const wanted = mayDouble(youngBytes(), hasBacklog) ? 2 : 1;
     if (wanted !== growth) setGrowthFactor(wanted);
     growth = wanted;
   };
@@ -102,9 +106,9 @@ export function limitYoungGeneration(): void {
   new PerformanceObserver(adjust).observe({ type: "gc" });
 }
 
-/** The factor by which the young generation may grow: V8's own 2, or 1 if doubling would exceed the limit. */
-function growthFactor(bytes: number): number {
-  return bytes > YOUNG_BYTES_MAX / 2 ? 1 : 2;
+function mayDouble(bytes: number, hasBacklog: () => boolean): boolean {
+  if (2 * bytes <= YOUNG_BYTES_MAX) return true;
+  return 2 * bytes <= BACKLOG_YOUNG_BYTES_MAX && hasBacklog() && process.availableMemory() >= AVAILABLE_BYTES_MIN;
 }
 
 function setGrowthFactor(factor: number): void {

@@ -13,10 +13,10 @@ function sizesAfter(...parts: readonly string[]): number[] {
     import { setTimeout as pause } from "node:timers/promises";
     import { limitYoungGeneration } from ${JSON.stringify(MODULE)};
     const size = () => getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space").space_size;
-    async function work() {
+    async function work(keptMax = 20_000) {
       const kept = [];
       for (let turn = 0; turn < 40; turn++) {
-        for (let n = 0; n < 20_000; n++) kept[n % 20_000] = { n, list: [n, turn] };
+        for (let n = 0; n < 20_000; n++) kept[(turn * 20_000 + n) % keptMax] = { n, list: [n, turn] };
         await pause(10);
       }
     }
@@ -46,6 +46,17 @@ describe("V8's young generation", () => {
       expect(size).toBeGreaterThan(GROWN - 1e6);
       expect(size).toBeLessThan(GROWN + 1e6);
     }
+  });
+
+  it.each([
+    ["grows to four times that during a backlog", 256, 4],
+    ["does not grow for a backlog if little memory is available", 255, 1],
+  ])("%s", (_, availableMib, factor) => {
+    const limit = `process.availableMemory = () => ${availableMib} * 2 ** 20; limitYoungGeneration(() => true)`;
+    const size = sizesAfter(limit, "await work(200_000)").at(-1);
+    // The size counts only the pages that have been used.
+    expect(size).toBeGreaterThan((factor / 2) * GROWN + 1e6);
+    expect(size).toBeLessThan(factor * GROWN + 1e6);
   });
 
   it("would grow beyond that by itself", () => {
