@@ -14,6 +14,7 @@ import { gated, interposed, unavailable } from "../support/interposed.ts";
 import { openReference } from "../support/reference-store.ts";
 import { beginCall, caller, serviceOver } from "../support/service.ts";
 import { serveStore } from "../support/sidecar.ts";
+import { heldBatch } from "../support/turn-batch.ts";
 import { fresh } from "../support/wire.ts";
 
 const POLL = { timeout: 20_000 };
@@ -100,6 +101,35 @@ describe("the intake", { timeout: 60_000 }, () => {
     expect(await refusalOf(served.client.begin({ address }))).toEqual(first);
     expect(await served.client.get({ address })).toMatchObject({ found: false });
     expect(hold.mock.calls.map(([call]) => call.isMultiplexed)).toEqual(decision === "wait" ? [true, true] : []);
+  });
+});
+
+describe("a unary call that waits for the end of its turn", { timeout: 60_000 }, () => {
+  it.each(["is behind", "stops"])("starts no attempt if the sidecar %s by then", async (cause) => {
+    const served = await serveStore((await openReference()).store);
+    onTestFinished(() => served.stop());
+    const [address, batch] = [fresh(), heldBatch()];
+    const refusal = refusalOf(served.client.begin({ address }));
+    await batch.joined;
+    if (cause === "stops") served.deps.stop();
+    else vi.spyOn(served.deps.intake, "isBehind", "get").mockReturnValue(true);
+    batch.end();
+    expect(await refusal).toMatchObject({ errorInfo: { reason: "OVERLOADED" } });
+    expect(await served.client.get({ address })).toMatchObject({ found: false });
+  });
+
+  it("stores its Complete even if the connection has closed by then", async () => {
+    const { store } = await openReference();
+    const [served, other] = [await serveStore(store), await serveStore(store)];
+    onTestFinished(() => other.stop());
+    const address = fresh();
+    const { attempt } = await served.client.begin({ address });
+    const batch = heldBatch();
+    const completed = served.client.complete({ address, fencingToken: attempt?.fencingToken ?? 0, kind: "SUCCEEDED" });
+    await batch.joined;
+    await Promise.all([served.stop(), expect(completed).rejects.toThrow()]);
+    batch.end();
+    await expect.poll(() => other.client.get({ address }), POLL).toMatchObject({ record: { state: "SUCCEEDED" } });
   });
 });
 

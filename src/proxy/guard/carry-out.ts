@@ -1,5 +1,6 @@
 /** A guarded request on its way to the service, and what its answer means for the record. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { TurnBatch } from "../../base/turn-batch.ts";
 import { within } from "../../base/wait.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
 import type { GuardedAttempt } from "../../service/attempt.ts";
@@ -25,6 +26,7 @@ const EVENTS = /^text\/event-stream\b/i;
 export interface ServiceTools {
   readonly deps: ServiceDeps;
   readonly upstream: Upstream;
+  readonly completes: TurnBatch;
 }
 
 export interface Exchange {
@@ -77,6 +79,7 @@ async function answerOnce(tools: ServiceTools, exchange: Exchange, work: Work): 
     if (!relay.breakOff()) refuse(exchange, brokenOff(route.ambiguous));
     return unknownEnd(exchange, work, `the ${status} response was incomplete`);
   }
+  await tools.completes.join();
   const recorded = await within(record(work, relayed), RECORDING_MS_MAX);
   answers.count(recorded === true ? "carried_out" : "not_recorded");
   relay.finish();

@@ -1,6 +1,7 @@
 /** Lets a request with a key reach the service once, and answers those that repeat it. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { BeginResponse } from "../../api/gen/onceward/v1/BeginResponse.ts";
+import { TurnBatch } from "../../base/turn-batch.ts";
 import { type HttpRoute, showField } from "../../config/http-routes.ts";
 import { bytesIn } from "../../service/answer-bytes.ts";
 import type { ServiceDeps } from "../../service/context.ts";
@@ -32,9 +33,11 @@ type Guard = (request: IncomingMessage, response: ServerResponse, route: HttpRou
 
 export function openGuard(deps: ServiceDeps, upstream: Upstream): Guard {
   const memory = new BodyMemory(deps.settings.http.body_memory);
-  const tools = { deps, upstream, memory, readScope: scopeReader(deps), warn: throttledWarnings(deps.logger) };
-  const serve = (exchange: Exchange, route: HttpRoute) =>
-    serveRoute(tools, exchange, route).catch((error: unknown) => {
+  const [starts, completes, rejections] = [new TurnBatch(), new TurnBatch(), new TurnBatch()];
+  const warn = throttledWarnings(deps.logger);
+  const tools = { deps, upstream, memory, completes, readScope: scopeReader(deps), warn };
+  const serve = (exchange: Exchange, route: HttpRoute, batch?: TurnBatch) =>
+    serveRoute(tools, exchange, route, batch).catch((error: unknown) => {
       deps.logger.error({ err: error }, "a guarded request failed");
       refuse(exchange, {
         name: "not_guarded",
@@ -44,20 +47,25 @@ export function openGuard(deps: ServiceDeps, upstream: Upstream): Guard {
   let overloaded: Problem | undefined;
   return (request, response, route) => {
     const exchange = { request, response, answers: deps.http };
+    const start = () => serve(exchange, route);
     const reject = () => {
       const status = overloadStatus(deps);
       overloaded ??= problemOfError(status);
       refuse(exchange, overloaded);
     };
     const decision = deps.intake.decide();
-    if (decision === "start") return upstream.hold(serve(exchange, route));
-    if (decision === "reject") return reject();
+    if (decision === "start") {
+      // Waiting before the body is read saves more CPU, but drops the request if its client disconnects meanwhile.
+      const batch = deps.intake.hasBacklog ? starts.join() : undefined;
+      return upstream.hold(batch?.then(start) ?? serve(exchange, route, starts));
+    }
+    if (decision === "reject") return void (rejections.join()?.then(reject) ?? reject());
     // A shutdown must also wait for a request that has not started yet.
     const served = new Promise<void>((resolve) => {
       deps.intake.hold({
         timeLeft: () => (response.closed ? 0 : Infinity),
         isMultiplexed: false,
-        start: () => resolve(serve(exchange, route)),
+        start: () => resolve(start()),
         reject: () => resolve(reject()),
       });
     });
@@ -65,7 +73,8 @@ export function openGuard(deps: ServiceDeps, upstream: Upstream): Guard {
   };
 }
 
-async function serveRoute(tools: GuardTools, exchange: Exchange, route: HttpRoute): Promise<void> {
+/** The request joins `batch` before its Begin. */
+async function serveRoute(tools: GuardTools, exchange: Exchange, route: HttpRoute, batch?: TurnBatch): Promise<void> {
   const { deps, memory, upstream } = tools;
   const { request, response } = exchange;
   const isInHeader = route.key.kind === "header";
@@ -89,6 +98,7 @@ async function serveRoute(tools: GuardTools, exchange: Exchange, route: HttpRout
     }
     if (typeof key === "object") return refuse(exchange, key);
     if ("detail" in scope) return refuse(exchange, scope);
+    await batch?.join();
     const fingerprint = route.preset === "acp" ? jsonFingerprint(request, body) : digest.fingerprint();
     const caller = proxyCaller(deps, exchange);
     const begun = await beginRequest(deps, { request, route, scope, key, fingerprint }, caller);

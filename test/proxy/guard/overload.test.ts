@@ -1,6 +1,9 @@
+import { once } from "node:events";
+import { connect } from "node:net";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { BeginQueue } from "../../../src/service/overload/begin-queue.ts";
 import { guardedService } from "../../support/guarded.ts";
+import { heldBatch } from "../../support/turn-batch.ts";
 
 describe("the guard during an overload", { timeout: 60_000 }, () => {
   it.each([
@@ -27,5 +30,31 @@ describe("the guard during an overload", { timeout: 60_000 }, () => {
       return decide();
     });
     expect(await (await guard.post("/charges", "key-1")).json()).toEqual({ id: "1" });
+  });
+});
+
+describe("a guarded request that waits for the end of its turn", { timeout: 60_000 }, () => {
+  it.each([
+    ["is executed and stored", false, "true"],
+    ["holds no key during a backlog", true, null],
+  ])("%s if its client disconnects", async (_, hasBacklog, replayed) => {
+    const { guard, service } = await guardedService({});
+    vi.spyOn(guard.deps.intake, "hasBacklog", "get").mockReturnValue(hasBacklog);
+    const batch = heldBatch();
+    const socket = connect(Number(new URL(guard.url).port), "127.0.0.1").resume();
+    socket.write("POST /charges HTTP/1.1\r\nHost: shop\r\nAuthorization: Bearer a\r\nIdempotency-Key: key-1\r\n\r\n");
+    await batch.joined;
+    await once(socket.end(), "close");
+    // A round trip, so that the guard has closed its side too.
+    await fetch(guard.url);
+    batch.end();
+    const headers = { authorization: "Bearer a", "idempotency-key": "key-1" };
+    const retry = await vi.waitFor(async () => {
+      const response = await fetch(`${guard.url}/charges`, { method: "POST", headers });
+      expect(response.ok).toBe(true);
+      return response;
+    }, 20_000);
+    expect(retry.headers.get("idempotent-replayed")).toBe(replayed);
+    expect(service.seen.filter(({ method }) => method === "POST")).toHaveLength(1);
   });
 });
