@@ -97,15 +97,17 @@ interface Details {
   readonly cause?: unknown;
   readonly violations?: readonly Violation[];
   /** Name of the shard concerned. */
-  readonly shard?: string;
+  readonly shard?: string | undefined;
   /** How long to wait before calling again, ms. */
-  readonly retryAfterMs?: number;
+  readonly retryAfterMs?: number | undefined;
   /** The code with which the store's server refused the call, such as OOM. */
   readonly refusal?: string | undefined;
   /** The nonce for repeating the call, if the server has chosen it. */
   readonly attemptId?: string | undefined;
   /** The store is reachable and may know the effect, so `fail_open` must not run it unguarded. */
   readonly neverFailOpen?: boolean;
+  /** The call was rejected before it reached the store, so it has certainly changed nothing. */
+  readonly isUnsent?: boolean;
 }
 
 /** The only error class. `cause` is logged, but never sent to a caller. */
@@ -117,6 +119,7 @@ export class OncewardError extends Error {
   readonly refusal: string | undefined;
   readonly attemptId: string | undefined;
   readonly neverFailOpen: boolean;
+  readonly isUnsent: boolean;
 
   constructor(code: ErrorCode, message: string, details: Details = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
@@ -128,6 +131,12 @@ export class OncewardError extends Error {
     this.refusal = details.refusal || undefined;
     this.attemptId = details.attemptId;
     this.neverFailOpen = details.neverFailOpen ?? false;
+    this.isUnsent = details.isUnsent ?? false;
+  }
+
+  /** A copy with `isUnsent`, because calls that were sent may share this error. */
+  asUnsent(): OncewardError {
+    return new OncewardError(this.code, this.message, { ...this, cause: this.cause, isUnsent: true });
   }
 }
 

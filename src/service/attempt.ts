@@ -5,13 +5,14 @@ import type { CompleteRequest__Output } from "../api/gen/onceward/v1/CompleteReq
 import type { GetResponse } from "../api/gen/onceward/v1/GetResponse.ts";
 import type { RecordAddress__Output } from "../api/gen/onceward/v1/RecordAddress.ts";
 import type { Result__Output } from "../api/gen/onceward/v1/Result.ts";
-import { monotonicMs } from "../base/clock.ts";
+import { OncewardError } from "../base/errors.ts";
 import { uniqueId } from "../base/random.ts";
-import { runAfter, sleep } from "../base/wait.ts";
+import { runAfter } from "../base/wait.ts";
 import { type CallResult, type Rpc, runCall } from "./call.ts";
 import type { Caller } from "./caller.ts";
 import type { ServiceDeps } from "./context.ts";
 import { MARKED_OWNER, withOldAddress } from "./old-address.ts";
+import { isPassing, type RetryOptions, untilAnswered } from "./retry.ts";
 import { RPCS } from "./rpcs.ts";
 import { type ErrorStatus, overloadStatus } from "./status.ts";
 import { releasingUnusedAttempt } from "./unused-attempt.ts";
@@ -86,7 +87,7 @@ export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, ca
     retentionMs: "0",
     maxAttempts: queued?.maxAttempts ?? 0,
   };
-  const begin = { request, caller, oldAddress, isQueued: queued !== undefined, progress: { wasAdmitted: false } };
+  const begin = { request, caller, oldAddress, isQueued: queued !== undefined, progress: { mayBeStored: false } };
   // Nothing has started, so there is nothing to retry or release.
   if (deps.begins.rejects()) return { error: overloadStatus(deps) };
   // Most requests are the first of their key: to look first costs less than to prepare a wait.
@@ -97,7 +98,8 @@ export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, ca
   }
   if ("response" in result)
     return { response: result.response, attempt: startedAttempt(deps, address, result.response, caller) };
-  if (begin.progress.wasAdmitted && isPassing(result.error)) void giveUp(deps, begin);
+  if (begin.progress.mayBeStored && isPassing(result.error))
+    void giveUp(deps, { ...begin, caller: detached(deps, caller) });
   return result;
 }
 
@@ -109,37 +111,49 @@ export function getRecord(
   forMs: number = BEGIN_MS_MAX,
 ): Promise<CallResult<GetResponse>> {
   const get = () => call(deps, ["Get", RPC.Get], { request: { address, waitMs: "0" }, caller });
-  return untilAnswered(get, { forMs, stopping: deps.stopping });
+  return untilAnswered(get, { kind: "request", forMs, stopping: deps.stopping });
 }
 
 interface BeginCall extends Pick<AttemptRequest, "oldAddress"> {
   readonly request: BeginRequest__Output;
   readonly caller: Caller;
   readonly isQueued: boolean;
-  /** Shared by all tries. Once one was admitted, an attempt may exist, so an overload must not reject the others. */
-  readonly progress: { wasAdmitted: boolean };
+  /** Shared by all tries. Once one may have started an attempt, an overload must not reject the others. */
+  readonly progress: { mayBeStored: boolean };
 }
 
 /** Repeats a Begin until it is answered, since one without an answer may have begun. */
-async function askBegin(deps: ServiceDeps, begin: BeginCall, forMs: number): Promise<CallResult<BeginResponse>> {
+async function askBegin(
+  deps: ServiceDeps,
+  begin: BeginCall,
+  forMs: number,
+  kind: RetryOptions["kind"] = "request",
+): Promise<CallResult<BeginResponse>> {
   const addressed = begin.oldAddress === undefined ? deps.store : withOldAddress(deps.store, begin.oldAddress);
   const store = releasingUnusedAttempt(addressed, deps.store);
   const rpc: Rpc<BeginRequest__Output, BeginResponse> = {
     ...RPC.Begin,
-    begins: (request) => (begin.progress.wasAdmitted ? 0 : RPC.Begin.begins(request)),
-    run(_, request, caller) {
-      begin.progress.wasAdmitted = true;
-      return RPC.Begin.run(deps, request, caller, { store, isQueued: begin.isQueued });
-    },
+    begins: (request) => (begin.progress.mayBeStored ? 0 : RPC.Begin.begins(request)),
+    run: (_, request, caller) =>
+      RPC.Begin.run(deps, request, caller, { store, isQueued: begin.isQueued }).catch((error: unknown) => {
+        begin.progress.mayBeStored ||= !(error instanceof OncewardError && error.isUnsent);
+        throw error;
+      }),
   };
-  return untilAnswered(() => call(deps, ["Begin", rpc], begin), { forMs, stopping: deps.stopping });
+  return untilAnswered(() => call(deps, ["Begin", rpc], begin), { kind, forMs, stopping: deps.stopping });
+}
+
+/** A caller that does not keep its HTTP request in memory, and is not cancelled with it. */
+function detached({ stopping }: ServiceDeps, caller: Caller): Caller {
+  const tracestate = caller.tracestate();
+  return { ...caller, tracestate: () => tracestate, timeLeft: () => Infinity, signal: () => stopping };
 }
 
 /** Looks for an attempt that may have begun for nobody, and gives it back, so that the key is not held for nothing. */
 async function giveUp(deps: ServiceDeps, begin: BeginCall): Promise<void> {
   if (begin.isQueued && queuedGiveUps >= QUEUED_GIVE_UPS_MAX) return;
   queuedGiveUps += Number(begin.isQueued);
-  const result = await askBegin(deps, begin, GIVE_UP_MS_MAX);
+  const result = await askBegin(deps, begin, GIVE_UP_MS_MAX, "cleanup");
   queuedGiveUps -= Number(begin.isQueued);
   if ("response" in result) {
     await startedAttempt(deps, begin.request.address, result.response, begin.caller)?.release();
@@ -251,7 +265,7 @@ export class GuardedAttempt {
     const request = { address, fencingToken: token };
     const { stopping } = this.#deps;
     const again = () => call(this.#deps, ["Release", RPC.Release], { request, caller });
-    await untilAnswered(again, { forMs: COMPLETE_MS_MAX, stopping });
+    await untilAnswered(again, { kind: "cleanup", forMs: COMPLETE_MS_MAX, stopping });
   }
 
   async #complete(ended: Partial<CompleteRequest__Output> & Pick<CompleteRequest__Output, "kind">): Promise<boolean> {
@@ -270,7 +284,7 @@ export class GuardedAttempt {
     };
     // What has happened is recorded even while the process stops.
     const again = () => call(this.#deps, ["Complete", RPC.Complete], { request, caller });
-    const result = await untilAnswered(again, { forMs: COMPLETE_MS_MAX });
+    const result = await untilAnswered(again, { kind: "result", forMs: COMPLETE_MS_MAX });
     this.#end();
     return "response" in result && result.response.outcome !== "FENCED" && result.response.outcome !== "NOT_FOUND";
   }
@@ -298,22 +312,3 @@ export class GuardedAttempt {
 }
 
 const NOTHING = Buffer.alloc(0);
-
-function isPassing({ retryAfterMs }: ErrorStatus): boolean {
-  return retryAfterMs !== undefined;
-}
-
-/** Repeats a call until it gets an answer, or an error that repeating does not mend. */
-async function untilAnswered<Response>(
-  again: () => Promise<CallResult<Response>>,
-  { forMs, stopping }: { readonly forMs: number; readonly stopping?: AbortSignal },
-): Promise<CallResult<Response>> {
-  const until = monotonicMs() + forMs;
-  for (;;) {
-    const result = await again();
-    if ("response" in result || !isPassing(result.error)) return result;
-    const pauseMs = result.error.retryAfterMs ?? 0;
-    if (stopping?.aborted || monotonicMs() + pauseMs >= until) return result;
-    await sleep(pauseMs, stopping);
-  }
-}

@@ -50,9 +50,46 @@ describe("a Begin of the guard, a webhook or the dispatcher", { timeout: 60_000 
     expect(begun).toMatchObject({ error: { reason: "OVERLOADED" } });
     expect(calls).toEqual([]);
   });
+
+  it.each([
+    ["leaves no record if no try was sent", [], { kind: "not_found" }],
+    ["is released if an earlier try was stored", [1], { record: { state: "retryable", attempts: 0 } }],
+  ])("%s", async (_, storedTries: number[], expected) => {
+    const { store } = await openReference();
+    const deps = serviceOver(store);
+    onTestFinished(deps.stop);
+    const begin = store.begin.bind(store);
+    let tries = 0;
+    const spy = vi.spyOn(store, "begin").mockImplementation(async (...given) => {
+      if (++tries > 2) return begin(...given);
+      const error = new OncewardError("STORE_UNAVAILABLE", "down", { retryAfterMs: tries === 1 ? 1 : 5000 });
+      if (!storedTries.includes(tries)) throw error.asUnsent();
+      await begin(...given);
+      throw error;
+    });
+    const begun = await beginAttempt(deps, attemptRequest(), caller());
+    expect(begun).toMatchObject({ error: { reason: "STORE_UNAVAILABLE" } });
+    await nextTurn();
+    expect(tries).toBe(2 + storedTries.length);
+    for (const [at] of spy.mock.calls) await expect.poll(() => store.get(at), POLL).toMatchObject(expected);
+  });
 });
 
 describe("the queue of Begins", { timeout: 60_000 }, () => {
+  it("rejects new calls once a hanging store has kept others waiting for 1.25 s", async () => {
+    let now = 0;
+    const queue = new BeginQueue(16_384, () => now);
+    const hang = Promise.withResolvers<void>();
+    const calls = Array.from({ length: 2000 }, () => queue.run(1, caller(), () => hang.promise));
+    now = 1250;
+    expect(queue.rejects()).toBe(false);
+    now++;
+    expect(queue.rejects()).toBe(true);
+    hang.resolve();
+    await Promise.all(calls);
+    expect(queue.rejects()).toBe(false);
+  });
+
   it("starts no attempt for a client that disconnected while its Begin waited", async () => {
     const { store, gate } = gated((await openReference()).store, "beginMany");
     const served = await serveStore(store);

@@ -1,7 +1,7 @@
 /** Limits the Begins that are at the store, so that Complete and Renew do not wait behind a backlog there. */
 import { monotonicMs } from "../../base/clock.ts";
 import type { Caller } from "../caller.ts";
-import { OverloadDetector, TOO_MANY_BEGINS } from "./detector.ts";
+import { BACKLOG_MIN, BURST_MS, OverloadDetector, TOO_MANY_BEGINS } from "./detector.ts";
 import { WaitingLine } from "./waiting-line.ts";
 
 /** Further calls wait while this many Begins are at the store. */
@@ -37,6 +37,8 @@ export class BeginQueue {
   /** Whether to reject a new Begin. A rejection extends the overload. */
   rejects(): boolean {
     if (this.#line.length >= this.#waitingMax) return true;
+    // A store that hangs sends no response for the detector to observe.
+    if (this.#line.length >= BACKLOG_MIN && this.#line.delayMs(this.#now()) > BURST_MS) return true;
     // A distant store needs many Begins in flight to reach its peak, so their number alone is no reason to reject.
     return this.#overload.isSlow && this.#overload.rejects(this.#unanswered, this.#now);
   }

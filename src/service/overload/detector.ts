@@ -6,12 +6,12 @@ const SLOW_MS = 125;
 /** A longer delay starts an overload if the backlog has grown, and calls have been slow for {@link BURST_MS}. */
 export const GROWING_MS = 500;
 /** A longer delay always starts one. */
-const BURST_MS = 1250;
+export const BURST_MS = 1250;
 const GROWTH = 1.5;
 /** An overload ends this long after its last rejection, ms. */
 const ENDS_MS = 1000;
 /** With a shorter backlog, nothing is rejected. */
-const BACKLOG_MIN = 256;
+export const BACKLOG_MIN = 256;
 
 /** One error for all rejections, because a stack trace for each would add to the load. */
 export const TOO_MANY_BEGINS = new OncewardError(

@@ -80,7 +80,7 @@ export class Batcher {
   add(call: Call): void {
     const { obstacle, deps } = this.#session;
     if (obstacle !== undefined || this.#isClosed) {
-      call.reject(obstacle?.error ?? storeClosed());
+      call.reject((obstacle?.error ?? storeClosed()).asUnsent());
       return;
     }
     const waiting = { call, deadline: monotonicMs() + deps.login.timeoutMs };

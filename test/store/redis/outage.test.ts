@@ -52,6 +52,19 @@ describe("a Redis that is down", () => {
     }
   });
 
+  it("marks a Begin as unsent only if it was rejected before it was sent", async () => {
+    const server = await lab.server();
+    const store = await lab.open(main(server));
+    const subject = subjectOf(live(store));
+    server.hold();
+    await Promise.all([
+      expect(subject.begin()).rejects.toMatchObject({ ...UNAVAILABLE, isUnsent: false }),
+      server.kill(),
+    ]);
+    await expect.poll(() => store.status().serving, SOON).toBe(false);
+    await expect(subject.begin()).rejects.toMatchObject({ ...UNAVAILABLE, shard: "main", isUnsent: true });
+  });
+
   it("is reported as not responding when it is frozen, and not as having closed the connection", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server), { commandTimeout: BRIEF });

@@ -74,7 +74,7 @@ export class Batcher implements Flushable {
     if (!monitor.isServed && lane?.hold(() => this.#addAgain([call]))) return;
     const fault = monitor.isServed ? (this.#notDurable(call.script) ?? this.#overloaded(call)) : monitor.notServed();
     if (fault !== undefined) {
-      call.fail(fault);
+      call.fail(fault.asUnsent());
       return;
     }
     const batch = this.#batchOf(call.script);
