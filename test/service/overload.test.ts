@@ -231,15 +231,15 @@ describe("a busy store", () => {
     expect(queue.isBusy).toBe(false);
   });
 
-  it("gets waiting calls every 16 ms instead of every turn", async () => {
+  it("gets 16 waiting calls every 5 ms, however short the turns are", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout"] });
     onTestFinished(() => void vi.useRealTimers());
     const { turn, waiting } = timedIntake({ isBusy: true });
-    await turn(1, 128 + 3 * PER_TICK);
+    await turn(1, 128 + 3 * 16);
     for (const left of [2, 1, 0]) {
       for (let n = 0; n < 5; n++) await turn(0, 0);
-      expect(waiting.size).toBe(left * PER_TICK);
-      vi.advanceTimersByTime(16);
+      expect(waiting.size).toBe(left * 16);
+      vi.advanceTimersByTime(5);
     }
   });
 });

@@ -21,7 +21,9 @@ const STARTS_UNDER_LOAD = 48;
  * backlog to the store, where a call takes several times the memory. They do not stop, because a distant store needs
  * many calls in flight.
  */
-const BUSY_STORE_MS = 16;
+const BUSY_STORE_MS = 5;
+/** Fewer start then, because a store that runs one batch at a time needs several turns for each. */
+const STARTS_FOR_BUSY_STORE = 16;
 /** After a turn with a rejection, no call may wait for this long, ms. */
 const NO_WAITING_MS = 50;
 /** During an overload, nothing starts after a longer turn, because its Complete would be read late, ms. */
@@ -164,7 +166,8 @@ export class Intake {
     const turnMs = now - this.#refilledAt;
     if (isRejecting && turnMs > TURN_MS_MAX) this.#pausedUntil = now + Math.min(PAUSE_SHARE * turnMs, PAUSE_MS_MAX);
     this.#refilledAt = now;
-    const starts = isRejecting || this.#line.length > 0 ? STARTS_UNDER_LOAD : STARTS_PER_TURN;
+    const startsUnderLoad = this.#begins.isBusy ? STARTS_FOR_BUSY_STORE : STARTS_UNDER_LOAD;
+    const starts = isRejecting || this.#line.length > 0 ? startsUnderLoad : STARTS_PER_TURN;
     const isTooLong = this.#line.length > WAITING_PER_SERVED_MAX * this.#served;
     const rejectingMs = isRejecting && isTooLong ? (this.#line.length / REJECTIONS_PER_TURN) * turnMs : 0;
     const waitMsMax = Math.max(WAIT_MS_MAX - rejectingMs, WAIT_MS_MAX / 2);
