@@ -5,6 +5,7 @@ import { parseAddressMap } from "../../../src/config/redis/address-map.ts";
 import { parseDurability } from "../../../src/config/redis/durability.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import type { RedisStoreOptions } from "../../../src/store/redis/open.ts";
+import { SentinelMaster } from "../../../src/store/redis-client/sentinel/master.ts";
 import { documentedAcl, documentedSentinelAcl } from "../../support/redis-acl.ts";
 import { live, redisLab, SOON } from "../../support/redis-lab.ts";
 import type { RedisSentinel } from "../../support/redis-sentinel.ts";
@@ -53,6 +54,19 @@ describe("a store behind Sentinel", () => {
     expect(await effect.begin()).toMatchObject({ kind: "replay" });
     expect(store.status().gaps).toEqual([]);
     expect((await sentinel.group.info(master, "info", "keyspace")).db3).toBeDefined();
+  });
+
+  it("does not report the new master as serving before it has connected to it", async ({ onTestFinished }) => {
+    const sentinel = await lab.sentinel();
+    const onChange = vi.spyOn(SentinelMaster.prototype, "onChange");
+    onTestFinished(() => onChange.mockRestore());
+    const store = await open(sentinel.url());
+    await serving(store);
+    const discovery = onChange.mock.contexts[0] as SentinelMaster;
+    const atSwitch = new Promise((resolve) => discovery.onChange(() => resolve(store.status().shards)));
+    const master = await sentinel.failover();
+    expect(await atSwitch).not.toMatchObject([{ state: "serving", address: `127.0.0.1:${master.port}` }]);
+    await servedBy(store, master);
   });
 
   it("leaves a demoted master that still accepts writes, and so does its subscriber", async () => {

@@ -52,6 +52,7 @@ export class RedisNode {
   readonly #stopInspecting: () => void;
   /** Why it is not connected; true = it is; undefined = the first attempt has not ended. */
   #link: Refusal | true | undefined;
+  #connectedTo = "";
   #inspection: Promise<NodeReport> | undefined;
   #mayEvict = false;
 
@@ -63,6 +64,7 @@ export class RedisNode {
       onNeedlessLogin: needlessLogin(deps.logger, { shard: deps.name, setting: STORE_SETTING }),
       onReady: () => {
         this.#link = true;
+        this.#connectedTo = deps.endpoint.address;
         this.#inspection = undefined;
         for (const listener of this.#listeners) listener.connected();
       },
@@ -82,9 +84,9 @@ export class RedisNode {
     });
   }
 
-  /** Host and port, or the socket's path. */
+  /** Host and port, or the socket's path. After a failover, it changes only once the old connection has closed. */
   get address(): string {
-    return this.#deps.endpoint.address;
+    return this.isConnected ? this.#connectedTo : this.#deps.endpoint.address;
   }
 
   /** Undefined unless sentinels name this server. */
