@@ -72,10 +72,10 @@ export const ERRORS = {
   SHUTTING_DOWN: {
     status: "UNAVAILABLE",
     meaning:
-      "The sidecar is shutting down and closed this stream. Session calls without a response were not accepted, " +
-      "and a KeepAlive's lease is no longer renewed.",
+      "The sidecar is shutting down, and rejected this Begin or closed this stream. Session calls without a " +
+      "response were not accepted, and a KeepAlive's lease is no longer renewed.",
     remedy:
-      "Open a new stream. Resend Session calls with the same arguments, including `attempt_id`. Resume a KeepAlive " +
+      "Reconnect, and resend the calls with the same arguments, including `attempt_id`. Resume a KeepAlive " +
       "before the last reported validity expires.",
   },
   INTERNAL: {
@@ -106,8 +106,8 @@ interface Details {
   readonly attemptId?: string | undefined;
   /** The store is reachable and may know the effect, so `fail_open` must not run it unguarded. */
   readonly neverFailOpen?: boolean;
-  /** The call was rejected before it reached the store, so it has certainly changed nothing. */
-  readonly isUnsent?: boolean;
+  /** The store has certainly not written this call: it was not sent, or was rejected before its write. */
+  readonly isNotStored?: boolean;
 }
 
 /** The only error class. `cause` is logged, but never sent to a caller. */
@@ -119,7 +119,7 @@ export class OncewardError extends Error {
   readonly refusal: string | undefined;
   readonly attemptId: string | undefined;
   readonly neverFailOpen: boolean;
-  readonly isUnsent: boolean;
+  readonly isNotStored: boolean;
 
   constructor(code: ErrorCode, message: string, details: Details = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
@@ -131,12 +131,12 @@ export class OncewardError extends Error {
     this.refusal = details.refusal || undefined;
     this.attemptId = details.attemptId;
     this.neverFailOpen = details.neverFailOpen ?? false;
-    this.isUnsent = details.isUnsent ?? false;
+    this.isNotStored = details.isNotStored ?? false;
   }
 
-  /** A copy with `isUnsent`, because calls that were sent may share this error. */
-  asUnsent(): OncewardError {
-    return new OncewardError(this.code, this.message, { ...this, cause: this.cause, isUnsent: true });
+  /** A copy with `isNotStored`, because calls that were stored may share this error. */
+  asNotStored(): OncewardError {
+    return new OncewardError(this.code, this.message, { ...this, cause: this.cause, isNotStored: true });
   }
 }
 

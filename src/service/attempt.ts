@@ -136,7 +136,7 @@ async function askBegin(
     begins: (request) => (begin.progress.mayBeStored ? 0 : RPC.Begin.begins(request)),
     run: (_, request, caller) =>
       RPC.Begin.run(deps, request, caller, { store, isQueued: begin.isQueued }).catch((error: unknown) => {
-        begin.progress.mayBeStored ||= !(error instanceof OncewardError && error.isUnsent);
+        begin.progress.mayBeStored ||= !(error instanceof OncewardError && error.isNotStored);
         throw error;
       }),
   };

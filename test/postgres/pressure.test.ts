@@ -56,6 +56,40 @@ describe("a lock that outlasts the timeout", () => {
   });
 });
 
+describe("a Begin that fails", () => {
+  async function storeWhoseInserts(run: string) {
+    const database = await db.newDatabase();
+    const store = await storeAt(db.url(database));
+    await serving(store);
+    await db.sql(
+      `CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${run}; RETURN NEW; END $$;
+      CREATE TRIGGER fail BEFORE INSERT ON onceward.records FOR EACH ROW EXECUTE FUNCTION fail()`,
+      database,
+    );
+    return store;
+  }
+
+  it("is known not to be stored after a rollback", async () => {
+    const store = await storeWhoseInserts("RAISE disk_full");
+    await expect(begin(store, "k")).rejects.toMatchObject({ refusal: "53100", isNotStored: true });
+    expect(await store.get(at("k"))).toMatchObject({ kind: "not_found" });
+  });
+
+  it("may be stored if its connection ends", async () => {
+    const store = await storeWhoseInserts("PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60)");
+    await expect(begin(store, "k")).rejects.toMatchObject({ code: "STORE_UNAVAILABLE", isNotStored: false });
+  });
+
+  it("is known not to be stored while the database rejects connections", async () => {
+    const database = await db.newDatabase();
+    const store = await storeAt(db.url(database));
+    await serving(store);
+    await db.sql(`ALTER DATABASE ${database} CONNECTION LIMIT 0`);
+    await db.sql(`SELECT pg_terminate_backend(pid, 60000) ${backends(database)}`);
+    await expect.poll(() => begin(store, "k").catch((error) => error.isNotStored), POLL).toBe(true);
+  });
+});
+
 describe("replays of large results", () => {
   async function largeEffect(store: IdempotencyStore, key: string, bytes: number): Promise<void> {
     const { record } = narrow("started", await begin(store, key));

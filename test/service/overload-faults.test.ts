@@ -63,7 +63,7 @@ describe("a Begin of the guard, a webhook or the dispatcher", { timeout: 60_000 
     const spy = vi.spyOn(store, "begin").mockImplementation(async (...given) => {
       if (++tries > 2) return begin(...given);
       const error = new OncewardError("STORE_UNAVAILABLE", "down", { retryAfterMs: tries === 1 ? 1 : 5000 });
-      if (!storedTries.includes(tries)) throw error.asUnsent();
+      if (!storedTries.includes(tries)) throw error.asNotStored();
       await begin(...given);
       throw error;
     });
@@ -142,7 +142,10 @@ describe("the intake", { timeout: 60_000 }, () => {
 });
 
 describe("a unary call that waits for the end of its turn", { timeout: 60_000 }, () => {
-  it.each(["is behind", "stops"])("starts no attempt if the sidecar %s by then", async (cause) => {
+  it.each([
+    ["is behind", "OVERLOADED"],
+    ["stops", "SHUTTING_DOWN"],
+  ])("starts no attempt if the sidecar %s by then", async (cause, reason) => {
     const served = await serveStore((await openReference()).store);
     onTestFinished(() => served.stop());
     const [address, batch] = [fresh(), heldBatch()];
@@ -151,7 +154,7 @@ describe("a unary call that waits for the end of its turn", { timeout: 60_000 },
     if (cause === "stops") served.deps.stop();
     else vi.spyOn(served.deps.intake, "isBehind", "get").mockReturnValue(true);
     batch.end();
-    expect(await refusal).toMatchObject({ errorInfo: { reason: "OVERLOADED" } });
+    expect(await refusal).toMatchObject({ errorInfo: { reason } });
     expect(await served.client.get({ address })).toMatchObject({ found: false });
   });
 
@@ -185,7 +188,7 @@ describe("a sidecar that stops", { timeout: 60_000 }, () => {
     });
     const refusal = await refusalOf(served.client.begin({ address: fresh() }));
     await stopped.promise;
-    expect(refusal).toMatchObject({ errorInfo: { reason: "OVERLOADED" } });
+    expect(refusal).toMatchObject({ errorInfo: { reason: "SHUTTING_DOWN" } });
     expect(begin).not.toHaveBeenCalled();
   });
 });

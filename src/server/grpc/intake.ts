@@ -1,11 +1,13 @@
 import * as grpc from "@grpc/grpc-js";
 import { systemClock } from "../../base/clock.ts";
+import { OncewardError } from "../../base/errors.ts";
 import { TurnBatch } from "../../base/turn-batch.ts";
 import type { ServiceDeps } from "../../service/context.ts";
-import { overloadStatus } from "../../service/status.ts";
+import { overloadStatus, toErrorStatus } from "../../service/status.ts";
 import { toServiceError } from "./status.ts";
 
 const BEGIN = "/onceward.v1.IdempotencyService/Begin";
+const STOPPING = new OncewardError("SHUTTING_DOWN", "the sidecar is stopping: this Begin was not accepted");
 
 /**
  * Holds back or rejects a unary Begin before its message is read, and starts concurrent Begins together.
@@ -16,6 +18,7 @@ export function intakeInterceptor(deps: ServiceDeps): grpc.ServerInterceptor {
   const begins = new TurnBatch();
   let rejection: ReturnType<typeof toServiceError> | undefined;
   const rejectCall = (call: grpc.ServerInterceptingCallInterface) => {
+    if (stopping.aborted) return call.sendStatus(toServiceError(toErrorStatus(deps, STOPPING)));
     const status = overloadStatus(deps);
     rejection ??= toServiceError(status);
     call.sendStatus(rejection);

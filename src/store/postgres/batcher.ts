@@ -80,7 +80,7 @@ export class Batcher {
   add(call: Call): void {
     const { obstacle, deps } = this.#session;
     if (obstacle !== undefined || this.#isClosed) {
-      call.reject((obstacle?.error ?? storeClosed()).asUnsent());
+      call.reject((obstacle?.error ?? storeClosed()).asNotStored());
       return;
     }
     const waiting = { call, deadline: monotonicMs() + deps.login.timeoutMs };
@@ -181,7 +181,7 @@ export class Batcher {
     const { timeoutMs, url } = this.#session.deps.login;
     const live = group.calls.findIndex(({ deadline }) => deadline >= this.sentAt);
     if (live === 0) return false;
-    this.#reject(group, live < 0 ? group.calls.length : live, unavailable(timedOut(timeoutMs), url));
+    this.#reject(group, live < 0 ? group.calls.length : live, unavailable(timedOut(timeoutMs), url).asNotStored());
     return true;
   }
 
@@ -218,7 +218,8 @@ export class Batcher {
   }
 
   /** @param plans undefined if no batch could be sent */
-  async #fail(plans: readonly Plan[] | undefined, error: OncewardError): Promise<void> {
+  async #fail(plans: readonly Plan[] | undefined, failure: OncewardError): Promise<void> {
+    const error = plans === undefined || isRolledBack(failure.cause) ? failure.asNotStored() : failure;
     if (plans === undefined) {
       for (const group of this.#groups.values()) this.#reject(group, group.calls.length, error);
       return;

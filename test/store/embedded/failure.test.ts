@@ -54,7 +54,8 @@ describe("a failed write", () => {
   it("stops the store, says why, and is over once the database could be opened again", async () => {
     const subject = subjectOf(harness);
     failOnce(harness);
-    await expect(subject.begin()).rejects.toMatchObject(UNKNOWN);
+    await expect(subject.begin()).rejects.toMatchObject({ ...UNKNOWN, isNotStored: false });
+    await expect(subject.begin()).rejects.toMatchObject({ ...UNKNOWN, isNotStored: true });
     const status = harness.store.status();
     expect(status).toMatchObject({ serving: false, shards: [{ state: "unavailable" }] });
     expect(status.reason).toContain("the disk is full: free some space");

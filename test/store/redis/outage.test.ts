@@ -58,11 +58,11 @@ describe("a Redis that is down", () => {
     const subject = subjectOf(live(store));
     server.hold();
     await Promise.all([
-      expect(subject.begin()).rejects.toMatchObject({ ...UNAVAILABLE, isUnsent: false }),
+      expect(subject.begin()).rejects.toMatchObject({ ...UNAVAILABLE, isNotStored: false }),
       server.kill(),
     ]);
     await expect.poll(() => store.status().serving, SOON).toBe(false);
-    await expect(subject.begin()).rejects.toMatchObject({ ...UNAVAILABLE, shard: "main", isUnsent: true });
+    await expect(subject.begin()).rejects.toMatchObject({ ...UNAVAILABLE, shard: "main", isNotStored: true });
   });
 
   it("is reported as not responding when it is frozen, and not as having closed the connection", async () => {

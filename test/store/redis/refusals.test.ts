@@ -71,7 +71,7 @@ describe("a Redis that refuses writes", () => {
     await expect.poll(() => store.status(), SOON).toMatchObject({ serving: false, reason: `shard main: ${reason}` });
     expect(store.status().warnings.map(({ code }) => code)).toContain("WRITES_REFUSED");
     expect((await done.begin()).kind).toBe("replay");
-    for (let n = 0; n < 20; n++) await expect(next.begin()).rejects.toMatchObject(refused);
+    for (let n = 0; n < 20; n++) await expect(next.begin()).rejects.toMatchObject({ ...refused, isNotStored: true });
     const later = await opened(server.url());
     expect(later.store.status().reason).toContain(cause);
     await set(mended);

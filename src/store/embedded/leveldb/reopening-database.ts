@@ -60,7 +60,7 @@ export class ReopeningDatabase {
    */
   database(): Database {
     if (this.#closing.signal.aborted) throw this.#unavailable("the store is closed");
-    if (this.#trouble !== undefined) throw this.#unavailable(this.#trouble.reason);
+    if (this.#trouble !== undefined) throw this.#unavailable(this.#trouble.reason).asNotStored();
     return this.#database;
   }
 

@@ -1,7 +1,7 @@
 import { OncewardError } from "../../../base/errors.ts";
 import type { DurationMs } from "../../../base/units.ts";
 import { dataViewOf } from "../../format/byte-writer.ts";
-import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
+import { RETRY_AFTER_MS, refusalIn } from "../../redis-client/connection.ts";
 import type { Script } from "../../redis-client/script.ts";
 import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
 import { allowedWhenFull, isAboutRunningAttempt, type StoreScripts, type TransitionName } from "../scripts/load.ts";
@@ -74,7 +74,7 @@ export class Batcher implements Flushable {
     if (!monitor.isServed && lane?.hold(() => this.#addAgain([call]))) return;
     const fault = monitor.isServed ? (this.#notDurable(call.script) ?? this.#overloaded(call)) : monitor.notServed();
     if (fault !== undefined) {
-      call.fail(fault.asUnsent());
+      call.fail(fault.asNotStored());
       return;
     }
     const batch = this.#batchOf(call.script);
@@ -126,7 +126,7 @@ export class Batcher implements Flushable {
     }
     const notDurable = this.#notDurable(name); // the WAIT behind which these calls were queued may have failed
     if (notDurable !== undefined) {
-      this.#failAll(calls, notDurable);
+      this.#failAll(calls, notDurable.asNotStored());
       return;
     }
     const moves = lane?.moves ?? 0;
@@ -204,21 +204,23 @@ export class Batcher implements Flushable {
     for (const [n, call] of calls.entries()) {
       const reply = replies[n];
       if (reply === undefined) call.fail(this.#noReply("the reply has no entry for this call"));
-      else if (!Buffer.isBuffer(reply) && storeReplyTag(reply) === "fault")
-        this.#refused(call, String(reply[1]), script);
+      else if (!Buffer.isBuffer(reply) && storeReplyTag(reply) === "fault") this.#refused(call, reply, script);
       else call.settle(reply);
     }
   }
 
   /** Sends a call once more that a full Redis has refused, if there is a variant of its script that a full one runs. */
-  #refused(call: BatchedCall, message: string, script: Script): void {
+  #refused(call: BatchedCall, [, message, hasRun]: readonly unknown[], script: Script): void {
     const { scripts, monitor, lane } = this.#deps;
-    const fault = monitor.connection.refused(message, true);
+    const fault = monitor.connection.refused(String(message), true);
     if (lane === undefined) monitor.noteRefusal(fault);
     else lane.noteError(fault, lane.moves);
     const wasPlain = script === scripts[call.script];
     const canRepeat = monitor.isFull && wasPlain && allowedWhenFull(call.script, script) !== undefined;
+    // A server that rejects all writes, such as a full one, has stopped the transition at its first write.
+    const isNotStored = hasRun === undefined && refusalIn(fault)?.isTransient;
     if (fault.refusal === "OOM" && canRepeat) this.add(call);
+    else if (isNotStored) call.fail(fault.asNotStored());
     else call.fail(monitor.explain(fault));
   }
 

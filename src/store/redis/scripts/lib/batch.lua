@@ -98,7 +98,7 @@ if last_token ~= token_before then
   call('SETRANGE', KEYS[1], '16', pack('>I8', last_token))
   wrote = true
 end
--- An index that cannot be written fails the calls of its own namespace.
+-- An index that cannot be written fails the calls of its own namespace. The 1 says that their transitions have run.
 for index = 1, indexes do
   local key, index_entries, index_removals = KEYS[calls + 2 + index], entries_by_index[index], removals_by_index[index]
   wrote = wrote or #index_entries + #index_removals > 0
@@ -107,7 +107,7 @@ for index = 1, indexes do
   local fault = written ~= true and type(written) == 'table' and written.err
     or removed ~= true and type(removed) == 'table' and removed.err
   for i = 1, fault and calls or 0 do
-    if byte(call_bytes, 3 * i - 2) == index then replies[i], length = { 'fault', fault }, -1 end
+    if byte(call_bytes, 3 * i - 2) == index then replies[i], length = { 'fault', fault, 1 }, -1 end
   end
 end
 -- Replication and log keep the order of writes: if this one is there, all earlier ones are.
