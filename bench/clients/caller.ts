@@ -69,8 +69,12 @@ export class Caller {
   /** Sends a line of numbers, and returns those of the response. */
   async request(numbers: readonly number[], expectedMs: number): Promise<number[]> {
     const answer = this.#answer(Math.ceil(expectedMs) + ANSWER_MS_MAX);
-    this.#started.process.stdin?.write(`${numbers.join(" ")}\n`);
+    this.send(numbers.join(" "));
     return (await answer).trim().split(" ").map(Number);
+  }
+
+  send(line: string): void {
+    this.#started.process.stdin?.write(`${line}\n`);
   }
 
   get pid(): number {

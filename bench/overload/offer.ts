@@ -2,6 +2,8 @@
  * Open-loop load. A program of bench/clients gets one line: `slow count rate count rate`. It starts the calls of both
  * phases on schedule, however many are still running. The first `slow` effects take 15 s. It prints one number per
  * call: 3 × its latency in ms, counted from its scheduled start, plus its index in {@link OUTCOMES}.
+ *
+ * The Go program also accepts the line `pace P` at any time. Its schedule then runs at P times the real time.
  */
 import type { Caller } from "../clients/caller.ts";
 

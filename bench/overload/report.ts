@@ -25,6 +25,8 @@ export interface Row extends CallSummary {
   readonly store: string;
   readonly path: string;
   readonly peak: number;
+  /** The mean factor by which the rates followed the core's speed; 1 if they were fixed. */
+  readonly pace: number;
   /** Records that were seen with an expired lease at any time. */
   readonly lapsed: number;
   /** Records that were unfinished afterwards. */
@@ -66,11 +68,11 @@ export function missedTargets(row: Row): string[] {
 
 export function overloadTable(rows: readonly Row[]): string {
   const header = [
-    ...["Store", "Path", "Peak/s", "Share of peak", "Rejection p99, ms", "Failed", "Expired leases", "Unresolved"],
-    ...["Recovery, s", "Caller, MB", "Sidecar, MB", "Burst: lost", "Burst, s"],
+    ...["Store", "Path", "Peak/s", "Pace", "Share of peak", "Rejection p99, ms", "Failed", "Expired leases"],
+    ...["Unresolved", "Recovery, s", "Caller, MB", "Sidecar, MB", "Burst: lost", "Burst, s"],
   ];
   const cells = (row: Row) => [
-    ...[row.store, row.path, whole(row.peak), decimals(row.throughput, 2)],
+    ...[row.store, row.path, whole(row.peak), decimals(row.pace, 2), decimals(row.throughput, 2)],
     ...[row.rejectionMs, row.failed, row.lapsed, row.unresolved].map(whole),
     decimals(row.recoveryMs / 1000, 1),
     ...[row.callerMb, row.sidecarMb, row.burstLost].map(whole),

@@ -13,6 +13,7 @@ import { QUICK } from "../size.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { BUNDLE, buildBundle } from "../support/bundle.ts";
 import { ensureRedis, startProgram, startRedis, startSidecar, untilServed } from "../support/servers.ts";
+import { CoreSpeed } from "./core-speed.ts";
 import { offer } from "./offer.ts";
 import { missedTargets, overloadTable, type Row, summarize } from "./report.ts";
 
@@ -93,27 +94,32 @@ async function measure({ store, path, command }: Subject, options: Options, deps
   const { admin } = cleanup.adopt(openOnceward({ address: sidecar.address }), (client) => client.close());
   const keysIn = (...states: ("unknown" | "inProgress")[]) =>
     Array.fromAsync(admin.list({ states, timeoutMs: 60_000 }), (record) => record.address.key);
+  // A client's peak depends on both cores, so its rate stays fixed.
+  const core = new CoreSpeed();
+  if (way !== "client" && deps.workspace.pins) cleanup.defer((await core.startProbe(deps.workspace)).end);
 
   await caller.warmUp(CALLERS, WARM_UP_PAIRS);
   const peakMs = PEAK_MS[sizeOf(options)];
-  const closedLoop = (await caller.burst(CALLERS, peakMs)).pairs / (peakMs / 1000);
-  const burst = await offer(caller, 0, { count: BURST, rate: 1e9 }, { count: 0, rate: 1 });
+  const [{ pairs }, peakSpeed] = await core.during(caller.burst(CALLERS, peakMs));
+  const [burst, burstSpeed] = await core.during(offer(caller, 0, { count: BURST, rate: 1e9 }, { count: 0, rate: 1 }));
   const done = burst.filter(({ outcome }) => outcome === "done");
   const burstMs = Math.max(1, ...done.map(({ latencyMs }) => latencyMs));
-  const peak = Math.round(Math.max(closedLoop, done.length / (burstMs / 1000)));
+  const peak = Math.round(1000 * Math.max(pairs / peakMs, (done.length / burstMs) * (peakSpeed / burstSpeed)));
+  core.onChange = (speed) => caller.send(`pace ${speed / peakSpeed}`);
   await sleep(PAUSE_MS);
 
   const phase = (rate: number, ms: number) => ({ count: Math.round((rate * ms) / 1000), rate: Math.round(rate) });
   const overloadMs = OVERLOAD_MS[sizeOf(options)];
   const slow = overloadMs > SLOW_EFFECT_MS ? SLOW_EFFECTS : 0;
-  const offered = offer(caller, slow, phase(2 * peak, overloadMs), phase(peak / 2, NORMAL_MS));
+  const offered = core.during(offer(caller, slow, phase(2 * peak, overloadMs), phase(peak / 2, NORMAL_MS)));
   const lapsed = new Set<string>();
   while (!(await Promise.race([offered, sleep(WATCH_MS)]))) for (const key of await keysIn("unknown")) lapsed.add(key);
-  const summary = summarize(await offered, peak, overloadMs);
+  const [calls, speed] = await offered;
+  const summary = summarize(calls, peak, overloadMs);
   const memory = { callerMb: peakResidentMb(caller.pid), sidecarMb: peakResidentMb(sidecar.pid) };
   const unresolved = (await keysIn("unknown", "inProgress")).length;
   const counts = { lapsed: lapsed.size, unresolved, burstLost: BURST - done.length };
-  return { store, path, peak, ...summary, ...memory, ...counts, burstMs };
+  return { store, path, peak, pace: speed / peakSpeed, ...summary, ...memory, ...counts, burstMs };
 }
 
 type SubjectDeps = SuiteDeps & { readonly cleanup: AsyncDisposableStack };

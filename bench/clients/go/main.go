@@ -48,9 +48,11 @@ func main() {
 		log.Fatal(err)
 	}
 	fmt.Println("ready")
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+	requests := make(chan string)
+	go readInput(requests)
+	for request := range requests {
 		var n [5]int
-		if count, _ := fmt.Sscan(lines.Text(), &n[0], &n[1], &n[2], &n[3], &n[4]); count == len(n) {
+		if count, _ := fmt.Sscan(request, &n[0], &n[1], &n[2], &n[3], &n[4]); count == len(n) {
 			fmt.Println(offer(run, n[0], [2][2]int{{n[1], n[2]}, {n[3], n[4]}}))
 			continue
 		}
@@ -58,6 +60,19 @@ func main() {
 		before := processorTime()
 		pairs := burst(run, callers, time.Duration(milliseconds)*time.Millisecond)
 		fmt.Println(pairs, (processorTime() - before).Microseconds())
+	}
+}
+
+// readInput applies a new pace immediately, also while a request is running.
+func readInput(requests chan<- string) {
+	defer close(requests)
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		var factor float64
+		if _, err := fmt.Sscanf(lines.Text(), "pace %g", &factor); err == nil {
+			pace.Store(&factor)
+		} else {
+			requests <- lines.Text()
+		}
 	}
 }
 

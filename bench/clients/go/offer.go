@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
@@ -17,15 +18,25 @@ const slowEffect = 15 * time.Second
 // errRejected stands for a retryable rejection, for the ways that use no client.
 var errRejected = &onceward.NotRun{Outcome: onceward.NoAnswer, RetryAfter: time.Second}
 
+// pace multiplies the rates of an offer, unless it is nil.
+var pace atomic.Pointer[float64]
+
+func intervalAt(rate float64) time.Duration {
+	if factor := pace.Load(); factor != nil {
+		rate *= *factor
+	}
+	return time.Duration(float64(time.Second) / rate)
+}
+
 // offer starts calls on a schedule. bench/overload/offer.ts describes the request and the response.
 func offer(run pair, slow int, phases [2][2]int) string {
 	results := make([]int32, phases[0][0]+phases[1][0])
 	var all sync.WaitGroup
-	next, start := 0, time.Now()
+	next, nextDue := 0, time.Now()
 	for _, phase := range phases {
-		count, interval := phase[0], float64(time.Second)/float64(phase[1])
-		for n := range count {
-			due, index := start.Add(time.Duration(float64(n)*interval)), next+n
+		for range phase[0] {
+			index, due := next, nextDue
+			next, nextDue = index+1, due.Add(intervalAt(float64(phase[1])))
 			time.Sleep(time.Until(due))
 			all.Go(func() {
 				key := nextKey()
@@ -36,7 +47,6 @@ func offer(run pair, slow int, phases [2][2]int) string {
 				results[index] = int32(time.Since(due).Milliseconds())*3 + outcome
 			})
 		}
-		next, start = next+count, start.Add(time.Duration(float64(count)*interval))
 	}
 	all.Wait()
 	var line strings.Builder
