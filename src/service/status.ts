@@ -60,9 +60,14 @@ export function toErrorStatus(
   thrown: unknown,
 ): ErrorStatus {
   const error = thrown instanceof OncewardError ? thrown : new OncewardError("INTERNAL", "a defect", { cause: thrown });
-  const { status, meaning } = ERRORS[error.code];
   counters.countError(error.code);
   if (error.code === "OVERLOADED") warnOfOverload(logger, error);
+  return statusOf(logger, error);
+}
+
+/** Like {@link toErrorStatus}, but the error is not counted. */
+export function statusOf(logger: Logger, error: OncewardError): ErrorStatus {
+  const { status, meaning } = ERRORS[error.code];
   const metadata: Record<string, string> = {};
   if (error.shard !== undefined) metadata.shard = truncateUtf8(error.shard, METADATA_BYTES_MAX);
   if (error.refusal !== undefined) metadata.refusal = truncateUtf8(error.refusal, REFUSAL_BYTES_MAX);
@@ -83,12 +88,9 @@ let overloaded: ErrorStatus | undefined;
 
 /** Like {@link toErrorStatus} for a Begin that is rejected during an overload, but encoded only once. */
 export function overloadStatus(deps: Pick<ServiceDeps, "logger" | "counters">): ErrorStatus {
-  if (overloaded === undefined) {
-    overloaded = toErrorStatus(deps, TOO_MANY_BEGINS);
-  } else {
-    deps.counters.countError(overloaded.reason);
-    warnOfOverload(deps.logger, TOO_MANY_BEGINS);
-  }
+  overloaded ??= statusOf(deps.logger, TOO_MANY_BEGINS);
+  deps.counters.countError(overloaded.reason);
+  warnOfOverload(deps.logger, TOO_MANY_BEGINS);
   return overloaded;
 }
 

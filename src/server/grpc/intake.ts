@@ -3,28 +3,34 @@ import { systemClock } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
 import { TurnBatch } from "../../base/turn-batch.ts";
 import type { ServiceDeps } from "../../service/context.ts";
-import { overloadStatus, toErrorStatus } from "../../service/status.ts";
-import { toServiceError } from "./status.ts";
+import { TOO_MANY_BEGINS } from "../../service/overload/detector.ts";
+import { overloadStatus, statusOf, toErrorStatus } from "../../service/status.ts";
+import { toReusedServiceError, toServiceError } from "./status.ts";
+import { sendWarmUpCalls, WARM_UP_HOST } from "./warm-up.ts";
 
 const BEGIN = "/onceward.v1.IdempotencyService/Begin";
+/** The warm-up runs after this many unary Begins, which is before V8 has optimized their code. */
+const WARM_UP_AFTER = 64;
 const STOPPING = new OncewardError("SHUTTING_DOWN", "the sidecar is stopping: this Begin was not accepted");
 
 /**
  * Holds back or rejects a unary Begin before its message is read, and starts concurrent Begins together.
  * Calls that start immediately are not wrapped, and cost no more.
  */
-export function intakeInterceptor(deps: ServiceDeps): grpc.ServerInterceptor {
+export function intakeInterceptor(deps: ServiceDeps, server: () => grpc.Server): grpc.ServerInterceptor {
   const { intake, stopping } = deps;
   const begins = new TurnBatch();
-  let rejection: ReturnType<typeof toServiceError> | undefined;
+  let rejection: grpc.StatusObject | undefined;
+  let untilWarmUp = WARM_UP_AFTER;
   const rejectCall = (call: grpc.ServerInterceptingCallInterface) => {
     if (stopping.aborted) return call.sendStatus(toServiceError(toErrorStatus(deps, STOPPING)));
-    const status = overloadStatus(deps);
-    rejection ??= toServiceError(status);
+    const status = call.getHost() === WARM_UP_HOST ? statusOf(deps.logger, TOO_MANY_BEGINS) : overloadStatus(deps);
+    rejection ??= toReusedServiceError(status);
     call.sendStatus(rejection);
   };
   const admitBegin = (call: grpc.ServerInterceptingCallInterface): grpc.Responder | undefined => {
-    const decision = intake.decide();
+    if (--untilWarmUp === 0 && !stopping.aborted) void sendWarmUpCalls(server(), BEGIN);
+    const decision = call.getHost() === WARM_UP_HOST ? "reject" : intake.decide();
     if (decision === "reject") return void rejectCall(call);
     const reject = () => rejectCall(call);
     // A sidecar that is stopping accepts no Complete, so an attempt would stay unresolved.

@@ -12,6 +12,8 @@ const GROWTH = 1.5;
 const ENDS_MS = 1000;
 /** With a shorter backlog, nothing is rejected. */
 export const BACKLOG_MIN = 256;
+/** Not 0, because V8 recompiles all code that uses an object when one of its integer fields first gets a fraction. */
+export const LONG_AGO = -Infinity;
 
 /** One error for all rejections, because a stack trace for each would add to the load. */
 export const TOO_MANY_BEGINS = new OncewardError(
@@ -25,7 +27,7 @@ export class OverloadDetector {
   #slow: { readonly since: number; readonly backlog: number } | undefined;
   /** A delay has started an overload. If nothing is rejected before the backlog is gone, it was a burst. */
   #hasStarted = false;
-  #until = 0;
+  #until = LONG_AGO;
 
   get isSlow(): boolean {
     return this.#slow !== undefined;
@@ -57,6 +59,6 @@ export class OverloadDetector {
 
   /** Forgets the past rejections. */
   end(): void {
-    this.#until = 0;
+    this.#until = LONG_AGO;
   }
 }

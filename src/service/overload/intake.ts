@@ -10,7 +10,7 @@ import { performance } from "node:perf_hooks";
 import { monotonicMs } from "../../base/clock.ts";
 import { runAfter } from "../../base/wait.ts";
 import type { BeginQueue } from "./begin-queue.ts";
-import { GROWING_MS, OverloadDetector } from "./detector.ts";
+import { GROWING_MS, LONG_AGO, OverloadDetector } from "./detector.ts";
 import { WAIT_MS_MAX, type Waiting, WaitingLine } from "./waiting-line.ts";
 
 const STARTS_PER_TURN = 128;
@@ -64,8 +64,8 @@ export class Intake {
   /** It is refilled only once it is used up, so that light traffic needs no callback per turn. */
   #startsLeft = STARTS_PER_TURN;
   #refilledAt = 0;
-  #noWaitingUntil = 0;
-  #pausedUntil = 0;
+  #noWaitingUntil = LONG_AGO;
+  #pausedUntil = LONG_AGO;
   #period = { since: 0, idleMs: 0 };
   /** These two count since the line was last empty. */
   #arrived = 0;
@@ -129,7 +129,7 @@ export class Intake {
     if (now - since < IDLE_PERIOD_MS) return;
     this.#period = { since: now, idleMs: this.#idleMs() };
     if (this.#period.idleMs - idleMs < IDLE_SHARE * (now - since)) return;
-    this.#noWaitingUntil = 0;
+    this.#noWaitingUntil = LONG_AGO;
     this.#overload.end();
   }
 
