@@ -72,7 +72,7 @@ export const ERRORS = {
   SHUTTING_DOWN: {
     status: "UNAVAILABLE",
     meaning:
-      "The sidecar is shutting down, and rejected this Begin or closed this stream. Session calls without a " +
+      "The sidecar is shutting down, and rejected this call or closed this stream. Session calls without a " +
       "response were not accepted, and a KeepAlive's lease is no longer renewed.",
     remedy:
       "Reconnect, and resend the calls with the same arguments, including `attempt_id`. Resume a KeepAlive " +

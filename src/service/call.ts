@@ -100,7 +100,7 @@ async function inFlight<Request extends object, Response>(
     const expected = room.expect(resultsFor(request));
     const turn = room.enter(expected);
     try {
-      if (turn !== undefined) await inTime(turn, caller);
+      if (turn !== undefined) await inTime(turn, caller, deps.stopping);
       return await run(deps, request, caller);
     } finally {
       room.leave(expected);
@@ -120,10 +120,13 @@ function audited<Request extends object, Response>(
     deps.readAudit.around(deps, { rpc, identity: caller.identity, request }, () => run(deps, request, caller));
 }
 
+export const STOPPING = new OncewardError("SHUTTING_DOWN", "the sidecar is stopping: this call was not accepted");
+
 /** Rejects when the caller has gone before its turn came: an attempt that began then would be nobody's. */
-async function inTime(turn: Promise<void>, caller: Caller): Promise<void> {
+async function inTime(turn: Promise<void>, caller: Caller, stopping: AbortSignal): Promise<void> {
   await turn;
-  if (caller.signal().aborted) throw new OncewardError("OVERLOADED", "the call was cancelled while waiting");
+  if (!caller.signal().aborted) return;
+  throw stopping.aborted ? STOPPING : new OncewardError("OVERLOADED", "the call was cancelled while waiting");
 }
 
 /** @throws {OncewardError} INVALID_ARGUMENT naming every text field that is no valid UTF-8. */

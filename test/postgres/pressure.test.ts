@@ -69,14 +69,18 @@ describe("a Begin that fails", () => {
     return store;
   }
 
-  it("is known not to be stored after a rollback", async () => {
-    const store = await storeWhoseInserts("RAISE disk_full");
-    await expect(begin(store, "k")).rejects.toMatchObject({ refusal: "53100", isNotStored: true });
+  it.each(["53100", "58030", "XX001"])("is known not to be stored after error %s, and is reported", async (refusal) => {
+    const store = await storeWhoseInserts(`RAISE 'bad disk' USING ERRCODE = '${refusal}'`);
+    await expect(begin(store, "k")).rejects.toMatchObject({ refusal, isNotStored: true });
+    expect(store.status().warnings.find(({ code }) => code === "CALLS_REJECTED")?.message).toContain("bad disk");
     expect(await store.get(at("k"))).toMatchObject({ kind: "not_found" });
   });
 
-  it("may be stored if its connection ends", async () => {
-    const store = await storeWhoseInserts("PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60)");
+  it.each([
+    ["its connection ends", "PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60)"],
+    ["the error could be a pooler's", "RAISE system_error"],
+  ])("may be stored if %s", async (_, sql) => {
+    const store = await storeWhoseInserts(sql);
     await expect(begin(store, "k")).rejects.toMatchObject({ code: "STORE_UNAVAILABLE", isNotStored: false });
   });
 

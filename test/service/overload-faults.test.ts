@@ -174,6 +174,20 @@ describe("a unary call that waits for the end of its turn", { timeout: 60_000 },
 });
 
 describe("a sidecar that stops", { timeout: 60_000 }, () => {
+  it("rejects a Begin that waits for response memory", async () => {
+    const served = await serveStore((await openReference()).store);
+    onTestFinished(() => served.stop());
+    const { answers } = served.deps;
+    const enter = answers.enter.bind(answers);
+    vi.spyOn(answers, "enter").mockImplementationOnce(async (bytes) => {
+      await enter(bytes);
+      served.deps.stop();
+    });
+    const address = fresh();
+    expect(await refusalOf(served.client.begin({ address }))).toMatchObject({ errorInfo: { reason: "SHUTTING_DOWN" } });
+    expect(await served.client.get({ address })).toMatchObject({ found: false });
+  });
+
   it("rejects the unary Begins that wait in the intake", async () => {
     const { store } = await openReference();
     const begin = vi.spyOn(store, "begin");

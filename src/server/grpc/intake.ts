@@ -1,7 +1,7 @@
 import * as grpc from "@grpc/grpc-js";
 import { systemClock } from "../../base/clock.ts";
-import { OncewardError } from "../../base/errors.ts";
 import { TurnBatch } from "../../base/turn-batch.ts";
+import { STOPPING } from "../../service/call.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { TOO_MANY_BEGINS } from "../../service/overload/detector.ts";
 import { overloadStatus, statusOf, toErrorStatus } from "../../service/status.ts";
@@ -11,7 +11,6 @@ import { sendWarmUpCalls, WARM_UP_HOST } from "./warm-up.ts";
 const BEGIN = "/onceward.v1.IdempotencyService/Begin";
 /** The warm-up runs after this many unary Begins, which is before V8 has optimized their code. */
 const WARM_UP_AFTER = 64;
-const STOPPING = new OncewardError("SHUTTING_DOWN", "the sidecar is stopping: this Begin was not accepted");
 
 /**
  * Holds back or rejects a unary Begin before its message is read, and starts concurrent Begins together.

@@ -9,7 +9,7 @@ import type { OncewardError } from "../../base/errors.ts";
 import type { EpochUs, FencingToken } from "../../base/units.ts";
 import type { Connection, Query } from "./connection.ts";
 import { Draft } from "./draft.ts";
-import { isRolledBack, storeClosed, timedOut, unavailable } from "./errors.ts";
+import { isAborted, isRolledBack, storeClosed, timedOut, unavailable } from "./errors.ts";
 import type { IndexRow } from "./index-rows.ts";
 import { RowCache } from "./row-cache.ts";
 import { newRevision, type Row } from "./rows.ts";
@@ -219,7 +219,7 @@ export class Batcher {
 
   /** @param plans undefined if no batch could be sent */
   async #fail(plans: readonly Plan[] | undefined, failure: OncewardError): Promise<void> {
-    const error = plans === undefined || isRolledBack(failure.cause) ? failure.asNotStored() : failure;
+    const error = plans === undefined || isAborted(failure.cause) ? failure.asNotStored() : failure;
     if (plans === undefined) {
       for (const group of this.#groups.values()) this.#reject(group, group.calls.length, error);
       return;

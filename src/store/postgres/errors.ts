@@ -50,6 +50,15 @@ export function isRolledBack(error: unknown): boolean {
   return error instanceof DatabaseError && !/^(08|25|28|3D|53300|57P|58|XX)/.test(codeOf(error));
 }
 
+/**
+ * True if the statement has certainly written nothing. That includes I/O errors and corrupt data, unless they end the
+ * session, as one during a commit does. Poolers use 58000 and XX000 for a lost connection, so those do not count.
+ */
+export function isAborted(error: unknown): boolean {
+  const isStorageError = /^(58|XX)(?!000)/.test(codeOf(error));
+  return isRolledBack(error) || (isStorageError && error instanceof DatabaseError && error.severity === "ERROR");
+}
+
 /** True if the server is up, but will reject every call until the login, the privileges or the schema are fixed. */
 export function isMisconfigured(error: unknown): boolean {
   return error instanceof Rejection || /^(28|3D|42)|CERT|SIGNATURE/.test(codeOf(error)) || isPoolerMismatch(error);
@@ -94,6 +103,7 @@ function fixFor(error: Error, { user, database }: PostgresUrl): string | undefin
     [CODE.noFunction]: INCOMPLETE,
     [CODE.readOnly]: "use the primary's address, and check that the database is not read-only because its disk is full",
     "53100": "the disk is full: add disk space, or shorten the retention",
+    "58030": "check the server's disk and log",
     "53300": "raise max_connections or use PgBouncer; a sidecar needs up to four connections",
     [CODE.lockTimeout]:
       "look in pg_stat_activity for a commit that waits for a replica, a VACUUM FULL or REINDEX, " +

@@ -9,7 +9,7 @@ import type { Logger } from "../../telemetry/logger.ts";
 import type { DatabaseClock } from "./clock.ts";
 import { Connection, type Query } from "./connection.ts";
 import { CHECK_IN_US, decideLosses } from "./decide-losses.ts";
-import { Busy, explain, isRolledBack, needsCheck, RETRY_AFTER_MS, SHARD, unavailable } from "./errors.ts";
+import { Busy, explain, isAborted, isRolledBack, needsCheck, RETRY_AFTER_MS, SHARD, unavailable } from "./errors.ts";
 import { Inspector, NO_PERSISTENCE, requireUsableSchema, type ServerFacts } from "./inspect.ts";
 import type { Login } from "./login.ts";
 import {
@@ -134,7 +134,8 @@ export class Session {
   /** Must get the error of every statement. */
   noteFailure(error: unknown): void {
     if (needsCheck(error) || !(isRolledBack(error) || error instanceof Busy)) void this.check();
-    else this.lastRejection = { reason: explain(error, this.deps.login.url), at: monotonicMs() };
+    if (needsCheck(error) || !(isAborted(error) || error instanceof Busy)) return;
+    this.lastRejection = { reason: explain(error, this.deps.login.url), at: monotonicMs() };
   }
 
   /** Runs one statement that only reads. Its rows are from the primary, and have all that this sidecar wrote. */

@@ -8,6 +8,7 @@ import { Batcher } from "../../../src/store/redis/shards/batcher.ts";
 import { Flusher } from "../../../src/store/redis/shards/flusher.ts";
 import { LastServed } from "../../../src/store/redis/shards/last-served.ts";
 import type { Connection } from "../../../src/store/redis-client/connection.ts";
+import { Refusal } from "../../../src/store/redis-client/refusal.ts";
 
 /** Answers of one length, and the number of the write. */
 const alike = (answers: string) => Buffer.concat([Buffer.from(answers), Buffer.alloc(8)]);
@@ -24,7 +25,8 @@ function batcherAnswering(answer: unknown, ran = { ms: 0 }) {
     get ranMs() {
       return ran.ms;
     },
-    refused: (said: string) => new OncewardError("STORE_UNAVAILABLE", "refused", { cause: new Error(said) }),
+    refused: (said: string) =>
+      new OncewardError("STORE_UNAVAILABLE", "refused", { cause: new Refusal(said.split(" ")[0] ?? "", said) }),
   } as unknown as Connection;
   const lastServed = new LastServed();
   const noteWrite = vi.spyOn(lastServed, "noteWrite");
@@ -88,8 +90,18 @@ it("a write that a replica has refused is outcome once for each, and fails its c
   const { batcher, noteRefusal } = batcherAnswering([[Buffer.from("fault"), Buffer.from(said)], Buffer.from("found")]);
   const calls = ["1", "2"].map((key) => call(key));
   for (const { asked } of calls) batcher.add(asked);
-  expect(await Promise.all(calls.map(({ outcome }) => outcome))).toEqual([`Error: ${said}`, "found"]);
+  expect(await Promise.all(calls.map(({ outcome }) => outcome))).toEqual([`Refusal: ${said}`, "found"]);
   expect(noteRefusal).toHaveBeenCalledTimes(1);
+});
+
+it.each([
+  ["a rejected first write", ["OOM"], true],
+  ["a rejected index write", ["OOM", "1"], false],
+  ["a script error", ["ERR"], false],
+])("knows whether a call may be stored after %s", async (_, fields, isNotStored) => {
+  const { batcher } = batcherAnswering([["fault", ...fields].map((field) => Buffer.from(field))]);
+  const error = await new Promise((fail) => batcher.add({ ...call("1").asked, fail }));
+  expect(error).toMatchObject({ code: "STORE_UNAVAILABLE", isNotStored });
 });
 
 it("turns away what begins, and not what ends, while others wait for answers that take nearly too long", async () => {
