@@ -15,8 +15,6 @@ import type { StoreKind } from "../config/store-setting.ts";
 const YOUNG_BYTES_MAX = 16 * 1024 * 1024;
 /** The same while requests have a backlog. They then run for longer, and would survive into the old generation. */
 const BACKLOG_YOUNG_BYTES_MAX = 64 * 1024 * 1024;
-/** The higher limit needs this much available memory, because the backlog itself can take 150 MB. */
-const AVAILABLE_BYTES_MIN = 256 * 1024 * 1024;
 
 /** Calls of a function until TurboFan optimizes it. It is the number after which V8 would use Maglev. */
 const CALLS_BEFORE_OPTIMIZED = 400;
@@ -94,21 +92,18 @@ export function setHeapGrowth(store: StoreKind): void {
  * be able to grow again: a sidecar that could not took 1.3 times the CPU for each call from then on. The size is
  * checked after each collection, the only time at which V8 changes it. V8 has to fill all of it several times before it
  * grows once more.
+ *
+ * V8's own maximum also applies. It follows the memory limit, unless `--max-semi-space-size` sets it, as in the charts.
  */
 export function limitYoungGeneration(hasBacklog: () => boolean = () => false): void {
   let growth = 0;
   const adjust = () => {
-    const wanted = mayDouble(youngBytes(), hasBacklog) ? 2 : 1;
+    const wanted = 2 * youngBytes() <= (hasBacklog() ? BACKLOG_YOUNG_BYTES_MAX : YOUNG_BYTES_MAX) ? 2 : 1;
     if (wanted !== growth) setGrowthFactor(wanted);
     growth = wanted;
   };
   adjust();
   new PerformanceObserver(adjust).observe({ type: "gc" });
-}
-
-function mayDouble(bytes: number, hasBacklog: () => boolean): boolean {
-  if (2 * bytes <= YOUNG_BYTES_MAX) return true;
-  return 2 * bytes <= BACKLOG_YOUNG_BYTES_MAX && hasBacklog() && process.availableMemory() >= AVAILABLE_BYTES_MIN;
 }
 
 function setGrowthFactor(factor: number): void {

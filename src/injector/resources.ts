@@ -8,8 +8,8 @@ type Resources = SidecarContainer["resources"];
 const KINDS = ["cpu", "memory"] as const;
 const MIB = 1024 ** 2;
 /** The heap's share of the memory limit, as in the chart's defaults: 160 of 256 MiB. */
-const HEAP_SHARE = 5 / 8;
-const HEAP_FLAG = /--max-old-space-size=(\d+)/;
+export const HEAP_SHARE = 5 / 8;
+const HEAP_FLAG = / ?--max-old-space-size=(\d+)/;
 
 /** Converts a Kubernetes quantity to a number; NaN if it is absent or invalid. */
 function amountOf(quantity: string | undefined): number {
@@ -48,19 +48,31 @@ export function findResourceConflicts(options: PodOptions): string[] {
   );
 }
 
+/**
+ * Under a memory limit, V8's default young generation is so small that running calls outlive it. So each of its two
+ * halves may take a tenth of the heap, rounded down to a power of two. The library chart has the same rule.
+ */
+export function heapFlags(heapMiB: number): string {
+  const semiMiB = [32, 16, 8, 4].find((size) => 10 * size <= heapMiB) ?? 2;
+  return `--max-semi-space-size=${semiMiB} --max-old-space-size=${heapMiB}`;
+}
+
 /** Returns `NODE_OPTIONS` with the heap that the pod's annotations imply; empty if they imply none. */
 export function heapSetting(base: SidecarContainer, { limits }: Resources, options: PodOptions) {
   const variable = base.env.find(({ name }) => name === "NODE_OPTIONS");
   const flags = typeof variable?.value === "string" ? variable.value : "";
   const [limit, defaultLimit] = [amountOf(limits?.memory), amountOf(base.resources.limits?.memory)];
+  const defaultMiB = Number(HEAP_FLAG.exec(flags)?.[1] ?? HEAP_MIB_MIN);
   let heapMiB = options["heap-mib"];
   // Flags that come from a Secret or ConfigMap cannot be edited here.
   if (heapMiB === undefined && limit > 0 && limit !== defaultLimit && variable?.valueFrom === undefined) {
-    const least = limit > defaultLimit ? Number(HEAP_FLAG.exec(flags)?.[1] ?? HEAP_MIB_MIN) : HEAP_MIB_MIN;
+    const least = limit > defaultLimit ? defaultMiB : HEAP_MIB_MIN;
     heapMiB = Math.max(least, Math.floor((limit * HEAP_SHARE) / MIB));
   }
   if (heapMiB === undefined) return [];
-  return [{ name: "NODE_OPTIONS", value: `${flags.replace(HEAP_FLAG, "")} --max-old-space-size=${heapMiB}`.trim() }];
+  // A young generation that the user has sized keeps its size.
+  const others = flags.replace(heapFlags(defaultMiB), heapFlags(heapMiB)).replace(HEAP_FLAG, "");
+  return [{ name: "NODE_OPTIONS", value: `${others} --max-old-space-size=${heapMiB}`.trim() }];
 }
 
 function isGuaranteed({ resources }: Pick<Container, "resources">): boolean {

@@ -7,7 +7,7 @@ const MODULE = new URL("../../src/app/v8-tuning.ts", import.meta.url).href;
 const GROWN = 16 * 1024 * 1024;
 
 /** Sizes of the young generation after each part of a separate program that makes much garbage, in bytes. */
-function sizesAfter(...parts: readonly string[]): number[] {
+function sizesWith(flags: readonly string[], ...parts: readonly string[]): number[] {
   const program = `
     import { getHeapSpaceStatistics } from "node:v8";
     import { setTimeout as pause } from "node:timers/promises";
@@ -24,9 +24,11 @@ function sizesAfter(...parts: readonly string[]): number[] {
     ${parts.map((part) => `${part}; await work(); sizes.push(size());`).join("\n")}
     console.log(JSON.stringify(sizes));
     process.exit();`;
-  const args = ["--expose-gc", "--input-type=module", "--eval", program];
+  const args = [...flags, "--expose-gc", "--input-type=module", "--eval", program];
   return JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" }));
 }
+
+const sizesAfter = (...parts: readonly string[]) => sizesWith([], ...parts);
 
 describe("V8's young generation", () => {
   it("grows under load, and then no more", () => {
@@ -49,11 +51,11 @@ describe("V8's young generation", () => {
   });
 
   it.each([
-    ["grows to four times that during a backlog", 256, 4],
-    ["does not grow for a backlog if little memory is available", 255, 1],
-  ])("%s", (_, availableMib, factor) => {
-    const limit = `process.availableMemory = () => ${availableMib} * 2 ** 20; limitYoungGeneration(() => true)`;
-    const size = sizesAfter(limit, "await work(200_000)").at(-1);
+    ["grows to four times that during a backlog", 64, 4],
+    ["grows to twice that during a backlog with the charts' default flag", 16, 2],
+  ])("%s", (_, semiMib, factor) => {
+    const flags = [`--max-semi-space-size=${semiMib}`];
+    const size = sizesWith(flags, "limitYoungGeneration(() => true)", "await work(200_000)").at(-1);
     // The size counts only the pages that have been used.
     expect(size).toBeGreaterThan((factor / 2) * GROWN + 1e6);
     expect(size).toBeLessThan(factor * GROWN + 1e6);

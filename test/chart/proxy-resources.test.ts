@@ -1,5 +1,6 @@
 import { afterAll, describe, expect, it } from "vitest";
 import { loadSettings } from "../../src/config/load.ts";
+import { heapSetting } from "../../src/injector/resources.ts";
 import { readTemplate } from "../../src/injector/template.ts";
 import { Charts, HELMS, only } from "./support/helm.ts";
 
@@ -23,6 +24,26 @@ describe.each(HELMS)("resources of the HTTP proxy, by %s", (_major, helm) => {
     const poolMiB = loadSettings({}).settings.http.body_memory / MIB;
     const idleMiB = 32;
     expect(heapMiB + 2 * poolMiB + idleMiB).toBeLessThanOrEqual(limitMiB);
+  });
+
+  it.each([
+    [32, 2],
+    [40, 4],
+    [159, 8],
+    [160, 16],
+    [65_536, 32],
+  ])("gives a heap of %i MiB a semi-space of %i MiB, as the injector does", (heapMiB, semiMiB) => {
+    const value = `--max-semi-space-size=${semiMiB} --max-old-space-size=${heapMiB}`;
+    expect(render({ heapMiB }).env).toContainEqual({ name: "NODE_OPTIONS", value });
+    expect(heapSetting(render(), {}, { "heap-mib": heapMiB })).toEqual([{ name: "NODE_OPTIONS", value }]);
+  });
+
+  it.each([
+    ["$(NODE_OPTIONS) --no-deprecation", "--max-semi-space-size=4 --no-deprecation --max-old-space-size=64"],
+    ["--max-semi-space-size=1", "--max-semi-space-size=1 --max-old-space-size=64"],
+  ])("keeps the user's NODE_OPTIONS %j when a pod sets its heap", (given, value) => {
+    const base = render({ extraEnv: [{ name: "NODE_OPTIONS", value: given }] });
+    expect(heapSetting(base, {}, { "heap-mib": 64 })).toEqual([{ name: "NODE_OPTIONS", value }]);
   });
 
   it("writes a large number in a setting without an exponent", () => {

@@ -198,13 +198,14 @@ describe("what a pod may say about its sidecar", () => {
   });
 
   it.each([
-    [{}, 160],
-    [{ "onceward.dev/memory-limit": "1Gi" }, 640],
-    [{ "onceward.dev/memory-limit": "200M" }, 119],
-    [{ "onceward.dev/memory-request": "512Mi" }, 320],
-    [{ "onceward.dev/memory-limit": "1Gi", "onceward.dev/heap-mib": "200" }, 200],
-  ])("sets the heap: %j", (annotations, heapMiB) => {
-    expect(envOf(sidecarWith(annotations)).NODE_OPTIONS).toBe(`--max-old-space-size=${heapMiB}`);
+    [{}, 160, 16],
+    [{ "onceward.dev/memory-limit": "1Gi" }, 640, 32],
+    [{ "onceward.dev/memory-limit": "200M" }, 119, 8],
+    [{ "onceward.dev/memory-request": "512Mi" }, 320, 32],
+    [{ "onceward.dev/memory-limit": "1Gi", "onceward.dev/heap-mib": "200" }, 200, 16],
+  ])("sets the heap: %j", (annotations, heapMiB, semiMiB) => {
+    const { NODE_OPTIONS } = envOf(sidecarWith(annotations));
+    expect(NODE_OPTIONS).toBe(`--max-semi-space-size=${semiMiB} --max-old-space-size=${heapMiB}`);
   });
 
   it("keeps a Guaranteed pod so, without a warning", () => {

@@ -94,8 +94,13 @@ because server-side apply rejects duplicates; in its value, $(NAME) still stands
 - name: ONCEWARD_{{ upper $name }}
   value: {{ include "onceward.v1.text" $value | quote }}
 {{- end }}
+{{- /* The same rule as heapFlags in src/injector/resources.ts. */}}
+{{- $semiMiB := 2 }}
+{{- range list 4 8 16 32 }}
+{{- if le (mul . 10) (int64 $o.heapMiB) }}{{ $semiMiB = . }}{{ end }}
+{{- end }}
 - name: NODE_OPTIONS
-  value: "--max-old-space-size={{ int $o.heapMiB }}"
+  value: "--max-semi-space-size={{ $semiMiB }} --max-old-space-size={{ int $o.heapMiB }}"
 {{- with $o.extraEnv }}
 {{ toYaml . }}
 {{- end }}
