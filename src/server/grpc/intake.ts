@@ -22,8 +22,9 @@ export function intakeInterceptor(deps: ServiceDeps, server: () => grpc.Server):
   let rejection: grpc.StatusObject | undefined;
   let untilWarmUp = WARM_UP_AFTER;
   const rejectCall = (call: grpc.ServerInterceptingCallInterface) => {
-    if (stopping.aborted) return call.sendStatus(toServiceError(toErrorStatus(deps, STOPPING)));
-    const status = call.getHost() === WARM_UP_HOST ? statusOf(deps.logger, TOO_MANY_BEGINS) : overloadStatus(deps);
+    const isWarmUp = call.getHost() === WARM_UP_HOST;
+    if (stopping.aborted && !isWarmUp) return call.sendStatus(toServiceError(toErrorStatus(deps, STOPPING)));
+    const status = isWarmUp ? statusOf(deps.logger, TOO_MANY_BEGINS) : overloadStatus(deps);
     rejection ??= toReusedServiceError(status);
     call.sendStatus(rejection);
   };
