@@ -18,6 +18,7 @@ import { Overview } from "../service/indexes/overview.ts";
 import { LeaseQueue } from "../service/lease/queue.ts";
 import { BeginQueue } from "../service/overload/begin-queue.ts";
 import { Intake } from "../service/overload/intake.ts";
+import { memoryCheck } from "../service/overload/memory.ts";
 import { Waiters } from "../service/waiters.ts";
 import type { IdempotencyStore, LeaseStore } from "../store/port.ts";
 import { RecordLeases } from "../store/record-leases.ts";
@@ -84,7 +85,7 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
     access: new Access({ settings, files, logger, clock: systemClock }),
     readAudit: new ReadAudit(),
     admission: new Admission(settings.in_flight),
-    ...overloadQueues(settings.in_flight),
+    ...overloadQueues(settings.in_flight, logger),
     answers: new AnswerMemory(Math.max(settings.result_inline, settings.checkpoint_inline)),
     census,
     indexer,
@@ -98,7 +99,8 @@ export function compose(settings: Settings, parts: Parts): ServiceDeps {
 }
 
 /** With the default limit of calls in flight, each queue has room for a burst. */
-function overloadQueues(inFlight: number): Pick<ServiceDeps, "begins" | "intake"> {
-  const begins = new BeginQueue(4 * inFlight);
-  return { begins, intake: new Intake(begins, 4 * inFlight) };
+function overloadQueues(inFlight: number, logger: Logger): Pick<ServiceDeps, "begins" | "intake"> {
+  const waitingMax = 4 * inFlight;
+  const begins = new BeginQueue(waitingMax);
+  return { begins, intake: new Intake(begins, { waitingMax, isMemoryShort: memoryCheck(logger) }) };
 }

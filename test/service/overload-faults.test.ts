@@ -141,6 +141,34 @@ describe("the intake", { timeout: 60_000 }, () => {
   });
 });
 
+describe("a burst of unary Begins near the memory limit", { timeout: 60_000 }, () => {
+  it.each([
+    ["is served with enough memory", 2 ** 40, "STARTED"],
+    ["is served without a limit", 0, "STARTED"],
+    ["is rejected before it starts", 2 ** 20, "OVERLOADED"],
+  ])("%s", async (_, limit, expected) => {
+    const served = await serveStore((await openReference()).store);
+    onTestFinished(() => served.stop());
+    const { intake, logger } = served.deps;
+    const [warn, constrained] = [vi.spyOn(logger, "warn"), vi.spyOn(process, "constrainedMemory")];
+    for (const spy of [warn, constrained]) onTestFinished(() => spy.mockRestore());
+    constrained.mockReturnValue(limit);
+    const decide = intake.decide.bind(intake);
+    const other = { timeLeft: () => Infinity, isMultiplexed: true, start() {}, reject() {} };
+    vi.spyOn(intake, "decide").mockImplementationOnce(() => {
+      for (let n = 0; n < 128 + 1024; n++) if (decide() === "wait") intake.hold(other);
+      return decide();
+    });
+    const address = fresh();
+    const begun = served.client.begin({ address });
+    const isRejected = expected === "OVERLOADED";
+    expect(isRejected ? (await refusalOf(begun)).errorInfo?.reason : (await begun).outcome).toBe(expected);
+    expect(await served.client.get({ address })).toMatchObject({ found: !isRejected });
+    const advice = warn.mock.calls.filter(([, text]) => text?.includes("raise the sidecar's memory limit"));
+    expect(advice.map(([fields]) => fields)).toEqual(isRejected ? [{ usedMiB: expect.any(Number), limitMiB: 1 }] : []);
+  });
+});
+
 describe("a unary call that waits for the end of its turn", { timeout: 60_000 }, () => {
   it.each([
     ["is behind", "OVERLOADED"],

@@ -23,7 +23,7 @@ async function simulate(bottleneck: "cpu" | "store", ms: number, arrivals: (now:
   let idleMs = 0;
   const [clock, idleClock] = [() => now, () => idleMs];
   const begins = new BeginQueue(16_384, clock);
-  const intake = new Intake(begins, 16_384, clock, idleClock);
+  const intake = new Intake(begins, { waitingMax: 16_384, isMemoryShort: () => false }, clock, idleClock);
   const [calls, atStore]: [Call[], (() => void)[]] = [[], []];
   let mostAtStore = 0;
   let busyAt = 0;
@@ -91,10 +91,10 @@ describe.each(["cpu", "store"] as const)("when the %s is the bottleneck", (bottl
 });
 
 /** An intake whose turns take as long as the test says. */
-function timedIntake({ isMultiplexed = true, isBusy = false } = {}) {
+function timedIntake({ isMultiplexed = true, isBusy = false, isMemoryShort = (): boolean => false } = {}) {
   let now = 0;
   const clock = () => now;
-  const intake = new Intake({ rejects: () => false, isBusy }, 16_384, clock, () => 0);
+  const intake = new Intake({ rejects: () => false, isBusy }, { waitingMax: 16_384, isMemoryShort }, clock, () => 0);
   onTestFinished(() => {
     now += 60_000; // ends a pause
   });
@@ -216,6 +216,30 @@ describe("the intake during an overload", () => {
     const started: number[] = [];
     for (let n = 0; n < 5; n++) started.push(await turn(60, 100));
     expect(started).toEqual([0, 0, 0, 0, PER_TICK]);
+  });
+});
+
+describe("the intake near the memory limit", () => {
+  it.each([
+    [0, 1024],
+    [3000, 3072],
+  ])("stops a burst that fills memory with %i calls at %i, and serves those", async (fitting, held) => {
+    const timed = timedIntake({ isMemoryShort: () => timed.waiting.size >= fitting });
+    await timed.turn(100, 10_000);
+    while (timed.waiting.size > 0) await timed.turn(1, 0);
+    expect([timed.startedAfterMs.length, timed.rejectedAfterMs.length]).toEqual([held, 0]);
+  });
+
+  it("accepts a whole burst again once memory is free", async () => {
+    let isShort = true;
+    const { turn, waiting, startedAfterMs } = timedIntake({ isMemoryShort: () => isShort });
+    for (const expected of [1024, 5000]) {
+      await turn(100, 128 + 5000);
+      while (waiting.size > 0) await turn(1, 0);
+      expect(startedAfterMs.splice(0).length).toBeGreaterThanOrEqual(expected);
+      isShort = false;
+      await turn(0, 0, 2000);
+    }
   });
 });
 

@@ -35,6 +35,8 @@ const PAUSE_MS_MAX = 500;
 const TURNS_PER_CALL = 3;
 /** Fewer waiting calls do not count as a backlog. */
 const LONG_LINE = 1024;
+/** Memory is checked whenever the line has grown by this many calls, which take about 3 MB. */
+const CALLS_PER_MEMORY_CHECK = 256;
 /** If more calls arrive while some are waiting, it is no burst. */
 const BURST_CALLS_MAX = 11_000;
 /**
@@ -54,9 +56,15 @@ const IDLE_PERIOD_MS = 500;
 
 const eventLoopIdleMs = (): number => performance.eventLoopUtilization().idle;
 
+interface IntakeLimits {
+  readonly waitingMax: number;
+  /** While this returns true, the line does not grow beyond {@link LONG_LINE}. */
+  isMemoryShort(): boolean;
+}
+
 export class Intake {
   readonly #begins: Pick<BeginQueue, "rejects" | "isBusy">;
-  readonly #waitingMax: number;
+  readonly #limits: IntakeLimits;
   readonly #now: () => number;
   readonly #idleMs: () => number;
   readonly #line = new WaitingLine();
@@ -73,12 +81,12 @@ export class Intake {
 
   constructor(
     begins: Pick<BeginQueue, "rejects" | "isBusy">,
-    waitingMax: number,
+    limits: IntakeLimits,
     now = monotonicMs,
     idleMs = eventLoopIdleMs,
   ) {
     this.#begins = begins;
-    this.#waitingMax = waitingMax;
+    this.#limits = limits;
     this.#now = now;
     this.#idleMs = idleMs;
   }
@@ -107,8 +115,9 @@ export class Intake {
     this.#arrived++;
     const exceedsBurst = this.#arrived > BURST_CALLS_MAX && this.#line.delayMs(now) > GROWING_MS;
     if (!exceedsBurst) {
-      if (length >= this.#waitingMax) return "reject";
-      if (now >= this.#noWaitingUntil && !this.#overload.rejects(length, this.#now)) return "wait";
+      if (length >= this.#limits.waitingMax) return "reject";
+      const isOverloaded = now < this.#noWaitingUntil || this.#overload.rejects(length, this.#now);
+      if (!isOverloaded && this.#hasMemoryFor(length)) return "wait";
     }
     this.#overload.extend(now);
     this.#noWaitingUntil = Infinity;
@@ -121,6 +130,10 @@ export class Intake {
     this.#line.add({ arrivedAt: now, timeLeft, isMultiplexed, start, reject });
     // One turn can read thousands of requests.
     this.#overload.observe(this.#line.delayMs(now), this.#line.length, now);
+  }
+
+  #hasMemoryFor(length: number): boolean {
+    return length < LONG_LINE || length % CALLS_PER_MEMORY_CHECK !== 0 || !this.#limits.isMemoryShort();
   }
 
   /** Light traffic that comes in clumps also uses up a turn's starts, so its rejections would never end otherwise. */

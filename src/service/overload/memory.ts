@@ -1,0 +1,33 @@
+/** A backlog must not get the process killed, because all running attempts would then lose their results. */
+import { readFileSync } from "node:fs";
+import { totalmem } from "node:os";
+import type { Logger } from "../../telemetry/logger.ts";
+import { throttledWarnings } from "../../telemetry/throttled-warnings.ts";
+
+/** The rest of the limit is for running requests, and for the kernel's socket buffers. */
+const USABLE_SHARE = 5 / 6;
+const MIB = 1024 * 1024;
+
+/** Returns a function that reports whether the process is close to its memory limit, and logs a warning if so. */
+export function memoryCheck(logger: Logger): () => boolean {
+  const warn = throttledWarnings(logger);
+  return () => {
+    const [used, limit] = [anonymousBytes(), Math.min(process.constrainedMemory() || Infinity, totalmem())];
+    if (used <= USABLE_SHARE * limit) return false;
+    const fields = { usedMiB: Math.round(used / MIB), limitMiB: Math.round(limit / MIB) };
+    warn("memory", fields, "rejecting part of a burst because memory is short; raise the sidecar's memory limit");
+    return true;
+  };
+}
+
+/**
+ * Resident memory without mapped files, which the kernel can reclaim; 0 on a system without `/proc`.
+ * `process.availableMemory` counts the page cache as used, and an embedded store fills its container with that.
+ */
+function anonymousBytes(): number {
+  try {
+    return 1024 * Number(/^RssAnon:\s*(\d+) kB/m.exec(readFileSync("/proc/self/status", "latin1"))?.[1] ?? 0);
+  } catch {
+    return 0;
+  }
+}
