@@ -51,7 +51,7 @@ func (s *session) pair(ctx context.Context, key string) error {
 		return err
 	}
 	if outcome := begun.GetBegin().GetOutcome(); outcome != oncewardv1.BeginResponse_STARTED {
-		return fmt.Errorf("Begin was answered %v: %v", outcome, begun.GetError())
+		return fmt.Errorf("unexpected Begin outcome %v: %v", outcome, begun.GetError())
 	}
 	result, err := charge(key)
 	if err != nil {
@@ -72,7 +72,7 @@ func (s *session) pair(ctx context.Context, key string) error {
 		return err
 	}
 	if outcome := completed.GetComplete().GetOutcome(); outcome != oncewardv1.CompleteResponse_STORED {
-		return fmt.Errorf("Complete was answered %v: %v", outcome, completed.GetError())
+		return fmt.Errorf("unexpected Complete outcome %v: %v", outcome, completed.GetError())
 	}
 	return nil
 }
