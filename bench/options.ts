@@ -73,6 +73,8 @@ export interface Options {
   readonly rate: number | undefined;
   /** Length of the soak on each store. */
   readonly minutes: number;
+  /** The container limit that the overload's sidecar is configured for, MiB. Undefined = none. */
+  readonly memoryLimitMiB: number | undefined;
   /** Whether processes are kept on cores of their own where that is possible. */
   readonly pin: boolean;
   readonly jsonFile: string | undefined;
@@ -125,6 +127,8 @@ export const USAGE = `npm run bench -- [suite] [options]
   --stores DIR    keep the stores that growth fills in DIR, and reuse them
   --rate N        calls per second for open-loop latency (default: half the slowest variant's throughput)
   --minutes N     length of the soak on each store (${SOAK_MINUTES.full})
+  --limit-mib N   run the overload's sidecar as the charts do under this memory limit, without enforcing it, and
+                  report its peak memory without mapped files
   --rounds N      bursts per variant (${FULL.rounds}); removes the time limit
   --sets N        spread the rounds over N sets of fresh processes (${FULL.sets}; ${AGAINST.sets} with --against)
   --burst N       length of a burst in ms (${FULL.burstMs})
@@ -185,6 +189,9 @@ export function readOptions(args: readonly string[]): Options | undefined {
   if (values.save && values.quick) throw new UsageError("--save keeps only full runs, so leave out --quick");
   if (values.save && !SECTIONS.some((section) => section.startsWith(suite)))
     throw new UsageError(`the manual has no figures of ${suite}: use --json FILE instead of --save`);
+  const memoryLimitMiB = integer("limit-mib", values["limit-mib"]);
+  if (memoryLimitMiB !== undefined && (suite !== "overload" || values.save))
+    throw new UsageError("--limit-mib is only for overload, without --save");
   if (against === "") throw new UsageError("--against needs the folder of a checkout");
   if (against !== undefined && suite !== "growth") checkAgainst({ suite, only, sets });
   return {
@@ -203,6 +210,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
     loops: integer("loops", values.loops),
     rate: integer("rate", values.rate),
     minutes: integer("minutes", values.minutes) ?? SOAK_MINUTES[values.quick ? "quick" : "full"],
+    memoryLimitMiB,
     pin: !values["no-pin"],
     jsonFile: values.json,
     save: values.save ?? false,
@@ -247,6 +255,7 @@ function parse(args: readonly string[]) {
         stores: { type: "string" },
         rate: { type: "string" },
         minutes: { type: "string" },
+        "limit-mib": { type: "string" },
         rounds: { type: "string" },
         sets: { type: "string" },
         burst: { type: "string" },

@@ -14,6 +14,7 @@ import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { BUNDLE, buildBundle } from "../support/bundle.ts";
 import { ensureRedis, startProgram, startRedis, startSidecar, untilServed } from "../support/servers.ts";
 import { CoreSpeed } from "./core-speed.ts";
+import { limitFlags, watchAnonymousMb } from "./memory-limit.ts";
 import { offer } from "./offer.ts";
 import { missedTargets, overloadTable, type Row, summarize } from "./report.ts";
 
@@ -58,7 +59,8 @@ export async function overload(options: Options, deps: SuiteDeps): Promise<Suite
     }
   }
   const seconds = OVERLOAD_MS[sizeOf(options)] / 1000;
-  const method = `a burst of ${BURST}, then twice the peak for ${seconds} s, leases of ${LEASE}`;
+  const limit = options.memoryLimitMiB === undefined ? "" : `, a simulated limit of ${options.memoryLimitMiB} MiB`;
+  const method = `a burst of ${BURST}, then twice the peak for ${seconds} s, leases of ${LEASE}${limit}`;
   return {
     heading: [...machineLines(machine), `run       ${method}`],
     tables: [overloadTable(rows)],
@@ -85,6 +87,8 @@ interface Subject {
 async function measure({ store, path, command }: Subject, options: Options, deps: SuiteDeps): Promise<Row> {
   await using cleanup = new AsyncDisposableStack();
   const sidecar = await startSubject({ store, path, command }, options, { ...deps, cleanup });
+  const sidecarMb =
+    options.memoryLimitMiB === undefined ? () => peakResidentMb(sidecar.pid) : watchAnonymousMb(sidecar.pid, cleanup);
   const way = path === "unary" || path === "guard" ? path : "client";
   const address = sidecar.http ?? sidecar.address;
   // A generator that is not measured itself must not take the sidecar's CPU.
@@ -116,7 +120,7 @@ async function measure({ store, path, command }: Subject, options: Options, deps
   while (!(await Promise.race([offered, sleep(WATCH_MS)]))) for (const key of await keysIn("unknown")) lapsed.add(key);
   const [calls, speed] = await offered;
   const summary = summarize(calls, peak, overloadMs);
-  const memory = { callerMb: peakResidentMb(caller.pid), sidecarMb: peakResidentMb(sidecar.pid) };
+  const memory = { callerMb: peakResidentMb(caller.pid), sidecarMb: sidecarMb() };
   const unresolved = (await keysIn("unknown", "inProgress")).length;
   const counts = { lapsed: lapsed.size, unresolved, burstLost: BURST - done.length };
   return { store, path, peak, pace: speed / peakSpeed, ...summary, ...memory, ...counts, burstMs };
@@ -125,14 +129,15 @@ async function measure({ store, path, command }: Subject, options: Options, deps
 type SubjectDeps = SuiteDeps & { readonly cleanup: AsyncDisposableStack };
 
 /** The sidecar has its default settings, except for the lease. */
-async function startSubject(subject: Subject, { profileDirectory }: Options, deps: SubjectDeps) {
+async function startSubject(subject: Subject, { profileDirectory, memoryLimitMiB }: Options, deps: SubjectDeps) {
   const { workspace, cleanup } = deps;
   const env: Record<string, string> = { ONCEWARD_LEASE: LEASE, ONCEWARD_REDIS_COMMAND_TIMEOUT: "" };
   if (subject.path === "guard") {
     env.ONCEWARD_HTTP_LISTEN = "127.0.0.1:0";
     env.ONCEWARD_HTTP_UPSTREAM = (await startProgram(workspace, "service", "caller")).address;
   }
-  const settings = { store: await startStore(subject, deps), program: BUNDLE, flags: [], env, profileDirectory };
+  const flags = memoryLimitMiB === undefined ? [] : limitFlags(memoryLimitMiB);
+  const settings = { store: await startStore(subject, deps), program: BUNDLE, flags, env, profileDirectory };
   const sidecar = await startSidecar(workspace, "sidecar", settings);
   cleanup.defer(sidecar.end);
   await untilServed("sidecar", sidecar.ops);

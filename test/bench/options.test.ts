@@ -65,6 +65,8 @@ describe("the options of the bench", () => {
     [["--against", "/other", "--sets", "4"], "--against needs at least 5 sets of processes"],
     [["--against", "/other", "--only", "redis,echo"], "--against compares sidecars, which echo is not"],
     [["latency", "--save", "--quick"], "--save keeps only full runs"],
+    [["latency", "--limit-mib", "256"], "--limit-mib is only for overload"],
+    [["overload", "--limit-mib", "256", "--save"], "without --save"],
     [["--save"], "the manual has no figures of side-by-side"],
     [["--against", "/other", "--save"], "the manual has no figures of side-by-side"],
     [["scale", "--against", "/other"], "--against compares builds side by side, and not scale"],
