@@ -8,6 +8,7 @@ import { execute, GO_MS_MAX, HAS_GO, INTEGRATIONS } from "./go.ts";
 const STATICCHECK = "honnef.co/go/tools/cmd/staticcheck@v0.8.2";
 const MODULES = [
   "scripts/go-modules",
+  "bench/clients/go",
   "clients/go",
   "examples/go",
   "examples/queues/kafka-go",
