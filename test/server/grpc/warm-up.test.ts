@@ -40,6 +40,23 @@ describe("the warm-up of rejections", { timeout: 60_000 }, () => {
     expect(spies.map(({ mock }) => mock.calls.length)).toEqual([200, 0, 0]);
   });
 
+  it("counts no error while the sidecar is stopping", async () => {
+    const [streams, served] = [warmUpStreams(), await serveStore((await openReference()).store)];
+    onTestFinished(() => served.stop());
+    const countError = vi.spyOn(served.deps.counters, "countError");
+    const aborted = vi.spyOn(served.deps.stopping, "aborted", "get").mockReturnValue(true);
+    onTestFinished(() => aborted.mockRestore());
+    const client = new grpc.Client(served.address, grpc.credentials.createInsecure(), {
+      "grpc.default_authority": WARM_UP_HOST,
+    });
+    onTestFinished(() => client.close());
+    const same = (bytes: Buffer) => bytes;
+    await new Promise((resolve) => {
+      client.makeUnaryRequest("/onceward.v1.IdempotencyService/Begin", same, same, Buffer.alloc(0), resolve);
+    });
+    expect([streams.length, countError.mock.calls]).toEqual([1, []]);
+  });
+
   describe.each(["graceful", "forced"])("does not block or fail a %s shutdown", (how) => {
     it.each([0, 1, 2, 3, 4])("after %i turns", async (turns) => {
       const [streams, server] = [warmUpStreams(), new grpc.Server()];
