@@ -24,8 +24,9 @@ function sizesWith(flags: readonly string[], ...parts: readonly string[]): numbe
     ${parts.map((part) => `${part}; await work(); sizes.push(size());`).join("\n")}
     console.log(JSON.stringify(sizes));
     process.exit();`;
-  const args = [...flags, "--expose-gc", "--input-type=module", "--eval", program];
-  return JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" }));
+  // As in the sidecar, pretenuring is off. With it, objects can bypass the young generation, which then stops growing.
+  const args = ["--no-allocation-site-pretenuring", "--expose-gc", "--input-type=module", "--eval", program];
+  return JSON.parse(execFileSync(process.execPath, [...flags, ...args], { encoding: "utf8" }));
 }
 
 const sizesAfter = (...parts: readonly string[]) => sizesWith([], ...parts);
@@ -51,7 +52,7 @@ describe("V8's young generation", () => {
   });
 
   it.each([
-    ["grows to four times that during a backlog", 64, 4],
+    ["grows to four times that during a backlog", 32, 4],
     ["grows to twice that during a backlog with the charts' default flag", 16, 2],
   ])("%s", (_, semiMib, factor) => {
     const flags = [`--max-semi-space-size=${semiMib}`];
