@@ -233,13 +233,15 @@ describe("the intake near the memory limit", () => {
   it("accepts a whole burst again once memory is free", async () => {
     let isShort = true;
     const { turn, waiting, startedAfterMs } = timedIntake({ isMemoryShort: () => isShort });
-    for (const expected of [1024, 5000]) {
+    const servedFromLine = async () => {
       await turn(100, 128 + 5000);
       while (waiting.size > 0) await turn(1, 0);
-      expect(startedAfterMs.splice(0).length).toBeGreaterThanOrEqual(expected);
-      isShort = false;
-      await turn(0, 0, 2000);
-    }
+      return startedAfterMs.splice(0).length;
+    };
+    expect(await servedFromLine()).toBe(1024);
+    isShort = false;
+    await turn(0, 0, 2000);
+    expect(await servedFromLine()).toBeGreaterThanOrEqual(5000);
   });
 });
 

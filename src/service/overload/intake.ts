@@ -58,7 +58,7 @@ const eventLoopIdleMs = (): number => performance.eventLoopUtilization().idle;
 
 interface IntakeLimits {
   readonly waitingMax: number;
-  /** While this returns true, the line does not grow beyond {@link LONG_LINE}. */
+  /** If this returns true, a line of at least {@link LONG_LINE} calls stops growing. */
   isMemoryShort(): boolean;
 }
 
