@@ -13,6 +13,7 @@ import { PLACES, type PlaceName } from "../test/contract/places.ts";
 import { promises } from "../test/contract/promises.ts";
 import { addressOf, describeShop, storeShop } from "../test/contract/shop.ts";
 import { FROM_US, storeAll } from "../test/contract/stored.ts";
+import { storeSupport } from "../test/contract/support.ts";
 import { freshFolder } from "../test/support/sidecar.ts";
 import { ROOT, run } from "./support/run.ts";
 
@@ -42,6 +43,7 @@ async function writeStore(build: Build, name: PlaceName, folder: string) {
   try {
     const writing = await place.serve(build, FROM_US);
     await storeShop(writing);
+    await storeSupport(writing);
     const stored = await storeAll(writing);
     await writing.stop();
     await place.compact?.(build, stored.nowUs, addressOf("compact"));
@@ -63,6 +65,7 @@ async function writeStores(build: Build, commit: string, folder: string): Promis
   const embedded = await writeStore(build, "embedded", folder);
   const redis = await writeStore(build, "redis", folder);
   const cluster = await writeStore(build, "cluster", folder);
+  const postgres = await writeStore(build, "postgres", folder);
   if (!isDeepStrictEqual(embedded.stored, redis.stored)) throw new Error("the two stores return different records");
   writeFileSync(join(folder, "stored.json"), JSON.stringify({ commit, format, ...embedded.stored }));
   // Event ids are random, and each lane of a cluster counts its own tokens.
@@ -70,6 +73,7 @@ async function writeStores(build: Build, commit: string, folder: string): Promis
     embedded: { shop: embedded.shop },
     redis: { shop: redis.shop },
     cluster: { shop: cluster.shop, ...cluster.stored },
+    postgres: { shop: postgres.shop, ...postgres.stored },
   } satisfies Record<PlaceName, object>;
   writeFileSync(join(folder, "by-store.json"), JSON.stringify(byStore));
 }

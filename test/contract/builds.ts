@@ -2,12 +2,15 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { Redis } from "ioredis";
+import { type EpochUs, epochUs } from "../../src/base/units.ts";
 import type { RecordAddress } from "../../src/domain/address.ts";
 import { LATEST_FORMAT, type StoreFormat } from "../../src/domain/store-format.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { SIDECAR_INDEX_COUNT } from "../../src/store/redis/scripts/keys.ts";
 import { LANE_CLOCK_SNIPPET } from "../support/cluster-harness.ts";
 import type { Client } from "../support/grpc.ts";
+import { TEST_CLOCK_SQL } from "../support/postgres-harness.ts";
+import { type PostgresServer, ROLE } from "../support/postgres-server.ts";
 import type { RedisCluster } from "../support/redis-cluster.ts";
 import { waitFor } from "../support/redis-group.ts";
 import { CLOCK_KEY, CLOCK_SNIPPET } from "../support/redis-harness.ts";
@@ -102,6 +105,27 @@ export async function buildIn(folder: string) {
       await pass(0);
       const options = { clockSnippet: LANE_CLOCK_SNIPPET, random: () => 0 };
       const store = await openRedisStore(storeOptions(clusterShards(cluster.url()), options));
+      return serve(store, { pass, nowUs: () => nowUs }, () => store.close());
+    },
+    /** Serves the store of a PostgreSQL server, whose clock is set to `fromUs`. Version 0.1.0 has no such store. */
+    async postgres(server: PostgresServer, fromUs: number): Promise<Serving> {
+      const { openPostgresAt, schemaScript, DatabaseClock } = {
+        ...(await from<typeof import("../support/postgres-harness.ts")>("test/support/postgres-harness.ts")),
+        ...(await from<typeof import("../../src/store/postgres/schema.ts")>("src/store/postgres/schema.ts")),
+        ...(await from<typeof import("../../src/store/postgres/clock.ts")>("src/store/postgres/clock.ts")),
+      };
+      const schemas = await server.sql("SELECT FROM pg_namespace WHERE nspname = 'onceward'");
+      if (schemas.length === 0) await server.sql(`${schemaScript(ROLE)}${TEST_CLOCK_SQL}`);
+      let nowUs = fromUs;
+      const pass = async (ms: number) => {
+        nowUs += ms * 1000;
+        await server.sql(`SELECT setval('onceward.clock', ${nowUs})`);
+      };
+      await pass(0);
+      const time = new (class extends DatabaseClock {
+        override nowUs = (): EpochUs => epochUs(nowUs);
+      })();
+      const store = await openPostgresAt(server.url(), { time, periods: { sweepMs: 100, duplicatesMs: 10 } });
       return serve(store, { pass, nowUs: () => nowUs }, () => store.close());
     },
   };

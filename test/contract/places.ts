@@ -1,8 +1,10 @@
 /** The kinds of store that a release is recorded on. */
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { gunzipSync, gzipSync } from "node:zlib";
 import type { RecordAddress } from "../../src/domain/address.ts";
 import type { StoreFormat } from "../../src/domain/store-format.ts";
+import { PostgresServer } from "../support/postgres-server.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
@@ -11,6 +13,8 @@ import { dumpOf, fill } from "./redis-dump.ts";
 
 /** LevelDB's log and lock files, which hold no data. */
 const NO_DATA = /^(LOG|LOG\.old|LOCK)$/;
+
+const POSTGRES_DUMP = "postgres.sql.gz";
 
 /** A new, empty store. */
 export interface Place {
@@ -63,6 +67,27 @@ export const PLACES = {
       serve: (build, fromUs) => build.cluster(cluster, fromUs),
       ...dumpedTo("cluster.json", await cluster.masterOf(0)),
       remove: () => cluster.remove(),
+    };
+  },
+  /** The dump has the release's own tables and functions. */
+  async postgres(): Promise<Place> {
+    const server = await PostgresServer.start({ settings: ["fsync = off"] });
+    return {
+      url: server.url(),
+      serve: (build, fromUs) => build.postgres(server, fromUs),
+      async save(folder) {
+        await server.client("pg_dump", "--schema=onceward", "--file=dump.sql", "postgres");
+        const sql = readFileSync(join(server.folder, "dump.sql"), "utf8");
+        // Older versions of psql do not know these two commands.
+        writeFileSync(join(folder, POSTGRES_DUMP), gzipSync(sql.replace(/^\\(un)?restrict .*$/gm, "")));
+      },
+      async load(folder) {
+        const file = server.file("dump.sql", gunzipSync(readFileSync(join(folder, POSTGRES_DUMP))));
+        await server.client("psql", "--set=ON_ERROR_STOP=1", `--file=${file}`, "postgres");
+        // Without this, the store would notice the restore and report a loss.
+        await server.sql("UPDATE onceward.run SET xid = pg_current_xact_id()::xid");
+      },
+      remove: () => server.remove(),
     };
   },
 };

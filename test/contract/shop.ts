@@ -19,6 +19,8 @@ export const namespace = "shop";
 export const WHO = { actor: "on-call", reason: "checked with the provider" };
 const TOPIC = "orders";
 export const WEBHOOK = "/hooks/stripe";
+/** A topic in another namespace, so that it is not among the shop's queues. See `support.ts`. */
+export const REFUNDS = { namespace: "support", source: "refunds", target: "ledger" };
 export const SOURCES = [TOPIC, WEBHOOK];
 export const targetOf = (source: string) => (source === TOPIC ? "billing" : "upstream");
 /** Each event is named after the state that it is stored in. */
@@ -39,11 +41,15 @@ function settingsFile(port: number): object {
   const order = { order: "next", stream: "json:/stream", sequence: "json:/sequence" };
   return {
     namespaces: { [namespace]: { tombstones: "compact" } },
-    topics: [{ name: TOPIC, namespace, order: "next", targets: ["billing"] }],
+    topics: [
+      { name: TOPIC, namespace, order: "next", targets: ["billing"] },
+      { name: REFUNDS.source, namespace: REFUNDS.namespace, targets: [REFUNDS.target] },
+    ],
     webhooks: [{ path: WEBHOOK, namespace, scheme: "stripe", secrets: "env:STRIPE", targets: ["upstream"], ...order }],
     targets: {
       upstream: retries,
       billing: { url: `http://127.0.0.1:${port}/${TOPIC}`, secrets: "env:BILLING", ...retries },
+      [REFUNDS.target]: { url: `http://127.0.0.1:${port}/${REFUNDS.source}`, secrets: "env:BILLING" },
     },
   };
 }
@@ -93,7 +99,8 @@ export async function withShop<Result>(serving: Serving, work: (shop: Shop) => P
   const target = createServer(async (request, response) => {
     const body = await text(request);
     const { id } = JSON.parse(body);
-    received.push({ source: request.url === WEBHOOK ? WEBHOOK : TOPIC, id, headers: request.headers, body });
+    const source = request.url === WEBHOOK ? WEBHOOK : `${request.url}`.slice(1);
+    received.push({ source, id, headers: request.headers, body });
     response.writeHead(rejected.includes(id) ? 400 : 200).end();
   }).listen(0, "127.0.0.1");
   closing.defer(() => target.close().closeAllConnections());

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe } from "vitest";
+import { hasTool } from "../support/tools.ts";
 import { restoreBackup } from "./backup.ts";
 import { buildIn } from "./builds.ts";
 import { PLACES, type Place, type PlaceName } from "./places.ts";
@@ -10,6 +11,8 @@ import { shopCases } from "./shop.cases.ts";
 import { describeShop, storeShop } from "./shop.ts";
 import { storedCases } from "./stored.cases.ts";
 import { FROM_US, storeAll } from "./stored.ts";
+import { supportCases } from "./support.cases.ts";
+import { storeSupport } from "./support.ts";
 import { ROOT, treeOf } from "./tree.ts";
 
 const today = await buildIn(ROOT);
@@ -31,11 +34,15 @@ for (const release of RELEASES) {
   closing.push(() => tree?.remove());
   // The releases before format 2 also had no Cluster, inbox, audit log or backup.
   const isEarly = format === 1;
-  const names: readonly PlaceName[] = isEarly ? ["embedded", "redis"] : ["embedded", "redis", "cluster"];
-  const moreCases = isEarly ? undefined : shopCases;
+  const hasSupport = !version.startsWith("0.1.");
   const byStore = isEarly ? {} : JSON.parse(readFileSync(join(folder, "by-store.json"), "utf8"));
+  const recordedOn = (isEarly ? ["embedded", "redis"] : Object.keys(byStore)) as PlaceName[];
+  const moreCases: typeof shopCases = (on, writtenBy) => {
+    if (!isEarly) shopCases(on, writtenBy);
+    if (hasSupport) supportCases(on);
+  };
 
-  describe.each(names)("the %s store", (name) => {
+  describe.each(recordedOn.filter((name) => name !== "postgres" || hasTool("postgres")))("the %s store", (name) => {
     const recorded = async () => {
       const place = await open(name);
       await place.load(folder);
@@ -57,6 +64,7 @@ for (const release of RELEASES) {
         const place = await open(name);
         const writing = await place.serve(today, FROM_US, format);
         if (!isEarly) await storeShop(writing);
+        if (hasSupport) await storeSupport(writing);
         const written = { ...(await storeAll(writing)), ...(isEarly ? {} : { shop: await describeShop(writing) }) };
         await writing.stop();
         return { ...written, serving: await place.serve(await buildIn(tree?.path ?? ""), written.nowUs) };
@@ -71,13 +79,13 @@ for (const release of RELEASES) {
       await restoreBackup({ folder, url: place.url, nowUs: stored.nowUs });
       return { ...stored, ...byStore.redis, serving: await place.serve(today, stored.nowUs) };
     };
-    storedCases(`a restored backup that ${version} has written`, "the older build", restored, shopCases);
+    storedCases(`a restored backup that ${version} has written`, "the older build", restored, moreCases);
     const merged = async () => {
       const place = await open("embedded");
       await (await place.serve(today, stored.nowUs)).stop();
       await restoreBackup({ folder, url: place.url, nowUs: stored.nowUs }, true);
       return { ...stored, ...byStore.redis, serving: await place.serve(today, stored.nowUs) };
     };
-    storedCases(`a merged backup that ${version} has written`, "the older build", merged, shopCases);
+    storedCases(`a merged backup that ${version} has written`, "the older build", merged, moreCases);
   }
 }

@@ -17,6 +17,12 @@ import { DAY } from "./commands.ts";
 import type { InboxHarness } from "./inbox-harness.ts";
 import { PostgresServer, ROLE, startPooler } from "./postgres-server.ts";
 
+/** Makes the store read its time from the sequence `onceward.clock`, in µs. */
+export const TEST_CLOCK_SQL = `
+  CREATE SEQUENCE onceward.clock; GRANT SELECT ON onceward.clock TO ${ROLE};
+  CREATE OR REPLACE FUNCTION onceward.now_us() RETURNS bigint LANGUAGE sql
+    AS 'SELECT last_value FROM onceward.clock';`;
+
 export type PostgresParts = Partial<
   Omit<PostgresOptions, "login"> & Pick<PostgresOptions["login"], "timeoutMs" | "passwordFile">
 >;
@@ -56,11 +62,8 @@ export async function openPostgres({
   let nowUs = Date.now() * 1000;
   await admin.query(schemaScript(ROLE));
   await admin.query(`
-    SET default_transaction_isolation = 'read committed';
-    CREATE SEQUENCE onceward.clock; GRANT SELECT ON onceward.clock TO ${ROLE};
-    SELECT setval('onceward.clock', ${nowUs});
-    CREATE OR REPLACE FUNCTION onceward.now_us() RETURNS bigint LANGUAGE sql
-      AS 'SELECT last_value FROM onceward.clock'`);
+    SET default_transaction_isolation = 'read committed'; ${TEST_CLOCK_SQL}
+    SELECT setval('onceward.clock', ${nowUs})`);
   const time = new (class extends DatabaseClock {
     override nowUs = (): EpochUs => epochUs(nowUs);
   })();

@@ -1,6 +1,5 @@
 /** Java's runInTx, and a group that moves between it, single records, Python and the last release. */
 import { expect, it } from "vitest";
-import { LATEST_RELEASE } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { trace } from "../../support/traced.ts";
 import { eventually, kill, type Program } from "../lab.ts";
@@ -45,8 +44,8 @@ export function batchCases(context: Context): void {
 }
 
 export function switchingCase(brokerOf: () => Broker): void {
-  it("repeats no effect between the last release, Java and Python, in batches or not", async ({ skip }) => {
-    const tree = (LATEST_RELEASE && treeOf(LATEST_RELEASE)) ?? skip("the clone has no history");
+  it("repeats no effect between 0.1.0, Java and Python, in batches or not", async ({ skip }) => {
+    const tree = treeOf({ commit: "295178a" }) ?? skip("the clone has no history");
     const broker = brokerOf();
     const { lane, rows, startWith, topicOf, stop } = await setUp(broker, "switching", await JAVA_BATCHED());
     const expected: string[] = [];

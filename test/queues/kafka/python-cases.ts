@@ -2,7 +2,6 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonWithTools } from "../../clients/python/python.ts";
-import { LATEST_RELEASE } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { DRILL_MS_MAX, IS_FULL_DRILL, inWaves, PASSED, runKillDrill } from "../drill.ts";
 import { openLab } from "../lab.ts";
@@ -20,7 +19,7 @@ export function pythonCases(brokerOf: () => Broker): void {
   it.skipIf(IS_FULL_DRILL)("passes its pytest files", { timeout: PYTHON_MS_MAX }, async () => {
     const python = await pythonWithTools();
     const lab = await openLab();
-    const tree = LATEST_RELEASE && treeOf(LATEST_RELEASE);
+    const tree = treeOf({ commit: "295178a" });
     try {
       const env = {
         PYTHONPATH: `${CLIENT.PYTHONPATH}:${SUPPORT}`,
