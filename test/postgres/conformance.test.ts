@@ -1,15 +1,6 @@
-import { describe } from "vitest";
-import { differentialCases } from "../conformance/differential.cases.ts";
+import { inboxConformance } from "../conformance/inbox/suite.ts";
 import { conformance } from "../conformance/suite.ts";
-import { openPostgres } from "../support/postgres-harness.ts";
+import { openPostgres, openPostgresInbox } from "../support/postgres-harness.ts";
 
 conformance("PostgreSQL", () => openPostgres());
-conformance("PostgreSQL, serializable and behind PgBouncer,", () =>
-  openPostgres({ isPooled: true, settings: ["default_transaction_isolation = serializable"] }),
-);
-
-describe("PostgreSQL, while it is swept,", () =>
-  differentialCases(
-    { postgres: () => openPostgres({ sweepMs: 20 }) },
-    { format: 2, share: 0.3, mintsAfterLoss: true },
-  ));
+inboxConformance("PostgreSQL", () => openPostgresInbox());

@@ -8,7 +8,6 @@ import { TestQueue } from "../support/inbox-queue.ts";
 import { openPostgresInbox } from "../support/postgres-harness.ts";
 import { POLL } from "./lab.ts";
 
-inboxConformance("PostgreSQL", () => openPostgresInbox());
 inboxConformance("PostgreSQL, behind PgBouncer,", () => openPostgresInbox({ isPooled: true }));
 
 async function compare(play: (harness: InboxHarness) => Promise<unknown>): Promise<void> {
