@@ -1,8 +1,13 @@
 import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 import { CountReporter } from "./test/support/count-reporter.ts";
+import { SlowFirst } from "./test/support/slow-first.ts";
 
-/** Tests that start no server and need no Redis: what `npm run check` runs while one works. */
+/** A file's name gives its tier: see test/README.md. Every other file is in `npm test`. */
+const CI = "test/**/*.ci.test.ts";
+const LONG = "test/**/*.long.test.ts";
+
+/** The part of `npm test` that starts no server and needs no Redis. `npm run check` runs only this. */
 const QUICK = [
   "test/tidy.test.ts",
   "test/docs/{contributing,links}.test.ts",
@@ -13,56 +18,32 @@ const QUICK = [
   "test/monitoring/{definitions,metric-names}.test.ts",
 ];
 
-/** Tests that need Python, Go, Java or a database server, download other programs, or take minutes. */
-const EXTENDED = [
-  "test/clients/{go,java,python}/**/*.test.ts",
-  "test/clients/typescript/{orms,next}.test.ts",
-  "test/clients/released.test.ts",
-  "test/contract/{go-client,java,python,upgrade}.test.ts",
-  "test/copy/*.test.ts",
-  "test/docs/{backup,rotations}.test.ts",
-  "test/docs/{effects,pages}.test.ts",
-  "test/proxy/guard/clients.test.ts",
-  "test/monitoring/{prometheus,stuck-queues}.test.ts",
-  "test/app/{collector-trouble,v8-*}.test.ts",
-  "test/{bench,console,drill,examples,package,simulation}/**/*.test.ts",
-  "test/**/drill.test.ts",
-  "test/conformance/redis-{cluster,sentinel}.test.ts",
-  "test/store/redis/{cluster/*,durability-cluster,sentinel}.test.ts",
-  "test/{postgres,queues}/**/*.test.ts",
-];
-
-/** Tests that need tools of others first; scripts/verify.ts fetches or builds them. */
-const CHART = ["test/chart/**/*.test.ts"];
-const IMAGE = ["test/image/**/*.test.ts"];
-const ADMISSION = ["test/admission/**/*.test.ts"];
-const PROXY = ["test/proxies/**/*.test.ts"];
-const NOT_SERVERS = [...QUICK, ...EXTENDED, ...CHART, ...PROXY, ...IMAGE, ...ADMISSION];
+/** `npm test` runs these if PostgreSQL is installed. */
+const POSTGRES = "test/postgres/**/*.test.ts";
 
 export default defineConfig({
   test: {
-    // A test waits for real leases and real servers; on a busy two-core machine a second can take ten.
+    // These limits only end a test that hangs. On a busy two-core machine, a second of work can take ten.
     testTimeout: 90_000,
-    // Hooks install and delete whole checkouts. On a busy disk, deleting one has taken longer than a test may.
     hookTimeout: 600_000,
     teardownTimeout: 10_000,
+    expect: { poll: { timeout: 60_000 } },
     setupFiles: ["test/support/end-children.ts"],
-    // Files run side by side, each in its own process: one that dies in a native addon takes nothing with it. One more
-    // than there are cores, since most of a store's test is waiting.
+    // Workers are processes, so a crash in a native addon ends only one. There is one more than there are cores,
+    // because a test of a store mostly waits.
     pool: "forks",
     maxWorkers: availableParallelism() + 1,
+    sequence: { sequencer: SlowFirst },
     reporters: ["default", new CountReporter()],
     projects: [
-      { extends: true, test: { name: "quick", include: QUICK } },
+      { extends: true, test: { name: "quick", include: QUICK, exclude: [CI, LONG] } },
       {
         extends: true,
-        test: { name: "servers", include: ["test/**/*.test.ts"], exclude: NOT_SERVERS },
+        test: { name: "servers", include: ["test/**/*.test.ts"], exclude: [...QUICK, POSTGRES, CI, LONG] },
       },
-      { extends: true, test: { name: "extended", include: EXTENDED, exclude: QUICK } },
-      { extends: true, test: { name: "chart", include: CHART } },
-      { extends: true, test: { name: "proxy", include: PROXY } },
-      { extends: true, test: { name: "admission", include: ADMISSION } },
-      { extends: true, test: { name: "image", include: IMAGE } },
+      { extends: true, test: { name: "postgres", include: [POSTGRES], exclude: [CI, LONG] } },
+      { extends: true, test: { name: "ci", include: [CI] } },
+      { extends: true, test: { name: "long", include: [LONG] } },
     ],
   },
 });

@@ -1,14 +1,18 @@
 /**
- * `npm test` (the sidecar and the TypeScript client), `npm run check` (`--quick`: no server is started), single parts
- * (`--only chart,admission`) and everything that CI runs (`--all`). All static checks run first, even after one has
- * failed, then the tests. The tests end with the line "N passed, N failed".
+ * Runs the tiers of test/README.md: `npm test`, `npm run test:all` (`--all`) and `npm run test:long` (`--long`). It
+ * also runs `npm run check` (`--quick`) and single parts (`--only=chart,admission`). Other arguments select test files
+ * by their path. The last line is "N passed, N failed".
  */
+import { globSync } from "node:fs";
 import { join } from "node:path";
+import { parseArgs } from "node:util";
 import manifest from "../package.json" with { type: "json" };
 import { oldestNodeFolder } from "../test/package/stranger.ts";
-import { hasTool } from "../test/support/tools.ts";
+import { countLine, type RunResults } from "../test/support/count-reporter.ts";
 import { CACHE } from "./support/cache.ts";
 import { ROOT, run } from "./support/run.ts";
+import { linkPostgres } from "./support/system-programs.ts";
+import { runTests, type TestRun, unlistedSkips } from "./support/test-runs.ts";
 
 interface Step {
   readonly name: string;
@@ -37,8 +41,17 @@ const DOCKERFILE: Step = { name: "lint of the Dockerfile", command: "node", args
 
 const IMAGE: Step = { name: "the image, built", command: "node", args: ["scripts/build-image.ts"] };
 
+/** The tests of the package rebuild `dist/`, so the others get a build of their own. See test/support/program.ts. */
+const PROGRAM_FOLDER = join(ROOT, "node_modules", ".cache", "tested-program");
+const PROGRAM: Step = {
+  name: "the program, built",
+  command: "node",
+  args: ["scripts/build.ts", "--package", `--out=${PROGRAM_FOLDER}`],
+};
+
+const TYPES: Step = { name: "types of the messages, generated", command: "node", args: ["scripts/generate-types.ts"] };
+
 const STATIC: readonly Step[] = [
-  { name: "types of the messages, generated", command: "node", args: ["scripts/generate-types.ts"] },
   {
     name: "format and lint",
     command: "biome",
@@ -69,9 +82,42 @@ const STATIC: readonly Step[] = [
   { name: "nothing unused", command: "knip", args: ["--no-progress"] },
 ];
 
+/** What the tests in these folders need. `--only` runs them alone. */
+const PARTS: Readonly<Record<string, readonly Step[]>> = {
+  chart: [KUBERNETES],
+  admission: [REDIS, KUBERNETES, ensure("kube-apiserver")],
+  image: [DOCKERFILE, IMAGE],
+  proxies: [REDIS, ensure("proxies")],
+};
+const LANGUAGES_AND_SERVERS = [REDIS, ...SERVERS, GO];
+const EVERYTHING = [
+  ...LANGUAGES_AND_SERVERS,
+  ...["php", "chromium", "compose", "prometheus"].map(ensure),
+  ...Object.values(PARTS).flat(),
+];
+
+const QUICK = { name: "the tests without servers", projects: ["quick"], minutesMax: 15 };
+const USUAL = { name: "npm test", projects: ["quick", "servers", "postgres"], minutesMax: 15 };
+const CI = { name: "the *.ci.test.ts files", projects: ["ci"], minutesMax: 50 };
+const LONG = { name: "the *.long.test.ts files", projects: ["long"], minutesMax: 60 };
+
+const NOT_IN_USUAL = [
+  "format, lint and types (npm run check)",
+  "*.ci.test.ts: real timers, crashes, Sentinel and Cluster, the Python, Go and Java clients, message brokers, the",
+  "  manual, the installed packages, the charts and the image (npm run test:all)",
+  "*.long.test.ts: repetition and measurements (npm run test:long)",
+];
+
 /** Longest a step may take: more than any download or build needs on a busy machine. */
 const STEP_MINUTES_MAX = 30;
-const TESTS_MINUTES_MAX = 75;
+
+const { values: flags, positionals: filters } = parseArgs({
+  options: { all: { type: "boolean" }, long: { type: "boolean" }, quick: { type: "boolean" }, only: { type: "string" } },
+  allowPositionals: true,
+});
+const runs: RunResults[] = [];
+/** What failed outside of the tests. */
+const failures: string[] = [];
 
 function holds(step: Step): boolean {
   const from = performance.now();
@@ -82,93 +128,91 @@ function holds(step: Step): boolean {
   return ok;
 }
 
-/** A project of vitest.config.ts. */
-interface Part {
-  readonly prepare: readonly Step[];
-  /** What it tests and needs, for the list of skipped parts. */
-  readonly covers: string;
-}
-
-const PARTS = {
-  quick: { prepare: [], covers: "logic that needs no server" },
-  servers: { prepare: [REDIS], covers: "the running sidecar and the TypeScript client (needs redis-server 7)" },
-  extended: {
-    prepare: [REDIS, ...SERVERS, GO, ensure("php"), ensure("chromium"), ensure("compose"), ensure("prometheus")],
-    covers: "the other clients, installation, examples and slow tests (needs Python, Go, Java, PHP and databases)",
-  },
-  chart: { prepare: [KUBERNETES], covers: "the Helm charts (downloads Helm and kubectl)" },
-  proxy: { prepare: [REDIS, ensure("proxies")], covers: "load balancers (downloads nginx, HAProxy and Envoy)" },
-  image: { prepare: [DOCKERFILE, IMAGE], covers: "the container image (needs root, or buildah and runc)" },
-  admission: {
-    prepare: [REDIS, KUBERNETES, ensure("kube-apiserver")],
-    covers: "the charts on a Kubernetes API server (needs root and micromamba)",
-  },
-} as const satisfies Record<string, Part>;
-type PartName = keyof typeof PARTS;
-
-const ALL = Object.keys(PARTS) as PartName[];
-/** Programs without which some tests of `servers` skip themselves. */
-const OPTIONAL_TOOLS = ["postgres", "mariadbd", "chromium"];
-
-function prepareFor(parts: readonly PartName[]): Step[] {
-  return [...new Set(parts.flatMap((name): readonly Step[] => PARTS[name].prepare))];
-}
-
+/** Runs each step once, even after one has failed. */
 function allHold(steps: readonly Step[]): boolean {
-  const failed = steps.filter((step) => !holds(step)).map((step) => step.name);
-  if (failed.length === 0) return true;
-  process.stdout.write(`No test was run. Fix first: ${failed.join(", ")}.\n0 passed, ${failed.length} failed\n`);
-  return false;
+  const failed = [...new Set(steps)].filter((step) => !holds(step));
+  failures.push(...failed.map((step) => step.name));
+  return failed.length === 0;
 }
 
-/** The tests of the package rebuild `dist/`, so the others get a build of their own. See test/support/program.ts. */
-function buildProgram(): boolean {
-  const folder = join(ROOT, "node_modules", ".cache", "tested-program");
-  process.env.TESTED_PROGRAM = join(folder, "onceward.mjs");
-  return allHold([
-    { name: "the program, built", command: "node", args: ["scripts/build.ts", "--package", `--out=${folder}`] },
-  ]);
+function prepare(steps: readonly Step[]): boolean {
+  process.env.TESTED_PROGRAM = join(PROGRAM_FOLDER, "onceward.mjs");
+  return allHold([TYPES, ...steps, PROGRAM]);
 }
 
-function testsPass(parts: readonly PartName[]): boolean {
-  const projects = parts.flatMap((name) => ["--project", name]);
-  const tests = run("vitest", ["run", ...projects], { output: "inherit", minutesMax: TESTS_MINUTES_MAX });
-  process.stdout.write(tests.output);
-  return tests.ok;
+function test(tier: Omit<TestRun, "filters"> & Partial<TestRun>): void {
+  runs.push(runTests({ filters, ...tier }));
+}
+
+function failOnSkips(): void {
+  failures.push(...unlistedSkips(runs).map((title) => `skipped, and not listed in ALLOWED_SKIPS: ${title}`));
 }
 
 /** `npm test` changes nothing outside the checkout and its cache, and leaves out what this machine cannot run. */
-function verifyUsual(): boolean {
+function verifyUsual(): void {
   process.env.XDG_DATA_HOME = join(CACHE, "data"); // where vitest stores a token
-  const parts: readonly PartName[] = holds(REDIS) ? ["quick", "servers"] : ["quick"];
-  const ok = allHold(STATIC) && buildProgram() && testsPass(parts);
-  const skipped = ALL.filter((name) => !parts.includes(name)).map((name) => `${name}: ${PARTS[name].covers}`);
-  const missing = OPTIONAL_TOOLS.filter((name) => !hasTool(name));
-  if (missing.length > 0)
-    skipped.push(`tests that need a program that is missing, incomplete or too old: ${missing.join(", ")}`);
-  process.stdout.write(`\nSkipped (npm run test:all runs everything):\n  ${skipped.join("\n  ")}\n`);
-  return ok;
+  const hasRedis = holds(REDIS);
+  const hasPostgres = linkPostgres();
+  if (!prepare([])) return;
+  test({ ...USUAL, projects: ["quick", ...(hasRedis ? ["servers"] : []), ...(hasPostgres ? ["postgres"] : [])] });
+  const files = runs.flatMap((one) => one.files).filter(({ skipped }) => skipped.length > 0);
+  const skipped = [
+    ...(hasRedis ? [] : ["the tests with servers, which need redis-server 7"]),
+    ...(hasPostgres ? [] : ["the PostgreSQL store, because PostgreSQL is missing, incomplete or too old"]),
+    ...files.map(({ file, skipped }) => `${skipped.length} of the tests in ${file}`),
+    ...NOT_IN_USUAL,
+  ];
+  process.stdout.write(`Skipped:\n  ${skipped.join("\n  ")}\n\n`);
 }
 
-/** The proxy's tests also run on the oldest supported Node, because `node:http` differs between versions. */
-async function verifyAll(): Promise<boolean> {
-  if (!allHold([...prepareFor(ALL), ...STATIC]) || !buildProgram()) return false;
-  const onOldestNode = holds({
-    name: `the proxy's tests on the oldest Node of ${manifest.engines.node}`,
-    command: join(await oldestNodeFolder(manifest), "node"),
-    args: ["node_modules/vitest/vitest.mjs", "run", "--project", "servers", "test/proxy/"],
+/** The guard and its HTTP code also run on the oldest supported Node, because `node:http` differs between versions. */
+async function testOnOldestNode(): Promise<void> {
+  // The two exceptions test other programs' HTTP clients.
+  const exclude = ["**/*.long.test.ts", "test/proxy/guard/{browser,clients}.*"];
+  const files = globSync("test/proxy/{guard,http}/*.test.ts", { cwd: ROOT, exclude });
+  const selected = files.filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)));
+  if (selected.length === 0) return;
+  test({
+    name: `the guard's tests on the oldest Node of ${manifest.engines.node}`,
+    projects: ["servers", "ci"],
+    filters: selected,
+    minutesMax: USUAL.minutesMax,
+    node: join(await oldestNodeFolder(manifest), "node"),
   });
-  const ok = testsPass(ALL);
-  if (!onOldestNode) process.stdout.write("The proxy's tests failed on the oldest Node: see above.\n");
-  return ok && onOldestNode;
 }
 
-async function verify(args: readonly string[]): Promise<boolean> {
-  if (args.includes("--all")) return verifyAll();
-  if (args.includes("--quick")) return allHold(STATIC) && testsPass(["quick"]);
-  const only = args.includes("--only") ? (args[args.indexOf("--only") + 1] ?? "").split(",") : [];
-  const parts = ALL.filter((name) => only.includes(name));
-  return parts.length === 0 ? verifyUsual() : allHold(prepareFor(parts)) && buildProgram() && testsPass(parts);
+/** After the tools are installed, a failure stops nothing, so that one run shows all failures. */
+async function verifyAll(): Promise<void> {
+  if (!prepare(EVERYTHING)) return;
+  test(USUAL);
+  allHold(STATIC);
+  test(CI);
+  await testOnOldestNode();
+  failOnSkips();
 }
 
-process.exitCode = (await verify(process.argv.slice(2))) ? 0 : 1;
+function verifyLong(): void {
+  if (!prepare(LANGUAGES_AND_SERVERS)) return;
+  test(LONG);
+  failOnSkips();
+}
+
+function verifyParts(names: readonly string[]): void {
+  if (!names.every((name) => name in PARTS)) throw new Error(`--only takes ${Object.keys(PARTS).join(", ")}`);
+  if (!prepare(names.flatMap((name) => PARTS[name] ?? []))) return;
+  test({ ...CI, filters: names.map((name) => `test/${name}/`) });
+}
+
+if (flags.all) await verifyAll();
+else if (flags.long) verifyLong();
+else if (flags.only !== undefined) verifyParts(flags.only.split(","));
+else if (!flags.quick) verifyUsual();
+else if (allHold([TYPES, ...STATIC])) test(QUICK);
+
+const files = runs.flatMap((one) => one.files);
+if (files.length === 0 && failures.length === 0) failures.push("no test was run");
+const failedFiles = files.filter(({ failed }) => failed > 0).map(({ file }) => file);
+for (const name of [...failures, ...failedFiles]) process.stdout.write(`FAILED ${name}\n`);
+const line = countLine([...runs, { files: [], errors: failures.length }]);
+process.stdout.write(`${line}\n`);
+process.exitCode = line.endsWith(" 0 failed") ? 0 : 1;

@@ -46,7 +46,7 @@ export async function findRedisCli(): Promise<string> {
 }
 
 /** Debian keeps these programs off the PATH. */
-function linkPostgres(): boolean {
+export function linkPostgres(): boolean {
   const installed = onPath("postgres");
   const onThePath = installed === undefined ? [] : [dirname(realpathSync(installed)), dirname(installed)];
   const newestFirst = globSync("/usr/lib/postgresql/*/bin").sort((a, b) => b.localeCompare(a, "en", { numeric: true }));

@@ -64,7 +64,7 @@ function bytesIn(type: string): string[] {
 
 it("the cases below cover every RPC and field that can return stored content", () => {
   const rpcs = Object.entries(METHODS).filter(([name]) => name.startsWith("onceward.v1."));
-  // A backup or a merge is audited as a whole: see test/copy/sidecar.test.ts.
+  // A backup or a merge is audited as a whole: see test/copy/sidecar.ci.test.ts.
   const single = rpcs.filter(([name]) => !/AdminService\/(ReadBackup|Merge)$/.test(name));
   const returning = single.filter(([, { response }]) => bytesIn(response).length > 0);
   const names = returning.map(([name]) => name.replace("onceward.v1.", ""));

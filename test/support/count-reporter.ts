@@ -1,40 +1,61 @@
+import { writeFileSync } from "node:fs";
 import type { Reporter, TestModule, Vitest } from "vitest/node";
 
-/**
- * Closes a run with the one line that a script can read, `N passed, N failed`. A file that cannot be imported, a failed
- * hook and a stray rejection each count as a failure: a run that could not test is not a run that passed.
- */
-export class CountReporter implements Reporter {
-  #passed = 0;
-  #failed = 0;
-  #skipped = 0;
+export interface FileResult {
+  /** Relative to the project's folder. */
+  readonly file: string;
+  /** Includes loading the file and its hooks. */
+  readonly seconds: number;
+  readonly passed: number;
+  readonly failed: number;
+  /** The full titles of the skipped tests. */
+  readonly skipped: readonly string[];
+}
 
-  /** Printed as the process ends, so that nothing vitest says about itself comes after it. */
-  onInit(vitest: Vitest): void {
-    if (vitest.config.watch) return;
-    process.once("exit", () => process.stdout.write(`${this.#line()}\n`));
+export interface RunResults {
+  readonly files: readonly FileResult[];
+  /** Errors that belong to no file, such as an unhandled rejection. */
+  readonly errors: number;
+}
+
+/** The line that ends a run, for scripts to read. */
+export function countLine(runs: readonly RunResults[]): string {
+  const files = runs.flatMap((run) => run.files);
+  const passed = files.reduce((sum, file) => sum + file.passed, 0);
+  const failed = files.reduce((sum, file) => sum + file.failed, 0) + runs.reduce((sum, run) => sum + run.errors, 0);
+  return `${passed} passed, ${failed} failed`;
+}
+
+/** A file that cannot be imported and a failed hook each count as a failure. */
+function resultOf(module: TestModule): FileResult {
+  const tests = [...module.children.allTests()];
+  const passed = tests.filter((test) => test.result().state === "passed").length;
+  const skipped = tests.filter((test) => test.result().state === "skipped").map((test) => test.fullName);
+  const errors = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors());
+  const { collectDuration, duration } = module.diagnostic();
+  return {
+    file: module.relativeModuleId,
+    seconds: (collectDuration + duration) / 1000,
+    passed,
+    failed: tests.length - passed - skipped.length + errors.length,
+    skipped,
+  };
+}
+
+/** Ends a run with {@link countLine}. With `--outputFile`, it writes the {@link RunResults} to that file instead. */
+export class CountReporter implements Reporter {
+  #results: RunResults = { files: [], errors: 0 };
+
+  onInit({ config: { watch, outputFile } }: Vitest): void {
+    if (watch) return;
+    // At the exit, so that nothing that Vitest prints comes after it.
+    process.once("exit", () => {
+      if (typeof outputFile === "string") writeFileSync(outputFile, JSON.stringify(this.#results));
+      else process.stdout.write(`${countLine([this.#results])}\n`);
+    });
   }
 
   onTestRunEnd(modules: readonly TestModule[], errors: readonly unknown[]): void {
-    this.#passed = 0;
-    this.#skipped = 0;
-    this.#failed = errors.length;
-    for (const module of modules) this.#count(module);
-  }
-
-  #count(module: TestModule): void {
-    this.#failed += module.errors().length;
-    for (const suite of module.children.allSuites()) this.#failed += suite.errors().length;
-    for (const test of module.children.allTests()) {
-      const { state } = test.result();
-      if (state === "passed") this.#passed += 1;
-      else if (state === "skipped") this.#skipped += 1;
-      else this.#failed += 1;
-    }
-  }
-
-  #line(): string {
-    const skipped = this.#skipped > 0 ? `, ${this.#skipped} skipped` : "";
-    return `${this.#passed} passed, ${this.#failed} failed${skipped}`;
+    this.#results = { files: modules.map(resultOf), errors: errors.length };
   }
 }

@@ -1,4 +1,4 @@
-"""Fixtures for the tests of the Python adapter. kafka.test.ts starts the servers."""
+"""Fixtures for the tests of the Python adapter. kafka.ci.test.ts starts the servers."""
 
 import os
 

@@ -1,6 +1,6 @@
 /**
  * Kills workers in the middle of charges: 25 times at each step, or as often as `DRILL_KILLS` says, as in
- * `DRILL_KILLS=300 npx vitest run test/clients/java/drill.test.ts`.
+ * `DRILL_KILLS=300 npx vitest run test/clients/java/drill.ci.test.ts`.
  */
 
 import { writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
  * Kills workers in the middle of charges: 25 times at each step, or as often as `DRILL_KILLS` says, as in
- * `DRILL_KILLS=300 npx vitest run test/clients/python/drill.test.ts`.
+ * `DRILL_KILLS=300 npx vitest run test/clients/python/drill.ci.test.ts`.
  */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type RunningDatabase, startDatabase } from "../../support/database.ts";

@@ -1,0 +1,59 @@
+/** Runs Vitest, and reports on its results. */
+import { existsSync, mkdtempDisposableSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { RunResults } from "../../test/support/count-reporter.ts";
+import { run } from "./run.ts";
+
+/** The only tests that `npm run test:all` and `test:long` may skip, by the start of their path and by their title. */
+const ALLOWED_SKIPS = [
+  // Needs Redis 8.8 or Valkey 9.1, on which `npm run test:redis` runs it.
+  { file: "test/store/redis/cluster/routing.", title: /migrated atomically under load$/ },
+  // Needs a mount namespace, which an unprivileged container does not allow.
+  { file: "test/app/disk.", title: /^a sidecar on a disk of its own/ },
+];
+
+const SLOWEST_SHOWN = 10;
+
+export interface TestRun {
+  /** For the report. */
+  readonly name: string;
+  /** Projects of vitest.config.ts. */
+  readonly projects: readonly string[];
+  /** Runs only files whose path contains one of these. Empty = all files. */
+  readonly filters: readonly string[];
+  /** Ends a run that hangs. */
+  readonly minutesMax: number;
+  /** By default the project's own Node. */
+  readonly node?: string;
+}
+
+export function runTests({ name, projects, filters, minutesMax, node = "node" }: TestRun): RunResults {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "onceward-results-"));
+  const file = join(folder.path, "results.json");
+  const options = [...projects.map((project) => `--project=${project}`), `--outputFile=${file}`, "--passWithNoTests"];
+  const from = performance.now();
+  const args = ["node_modules/vitest/vitest.mjs", "run", ...options, ...filters];
+  const { ok, output } = run(node, args, { output: "inherit", minutesMax });
+  const seconds = Math.round((performance.now() - from) / 1000);
+  const { files, errors }: RunResults = existsSync(file)
+    ? JSON.parse(readFileSync(file, "utf8"))
+    : { files: [], errors: 0 };
+  const slowest = files.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_SHOWN);
+  const lines = slowest.map((one) => `${one.seconds.toFixed(1).padStart(7)} s  ${one.file}\n`);
+  process.stdout.write(`${output}${ok ? "ok    " : "FAILED"} ${name} (${seconds} s); the slowest files:\n`);
+  process.stdout.write(`${lines.join("")}\n`);
+  // A run that was killed or could not start has no failed test to count.
+  const isUnexplained = !ok && errors === 0 && files.every(({ failed }) => failed === 0);
+  return { files, errors: isUnexplained ? 1 : errors };
+}
+
+/** Each as `file > title`. A failed file is left out, because a failed hook also skips its tests. */
+export function unlistedSkips(runs: readonly RunResults[]): string[] {
+  const files = runs.flatMap((one) => one.files).filter(({ failed }) => failed === 0);
+  return files.flatMap(({ file, skipped }) => {
+    const allowed = ALLOWED_SKIPS.filter((skip) => file.startsWith(skip.file));
+    const unlisted = skipped.filter((title) => !allowed.some((skip) => skip.title.test(title)));
+    return unlisted.map((title) => `${file} > ${title}`);
+  });
+}
