@@ -112,7 +112,12 @@ const NOT_IN_USUAL = [
 const STEP_MINUTES_MAX = 30;
 
 const { values: flags, positionals: filters } = parseArgs({
-  options: { all: { type: "boolean" }, long: { type: "boolean" }, quick: { type: "boolean" }, only: { type: "string" } },
+  options: {
+    all: { type: "boolean" },
+    long: { type: "boolean" },
+    quick: { type: "boolean" },
+    only: { type: "string" },
+  },
   allowPositionals: true,
 });
 const runs: RunResults[] = [];

@@ -5,6 +5,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * 1"
 
 permissions:
   contents: read
@@ -36,3 +38,5 @@ jobs:
           go-version: "1.26"
           cache: false
       - run: .ci/run
+      - run: npm run test:long
+        if: github.event_name == 'schedule'

@@ -4,7 +4,7 @@
   <groupId>io.github.onceward</groupId>
   <artifactId>onceward-contract</artifactId>
   <version>1</version>
-  <description>Fetches the API diff tool for java.test.ts.</description>
+  <description>Fetches the API diff tool for java.ci.test.ts.</description>
 
   <dependencies>
     <dependency>
