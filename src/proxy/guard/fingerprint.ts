@@ -1,50 +1,34 @@
-import { createHash, type Hash } from "node:crypto";
+import { createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import type { BeginRequest__Output } from "../../api/gen/onceward/v1/BeginRequest.ts";
 import { FINGERPRINT_JSON_BYTES_MAX } from "../../base/limits.ts";
-import { sha256 } from "../../base/sha256.ts";
 import { canonicalJson } from "../../domain/canonical-json.ts";
 import { BoundaryFilter, countedType } from "./form-boundary.ts";
 
 type Fingerprint = BeginRequest__Output["fingerprint"];
 
-/** Takes in all that a request asks for: method, path, query, content type and body, piece by piece. */
+/** Hashes a request's method, path, query, content type and body. The result does not depend on how the body is split. */
 export class RequestDigest {
-  readonly #head: Buffer;
+  readonly #hash = createHash("sha256");
   readonly #form: BoundaryFilter | undefined;
-  /** The only piece so far: most bodies are one, and are hashed in one call. */
-  #first: Buffer | undefined;
-  #hash: Hash | undefined;
 
   constructor({ method, url, headers }: IncomingMessage) {
     const type = headers["content-type"] ?? "";
-    this.#head = Buffer.from(`${method} ${targetOf(url)}\n${countedType(type)}\n`, "latin1");
-    this.#form = BoundaryFilter.of(type);
+    this.#hash.update(`${method} ${targetOf(url)}\n${countedType(type)}\n`, "latin1");
+    this.#form = BoundaryFilter.of(type, this.#hash);
   }
 
-  update(piece: Buffer): void {
-    this.#add(this.#form?.take(piece) ?? piece);
+  update(piece: Buffer): this {
+    (this.#form ?? this.#hash).update(piece);
+    return this;
   }
 
-  #add(piece: Buffer): void {
-    if (this.#hash === undefined && this.#first === undefined) {
-      this.#first = piece;
-      return;
-    }
-    this.#hash ??= createHash("sha256")
-      .update(this.#head)
-      .update(this.#first ?? NOTHING);
-    this.#hash.update(piece);
-  }
-
-  /** Ends it. */
+  /** Call it once, after the last piece. */
   fingerprint(): Fingerprint {
-    if (this.#form !== undefined) this.#add(this.#form.end());
-    return payload(this.#hash?.digest() ?? sha256(Buffer.concat([this.#head, this.#first ?? NOTHING])));
+    this.#form?.end();
+    return payload(this.#hash.digest());
   }
 }
-
-const NOTHING = Buffer.alloc(0);
 
 /** A fingerprint that is equal for bodies that are equal as JSON. Any other body counts as it is. */
 export function jsonFingerprint({ method, url }: IncomingMessage, body: Buffer): Fingerprint {

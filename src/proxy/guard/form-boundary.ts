@@ -1,4 +1,5 @@
 /** A form that is sent again has another boundary, so it counts without, as in the middlewares of the clients. */
+import type { Hash } from "node:crypto";
 
 /** The media type of a form. */
 const FORM = /^\s*(multipart\/[^;\s]+)\s*;/i;
@@ -9,40 +10,37 @@ export function countedType(contentType: string): string {
   return FORM.exec(contentType)?.[1]?.toLowerCase() ?? contentType;
 }
 
-/** Takes the boundary out of a form's body while that comes. */
+/** Hashes a multipart body without its boundaries. */
 export class BoundaryFilter {
   readonly #delimiter: Buffer;
-  /** What may be the beginning of a delimiter. */
+  readonly #hash: Hash;
+  /** The last bytes, which may be the start of a delimiter. */
   #rest = Buffer.alloc(0);
 
-  private constructor(boundary: string) {
+  private constructor(boundary: string, hash: Hash) {
     this.#delimiter = Buffer.from(`--${boundary}`, "latin1");
+    this.#hash = hash;
   }
 
-  /** Undefined = the body is no form, and counts as it is. */
-  static of(contentType: string): BoundaryFilter | undefined {
+  /** Returns undefined if the body is not multipart. */
+  static of(contentType: string, hash: Hash): BoundaryFilter | undefined {
     const [, quoted, bare] = (FORM.test(contentType) && BOUNDARY.exec(contentType)) || [];
     const boundary = quoted ?? bare;
-    return boundary === undefined ? undefined : new BoundaryFilter(boundary);
+    return boundary === undefined ? undefined : new BoundaryFilter(boundary, hash);
   }
 
-  /** What counts of the body so far, and was not returned before. */
-  take(piece: Buffer): Buffer {
-    const counted: Buffer[] = [];
-    let left = Buffer.concat([this.#rest, piece]);
+  update(piece: Buffer): void {
+    let left = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
     for (let at = left.indexOf(this.#delimiter); at >= 0; at = left.indexOf(this.#delimiter)) {
-      counted.push(left.subarray(0, at), DASHES);
+      this.#hash.update(left.subarray(0, at + "--".length));
       left = left.subarray(at + this.#delimiter.length);
     }
     const sure = Math.max(left.length - this.#delimiter.length + 1, 0);
-    this.#rest = left.subarray(sure);
-    return Buffer.concat([...counted, left.subarray(0, sure)]);
+    this.#hash.update(left.subarray(0, sure));
+    this.#rest = Buffer.from(left.subarray(sure));
   }
 
-  /** What is left when the body has ended. */
-  end(): Buffer {
-    return this.#rest;
+  end(): void {
+    this.#hash.update(this.#rest);
   }
 }
-
-const DASHES = Buffer.from("--");

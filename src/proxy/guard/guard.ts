@@ -84,9 +84,7 @@ async function serveRoute(tools: GuardTools, exchange: Exchange, route: HttpRout
   if (typeof headerKey === "object") return refuse(exchange, headerKey);
   const scope = await stableScope(tools, request, route);
   if ("detail" in scope && isInHeader) return refuse(exchange, scope);
-  const digest = new RequestDigest(request);
-  const limits = { max: deps.settings.http.body_max, memory, onPiece: (piece: Buffer) => digest.update(piece) };
-  const body = await readGuardedBody(request, response, limits);
+  const body = await readGuardedBody(request, response, { max: deps.settings.http.body_max, memory });
   if (body === undefined) return;
   if (!Buffer.isBuffer(body)) return refuse(exchange, body);
   try {
@@ -99,7 +97,8 @@ async function serveRoute(tools: GuardTools, exchange: Exchange, route: HttpRout
     if (typeof key === "object") return refuse(exchange, key);
     if ("detail" in scope) return refuse(exchange, scope);
     await batch?.join();
-    const fingerprint = route.preset === "acp" ? jsonFingerprint(request, body) : digest.fingerprint();
+    const fingerprint =
+      route.preset === "acp" ? jsonFingerprint(request, body) : new RequestDigest(request).update(body).fingerprint();
     const caller = proxyCaller(deps, exchange);
     const begun = await beginRequest(deps, { request, route, scope, key, fingerprint }, caller);
     if ("error" in begun) refuse(exchange, problemOfError(begun.error));

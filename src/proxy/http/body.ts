@@ -67,8 +67,6 @@ interface BodyLimits {
   readonly memory: BodyMemory;
   /** Until when the body may wait for memory, on the monotonic clock. By default it does not wait. */
   readonly waitUntil?: number;
-  /** Called with each piece as it comes. It must not keep the piece. */
-  readonly onPiece: (piece: Buffer) => void;
 }
 
 /**
@@ -78,7 +76,7 @@ interface BodyLimits {
 export async function readGuardedBody(
   request: IncomingMessage,
   response: ServerResponse,
-  { max, memory, waitUntil = 0, onPiece }: BodyLimits,
+  { max, memory, waitUntil = 0 }: BodyLimits,
 ): Promise<Buffer | Problem | undefined> {
   if (request.destroyed) return undefined;
   if (!/^(chunked)?$/i.test(request.headers["transfer-encoding"]?.trim() ?? "")) return packed();
@@ -123,9 +121,10 @@ export async function readGuardedBody(
       }
     }
     if (whole === undefined) pieces.push(piece);
-    else piece.copy(whole, length - piece.length);
-    onPiece(piece);
-    if (whole !== undefined) freeIfUnshared(piece);
+    else {
+      piece.copy(whole, length - piece.length);
+      freeIfUnshared(piece);
+    }
   };
   const [onEnd, onClose] = [() => resolve(undefined), () => resolve("gone")];
   request.on("data", onData).on("end", onEnd).on("close", onClose);

@@ -70,7 +70,7 @@ export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<
   const { deps, memory } = intake;
   const { request, response, webhook } = exchange;
   const waitUntil = monotonicMs() + webhook.wait;
-  const limits = { max: webhookBodyMax(deps.settings.http, webhook), memory, waitUntil, onPiece: () => {} };
+  const limits = { max: webhookBodyMax(deps.settings.http, webhook), memory, waitUntil };
   const body = await readGuardedBody(request, response, limits);
   if (body === undefined) return;
   if ("name" in body) return deps.webhooks.count(webhook.path, rejectBody(deps, exchange, body));

@@ -11,7 +11,7 @@ it("a body that stands still gives its memory back to others, and one that is on
   const announcing = (length: string) => Object.assign(new PassThrough(), { headers: { "content-length": length } });
   const [still, slow] = [announcing("10"), announcing("5")];
   const read = (body: PassThrough) => {
-    const limits = { max: 10, memory, onPiece: () => {} };
+    const limits = { max: 10, memory };
     return readGuardedBody(body as unknown as IncomingMessage, {} as ServerResponse, limits);
   };
   const stopped = read(still);
@@ -29,7 +29,7 @@ it("a body that stands still gives its memory back to others, and one that is on
 
 it("a body that is packed for its way is refused, since the service would take it for the plain one", async () => {
   const request = Object.assign(new PassThrough(), { headers: { "transfer-encoding": "gzip, chunked" } });
-  const limits = { max: 10, memory: new BodyMemory(10), onPiece: () => {} };
+  const limits = { max: 10, memory: new BodyMemory(10) };
   const read = readGuardedBody(request.end("x") as unknown as IncomingMessage, {} as ServerResponse, limits);
   expect(await read).toMatchObject({ name: "bad_request" });
 });
