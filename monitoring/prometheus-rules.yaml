@@ -210,6 +210,14 @@ groups:
         annotations:
           summary: The HTTP proxy at {{ or $labels.pod $labels.instance }} rejects more than 1% of requests with 503
           description: "Console: Health. Command: `onceward info`. These requests were not executed. `unavailable`: the store is not responding (see `/readyz`), or http.body_memory is too small. `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM."
+      - alert: OncewardHttpConnectionsRejected
+        expr: sum by (namespace, pod, instance) (increase(onceward_http_rejected_connections_total[5m])) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: The HTTP proxy at {{ or $labels.pod $labels.instance }} has too many connections and rejects new ones
+          description: "Console: Health. Command: `onceward info`. Add sidecars, or raise the limit that the sidecar's log names: ONCEWARD_HTTP_CONNECTIONS_MAX or the limit of open files."
       - alert: OncewardHttpOutcomeUnknown
         expr: sum by (namespace, pod, instance) (increase(onceward_http_requests_total{onceward_http_answer=~"outcome_unknown"}[15m])) > 0
         for: 0m

@@ -1,6 +1,6 @@
 /** A plain reverse proxy without deduplication, for the upstream `host:port` in its argument. */
 import { Agent, createServer, request } from "node:http";
-import { AGENT_OPTIONS } from "../../src/proxy/http/upstream.ts";
+import { AGENT_OPTIONS } from "../../src/proxy/http/agent.ts";
 import { listenAndAnnounce } from "./announce.ts";
 
 const [host, port] = (process.argv[2] ?? "").split(":");

@@ -3,6 +3,7 @@ import { PROCESS, type RuleCase, webhooks } from "./rule-case.ts";
 const answered = (answer: string) => `onceward_http_requests_total{${PROCESS},onceward_http_answer="${answer}"}`;
 const labels = { instance: "a" };
 const listening = `onceward_http_listening{${PROCESS}}`;
+const rejected = `onceward_http_rejected_connections_total{${PROCESS}}`;
 const idle = { [`onceward_uptime_seconds{${PROCESS}}`]: "0+60x90", [listening]: "1x90", [answered("passed")]: "0x90" };
 
 /** When the alerts about the listener in front of a service fire and when they do not. */
@@ -18,6 +19,20 @@ export const HTTP_CASES: readonly RuleCase[] = [
     rule: "OncewardHttpUnavailable",
     story: "one request met a restart of the service",
     series: { [answered("service_unreachable")]: "0x10 1x20", [answered("carried_out")]: "0+600x30" },
+    at: "15m",
+    fires: [],
+  },
+  {
+    rule: "OncewardHttpConnectionsRejected",
+    story: "the proxy reaches its limit",
+    series: { [rejected]: "0x8 40x12" },
+    at: "10m",
+    fires: [{ labels, summary: "The HTTP proxy at a has too many connections and rejects new ones" }],
+  },
+  {
+    rule: "OncewardHttpConnectionsRejected",
+    story: "the rejections have stopped",
+    series: { [rejected]: "0x2 40x18" },
     at: "15m",
     fires: [],
   },

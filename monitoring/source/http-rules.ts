@@ -26,6 +26,18 @@ export const HTTP: readonly Rule[] = [
       "http.body_memory is too small. `service_unreachable`: nothing listens at ONCEWARD_HTTP_UPSTREAM.",
   },
   {
+    name: "OncewardHttpConnectionsRejected",
+    measure: `sum by (${SIDECAR}) (${increase("httpRejectedConnections", FIVE)})`,
+    comparison: ">",
+    threshold: 0,
+    lasts: "0m",
+    severity: "warning",
+    summary: `The HTTP proxy at ${SIDECAR_NAME} has too many connections and rejects new ones`,
+    remedy:
+      "Add sidecars, or raise the limit that the sidecar's log names: ONCEWARD_HTTP_CONNECTIONS_MAX or the limit " +
+      "of open files.",
+  },
+  {
     name: "OncewardHttpOutcomeUnknown",
     measure: `sum by (${SIDECAR}) (${increase("httpRequests", QUARTER, answers("outcome_unknown"))})`,
     comparison: ">",

@@ -219,6 +219,15 @@ const HTTP: readonly Panel[] = [
       query(`min(sum by (instance) (${rate("httpRequests", HERE)}) and ${IS_PROXY})`, "least busy proxy"),
     ],
   },
+  {
+    title: "HTTP proxy connections",
+    meaning: "Open connections of clients, and rejections per second at the limit.",
+    unit: "short",
+    queries: [
+      query(`max(${select("httpConnections", HERE)})`, "open, busiest proxy"),
+      query(`sum(${rate("httpRejectedConnections", HERE)})`, "rejected"),
+    ],
+  },
 ];
 
 const STORE: readonly Panel[] = [

@@ -34,6 +34,7 @@ export const RUNBOOKS: Readonly<Record<string, Runbook>> = {
   OncewardSentinelUnavailable: HEALTH,
   OncewardUnsafeFailover: HEALTH,
   OncewardHttpUnavailable: HEALTH,
+  OncewardHttpConnectionsRejected: HEALTH,
   OncewardHttpOutcomeUnknown: UNKNOWN,
   OncewardHttpNotRecorded: UNKNOWN,
   OncewardHttpInProgress: ["Records", "list --state in-progress"],

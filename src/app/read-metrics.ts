@@ -49,6 +49,8 @@ function readCalls({ counters, http, settings }: ServiceDeps) {
       value: counters.errors().get(reason) ?? 0,
     })),
     httpListening: single(settings.http_listen === "" ? 0 : 1),
+    httpConnections: single(http.connections),
+    httpRejectedConnections: single(http.rejectedConnections),
     httpRequests: (Object.keys(HTTP_ANSWERS) as HttpAnswer[]).map((answer) => ({
       attributes: { "onceward.http.answer": answer },
       value: http.countOf(answer),

@@ -1,5 +1,6 @@
 import { systemClock } from "../base/clock.ts";
-import { sleep } from "../base/wait.ts";
+import { WORK_MS_MAX } from "../base/limits.ts";
+import { sleep, within } from "../base/wait.ts";
 import type { Environment } from "../config/load.ts";
 import type { Settings } from "../config/settings.ts";
 import type { StoreKind } from "../config/store-setting.ts";
@@ -77,7 +78,7 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     // The gRPC server starts first, because others may call as soon as the ops server answers.
     const server = await startGrpcServer(deps, settings.listen);
     const callServers: Pick<RpcServer, "stop">[] = [server];
-    opened.push(async () => void (await Promise.all(callServers.map((one) => one.stop(settings.drain)))));
+    opened.push(() => stopServers(callServers, settings.drain));
     setSocketMode(settings.listen, settings.socket_mode);
     const web = await startWebServer(deps);
     if (web !== undefined) {
@@ -115,6 +116,14 @@ export async function startSidecar(settings: Settings, { logger, environment = {
     await closeAll();
     throw error;
   }
+}
+
+/** Time for the servers to record and close what they have aborted, ms. */
+const ABORT_MS_MAX = 1500;
+
+/** Each server limits its own wait. This bound holds even if one of them misses a connection or a task. */
+async function stopServers(servers: readonly Pick<RpcServer, "stop">[], drainMs: number): Promise<void> {
+  await within(Promise.all(servers.map((one) => one.stop(drainMs))), Math.max(drainMs, WORK_MS_MAX) + ABORT_MS_MAX);
 }
 
 /** Its code is loaded only for a proxy, a topic, or events whose source was removed from the settings. */

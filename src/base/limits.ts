@@ -60,3 +60,9 @@ export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The namespace of a request that names none. */
 export const DEFAULT_NAMESPACE = "default";
+
+/**
+ * How long HTTP requests that have a record may continue when the process stops, ms. The outcome of one that is aborted
+ * is unknown. Docker kills the process after ten seconds.
+ */
+export const WORK_MS_MAX = 8000;

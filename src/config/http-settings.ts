@@ -2,7 +2,7 @@ import { NAMESPACE_PATTERN } from "../base/limits.ts";
 import { parseScope } from "./http-scope.ts";
 import { inputSchema } from "./input-schema.ts";
 import { setting } from "./setting.ts";
-import { optionalListenAddress, path, size, upstreamAddress } from "./values.ts";
+import { integer, optionalListenAddress, path, size, upstreamAddress } from "./values.ts";
 
 const KIB = 1024;
 
@@ -19,6 +19,12 @@ export const HTTP_SETTINGS = {
     "",
     "Address of your service behind the proxy: host:port, such as 127.0.0.1:3000, or unix:/path. Optional " +
       "if every webhook has only `url` targets.",
+  ),
+  http_connections_max: setting(
+    integer({ min: 1, max: 1_000_000 }),
+    "16384",
+    "Maximum number of client connections to the HTTP proxy. Further ones are closed immediately. A low limit of " +
+      "open files reduces it.",
   ),
   http_scope: setting(
     inputSchema(parseScope, { list: true }),

@@ -1,18 +1,23 @@
 /** The listener in front of a service: webhooks, guarded requests, and all others on their way through. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { WORK_MS_MAX } from "../base/limits.ts";
 import { within } from "../base/wait.ts";
 import { variableName } from "../config/load.ts";
 import { listenWith } from "../server/listen.ts";
 import type { ServiceDeps } from "../service/context.ts";
+import { throttledWarnings } from "../telemetry/throttled-warnings.ts";
 import { openGuard } from "./guard/guard.ts";
 import { findRoute, findRouteForErrors, isGuarded, preflightKeyHeader } from "./guard/route.ts";
+import { Connections } from "./http/connections.ts";
+import { contain } from "./http/contain.ts";
 import { allowKeyHeader } from "./http/cors.ts";
 import { forward } from "./http/forward.ts";
 import { hasUnknownEnd, refuseMalformed } from "./http/malformed.ts";
 import { formatProblemsByRoute, sendProblem } from "./http/problem.ts";
 import { endServerSpanWith, startServerSpan } from "./http/trace.ts";
 import { mayUpgrade, passUpgrade } from "./http/upgrade.ts";
-import { Upstream, WORK_MS_MAX } from "./http/upstream.ts";
+import { Upstream } from "./http/upstream.ts";
 import { openObserver } from "./observe/observer.ts";
 import type { Reloaded } from "./reload.ts";
 import { openWebhooks } from "./webhooks/webhooks.ts";
@@ -21,11 +26,16 @@ import { openWebhooks } from "./webhooks/webhooks.ts";
 const IDLE_MS_MAX = 75_000;
 /** Longest head of a request that is taken, bytes: no shorter than that of any service behind. */
 const HEAD_BYTES_MAX = 256 * 1024;
+/** How long a client may take to send a request's headers, ms. Node checks it every 30 s. */
+const HEAD_MS_MAX = 60_000;
 
 const OPTIONS = {
-  ...{ keepAliveTimeout: IDLE_MS_MAX, maxHeaderSize: HEAD_BYTES_MAX },
-  // The service has its own say about these.
-  ...{ requestTimeout: 0, requireHostHeader: false },
+  keepAliveTimeout: IDLE_MS_MAX,
+  maxHeaderSize: HEAD_BYTES_MAX,
+  headersTimeout: HEAD_MS_MAX,
+  // The upstream decides how long an upload may take, and whether it needs a Host.
+  requestTimeout: 0,
+  requireHostHeader: false,
 };
 
 export interface GuardServer {
@@ -41,14 +51,15 @@ export interface GuardServer {
 export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> {
   const { settings, stopping, tracing } = deps;
   let { routes } = settings.http;
-  const upstream = new Upstream(settings.http_upstream);
+  const connections = new Connections(deps);
+  const upstream = new Upstream(settings.http_upstream, connections);
   const hasUpstream = settings.http_upstream !== "";
   const webhooks = openWebhooks(deps, upstream);
   const guard = openGuard(deps, upstream);
   const observer = openObserver(deps, upstream);
   const routeOf = (request: IncomingMessage) =>
     webhooks.pathOf(request) ?? (hasUpstream ? findRoute(routes, request)?.path : undefined);
-  const serve = (request: IncomingMessage, response: ServerResponse) => {
+  const dispatch = (request: IncomingMessage, response: ServerResponse) => {
     if (tracing.active && startServerSpan(tracing, request, routeOf)) endServerSpanWith(response);
     if (stopping.aborted) response.shouldKeepAlive = false;
     if (hasUnknownEnd(request) || webhooks.serve(request, response)) return;
@@ -66,14 +77,26 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
       else void forward(request, response, upstream, { editHeaders: (all) => allowKeyHeader(request, all, key) });
     }
   };
+  const warn = throttledWarnings(deps.logger);
+  function disconnect(this: ServerResponse | Socket, error: NodeJS.ErrnoException): void {
+    // An error of a system call only means that the client has gone.
+    if (error.syscall === undefined) warn("", { err: error }, "an HTTP request failed; closing its connection");
+    this.destroy();
+  }
+  const serve = (request: IncomingMessage, response: ServerResponse) =>
+    contain(response.on("error", disconnect), dispatch)(request, response);
   const mayChange = (request: IncomingMessage) =>
     hasUpstream && mayUpgrade(request) && !webhooks.handles(request) && !isGuarded(findRoute(routes, request), request);
   const server = createServer({ ...OPTIONS, shouldUpgradeCallback: mayChange }, serve);
   server.maxHeadersCount = 0;
-  server.on("upgrade", (request, socket, first) => {
+  server.on("connection", (socket) => connections.admitClient(socket));
+  const upgraded = new Set<Socket>();
+  server.on("upgrade", (request, _, first) => {
+    const { socket } = request;
+    upgraded.add(socket.on("error", disconnect).once("close", () => upgraded.delete(socket)));
     deps.http.count("passed");
     if (tracing.active) startServerSpan(tracing, request, routeOf);
-    passUpgrade(request, socket, upstream, first);
+    contain(socket, passUpgrade)(request, socket, upstream, first);
   });
   refuseMalformed(server, deps);
   formatProblemsByRoute(server, (request) =>
@@ -87,18 +110,28 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
     webhooks.replace(reloaded.webhooks);
   };
   const stop = async (drainMs: number) => {
-    await closeServer(server, upstream, drainMs);
+    await closeServer(server, { upstream, upgraded }, drainMs);
     await observer.close();
   };
   return { address, replace, stop };
 }
 
-/** What reaches the service once goes on to its end; all else has the configured time. */
-async function closeServer(server: Server, upstream: Upstream, drainMs: number): Promise<void> {
+interface Open {
+  readonly upstream: Upstream;
+  /** Connections that have changed their protocol. `closeAllConnections` does not know them. */
+  readonly upgraded: ReadonlySet<Socket>;
+}
+
+/** Requests that have a record get up to {@link WORK_MS_MAX}, and everything else `drainMs`. */
+async function closeServer(server: Server, { upstream, upgraded }: Open, drainMs: number): Promise<void> {
   const closed = new Promise((resolve) => server.close(resolve));
-  const done = Promise.all([upstream.settled(), within(closed, drainMs)]);
+  const closeUpgraded = () => {
+    for (const socket of upgraded) socket.destroy();
+  };
+  const done = Promise.all([upstream.settled(), within(closed, drainMs).then(closeUpgraded)]);
   await within(done, Math.max(drainMs, WORK_MS_MAX));
   server.closeAllConnections();
+  closeUpgraded();
   await closed;
   upstream.close();
 }

@@ -17,8 +17,12 @@ export const HTTP_ANSWERS = {
 
 export type HttpAnswer = keyof typeof HTTP_ANSWERS;
 
-/** Counts answers since the process started. */
+/** The proxy's counters, since the process started. */
 export class HttpAnswers {
+  /** Open connections of clients. */
+  connections = 0;
+  /** Connections, from clients or to the upstream, for which there was no room. */
+  rejectedConnections = 0;
   readonly #counts = new Map<HttpAnswer, number>();
 
   count(answer: HttpAnswer): void {

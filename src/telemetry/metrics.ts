@@ -90,6 +90,20 @@ export const METRICS = {
     meaning: "1 if the HTTP proxy is enabled (`http_listen`), otherwise 0.",
     attributes: [],
   },
+  httpConnections: {
+    name: "onceward.http.connections",
+    kind: "gauge",
+    unit: "{connection}",
+    meaning: "Open connections of clients to the HTTP proxy.",
+    attributes: [],
+  },
+  httpRejectedConnections: {
+    name: "onceward.http.rejected_connections",
+    kind: "counter",
+    unit: "{connection}",
+    meaning: "Connections that the HTTP proxy rejected at `http_connections_max` or the limit of open files.",
+    attributes: [],
+  },
   httpRequests: {
     name: "onceward.http.requests",
     kind: "counter",

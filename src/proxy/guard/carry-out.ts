@@ -1,12 +1,12 @@
 /** A guarded request on its way to the service, and what its answer means for the record. */
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingMessage, InformationEvent, ServerResponse } from "node:http";
 import type { TurnBatch } from "../../base/turn-batch.ts";
-import { within } from "../../base/wait.ts";
+import { runAfter, within } from "../../base/wait.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
 import type { GuardedAttempt } from "../../service/attempt.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import type { HttpAnswers } from "../../telemetry/http-answers.ts";
-import { passAnswer } from "../http/forward.ts";
+import { contain } from "../http/contain.ts";
 import { ATTEMPT_HEADER, endToEnd, TOKEN_HEADER, without } from "../http/headers.ts";
 import { endWith, passInformational } from "../http/pass-on.ts";
 import { withoutRetry } from "../http/presets.ts";
@@ -18,6 +18,8 @@ import { brokenOffResult, repeatsRequest, toHttpResult } from "./stored-answer.t
 
 /** How long a caller waits for the end of an answer because it cannot be recorded, ms. */
 const RECORDING_MS_MAX = 5000;
+/** How long an event stream is read after its client has left, ms. If it has not ended, its outcome is unknown. */
+const ABANDONED_STREAM_MS_MAX = 60_000;
 /** Statuses that say that nothing has happened. */
 const NOTHING_DONE: ReadonlySet<number> = new Set([401, 408, 425, 429]);
 const REPLACED: ReadonlySet<string> = new Set(["content-length", "expect", "trailer"]);
@@ -53,24 +55,17 @@ export async function carryOut(tools: ServiceTools, exchange: Exchange, work: Wo
 
 async function answerOnce(tools: ServiceTools, exchange: Exchange, work: Work): Promise<void> {
   const { response, answers } = exchange;
-  const { attempt, route } = work;
+  const { route } = work;
   const answer = await ask(tools, exchange, work);
   if ("error" in answer) return withoutAnswer(exchange, work, answer);
   const status = answer.statusCode ?? 502;
   const headers = endToEnd(answer.rawHeaders);
-  if (EVENTS.test(answer.headers["content-type"] ?? "") && status < 300) {
-    answers.count("streamed");
-    // It may never end, and what it says cannot be repeated.
-    void attempt.succeed(toHttpResult({ status, headers, body: undefined }));
-    passAnswer(answer, response);
-    if (response.closed) answer.destroy();
-    else response.once("close", () => answer.destroy());
-    return;
-  }
+  const isStream = EVENTS.test(answer.headers["content-type"] ?? "") && status < 300;
+  if (isStream) limitAbandonedStream(answer, response);
   const relay = new AnswerRelay(answer, response, {
     // A retry of a held key gets 409, which would hide this error from the SDK's caller.
     headers: endingOf(route, status) === "hold" ? withoutRetry(headers, route.preset) : headers,
-    keepMax: tools.deps.settings.result_inline,
+    keepMax: isStream ? 0 : tools.deps.settings.result_inline,
     // A client follows a redirect as soon as it has the headers, and the next hop needs this record.
     isBuffered: repeatsRequest(status),
   });
@@ -80,9 +75,22 @@ async function answerOnce(tools: ServiceTools, exchange: Exchange, work: Work): 
     return unknownEnd(exchange, work, `the ${status} response was incomplete`);
   }
   await tools.completes.join();
-  const recorded = await within(record(work, relayed), RECORDING_MS_MAX);
-  answers.count(recorded === true ? "carried_out" : "not_recorded");
+  const recorded = await within(record(work, isStream ? { ...relayed, body: undefined } : relayed), RECORDING_MS_MAX);
+  if (recorded === true) answers.count(isStream ? "streamed" : "carried_out");
+  else answers.count("not_recorded");
   relay.finish();
+}
+
+function limitAbandonedStream(answer: IncomingMessage, response: ServerResponse): void {
+  const limit = () => {
+    if (!answer.closed)
+      answer.once(
+        "close",
+        runAfter(ABANDONED_STREAM_MS_MAX, () => answer.destroy()),
+      );
+  };
+  if (response.closed) limit();
+  else response.once("close", limit);
 }
 
 /** Starts the call to the service; resolves when its answer begins. */
@@ -99,9 +107,10 @@ function ask(
   return new Promise((resolve) => {
     const outgoing = tryRequest(upstream, { method, path, headers, inbound: request });
     if ("sent" in outgoing) return resolve(outgoing);
-    outgoing.on("information", (information) => {
+    const onInformation = (information: InformationEvent) => {
       if (information.statusCode !== 100) passInformational(response, information);
-    });
+    };
+    outgoing.on("information", contain(response, onInformation));
     outgoing.once("response", resolve);
     outgoing.on("error", (error) => resolve({ sent: wasSent(error), error }));
     outgoing.once("close", () => resolve(NO_ANSWER));

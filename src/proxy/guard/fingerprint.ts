@@ -7,7 +7,7 @@ import { BoundaryFilter, countedType } from "./form-boundary.ts";
 
 type Fingerprint = BeginRequest__Output["fingerprint"];
 
-/** Hashes a request's method, path, query, content type and body. The result does not depend on how the body is split. */
+/** Hashes a request's method, path, query, content type and body. The body may be split in any way. */
 export class RequestDigest {
   readonly #hash = createHash("sha256");
   readonly #form: BoundaryFilter | undefined;

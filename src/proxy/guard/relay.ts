@@ -1,6 +1,14 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { runAfter } from "../../base/wait.ts";
+import { contain } from "../http/contain.ts";
 import { inPairs, type RawHeaders } from "../http/headers.ts";
-import { endWith, writeAnswerHead } from "../http/pass-on.ts";
+import { endWith, flushHead, writeAnswerHead } from "../http/pass-on.ts";
+
+/**
+ * How long the headers wait for the first byte of the body, ms. Many servers write the two separately, and until the
+ * headers are sent, a failure can still be reported as a 502.
+ */
+const HEAD_WAIT_MS = 20;
 
 /** The service's answer once it has ended, or broken off. */
 export interface RelayedAnswer {
@@ -59,7 +67,15 @@ export class AnswerRelay {
         const body = this.#kept && (this.#kept.length === 1 ? this.#kept[0] : Buffer.concat(this.#kept));
         resolve({ status, headers: this.#headers, body, length: this.#length, complete });
       };
-      this.#answer.on("data", (piece: Buffer) => this.#take(piece));
+      if (!this.#answer.complete && !this.#isBuffered)
+        runAfter(
+          HEAD_WAIT_MS,
+          contain(this.#response, () => this.#sendHead()),
+        );
+      this.#answer.on(
+        "data",
+        contain(this.#response, (piece: Buffer) => this.#take(piece)),
+      );
       this.#answer.once("end", end);
       this.#answer.once("error", end);
       this.#answer.once("close", end);
@@ -68,8 +84,12 @@ export class AnswerRelay {
 
   /** Sends the end, which the caller waits for. */
   finish(): void {
+    contain(this.#response, () => this.#sendEnd())();
+  }
+
+  #sendEnd(): void {
     const { rawTrailers } = this.#answer;
-    if (this.#response.closed) return;
+    if (this.#response.destroyed) return;
     this.#begin();
     if (rawTrailers.length > 0) this.#response.addTrailers(inPairs(rawTrailers));
     const [piece, ...more] = this.#unsent;
@@ -98,16 +118,23 @@ export class AnswerRelay {
   #sendSoon(): void {
     if (this.#isSendingSoon) return;
     this.#isSendingSoon = true;
-    setImmediate(() => {
+    const send = () => {
       this.#isSendingSoon = false;
       if (!this.#hasEnded) this.#send();
-    });
+    };
+    setImmediate(contain(this.#response, send));
+  }
+
+  #sendHead(): void {
+    if (this.#hasEnded || this.#response.destroyed) return;
+    this.#begin();
+    flushHead(this.#response);
   }
 
   #send(): void {
     const pieces = this.#unsent;
     this.#unsent = [];
-    if (this.#response.closed) return;
+    if (this.#response.destroyed) return;
     this.#begin();
     const isTaken = pieces.map((piece) => this.#response.write(piece)).every((taken) => taken);
     // What is kept takes its memory in any case: only a longer answer waits for its caller.

@@ -1,7 +1,8 @@
 /** The way of a request through the listener to the service, and of the answer back, while both are still coming. */
 import type { ClientRequest, IncomingMessage, ServerResponse } from "node:http";
+import { contain } from "./contain.ts";
 import { endToEnd, type RawHeaders, without } from "./headers.ts";
-import { passInformational, passOn, writeAnswerHead } from "./pass-on.ts";
+import { endAfterUpload, passInformational, passOn, TRAILER, writeAnswerHead } from "./pass-on.ts";
 import { type Problem, sendProblem } from "./problem.ts";
 import { NO_ANSWER, wasSent } from "./send.ts";
 import type { Upstream } from "./upstream.ts";
@@ -9,6 +10,12 @@ import type { Upstream } from "./upstream.ts";
 /** Methods that change nothing: where the caller leaves, the service may stop working on them. */
 const SAFE = /^(GET|HEAD|OPTIONS|TRACE)$/;
 const EXPECT: ReadonlySet<string> = new Set(["expect"]);
+
+/** Node's parser accepts a few requests that its client rejects. */
+export const INVALID_REQUEST: Problem = {
+  name: "bad_request",
+  detail: "The path or a header has an invalid character.",
+};
 
 export interface ForwardOptions {
   /** Path and query to ask the service for; the request's own if left out. */
@@ -43,9 +50,9 @@ export function forward(
   options: ForwardOptions = {},
 ): Promise<ForwardEnd> {
   return new Promise((resolve) => {
-    const outgoing = startRequest(request, upstream, options);
+    const outgoing = startRequest(response, upstream, options);
     if (outgoing === undefined) {
-      sendProblem(response, { name: "bad_request", detail: "The path or a header has an invalid character." });
+      sendProblem(response, INVALID_REQUEST);
       resolve({ status: undefined, complete: false, isSent: false });
       return;
     }
@@ -53,14 +60,21 @@ export function forward(
     const end = (isSent: boolean) => {
       resolve({ status: answer?.statusCode, headers: answer?.rawHeaders, complete: answer?.complete === true, isSent });
     };
-    outgoing.on("information", (information) => passInformational(response, information));
-    outgoing.on("response", (incoming: IncomingMessage) => {
+    const onResponse = (incoming: IncomingMessage) => {
       answer = incoming;
       incoming.once("close", () => end(true));
+      if (!request.complete) abortWithClient(request, outgoing);
       passAnswer(incoming, response, options.editHeaders?.(endToEnd(incoming.rawHeaders)));
-    });
+    };
+    outgoing.on(
+      "information",
+      contain(response, (information) => passInformational(response, information)),
+    );
+    outgoing.on("response", contain(response, onResponse));
     const fail = (error: NodeJS.ErrnoException) => {
-      if (answer === undefined) sendProblem(response, unreachable(error));
+      // A server that closes with an unread upload resets the connection after its response.
+      if (answer?.complete) return;
+      if (answer === undefined) sendProblem(response, noResponse(error));
       else response.destroy();
       end(wasSent(error));
     };
@@ -74,20 +88,33 @@ export function forward(
   });
 }
 
-function unreachable({ code }: NodeJS.ErrnoException): Problem {
-  const detail = `The upstream service did not respond (${code ?? "unknown"}). Check that it is running.`;
-  if (code === "ECONNRESET") return { name: "service_broke_off", detail, retry: "unknown" };
+/** The error for an unguarded request without a valid response. Only one that was never sent is safe to retry. */
+export function noResponse(error: NodeJS.ErrnoException): Problem {
+  const code = error.code ?? "unknown";
+  if (wasSent(error)) {
+    const detail = `The upstream service sent no valid response (${code}), so the outcome is unknown.`;
+    return { name: "service_broke_off", detail, retry: "unknown" };
+  }
+  const detail = `The upstream service did not respond (${code}). Check that it is running.`;
   return { name: "service_unreachable", detail };
 }
 
+/** Once its response has ended, a request emits no event if the client disconnects during the upload. */
+function abortWithClient(request: IncomingMessage, outgoing: ClientRequest): void {
+  const { socket } = request;
+  const abort = () => request.complete || outgoing.destroy();
+  socket.once("close", abort);
+  outgoing.once("close", () => socket.off("close", abort));
+}
+
 /** Starts to send; undefined = what was asked for cannot be written as a request. */
-function startRequest(
-  request: IncomingMessage,
-  upstream: Upstream,
-  { path = request.url ?? "/", body, onBody }: ForwardOptions,
-): ClientRequest | undefined {
+function startRequest(client: ServerResponse, upstream: Upstream, options: ForwardOptions): ClientRequest | undefined {
+  const { req: request } = client;
+  const { path = request.url ?? "/", body, onBody } = options;
   const { method = "GET", rawHeaders } = request;
-  const headers = endToEnd(rawHeaders);
+  // Node rejects `Trailer` unless the body is chunked.
+  const hasStrayTrailer = request.headers.trailer !== undefined && request.headers["transfer-encoding"] === undefined;
+  const headers = hasStrayTrailer ? without(endToEnd(rawHeaders), TRAILER) : endToEnd(rawHeaders);
   if (request.headers.host === undefined && request.httpVersionMinor === 0) headers.push("Host", upstream.host);
   const coding = request.headers["transfer-encoding"];
   const hasBody = coding !== undefined || Number(request.headers["content-length"] ?? 0) > 0;
@@ -108,7 +135,7 @@ function startRequest(
       headers.push("Content-Length", "0");
     const sent = hasBody ? headers : without(headers, EXPECT);
     const outgoing = upstream.request({ method, path, headers: sent, inbound: request });
-    if (hasBody) passOn(request, outgoing, onBody);
+    if (hasBody) passOn(request, outgoing, { client, onPiece: onBody });
     else outgoing.end();
     return outgoing;
   } catch {
@@ -117,23 +144,14 @@ function startRequest(
 }
 
 /** Streams an answer to the caller. One that cannot be passed on is read to its end. */
-export function passAnswer(answer: IncomingMessage, response: ServerResponse, headers?: RawHeaders): void {
+function passAnswer(answer: IncomingMessage, response: ServerResponse, headers?: RawHeaders): void {
   if (response.closed || response.headersSent) {
     answer.resume();
     return;
   }
-  try {
-    writeAnswerHead(response, answer, headers);
-  } catch {
-    answer.resume();
-    sendProblem(response, {
-      name: "service_broke_off",
-      detail: "The upstream response has an invalid header.",
-      retry: "unknown",
-    });
-    return;
-  }
-  passOn(answer, response);
+  writeAnswerHead(response, answer, headers);
+  const closesEarly = !response.shouldKeepAlive && !response.req.complete;
+  passOn(answer, response, { client: response, end: closesEarly ? () => endAfterUpload(response, true) : undefined });
 }
 
 /** The caller has gone. An answer without a length may never end. */

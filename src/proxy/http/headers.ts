@@ -37,6 +37,17 @@ export function without(raw: RawHeaders, names: ReadonlySet<string>): string[] {
   return raw.filter((_, n) => !names.has((raw[n - (n % 2)] ?? "").toLowerCase()));
 }
 
+/**
+ * Moves `Content-Length` to the end. Node decodes a `Content-Disposition` that follows it as UTF-8, which changes the
+ * bytes of a file name or throws.
+ */
+export function lengthLast(raw: RawHeaders): string[] {
+  const headers = [...raw];
+  const at = headers.findIndex((name, n) => n % 2 === 0 && /^content-length$/i.test(name));
+  if (at >= 0) headers.push(...headers.splice(at, 2));
+  return headers;
+}
+
 /** Names that `Connection` declares to be of this connection only. */
 function connectionOptions(raw: RawHeaders): ReadonlySet<string> {
   const values = raw.filter((_, n) => n % 2 === 1 && raw[n - 1]?.toLowerCase() === "connection");

@@ -1,10 +1,16 @@
 import type { ClientRequest, IncomingMessage, InformationEvent, ServerResponse } from "node:http";
-import { endToEnd, inPairs, type RawHeaders, without } from "./headers.ts";
+import { afterRunning } from "../../base/wait.ts";
+import { contain } from "./contain.ts";
+import { endToEnd, inPairs, lengthLast, type RawHeaders, without } from "./headers.ts";
 
 /** Longest piece that is copied to be sent together with the headers, bytes: a second buffer costs more than that. */
 const COPIED_BYTES_MAX = 16 * 1024;
 
-const TRAILER: ReadonlySet<string> = new Set(["trailer"]);
+/** How long a connection that is to be closed waits for the rest of an upload, ms. */
+const REST_MS_MAX = 1000;
+
+const NOTHING = Buffer.alloc(0);
+export const TRAILER: ReadonlySet<string> = new Set(["trailer"]);
 /** What Node takes for a reason phrase. */
 const REASON = /^[\t -~\x80-\xff]*$/;
 
@@ -20,10 +26,37 @@ export function writeAnswerHead(
   const { method, httpVersionMinor } = response.req;
   const hasBody = method !== "HEAD" && statusCode !== 204 && statusCode !== 304;
   const mayTrail = hasBody && httpVersionMinor > 0 && headers["transfer-encoding"] !== undefined;
-  const sent = mayTrail || headers.trailer === undefined ? [...kept] : without(kept, TRAILER);
+  const sent = mayTrail || headers.trailer === undefined ? kept : without(kept, TRAILER);
   response.sendDate = false;
   const reason = REASON.test(statusMessage) ? statusMessage : "";
-  response.writeHead(statusCode < 100 ? 502 : statusCode, reason, sent);
+  response.writeHead(statusCode < 100 ? 502 : statusCode, reason, lengthLast(sent));
+}
+
+/** Sends the headers without waiting for the body. `flushHeaders` would encode their bytes as UTF-8. */
+export function flushHead(to: ClientRequest | ServerResponse): void {
+  if (!to.writableEnded && !to.destroyed) to.write(NOTHING);
+}
+
+/**
+ * Ends a response that closes its connection while the client is still uploading. Closing immediately would reset the
+ * connection, and the client would not read the response.
+ * @param isPatient keeps waiting for as long as the upload makes progress
+ */
+export function endAfterUpload(response: ServerResponse, isPatient = false): void {
+  const { req: request } = response;
+  const end = () => void response.end();
+  const wait = () => {
+    const before = request.socket.bytesRead;
+    const check = () => (isPatient && request.socket.bytesRead > before ? wait() : end());
+    cancel = afterRunning(REST_MS_MAX, check);
+  };
+  let cancel = () => {};
+  if (request.complete || response.closed) end();
+  else {
+    request.once("end", end);
+    response.once("close", () => cancel());
+    wait();
+  }
 }
 
 /** Forwards a 1xx response. Early releases of Node 24 lack `writeInformation`: there only 100 is forwarded. */
@@ -42,32 +75,40 @@ export function endWith(to: ClientRequest | ServerResponse, piece: Buffer): void
   else to.end(piece);
 }
 
-/**
- * Hands a body and its trailers on, piece by piece, at the pace of whoever takes them. Where that one has gone the body
- * is read to its end.
- */
+interface PassOptions {
+  /** The response to the client, which fails if a piece cannot be written. */
+  readonly client: ServerResponse;
+  readonly onPiece?: ((piece: Buffer) => void) | undefined;
+  /** Replaces `to.end()`. */
+  readonly end?: (() => void) | undefined;
+}
+
+/** Forwards a body and its trailers at the receiver's pace. If the receiver is gone, the rest is discarded. */
 export function passOn(
   from: IncomingMessage,
   to: ClientRequest | ServerResponse,
-  onPiece?: (piece: Buffer) => void,
+  { client, onPiece, end }: PassOptions,
 ): void {
   let left = Number(from.headers["content-length"] ?? Number.POSITIVE_INFINITY);
-  const goOn = () => void from.resume();
-  from.on("data", (piece: Buffer) => {
+  const resume = () => void from.resume();
+  const onData = (piece: Buffer) => {
     onPiece?.(piece);
     left -= piece.length;
     if (to.destroyed) return;
-    if (left === 0) endWith(to, piece);
-    else if (!to.write(piece)) {
-      from.pause();
-      to.once("drain", goOn);
-    }
-  });
-  from.once("end", () => {
+    if (left === 0 && end === undefined) endWith(to, piece);
+    // Node stops emitting `drain` on a request once its response is complete, but still calls back.
+    else if (!to.write(piece, resume)) from.pause();
+  };
+  const onEnd = () => {
     if (to.writableEnded || to.destroyed) return;
     if (from.rawTrailers.length > 0) to.addTrailers(inPairs(from.rawTrailers));
-    to.end();
-  });
-  // A body that breaks off is not one that ends.
-  from.once("error", () => void to.destroy());
+    if (end === undefined) to.end();
+    else end();
+  };
+  from.on("data", contain(client, onData)).on("end", contain(client, onEnd));
+  // The receiver must not take an aborted body for a complete one.
+  from.on("error", () => void to.destroy());
+  to.on("close", resume);
+  // A body that came with the headers has been written by then, in the same packet.
+  setImmediate(contain(client, flushHead), to);
 }

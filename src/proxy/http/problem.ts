@@ -2,19 +2,17 @@
 import { randomUUID } from "node:crypto";
 import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
-import { runAfter } from "../../base/wait.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
 import type { HttpAnswer } from "../../telemetry/http-answers.ts";
 import { corsHeadersForError } from "./cors.ts";
 import type { RawHeaders } from "./headers.ts";
+import { endAfterUpload } from "./pass-on.ts";
 import { acpError, stripeError, withoutRetry } from "./presets.ts";
 import { serverSpanOf } from "./trace.ts";
 
 const DOCS = "https://github.com/onceward/onceward/blob/main/docs";
 /** Longest rest of a request's body that is read only to keep the connection, bytes. */
 const REST_BYTES_MAX = 64 * 1024;
-/** How long a longer one is thrown away, ms: who is cut off while it sends does not read why. */
-const REST_MS_MAX = 1000;
 
 /** Every reason for which the listener answers in place of the service. `retry`: the same request may succeed later. */
 export const PROBLEMS = {
@@ -150,9 +148,7 @@ export function sendProblem(response: ServerResponse, problem: Problem): void {
     return;
   }
   if (body !== "") response.write(body);
-  const end = () => void response.end();
-  request.once("end", end);
-  response.once("close", runAfter(REST_MS_MAX, end));
+  endAfterUpload(response);
 }
 
 /** Whether much may follow of a body, or nothing though it was announced. */

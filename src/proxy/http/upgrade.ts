@@ -1,10 +1,17 @@
 /** Connections that change their protocol, such as WebSockets. They pass: no answer of theirs could be repeated. */
-import type { IncomingMessage } from "node:http";
-import type { Duplex } from "node:stream";
+import { type IncomingMessage, STATUS_CODES } from "node:http";
+import type { Socket } from "node:net";
+import { contain } from "./contain.ts";
+import { INVALID_REQUEST, noResponse } from "./forward.ts";
 import { endToEnd, type RawHeaders } from "./headers.ts";
-import { problemResponse } from "./problem.ts";
+import { type Problem, problemResponse } from "./problem.ts";
+import { tryRequest } from "./send.ts";
 import { endServerSpan } from "./trace.ts";
 import type { Upstream } from "./upstream.ts";
+
+const CLOSE: RawHeaders = ["Connection", "close"];
+
+type Head = Pick<IncomingMessage, "statusCode" | "statusMessage" | "rawHeaders">;
 
 /**
  * Whether a request may change the protocol of its connection. Not to HTTP/2: whatever came then would pass unguarded.
@@ -16,47 +23,55 @@ export function mayUpgrade({ headers }: IncomingMessage): boolean {
 }
 
 /** Hands the request on, and then whatever is said on the connection. */
-export function passUpgrade(request: IncomingMessage, socket: Duplex, upstream: Upstream, first: Buffer): void {
+export function passUpgrade(request: IncomingMessage, socket: Socket, upstream: Upstream, first: Buffer): void {
   const { method = "GET", url: path = "/", rawHeaders, headers } = request;
-  const asked = ["Connection", "Upgrade", "Upgrade", headers.upgrade ?? ""];
-  const outgoing = upstream.request({ method, path, headers: [...endToEnd(rawHeaders), ...asked], inbound: request });
-  socket.on("error", () => outgoing.destroy());
+  let hasResponded = false;
+  // The span covers the handshake, because the connection can stay open for days.
+  const writeHead = (head: Head, more: RawHeaders) => {
+    hasResponded = true;
+    socket.write(headOf(head, more), "latin1");
+    endServerSpan(request, { status: head.statusCode, isComplete: true });
+  };
+  const fail = (problem: Problem) => {
+    if (!hasResponded) {
+      const { status, headers: own, text } = problemResponse(request, problem);
+      writeHead({ statusCode: status, statusMessage: STATUS_CODES[status], rawHeaders: [...own] }, CLOSE);
+      socket.write(text);
+    }
+    socket.destroySoon();
+  };
+  const sent = [...endToEnd(rawHeaders), "Connection", "Upgrade", "Upgrade", headers.upgrade ?? ""];
+  const outgoing = tryRequest(upstream, { method, path, headers: sent, inbound: request });
+  if ("sent" in outgoing) {
+    fail(INVALID_REQUEST);
+    return;
+  }
   socket.once("close", () => {
     endServerSpan(request, { status: undefined, isComplete: false });
     outgoing.destroy();
   });
-  // The span covers the handshake, because the connection can stay open for days.
-  const endSpan = (status: number | undefined) => endServerSpan(request, { status, isComplete: true });
-  outgoing.on("upgrade", (answer: IncomingMessage, service, firstBack) => {
-    const { upgrade = "" } = answer.headers;
-    socket.write(headOf(answer, ["Connection", "Upgrade", "Upgrade", upgrade]), "latin1");
-    endSpan(answer.statusCode);
+  const onUpgrade = (answer: IncomingMessage, service: Socket, firstBack: Buffer) => {
+    service.on("error", () => socket.destroy()).once("close", () => socket.destroySoon());
+    socket.once("close", () => service.destroy());
+    writeHead(answer, ["Connection", "Upgrade", "Upgrade", answer.headers.upgrade ?? ""]);
     if (firstBack.length > 0) socket.write(firstBack);
     if (first.length > 0) service.write(first);
-    service.on("error", () => socket.destroy()).once("close", () => socket.destroy());
-    socket.once("close", () => service.destroy());
     service.pipe(socket).pipe(service);
-  });
-  // The service may stay with HTTP. What then came on the connection would not be looked at, so it ends.
-  outgoing.on("response", (answer) => {
-    socket.write(headOf(answer, ["Connection", "close"]), "latin1");
-    endSpan(answer.statusCode);
-    answer.pipe(socket);
-  });
-  outgoing.on("error", () => {
-    const detail = "The upstream service did not respond. Check that it is running.";
-    const error = problemResponse(request, { name: "service_unreachable", detail });
-    const head = { statusCode: error.status, statusMessage: "Service Unavailable", rawHeaders: [...error.headers] };
-    socket.end(headOf(head, ["Connection", "close"]) + error.text, "latin1");
-    endSpan(error.status);
-  });
+  };
+  // The upstream may stay with HTTP. Further requests on the connection would not be guarded, so it is closed.
+  const onResponse = (answer: IncomingMessage) => {
+    writeHead(answer, CLOSE);
+    answer.once("close", () => socket.destroySoon()).pipe(socket);
+  };
+  outgoing.on("upgrade", contain(socket, onUpgrade)).on("response", contain(socket, onResponse));
+  outgoing.on(
+    "error",
+    contain(socket, (error) => fail(noResponse(error))),
+  );
   outgoing.end();
 }
 
-function headOf(
-  { statusCode, statusMessage, rawHeaders }: Pick<IncomingMessage, "statusCode" | "statusMessage" | "rawHeaders">,
-  more: RawHeaders,
-): string {
+function headOf({ statusCode, statusMessage, rawHeaders }: Head, more: RawHeaders): string {
   const headers = [...endToEnd(rawHeaders), ...more];
   const lines = headers.flatMap((name, n) => (n % 2 === 0 ? [`${name}: ${headers[n + 1]}\r\n`] : []));
   return `HTTP/1.1 ${statusCode} ${statusMessage}\r\n${lines.join("")}\r\n`;

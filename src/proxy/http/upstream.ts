@@ -1,24 +1,15 @@
 import { Agent, type ClientRequest, type ClientRequestArgs, type IncomingMessage, request } from "node:http";
+import { connect, type NetConnectOpts } from "node:net";
+import type { Duplex } from "node:stream";
 import { hostAndPort, socketPath } from "../../server/listen-address.ts";
 import type { SpanAttributes } from "../../telemetry/spans.ts";
-import type { RawHeaders } from "./headers.ts";
+import { AGENT_OPTIONS, readAfterFailedWrites } from "./agent.ts";
+import type { Connections } from "./connections.ts";
+import { lengthLast, type RawHeaders } from "./headers.ts";
 import { serverSpanOf, traceUpstreamCall } from "./trace.ts";
 
-/**
- * How long an idle connection to the service is used again, ms. Shorter than any server keeps one by default, since a
- * request that meets a connection's end has an unknown fate.
- */
-const IDLE_MS_MAX = 1000;
 /** Longest head of an answer that is taken, bytes. */
 const HEAD_BYTES_MAX = 256 * 1024;
-
-/**
- * How long requests that have a record may continue when the process stops, ms. The outcome of one that is aborted is
- * unknown. Docker kills the process after ten seconds.
- */
-export const WORK_MS_MAX = 8000;
-
-export const AGENT_OPTIONS = { keepAlive: true, maxFreeSockets: 1024, timeout: IDLE_MS_MAX } as const;
 
 /**
  * The default `Host` header and the request options for a server.
@@ -40,9 +31,36 @@ export interface ServiceRequest {
   readonly inbound?: IncomingMessage | undefined;
 }
 
+/** Opens a connection only if the proxy has room for it. */
+class UpstreamAgent extends Agent {
+  readonly #connections: Connections | undefined;
+
+  constructor(connections: Connections | undefined) {
+    super(AGENT_OPTIONS);
+    this.#connections = connections;
+  }
+
+  override createConnection(options: ClientRequestArgs, done?: (error: Error, socket: Duplex) => void) {
+    // With `Expect`, Node writes the headers in the socket's default encoding. UTF-8 would change their bytes.
+    const open = () => connect(options as NetConnectOpts).setDefaultEncoding("latin1");
+    const socket = this.#connections === undefined ? open() : this.#connections.openUpstream(open);
+    // Node passes no socket with an error either.
+    if (socket === undefined) done?.(NO_ROOM, undefined as never);
+    return socket;
+  }
+}
+
+const NO_ROOM = Object.assign(new Error("too many connections"), { code: "EMFILE", syscall: "connect" });
+
+/** An upstream that has rejected a request may never read the rest. One that has accepted it early still needs it. */
+function stopUploadIfRejected(this: ClientRequest, response: IncomingMessage): void {
+  if (this.writableFinished || (response.statusCode ?? 0) < 300) return;
+  response.once("end", () => this.writableFinished || this.destroy());
+}
+
 /** The service behind the listener, and the connections to it. */
 export class Upstream {
-  readonly #agent = new Agent(AGENT_OPTIONS);
+  readonly #agent: Agent;
   readonly #work = new Set<Promise<void>>();
   readonly #options: ClientRequestArgs;
   readonly #server: SpanAttributes;
@@ -50,7 +68,8 @@ export class Upstream {
   readonly host: string;
 
   /** @param address `host:port` or `unix:/path` */
-  constructor(address: string) {
+  constructor(address: string, connections?: Connections) {
+    this.#agent = readAfterFailedWrites(new UpstreamAgent(connections));
     const { host, options } = upstreamTarget(address);
     this.host = host;
     this.#options = { ...options, agent: this.#agent };
@@ -68,9 +87,11 @@ export class Upstream {
 
   #send({ method, path, headers }: ServiceRequest, signal: AbortSignal | undefined): ClientRequest {
     // Node copies the options three times, so each one counts.
-    const options: ClientRequestArgs = Object.assign({ method, path, headers }, this.#options);
+    const options: ClientRequestArgs = Object.assign({ method, path, headers: lengthLast(headers) }, this.#options);
     if (signal !== undefined) options.signal = signal;
-    return request(options);
+    const outgoing = request(options).on("response", stopUploadIfRejected);
+    outgoing.maxHeadersCount = 0; // by default, Node silently drops the headers after a fixed number
+    return outgoing;
   }
 
   /** Notes work that must come to its end, whether or not its caller waits for it. It never rejects. */

@@ -1,5 +1,6 @@
 /** Delivers the stored events of the configured sources: one worker per target, and the upkeep of each namespace. */
 import { isDeepStrictEqual } from "node:util";
+import { WORK_MS_MAX } from "../../base/limits.ts";
 import { within } from "../../base/wait.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
 import type { InboxQueue, InboxSource } from "../../domain/inbox/entry.ts";
@@ -7,7 +8,6 @@ import type { ServiceDeps } from "../../service/context.ts";
 import { deliveredTargets, type QueueHealth, type QueueWarning, type SourceSettings } from "../../service/inbox/hub.ts";
 import type { InboxStore } from "../../store/inbox-port.ts";
 import { throttledWarnings } from "../../telemetry/throttled-warnings.ts";
-import { WORK_MS_MAX } from "../http/upstream.ts";
 import { SecretFiles } from "../webhooks/secrets.ts";
 import { Endpoint } from "./endpoint.ts";
 import { type DispatchContext, type Route, routeOf } from "./request.ts";

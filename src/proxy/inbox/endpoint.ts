@@ -8,7 +8,8 @@ import { freeIfUnshared } from "../../base/free-buffer.ts";
 import { runAfter } from "../../base/wait.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
 import { showDuration } from "../../config/values.ts";
-import { AGENT_OPTIONS, type ServiceRequest, upstreamTarget } from "../http/upstream.ts";
+import { AGENT_OPTIONS, readAfterFailedWrites } from "../http/agent.ts";
+import { type ServiceRequest, upstreamTarget } from "../http/upstream.ts";
 import { wasTaken } from "../webhooks/deliver.ts";
 import { responseText } from "./response-text.ts";
 
@@ -49,7 +50,8 @@ export class Endpoint {
     const { host, options } = upstreamTarget(url ? `${url.hostname}:${url.port || (isTls ? 443 : 80)}` : upstream);
     this.host = url?.host ?? host;
     this.path = url && url.pathname + url.search;
-    this.#agent = isTls ? new HttpsAgent({ ...AGENT_OPTIONS, ca: target.certificates }) : new HttpAgent(AGENT_OPTIONS);
+    const agent = isTls ? new HttpsAgent({ ...AGENT_OPTIONS, ca: target.certificates }) : new HttpAgent(AGENT_OPTIONS);
+    this.#agent = readAfterFailedWrites(agent);
     this.#options = { ...options, agent: this.#agent, protocol: isTls ? "https:" : "http:" };
     this.#timeoutMs = target.timeout;
     this.#connectEvent = isTls ? "secureConnect" : "connect";

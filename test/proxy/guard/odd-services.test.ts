@@ -1,12 +1,9 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, expect, it } from "vitest";
 import { wasSent } from "../../../src/proxy/http/send.ts";
 import { type Guarded, openGuarded } from "../../support/guarded.ts";
-
-/** Longest that something is waited for, ms. */
-const BOUND = { timeout: 20_000 };
 
 let service: Server;
 let guard: Guarded;
@@ -58,17 +55,9 @@ it("a service that changes the protocol unasked has given no answer", async () =
   for (const headers of ["", GUARDED]) expect(await ask("1.1", headers)).toContain("#service-broke-off");
 });
 
-it("a stream of events ends where its caller left before it began", async () => {
-  pieces = [""];
-  const leaving = new AbortController();
-  const left = guard.post("/", "k", { signal: leaving.signal }).catch(() => "left");
-  await vi.waitUntil(() => connections.length === 1, BOUND);
-  leaving.abort();
-  await left;
-  const ended = vi.fn();
-  connections[0]?.once("close", ended);
-  connections[0]?.write("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\ndata: 1\r\n\r\n");
-  await vi.waitUntil(() => ended.mock.calls.length > 0, BOUND);
+it("a request without a key is not called retryable after an invalid response", async () => {
+  pieces = ["HTTP/1.1 201 Created\r\nX-Name: a\x01b\r\nContent-Length: 0\r\n\r\n"];
+  expect(await ask("1.1", "")).toMatch(/^HTTP\/1.1 502 .*#service-broke-off.*"retryable":false/s);
 });
 
 it("a request has not been sent where no connection came about", () => {

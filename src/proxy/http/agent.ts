@@ -1,0 +1,44 @@
+/** Pools of outgoing connections, on which a server may respond before it has read the whole request. */
+import type { Agent } from "node:http";
+import type { Duplex } from "node:stream";
+
+/**
+ * How long an idle connection is reused, ms. Shorter than any server keeps one by default, because the outcome of a
+ * request is unknown if the server closes the connection at that moment.
+ */
+const IDLE_MS_MAX = 1000;
+
+export const AGENT_OPTIONS = { keepAlive: true, maxFreeSockets: 1024, timeout: IDLE_MS_MAX } as const;
+
+/** The errors of a write to a connection that the server has closed. */
+const CLOSED: ReadonlySet<string | undefined> = new Set(["EPIPE", "ECONNRESET"]);
+
+type WriteCallback = (error?: NodeJS.ErrnoException | null) => void;
+
+/**
+ * Makes an agent's connections keep reading after the server has stopped accepting the request. Otherwise Node closes
+ * the socket at the failed write, and the 401 or 413 that has already arrived is lost. If no response has arrived,
+ * the read fails next.
+ */
+export function readAfterFailedWrites<Pool extends Agent>(agent: Pool): Pool {
+  const failed = new WeakSet<Duplex>();
+  const { createConnection, keepSocketAlive } = agent;
+  agent.keepSocketAlive = (socket) => !failed.has(socket) && keepSocketAlive.call(agent, socket);
+  agent.createConnection = (...args) => {
+    const socket = createConnection.apply(agent, args);
+    if (!socket) return socket;
+    const ignoringClose =
+      (done: WriteCallback): WriteCallback =>
+      (error) => {
+        if (!CLOSED.has(error?.code)) return done(error);
+        failed.add(socket);
+        done();
+      };
+    // These are the two methods that the stream API documents for implementing a Writable.
+    const { _write: write, _writev: writev } = socket;
+    socket._write = (chunk, encoding, done) => write.call(socket, chunk, encoding, ignoringClose(done));
+    socket._writev = (chunks, done) => writev?.call(socket, chunks, ignoringClose(done));
+    return socket;
+  };
+  return agent;
+}
