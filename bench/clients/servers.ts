@@ -1,4 +1,4 @@
-import { freePort } from "../../test/support/redis-server.ts";
+import { reservePort } from "../../test/support/ports.ts";
 import { ensureRedis, startRedis, startSidecar, untilServed } from "../support/servers.ts";
 import type { Workspace } from "../support/workspace.ts";
 
@@ -11,7 +11,7 @@ export interface Addresses {
 /** Starts one Redis, and one sidecar that keeps its records there. */
 export async function startServers(workspace: Workspace): Promise<Addresses & { readonly redisVersion: string }> {
   ensureRedis();
-  const port = await freePort();
+  const port = await reservePort();
   const redis = await startRedis(workspace, "redis", { port });
   const sidecar = await startSidecar(workspace, "sidecar", { store: `redis+unix://${redis.address}` });
   await untilServed("sidecar", sidecar.ops);

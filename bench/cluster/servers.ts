@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { Redis } from "ioredis";
+import { reservePort } from "../../test/support/ports.ts";
 import { CLUSTER_SLOTS } from "../../test/support/redis-cluster.ts";
 import { waitFor } from "../../test/support/redis-group.ts";
-import { freePort } from "../../test/support/redis-server.ts";
 import { type RedisServer, startRedis } from "../support/servers.ts";
 import type { Workspace } from "../support/workspace.ts";
 
@@ -17,7 +17,7 @@ export interface ThreeServers {
 export async function startShards(workspace: Workspace, name: string): Promise<ThreeServers> {
   const [servers, urls]: [RedisServer[], string[]] = [[], []];
   for (const shard of NAMES) {
-    const port = await freePort();
+    const port = await reservePort();
     servers.push(await startRedis(workspace, `${name}-${shard}`, { port }));
     urls.push(`${shard}=redis://127.0.0.1:${port}`);
   }
@@ -27,7 +27,7 @@ export async function startShards(workspace: Workspace, name: string): Promise<T
 export async function startCluster(workspace: Workspace, name: string): Promise<ThreeServers> {
   const nodes: { readonly server: RedisServer; readonly port: number; readonly busPort: number }[] = [];
   for (const node of NAMES) {
-    const [port, busPort] = [await freePort(), await freePort()];
+    const [port, busPort] = [await reservePort(), await reservePort()];
     const file = join(workspace.directory, `${name}-${node}-${port}.conf`);
     const more = ["--cluster-enabled", "yes", "--cluster-port", String(busPort), "--cluster-config-file", file];
     nodes.push({ server: await startRedis(workspace, `${name}-${node}`, { port, more }), port, busPort });

@@ -4,7 +4,7 @@ import { fetchJars } from "../../scripts/support/maven.ts";
 import { buildJava, JAVA_CLASS_PATH } from "../../test/queues/kafka/programs.ts";
 import { DATABASE, startDatabase } from "../../test/support/database.ts";
 import { KAFKA, startKafka } from "../../test/support/kafka.ts";
-import { freePort } from "../../test/support/redis-server.ts";
+import { reservePort } from "../../test/support/ports.ts";
 import { budgetTable, type Checked } from "../budgets.ts";
 import { describeMachine, machineLines } from "../machine.ts";
 import type { Options } from "../options.ts";
@@ -90,7 +90,7 @@ async function startServers(servers: AsyncDisposableStack, { workspace, progress
   await buildJava();
   progress.show("starting Kafka, PostgreSQL and the sidecars");
   const broker = servers.adopt(await startKafka(), (server) => server.stop());
-  const port = await freePort();
+  const port = await reservePort();
   servers.adopt(await startDatabase("postgres", port), (server) => server.stop());
   const redis = await startRedis(workspace, "redis");
   const sidecar = async (name: string, store: string) =>

@@ -20,8 +20,8 @@ import { ALLOWS_LINUX, EXCLUDES_LINUX } from "../injector/placements.ts";
 import { APP, INJECTED, pod } from "../injector/pods.ts";
 import { authority, CERTIFICATE, KEY } from "../support/certificates.ts";
 import { PASSWORD, PostgresServer, ROLE } from "../support/postgres-server.ts";
-import { freePort } from "../support/redis-server.ts";
 import "../support/seeded.ts";
+import { reservePort } from "../support/ports.ts";
 import { killAll } from "../support/sidecar.ts";
 import { anyChanges, type Change, withChanges } from "./support/any-values.ts";
 import { Cluster, SOON } from "./support/cluster.ts";
@@ -383,7 +383,7 @@ describe("the policy and the webhook make the same pods", () => {
 });
 
 it("the sidecars of both modes share records in the PostgreSQL that the guide shows", async () => {
-  const [ca, port] = [authority("ca"), await freePort()];
+  const [ca, port] = [authority("ca"), await reservePort()];
   const [identity, client] = [ca.issue("localhost"), ca.issue(ROLE)];
   const postgres = await PostgresServer.start({ port, settings: ["fsync = off"] });
   onTestFinished(() => postgres.remove());

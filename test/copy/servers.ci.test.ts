@@ -10,7 +10,7 @@ import { CopyError } from "../../src/store/copy/port.ts";
 import { Server } from "../../src/store/redis/copy/server.ts";
 import { authority } from "../support/certificates.ts";
 import { openClient } from "../support/grpc.ts";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import {
   backupFile,
   copy,
@@ -189,7 +189,7 @@ describe("the source of a copy", { timeout: 180_000 }, () => {
       const client = pair.replica.client();
       await pair.master.client().set("other", 1);
       await expect.poll(() => client.exists("other"), POLL).toBe(1);
-      await client.replicaof("127.0.0.1", await freePort());
+      await client.replicaof("127.0.0.1", await reservePort());
     }
     const missedAt = Date.now();
     await runEffects(sidecar, 1, "missed");
@@ -203,7 +203,7 @@ describe("the source of a copy", { timeout: 180_000 }, () => {
 });
 
 it("backs up, merges and moves over TLS with a client certificate", { timeout: 180_000 }, async () => {
-  const [directory, ca, port, file] = [folder(), authority("a CA"), await freePort(), backupFile()];
+  const [directory, ca, port, file] = [folder(), authority("a CA"), await reservePort(), backupFile()];
   const [host, user] = [ca.issue("localhost"), ca.issue("onceward")];
   const saved = (name: string, text: string) => {
     writeFileSync(`${directory}/${name}`, text);

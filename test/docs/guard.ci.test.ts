@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { createServer as createHttpServer } from "node:http";
-import { createServer } from "node:net";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { PROBLEMS } from "../../src/proxy/http/problem.ts";
+import { openService } from "../support/guarded.ts";
+import { reservePort } from "../support/ports.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { linesOf, page, ROOT, run } from "./followed.ts";
 
@@ -14,21 +14,12 @@ afterEach(async () => {
   await Promise.all(ended.map((child) => child.exitCode ?? new Promise((resolve) => child.once("close", resolve))));
 });
 
-/** A port that nobody listens on. */
-const freePort = () =>
-  new Promise<string>((resolve) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const { port } = server.address() as { port: number };
-      server.close(() => resolve(String(port)));
-    });
-  });
-
 it("a stranger comes from nothing to a replayed answer in five commands", async () => {
   const folder = freshFolder();
   const [install, service, sidecar, ...calls] = linesOf(text, "guard");
   expect([install, calls.length]).toEqual(["npm ci", 2]);
-  const ports = { "8080": await freePort(), "3000": await freePort() };
-  const here = (line = "") => line.replaceAll("8080", ports["8080"]).replaceAll("3000", ports["3000"]);
+  const ports: Record<string, number> = { 8080: await reservePort(), 3000: await reservePort() };
+  const here = (line = "") => line.replace(/8080|3000/g, (port) => String(ports[port]));
   const env = {
     ONCEWARD_STORE: `embedded:${folder.path}`,
     ONCEWARD_LISTEN: "127.0.0.1:0",
@@ -55,14 +46,12 @@ it("a stranger comes from nothing to a replayed answer in five commands", async 
 it("replays the response that an operator stores for a held key", { timeout: 120_000 }, async () => {
   const folder = freshFolder();
   onTestFinished(() => killAll().finally(folder.remove));
-  const port = await freePort();
-  const upstream = createHttpServer((_, response) => response.writeHead(500).end());
-  await new Promise<void>((resolve) => upstream.listen(Number(port), "127.0.0.1", resolve));
-  onTestFinished(() => void upstream.close());
+  const upstream = await openService((_, response) => response.writeHead(500).end());
+  onTestFinished(upstream.close);
   const { ready } = await startProcess({
     ONCEWARD_STORE: `embedded:${folder.path}`,
     ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
-    ONCEWARD_HTTP_UPSTREAM: `127.0.0.1:${port}`,
+    ONCEWARD_HTTP_UPSTREAM: upstream.address,
   });
   const shell = (command: string) => run("bash", ["-c", command], { ONCEWARD_ADDRESS: ready.listen });
   const headers = { authorization: "Bearer alice", "idempotency-key": "order-17" };

@@ -1,11 +1,13 @@
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { DatabaseSync } from "node:sqlite";
 import { json } from "node:stream/consumers";
 import { expect, it, onTestFinished } from "vitest";
 import { commandsOf } from "../simulation/operations/manual.ts";
+import { reservePort } from "../support/ports.ts";
 import { MAIN } from "../support/program.ts";
-import { freePort } from "../support/redis-server.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
 import { follow, page, run, sqlOf, statementsOf, stepsOf } from "./followed.ts";
@@ -21,7 +23,7 @@ it("enqueues an event and shows its gap with the page's settings", async () => {
   const [, settings = ""] = /<!-- tried: settings -->\n```yaml\n([\s\S]*?)```/.exec(PAGE) ?? [];
   const folder = freshFolder();
   onTestFinished(() => killAll().finally(folder.remove));
-  const unused = `127.0.0.1:${await freePort()}`;
+  const unused = `127.0.0.1:${await reservePort()}`;
   writeFileSync(`${folder.path}/inbox.yaml`, settings.replace("audit.example", unused));
   const sidecar = await startProcess({
     ...{ ONCEWARD_CONFIG: `${folder.path}/inbox.yaml`, ONCEWARD_STORE: `embedded:${folder.path}/store` },
@@ -35,8 +37,8 @@ it("enqueues an event and shows its gap with the page's settings", async () => {
 
 it("lists the dead letters of every source after a target's outage", { timeout: 180_000 }, async () => {
   const server = createServer((_, response) => response.writeHead(500).end());
-  const port = await freePort();
-  await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as AddressInfo;
   const folder = freshFolder();
   onTestFinished(() => void server.close());
   onTestFinished(() => killAll().finally(folder.remove));
@@ -74,8 +76,8 @@ async function startTarget() {
     if (headers["onceward-attempt"] === "1") response.destroy();
     else response.end(() => acknowledged++);
   });
-  const port = await freePort();
-  await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as AddressInfo;
   onTestFinished(() => void server.close());
   const state = () => ({ acknowledged, ...database.prepare("SELECT balance FROM accounts").get() });
   return { url: `http://127.0.0.1:${port}/events`, state };

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { expect, onTestFinished, vi } from "vitest";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { ROOT, run } from "./followed.ts";
 
@@ -19,7 +19,7 @@ export async function followQuickStart(text: string, name: string): Promise<numb
   const [, block = ""] = new RegExp(`<!-- tried: ${name} -->\\n\`\`\`sh\\n([\\s\\S]*?)\`\`\``).exec(text) ?? [];
   const folder = freshFolder();
   onTestFinished(folder.remove);
-  const ports: Record<string, number> = { 3000: await freePort(), 8080: await freePort() };
+  const ports: Record<string, number> = { 3000: await reservePort(), 8080: await reservePort() };
   const address = `unix:${folder.path}/grpc.sock`;
   const env = {
     ...{ ONCEWARD_LISTEN: address, ONCEWARD_ADDRESS: address, ONCEWARD_OPS_LISTEN: "127.0.0.1:0" },

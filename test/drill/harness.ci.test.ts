@@ -18,10 +18,11 @@ import { RUN_SCENARIO } from "../../src/drill/scenarios.ts";
 import { readClaim } from "../../src/proxy/webhooks/schemes.ts";
 import { onceward } from "../cli/process.ts";
 import { authority } from "../support/certificates.ts";
+import { reservePort } from "../support/ports.ts";
 import { MAIN } from "../support/program.ts";
 import { freshFolder, killAll, spawnSidecar } from "../support/sidecar.ts";
 import { SENDER_SECRETS, sendAs } from "../support/webhook-senders.ts";
-import { drillJson, reservePort, STUB, stubArguments } from "./run.ts";
+import { drillJson, STUB, stubArguments } from "./run.ts";
 
 const POLL = { timeout: 60_000 };
 const NEVER = new AbortController().signal;

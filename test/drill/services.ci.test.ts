@@ -11,11 +11,12 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Beside, startBeside } from "../cli/process.ts";
 import { linesOf, page, ROOT, run } from "../docs/followed.ts";
 import { DATABASE, type RunningDatabase, startDatabase } from "../support/database.ts";
+import { reservePort } from "../support/ports.ts";
 import { COMPILE_CACHE, MAIN } from "../support/program.ts";
-import { freePort, RedisServer } from "../support/redis-server.ts";
+import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { SENDER_SECRETS } from "../support/webhook-senders.ts";
-import { drillJson, PATIENT, reservePort } from "./run.ts";
+import { drillJson, PATIENT } from "./run.ts";
 
 const RUNS = Number(process.env.DRILL_RUNS ?? 1);
 const DRILL_MS_MAX = 400_000;
@@ -30,7 +31,7 @@ let pool: pg.Pool;
 let env: Record<string, string> & { PGPORT: string };
 
 beforeAll(async () => {
-  const port = await freePort();
+  const port = await reservePort();
   database = await startDatabase("postgres", port);
   redis = await RedisServer.start({ tcp: true });
   sidecar = await startBeside();

@@ -6,10 +6,10 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { StoreOpenError } from "../../src/store/port.ts";
 import { onceward } from "../cli/process.ts";
 import { authority } from "../support/certificates.ts";
+import { reservePort } from "../support/ports.ts";
 import { openPostgresAt } from "../support/postgres-harness.ts";
 import { PASSWORD, PostgresServer, ROLE, startPooler } from "../support/postgres-server.ts";
 import { killAll, startProcess } from "../support/sidecar.ts";
-import { openTcp } from "../support/tcp.ts";
 import { begin, effect, owned, POLL, server, serving, storeAt } from "./lab.ts";
 
 let db: PostgresServer;
@@ -129,7 +129,7 @@ describe("a login", () => {
   });
 
   it("uses TLS as libpq does", async () => {
-    const [ca, stranger, port] = [authority("ca"), authority("stranger"), await freePort()];
+    const [ca, stranger, port] = [authority("ca"), authority("stranger"), await reservePort()];
     const own = await server({ port, settings: ["fsync = off"] });
     const database = await own.newDatabase();
     const tcp = (options: string, host = "localhost") =>
@@ -212,9 +212,3 @@ describe("a login", () => {
     expect(store.status().reason).toMatch(/no SCRAM login with channel binding/);
   });
 });
-
-async function freePort(): Promise<number> {
-  const listener = await openTcp("");
-  await listener.stop();
-  return listener.port;
-}

@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { freePort } from "../support/redis-server.ts";
+import { reservePort } from "../support/ports.ts";
 
 const PAGE = readFileSync(new URL("../../docs/proxies.md", import.meta.url), "utf8");
 /** Where the tests' tools are linked. */
@@ -79,7 +79,7 @@ function placed(config: string, port: number, sidecars: readonly Place[]): strin
 
 export async function startProxy(name: ProxyName, sidecars: readonly Place[]): Promise<ProxyProgram> {
   const folder = mkdtempSync(join(tmpdir(), "onceward-proxy-"));
-  const port = await freePort();
+  const port = await reservePort();
   const { command, adapt = (config) => config } = PROGRAMS[name];
   const file = join(folder, "config.yaml");
   writeFileSync(file, adapt(placed(codeOf(name), port, sidecars), folder));

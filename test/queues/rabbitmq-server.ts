@@ -5,7 +5,7 @@ import { globSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import amqp from "amqplib";
 import { rabbitmqFolder } from "../../scripts/support/brokers.ts";
-import { freePorts } from "../support/kafka.ts";
+import { reservePort } from "../support/ports.ts";
 import { freshFolder, spawnSidecar } from "../support/sidecar.ts";
 import type { DrillMessage } from "./drill.ts";
 import { kill, whenReady } from "./lab.ts";
@@ -20,7 +20,9 @@ async function spawnServer(home: string) {
   const root = await rabbitmqFolder();
   const find = (pattern: string) => join(root, globSync(pattern, { cwd: root })[0] ?? pattern);
   const erts = find("usr/lib/erlang/erts-*/bin");
-  const [port, epmdPort, nodePort] = await freePorts(3);
+  const port = await reservePort();
+  const epmdPort = await reservePort();
+  const nodePort = await reservePort();
   const cookie = randomUUID();
   mkdirSync(join(home, "bin"));
   symlinkSync(join(erts, "erlexec"), join(home, "bin/erl")); // Debian's own `erl` only works when it is installed.

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type SendMessageCommandInput, SQS } from "@aws-sdk/client-sqs";
 import { ELASTICMQ } from "../../scripts/support/brokers.ts";
 import { jarsClassPath } from "../../scripts/support/maven.ts";
-import { freePorts } from "../support/kafka.ts";
+import { reservePort } from "../support/ports.ts";
 import { freshFolder, spawnSidecar } from "../support/sidecar.ts";
 import type { DrillMessage } from "./drill.ts";
 import { kill, whenReady } from "./lab.ts";
@@ -33,7 +33,7 @@ export function envelope(Message: string, attributes: Record<string, string> = {
 
 export async function startSqs() {
   const folder = freshFolder();
-  const [port] = await freePorts(1);
+  const port = await reservePort();
   const settings = join(folder.path, "elasticmq.conf");
   writeFileSync(
     settings,

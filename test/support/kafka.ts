@@ -1,9 +1,10 @@
-/** A private single-node Kafka broker: its own folder, ports that the system picks, stopped by its pid. */
+/** A private single-node Kafka broker: its own folder, reserved ports, stopped by its pid. */
 import { writeFileSync } from "node:fs";
-import { type AddressInfo, connect, createServer } from "node:net";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { jarsClassPath } from "../../scripts/support/maven.ts";
+import { reservePort } from "./ports.ts";
 import { freshFolder, spawnSidecar } from "./sidecar.ts";
 
 export const KAFKA = "org.apache.kafka:kafka_2.13:4.1.2";
@@ -15,15 +16,6 @@ export interface RunningKafka {
   /** host:port */
   readonly address: string;
   stop(): Promise<void>;
-}
-
-/** Kafka must know its ports in advance. All stay open until each is chosen, so that they differ. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  await Promise.all(servers.map((server) => new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }
 
 function settingsOf(folder: string, address: string, controller: string): string {
@@ -58,7 +50,8 @@ function isListening(address: string): Promise<boolean> {
 /** Resolves once the broker serves requests. */
 export async function startKafka(): Promise<RunningKafka> {
   const folder = freshFolder();
-  const [address = "", controller = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const address = `127.0.0.1:${await reservePort()}`;
+  const controller = `127.0.0.1:${await reservePort()}`;
   const settings = join(folder.path, "kafka.properties");
   writeFileSync(settings, settingsOf(folder.path, address, controller));
   const java = (...args: string[]) => spawnSidecar({}, ["java", ...JVM, "-cp", jarsClassPath(KAFKA), ...args]);

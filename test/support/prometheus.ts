@@ -6,7 +6,7 @@ import { delimiter, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { stringify } from "yaml";
-import { freePort } from "./redis-server.ts";
+import { reservePort } from "./ports.ts";
 import { freshFolder } from "./sidecar.ts";
 
 /** Where `npm run test:all` puts links to the two programs. */
@@ -42,7 +42,7 @@ export interface PrometheusServer {
 /** Starts one that scrapes those addresses every second, and resolves once it answers. */
 export async function startPrometheus(targets: readonly string[], rules: string): Promise<PrometheusServer> {
   const folder = freshFolder();
-  const address = `127.0.0.1:${await freePort()}`;
+  const address = `127.0.0.1:${await reservePort()}`;
   const config = {
     global: { scrape_interval: "1s", evaluation_interval: "1s" },
     rule_files: [rules],

@@ -1,5 +1,6 @@
 /** A real Redis Cluster on loopback. Kill, restart and freeze its nodes with the methods of `RedisServer`. */
 import type { Redis } from "ioredis";
+import { reservePort } from "./ports.ts";
 import { FAIL_AFTER_MS_DEFAULT, type GroupOptions, responsive, ServerGroup, waitFor } from "./redis-group.ts";
 import { type RedisServer, TESTED_VERSION } from "./redis-server.ts";
 
@@ -13,7 +14,6 @@ export interface ClusterOptions extends GroupOptions {
 export const CLUSTER_SLOTS = 16_384;
 /** Redis 6.2 has no `cluster-port` and always uses this offset for its bus. */
 const BUS_PORT_OFFSET = 10_000;
-const PORT_MAX = 65_535;
 const KEYS_PER_MIGRATE = 1000;
 const MIGRATE_TIMEOUT_MS = 30_000;
 
@@ -152,9 +152,8 @@ export class RedisCluster {
   async #startNode(): Promise<RedisServer> {
     const { failAfterMs = FAIL_AFTER_MS_DEFAULT, version = TESTED_VERSION } = this.group.options;
     const hasFixedBus = version === "redis-6.2";
-    let port = await this.group.newPort();
-    while (hasFixedBus && port + BUS_PORT_OFFSET > PORT_MAX) port = await this.group.newPort();
-    const busPort = hasFixedBus ? port + BUS_PORT_OFFSET : await this.group.newPort();
+    const port = await reservePort();
+    const busPort = hasFixedBus ? port + BUS_PORT_OFFSET : await reservePort();
     const node = await this.group.startNode(port, [
       "cluster-enabled yes",
       ...(hasFixedBus ? [] : [`cluster-port ${busPort}`]),

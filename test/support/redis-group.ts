@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import type { RedisVersion } from "../../scripts/support/redis-versions.ts";
 import { authority } from "./certificates.ts";
-import { freePort, RedisServer } from "./redis-server.ts";
+import { RedisServer } from "./redis-server.ts";
 
 export interface GroupOptions {
   /** Password of the default user on the data nodes. */
@@ -56,7 +56,6 @@ export class ServerGroup {
   readonly #directory: string;
   readonly #passwords = new Map<RedisServer, string | undefined>();
   readonly #clients = new Map<RedisServer, Redis>();
-  readonly #ports = new Set<number>();
 
   private constructor(options: GroupOptions, directory: string) {
     this.options = options;
@@ -92,14 +91,6 @@ export class ServerGroup {
     const defaultLogin = password === undefined ? "" : `:${encodeURIComponent(password)}@`;
     const login = acl === undefined ? defaultLogin : `${ACL_USER.username}:${ACL_USER.password}@`;
     return `${tls ? "rediss" : "redis"}-${kind}://${login}`;
-  }
-
-  /** A free port that no other server of the group was given. */
-  async newPort(): Promise<number> {
-    const port = await freePort();
-    if (this.#ports.has(port)) return this.newPort();
-    this.#ports.add(port);
-    return port;
   }
 
   /** Starts a master or replica. */

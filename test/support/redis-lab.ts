@@ -5,6 +5,7 @@ import type { IdempotencyStore } from "../../src/store/port.ts";
 import { openRedisStore, type RedisStoreOptions } from "../../src/store/redis/open.ts";
 import { ACCEPT_LOSS_KEY, HEADER_KEY } from "../../src/store/redis/scripts/keys.ts";
 import type { Harness } from "../conformance/harness.ts";
+import { reservePort } from "./ports.ts";
 import { RedisProxy } from "./proxy.ts";
 import { type GroupOptions, ServerGroup } from "./redis-group.ts";
 import { storeOptions } from "./redis-harness.ts";
@@ -39,8 +40,8 @@ export function redisLab() {
     replicated: async (replicas: number, options: GroupOptions = {}) => {
       const group = await ServerGroup.create(options);
       atEnd(group, () => group.remove());
-      const master = await group.startNode(await group.newPort(), []);
-      const startReplica = async () => group.startNode(await group.newPort(), [`replicaof 127.0.0.1 ${master.port}`]);
+      const master = await group.startNode(await reservePort(), []);
+      const startReplica = async () => group.startNode(await reservePort(), [`replicaof 127.0.0.1 ${master.port}`]);
       const started = await Promise.all(Array.from({ length: replicas }, startReplica));
       await group.replicated(master, replicas);
       return { group, master, replicas: started, startReplica };

@@ -1,5 +1,6 @@
 /** A real master with replicas and three sentinels on loopback. Kill, restart and freeze them through `RedisServer`. */
 import type { Redis } from "ioredis";
+import { reservePort } from "./ports.ts";
 import { FAIL_AFTER_MS_DEFAULT, type GroupOptions, responsive, ServerGroup, waitFor } from "./redis-group.ts";
 import type { RedisServer } from "./redis-server.ts";
 
@@ -92,14 +93,14 @@ export class RedisSentinel {
   async #create(options: SentinelOptions): Promise<void> {
     const { replicas = 1, failAfterMs = FAIL_AFTER_MS_DEFAULT, password, sentinelPassword } = options;
     const { group } = this;
-    const master = await group.startNode(await group.newPort(), []);
+    const master = await group.startNode(await reservePort(), []);
     this.nodes.push(master);
     for (let n = 0; n < replicas; n++) {
-      this.nodes.push(await group.startNode(await group.newPort(), [`replicaof 127.0.0.1 ${master.port}`]));
+      this.nodes.push(await group.startNode(await reservePort(), [`replicaof 127.0.0.1 ${master.port}`]));
     }
     await group.replicated(master, replicas); // a sentinel looks for new replicas only every 10 s
     const peers: { id: string; port: number }[] = [];
-    for (let n = 1; n <= SENTINELS; n++) peers.push({ id: String(n).repeat(40), port: await group.newPort() });
+    for (let n = 1; n <= SENTINELS; n++) peers.push({ id: String(n).repeat(40), port: await reservePort() });
     for (const self of peers) {
       const others = peers.filter((peer) => peer !== self);
       const lines = [

@@ -2,11 +2,11 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type RedisVersion, redisProgram, toRedisVersion } from "../../scripts/support/redis-versions.ts";
+import { reservePort } from "./ports.ts";
 
 /** Where `npm test` puts a link to redis-server, where the machine has none of its own. */
 const TOOLS = fileURLToPath(new URL("../../node_modules/.bin", import.meta.url));
@@ -22,7 +22,7 @@ export const TESTED_VERSION = process.env.TEST_REDIS ? toRedisVersion(process.en
 export interface RedisServerOptions {
   /** Further arguments, such as `--appendonly yes`. Without any, nothing is persisted. */
   readonly args?: readonly string[];
-  /** Also listens on a free port of 127.0.0.1. */
+  /** Also listens on a reserved port of 127.0.0.1. */
   readonly tcp?: boolean;
   /** Listens on this port of 127.0.0.1. */
   readonly port?: number;
@@ -66,7 +66,7 @@ export class RedisServer {
   /** Starts one, and resolves once it accepts connections. */
   static async start(options: RedisServerOptions = {}): Promise<RedisServer> {
     const directory = await mkdtemp(join(tmpdir(), "onceward-redis-"));
-    const port = options.tcp === true ? await freePort() : options.port;
+    const port = options.tcp === true ? await reservePort() : options.port;
     const server = new RedisServer(directory, port, options);
     if (options.config !== undefined) await writeFile(join(directory, CONFIG_FILE), `${options.config.join("\n")}\n`);
     await server.restart().catch(async (error: unknown) => {
@@ -175,15 +175,4 @@ async function ready(child: ChildProcess): Promise<void> {
       resolve();
     });
   });
-}
-
-/** A port that nobody listens on at this moment. */
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const address = server.address();
-  server.close();
-  await once(server, "close");
-  if (address === null || typeof address === "string") throw new Error("no port");
-  return address.port;
 }

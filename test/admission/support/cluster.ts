@@ -10,7 +10,7 @@ import { vi } from "vitest";
 import { CONTROL_PLANE_PROGRAMS, HELM_3, HELM_4 } from "../../../scripts/support/kubernetes.ts";
 import { Charts, type Ended, type Manifest } from "../../chart/support/helm.ts";
 import { CERTIFICATE, KEY } from "../../support/certificates.ts";
-import { freePort } from "../../support/redis-server.ts";
+import { reservePort } from "../../support/ports.ts";
 import { type SidecarProcess, spawnSidecar } from "../../support/sidecar.ts";
 
 export const SOON = { timeout: 80_000, interval: 100 };
@@ -32,8 +32,8 @@ export class Cluster {
   #server = "";
 
   async start(): Promise<void> {
-    const [etcd, peer] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
-    const port = await freePort();
+    const [etcd, peer] = [`http://127.0.0.1:${await reservePort()}`, `http://127.0.0.1:${await reservePort()}`];
+    const port = await reservePort();
     this.#server = `https://127.0.0.1:${port}`;
     this.#run("etcd", {
       ...{ "data-dir": join(this.folder, "etcd"), "listen-client-urls": etcd, "advertise-client-urls": etcd },

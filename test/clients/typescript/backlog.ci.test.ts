@@ -6,7 +6,7 @@ import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from "v
 import { Backlog, backlogOf, type Task } from "../../../clients/typescript/src/backlog.ts";
 import { Fatal, OncewardError, openOnceward, Retryable } from "../../../clients/typescript/src/index.ts";
 import { SECOND } from "../../support/commands.ts";
-import { freePort } from "../../support/redis-server.ts";
+import { reservePort } from "../../support/ports.ts";
 import { anAddress, openLab, stateOf } from "./lab.ts";
 
 const lab = await openLab();
@@ -104,7 +104,7 @@ it("stays held if the caller chose the attempt id, since its effect may have run
 });
 
 it("keeps no entry for a Begin that had no connection", async () => {
-  const client = open(`127.0.0.1:${await freePort()}`);
+  const client = open(`127.0.0.1:${await reservePort()}`);
   const add = vi.spyOn(backlogOf(client)!, "add");
   const cause = { message: expect.stringContaining("No connection") };
   // A last try that runs into the deadline does not show whether it was sent.

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { openOnceward } from "../../../clients/typescript/src/index.ts";
 import { exampleOf, page } from "../../docs/followed.ts";
-import { freePort } from "../../support/redis-server.ts";
+import { reservePort } from "../../support/ports.ts";
 import { freshFolder, killAll, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
 
 const ENTRANCE = new URL("../../../clients/typescript/src/index.ts", import.meta.url).href;
@@ -11,7 +11,7 @@ const ENTRANCE = new URL("../../../clients/typescript/src/index.ts", import.meta
 const folder = freshFolder();
 let sidecar: RunningSidecar;
 beforeAll(async () => {
-  const targets = { audit: { url: `http://127.0.0.1:${await freePort()}/`, sign: "none" } };
+  const targets = { audit: { url: `http://127.0.0.1:${await reservePort()}/`, sign: "none" } };
   const file = `${folder.path}/onceward.yaml`;
   writeFileSync(file, JSON.stringify({ topics: [{ name: "orders", targets: ["audit"] }], targets }));
   sidecar = await startProcess({ ONCEWARD_STORE: `embedded:${folder.path}/store`, ONCEWARD_CONFIG: file });

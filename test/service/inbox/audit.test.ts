@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
 import { onceward } from "../../cli/process.ts";
-import { freePort } from "../../support/redis-server.ts";
+import { reservePort } from "../../support/ports.ts";
 import { startSecured, TOKENS } from "../../support/secured.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 import { POLL } from "./lab.ts";
@@ -10,7 +10,7 @@ it("logs the verified credential of an inbox action next to the actor that its c
   const folder = freshFolder();
   onTestFinished(folder.remove);
   const file = `${folder.path}/onceward.yaml`;
-  const targets = { a: { url: `http://127.0.0.1:${await freePort()}/`, sign: "none" } };
+  const targets = { a: { url: `http://127.0.0.1:${await reservePort()}/`, sign: "none" } };
   writeFileSync(file, JSON.stringify({ topics: [{ name: "orders", targets: ["a"] }], targets }));
   const sidecar = await startSecured({ server: "none", env: { ONCEWARD_CONFIG: file } });
   onTestFinished(() => sidecar.stop());

@@ -9,8 +9,8 @@ import { durationMs } from "../../../src/base/units.ts";
 import type { RedisFiles } from "../../../src/store/redis-client/files.ts";
 import type { Logger } from "../../../src/telemetry/logger.ts";
 import { authority } from "../../support/certificates.ts";
+import { reservePort } from "../../support/ports.ts";
 import { redisLab, SOON } from "../../support/redis-lab.ts";
-import { freePort } from "../../support/redis-server.ts";
 
 const lab = redisLab();
 const BRIEF = durationMs(1500);
@@ -30,7 +30,7 @@ afterAll(() => rm(folder, { recursive: true }));
 
 /** A Redis that speaks TLS only, and its port. */
 async function secured(wantsClients: "yes" | "no") {
-  const port = await freePort();
+  const port = await reservePort();
   const files = [
     "--tls-cert-file",
     file("server"),

@@ -6,8 +6,8 @@ import { describe, expect, it, vi } from "vitest";
 import { durationMs } from "../../../src/base/units.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import type { Logger } from "../../../src/telemetry/logger.ts";
+import { reservePort } from "../../support/ports.ts";
 import { live, redisLab, SOON } from "../../support/redis-lab.ts";
-import { freePort } from "../../support/redis-server.ts";
 import { StrangeRedis } from "../../support/strange-redis.ts";
 import { subjectOf } from "../../support/subject.ts";
 
@@ -128,7 +128,7 @@ describe("a Redis that wants no password", () => {
 
 describe("an address where no Redis is", () => {
   it("is reported with its name, and served once there is one", async () => {
-    const port = await freePort();
+    const port = await reservePort();
     const nobody = await opened(`redis://127.0.0.1:${port}`);
     const reason = `nothing is listening at 127.0.0.1:${port} (ECONNREFUSED): start Redis, or fix ONCEWARD_STORE`;
     await isNotServed(nobody, reason, "ECONNREFUSED");
@@ -143,7 +143,7 @@ describe("an address where no Redis is", () => {
   });
 
   it("is reported where its name is unknown", async () => {
-    const port = await freePort();
+    const port = await reservePort();
     // As the system's resolver says it, which nobody is asked for here.
     const unknown = Object.assign(new Error("getaddrinfo ENOTFOUND localhost"), {
       code: "ENOTFOUND",
@@ -214,7 +214,7 @@ describe("a replica", () => {
 describe("a replica that has lost its master", () => {
   it("is left for whatever stands at its address by then", async () => {
     const master = await lab.server();
-    const args = ["--replicaof", "127.0.0.1", String(await freePort()), "--replica-serve-stale-data", "no"];
+    const args = ["--replicaof", "127.0.0.1", String(await reservePort()), "--replica-serve-stale-data", "no"];
     const proxy = await lab.proxy(await lab.server({ args }));
     const replica = await opened(proxy.url());
     const reason = "it is a replica that has lost its master (MASTERDOWN): set ONCEWARD_STORE to the master";

@@ -6,10 +6,11 @@ import { parseDurability } from "../../../src/config/redis/durability.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import type { RedisStoreOptions } from "../../../src/store/redis/open.ts";
 import { SentinelMaster } from "../../../src/store/redis-client/sentinel/master.ts";
+import { reservePort } from "../../support/ports.ts";
 import { documentedAcl, documentedSentinelAcl } from "../../support/redis-acl.ts";
 import { live, redisLab, SOON } from "../../support/redis-lab.ts";
 import type { RedisSentinel } from "../../support/redis-sentinel.ts";
-import { freePort, type RedisServer } from "../../support/redis-server.ts";
+import type { RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
@@ -93,7 +94,7 @@ describe("a store behind Sentinel", () => {
     const sentinel = await lab.sentinel();
     const outdated = await lab.server({
       tcp: true,
-      config: [`sentinel monitor payments 127.0.0.1 ${await freePort()} 2`],
+      config: [`sentinel monitor payments 127.0.0.1 ${await reservePort()} 2`],
       args: ["--sentinel"],
     });
     const master = await sentinel.failover();
@@ -163,7 +164,7 @@ describe("a mistake in a Sentinel URL", () => {
   it("gets an error that names the fix", async () => {
     const sentinel = await lab.sentinel({ replicas: 0 });
     const [master, first] = [(await sentinel.master()).port, sentinel.sentinels[0]?.port];
-    const closed = await freePort();
+    const closed = await reservePort();
     const mistakes = [
       [sentinel.url(0, "paymnts"), "no master named paymnts (it monitors payments): correct the master name"],
       [`redis-sentinel://127.0.0.1:${closed}/payments`, "no sentinel can be reached"],
@@ -176,7 +177,7 @@ describe("a mistake in a Sentinel URL", () => {
   });
 
   it("names an announced address that cannot be reached, which the address map then fixes", async () => {
-    const [master, announced] = [await lab.server({ tcp: true }), `127.0.0.1:${await freePort()}`];
+    const [master, announced] = [await lab.server({ tcp: true }), `127.0.0.1:${await reservePort()}`];
     const config = [`sentinel monitor payments ${announced.replace(":", " ")} 1`];
     const sentinel = await lab.server({ tcp: true, config, args: ["--sentinel"] });
     const url = `redis-sentinel://127.0.0.1:${sentinel.port}/payments`;

@@ -6,10 +6,11 @@ import { parseAddressMap } from "../../../../src/config/redis/address-map.ts";
 import type { RedisStoreOptions } from "../../../../src/store/redis/open.ts";
 import { silentLogger } from "../../../../src/telemetry/logger.ts";
 import { TestQueue } from "../../../support/inbox-queue.ts";
+import { reservePort } from "../../../support/ports.ts";
 import { documentedAcl } from "../../../support/redis-acl.ts";
 import type { RedisCluster } from "../../../support/redis-cluster.ts";
 import { redisLab, SOON } from "../../../support/redis-lab.ts";
-import { freePort, type RedisServer } from "../../../support/redis-server.ts";
+import type { RedisServer } from "../../../support/redis-server.ts";
 import { allServed, fillLanes, openStore, startCluster } from "./lab.ts";
 
 const lab = redisLab();
@@ -66,7 +67,7 @@ describe("credentials", () => {
 
 describe("announced addresses", () => {
   it("are named if they cannot be reached, and work through the address map", async () => {
-    const announced = await freePort();
+    const announced = await reservePort();
     const cluster = await startCluster({ masters: 1, config: ["cluster-announce-ip 127.0.0.1"] });
     const node = firstNode(cluster);
     await cluster.client(node).config("SET", "cluster-announce-port", String(announced));
@@ -178,8 +179,8 @@ describe("a cluster", () => {
   });
 
   it("is served as soon as it is created, and warns once per problem", async () => {
-    const port = await freePort();
-    const config = ["cluster-enabled yes", `cluster-port ${await freePort()}`];
+    const port = await reservePort();
+    const config = ["cluster-enabled yes", `cluster-port ${await reservePort()}`];
     const store = await expectReason(`redis-cluster://127.0.0.1:${port}`, `nothing is listening at 127.0.0.1:${port}`);
     const server = await lab.server({ port, config });
     await expect.poll(() => store.status().reason, SOON).toContain("redis-cli --cluster create");

@@ -1,0 +1,30 @@
+/** For a server that cannot listen on port 0 or a Unix socket, and for an address at which nothing listens. */
+import { once } from "node:events";
+import { createServer } from "node:net";
+
+/** Linux picks ports from 32768 up. These are lower, and so are their Redis Cluster bus ports, 10000 higher. */
+const FIRST_PORT = 11_000;
+const PORT_COUNT = 10_000;
+
+/** Processes start far apart, so that a port is rarely reused soon after its owner has exited. */
+let next = process.pid * 101;
+
+/**
+ * Returns a port of 127.0.0.1 that belongs to this process until it exits, whether or not its server is running. The
+ * reservation is an abstract Unix socket, which the kernel gives to one process at a time and releases at its exit.
+ */
+export async function reservePort(): Promise<number> {
+  for (let tried = 0; tried < PORT_COUNT; tried++) {
+    const port = FIRST_PORT + (next++ % PORT_COUNT);
+    try {
+      await once(createServer().listen(`\0onceward-test-port-${port}`).unref(), "listening");
+      const probe = createServer().listen(port, "127.0.0.1"); // an unrelated program may be using it
+      await once(probe, "listening");
+      await once(probe.close(), "close");
+      return port;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+    }
+  }
+  throw new Error(`all ${PORT_COUNT} ports from ${FIRST_PORT} are in use`);
+}
