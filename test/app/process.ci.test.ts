@@ -112,12 +112,7 @@ describe("a sidecar that is told to stop", () => {
     const sidecar = await startProcess({ ...env, ONCEWARD_DRAIN: "300ms" });
     await openCall(clientOf(sidecar));
     sidecar.signal("SIGTERM");
-    let end: unknown;
-    void sidecar.exited.then((exit) => {
-      end = exit;
-    });
-    await vi.waitUntil(() => end !== undefined, { timeout: 300 + 15_000 });
-    expect(end).toEqual(GOOD_END);
+    expect(await sidecar.exited).toEqual(GOOD_END);
   });
 
   it("has kept every attempt it answered in the middle of a burst", async () => {

@@ -121,7 +121,7 @@ describe("a sidecar whose Redis goes away while it serves", () => {
 
   it("answers UNAVAILABLE within the caller's deadline when Redis hangs, too", async () => {
     const server = await redis();
-    const sidecar = await start(server.url());
+    const sidecar = await start(server.url(), { ONCEWARD_REDIS_COMMAND_TIMEOUT: "1s" });
     await saysServing(sidecar, true);
     server.hold();
     for (const refusal of await everythingUnavailable()) expect(refusal).toMatchObject(UNAVAILABLE);

@@ -70,7 +70,7 @@ describe("the embedded store behind the wire", () => {
     expect((await client.renew(held)).outcome).toBe("RENEWED");
     expect((await client.checkpoint({ ...held, name: "half", data: Buffer.from([1]) })).outcome).toBe("SAVED");
     expect((await client.complete({ ...held, kind: "RETRYABLE", retryAfterMs: 1 })).outcome).toBe("STORED");
-    await vi.waitUntil(async () => (await client.begin({ address: at, attemptId: "2" })).outcome === "STARTED");
+    await expect.poll(async () => (await client.begin({ address: at, attemptId: "2" })).outcome).toBe("STARTED");
     const { attempt } = await client.begin({ address: at, attemptId: "2" });
     expect(attempt).toMatchObject({ resumed: true, number: 2, checkpoint: { name: "half", data: Buffer.from([1]) } });
     const result = { body: Buffer.from("done"), metadata: { a: "1" }, contentType: "text/plain", reference: "" };

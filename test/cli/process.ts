@@ -8,6 +8,7 @@ import { startSidecar } from "../../src/app/sidecar.ts";
 import { readSettings } from "../../src/config/load.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
 import { COMPILE_CACHE, MAIN } from "../support/program.ts";
+import { LONG_TIMEOUTS } from "../support/sidecar.ts";
 
 export interface Ended {
   readonly code: number | null;
@@ -58,6 +59,7 @@ type Answer = any;
 export async function startBeside(environment: Readonly<Record<string, string>> = {}): Promise<Beside> {
   const directory = mkdtempSync(join(tmpdir(), "onceward-cli-"));
   const { settings } = await readSettings({
+    ...LONG_TIMEOUTS,
     ONCEWARD_LISTEN: "127.0.0.1:0",
     ONCEWARD_OPS_LISTEN: "127.0.0.1:0",
     ONCEWARD_STORE: `embedded:${directory}`,

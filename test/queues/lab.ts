@@ -1,9 +1,9 @@
 /** What every test of a queue consumer needs besides a broker: a sidecar, a PostgreSQL table and consumer processes. */
 import { join } from "node:path";
 import pg from "pg";
-import { vi } from "vitest";
 import { SCHEMA } from "../../clients/typescript/src/index.ts";
 import { DATABASE, startDatabase } from "../support/database.ts";
+import { eventually } from "../support/eventually.ts";
 import { freshFolder, type SidecarProcess, spawnSidecar, startProcess } from "../support/sidecar.ts";
 import { openTcp } from "../support/tcp.ts";
 
@@ -26,10 +26,7 @@ export interface Consumer extends SidecarProcess {
 
 export type Lab = Awaited<ReturnType<typeof openLab>>;
 
-/** Polls until `check` passes. The limit is generous, because the machine may be busy. */
-export function eventually<T>(check: () => T | Promise<T>, timeout = 80_000): Promise<T> {
-  return vi.waitFor(check, { timeout, interval: 100 });
-}
+export { eventually };
 
 /** `settings` are those of the sidecar. The table `orders` has no unique key, so that a duplicate shows. */
 export async function openLab(settings: Env = {}) {

@@ -83,6 +83,14 @@ const ENVIRONMENT = {
   ONCEWARD_OPS_LISTEN: "127.0.0.1:0",
 };
 
+/** The defaults are too short for a busy machine. A test that waits for one of these timeouts sets it. */
+export const LONG_TIMEOUTS = {
+  ONCEWARD_REDIS_COMMAND_TIMEOUT: "10s",
+  ONCEWARD_REDIS_CONNECT_TIMEOUT: "10s",
+  ONCEWARD_LEASE_NODE_TIMEOUT: "2s",
+  ONCEWARD_POSTGRES_TIMEOUT: "30s",
+};
+
 const running = new Set<ChildProcess>();
 // A test that fails may not come to killing them.
 process.once("exit", () => {
@@ -130,12 +138,12 @@ export function spawnSidecar(
   };
 }
 
-/** The same, when it is ready; rejects when it ends before. `before` lines of others may come first, as npm's do. */
+/** Starts a sidecar with {@link LONG_TIMEOUTS}, and resolves when it is ready. Rejects if it exits first. */
 export async function startProcess(
   env: Readonly<Record<string, string>>,
   commandLine?: readonly [string, ...string[]],
 ): Promise<RunningSidecar> {
-  const sidecar = spawnSidecar(env, commandLine);
+  const sidecar = spawnSidecar({ ...LONG_TIMEOUTS, ...env }, commandLine);
   const line = await Promise.race([firstJson(sidecar), sidecar.exited.then(() => undefined)]);
   if (line === undefined) throw new Error(`the sidecar ended: ${sidecar.stdout()}${sidecar.stderr()}`);
   return { ...sidecar, ready: JSON.parse(line) };

@@ -9,7 +9,7 @@ import { loadSettings } from "../../src/config/load.ts";
 import type { WebhookScheme } from "../../src/config/webhook-secret.ts";
 import { parseYaml } from "../../src/config/yaml.ts";
 import { openLogger } from "../../src/telemetry/logger.ts";
-import { freshFolder, startProcess } from "./sidecar.ts";
+import { freshFolder, LONG_TIMEOUTS, startProcess } from "./sidecar.ts";
 import { SENDER_SECRETS, type Sent, sendAs } from "./webhook-senders.ts";
 
 interface Received {
@@ -78,6 +78,7 @@ export async function openWebhookLab(
   writeFileSync(file, JSON.stringify({ store: `embedded:${folder.path}/store`, ...settings, webhooks: entries }));
   const secrets = Object.entries(SENDER_SECRETS).map(([scheme, secret]) => [scheme.toUpperCase(), secret]);
   const environment = {
+    ...LONG_TIMEOUTS,
     ...Object.fromEntries(secrets),
     ...env,
     ONCEWARD_CONFIG: file,

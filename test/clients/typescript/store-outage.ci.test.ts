@@ -15,7 +15,8 @@ let first: Onceward;
 let second: Onceward;
 beforeAll(async () => {
   redis = await RedisServer.start();
-  const start = async () => (await startProcess({ ONCEWARD_STORE: redis.url() })).ready.listen;
+  const env = { ONCEWARD_STORE: redis.url(), ONCEWARD_REDIS_COMMAND_TIMEOUT: "1s" };
+  const start = async () => (await startProcess(env)).ready.listen;
   const address = await start();
   withoutRetries = openClient(address);
   [first, second] = [openOnceward({ address }), openOnceward({ address: await start() })];

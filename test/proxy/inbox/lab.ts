@@ -5,7 +5,7 @@ import { createServer, type IncomingMessage, type RequestListener, type ServerRe
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, type TestContext, vi } from "vitest";
+import { afterAll, beforeAll, describe, type TestContext } from "vitest";
 import { compose, openLeases } from "../../../src/app/compose.ts";
 import { openStore } from "../../../src/app/stores.ts";
 import { uniqueId } from "../../../src/base/random.ts";
@@ -19,8 +19,9 @@ import { startGuardServer } from "../../../src/proxy/listener.ts";
 import { retentionOf, type ServiceDeps } from "../../../src/service/context.ts";
 import { openLogger } from "../../../src/telemetry/logger.ts";
 import type { Identity } from "../../support/certificates.ts";
+import { eventually } from "../../support/eventually.ts";
 import { RedisServer } from "../../support/redis-server.ts";
-import { freshFolder } from "../../support/sidecar.ts";
+import { freshFolder, LONG_TIMEOUTS } from "../../support/sidecar.ts";
 import { sendNow } from "../../support/webhook-lab.ts";
 import { SENDER_SECRETS, type Sent } from "../../support/webhook-senders.ts";
 
@@ -41,10 +42,7 @@ interface Received extends Pick<IncomingMessage, "method" | "url" | "headers"> {
   readonly id: string;
 }
 
-/** Polls until `check` stops throwing. */
-export function eventually<T>(check: () => T | Promise<T>): Promise<T> {
-  return vi.waitFor(check, { timeout: 60_000, interval: 20 });
-}
+export { eventually };
 
 /** A server that records requests. `respond` returns a status, or undefined if it handles the response itself. */
 export async function openReceiver({ onTestFinished }: Cleanup, tls?: Identity) {
@@ -130,7 +128,7 @@ export async function post(address: string, { headers, body }: Sent, path = PATH
 }
 
 async function startInProcess(environment: Readonly<Record<string, string>>, logged: Section[], options: LabOptions) {
-  const { settings } = loadSettings(environment, parseYaml);
+  const { settings } = loadSettings({ ...LONG_TIMEOUTS, ...environment }, parseYaml);
   const logger = openLogger({ level: "info", out: { write: (line) => void logged.push(JSON.parse(line)) } });
   const [store, stopping] = [await (options.openStore ?? openStore)(settings, logger), new AbortController()];
   const leases = await openLeases(settings, { store, logger });

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { connect } from "node:http2";
 import type * as grpc from "@grpc/grpc-js";
 import fc from "fast-check";
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { allRpcs, anyText, EVERYWHERE, requestWith, textsOf } from "../../support/any-text.ts";
 import { type Client, openClient, trailerBytesOf } from "../../support/grpc.ts";
 import { bytesField } from "../../support/protobuf.ts";
@@ -50,7 +50,7 @@ it("a header that is no text is not printed, and its call is answered", async ()
   const [answered] = await once(call, "response");
   session.destroy();
   expect(answered[":status"]).toBe(200);
-  await vi.waitUntil(() => sidecar.stdout().includes("metadata entry authorization"), ANSWER_MS_MAX);
+  await expect.poll(sidecar.stdout).toContain("metadata entry authorization");
   expect(sidecar.stdout() + sidecar.stderr()).not.toContain("secret");
 });
 

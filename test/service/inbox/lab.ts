@@ -10,7 +10,7 @@ import { parseYaml } from "../../../src/config/yaml.ts";
 import { openLogger } from "../../../src/telemetry/logger.ts";
 import { openReceiver } from "../../proxy/inbox/lab.ts";
 import { RedisServer } from "../../support/redis-server.ts";
-import { freshFolder } from "../../support/sidecar.ts";
+import { freshFolder, LONG_TIMEOUTS } from "../../support/sidecar.ts";
 import { SENDER_SECRETS, type Sent } from "../../support/webhook-senders.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -143,6 +143,7 @@ async function start(config: InboxConfig, { namespace, folder, store, service, l
   };
   writeFileSync(file, JSON.stringify(settings));
   const environment = {
+    ...LONG_TIMEOUTS,
     ...{ ONCEWARD_CONFIG: file, ONCEWARD_STORE: store },
     ...{ ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0", ONCEWARD_WEB_LISTEN: "127.0.0.1:0" },
     ...(webhook && { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: service }),

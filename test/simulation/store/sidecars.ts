@@ -5,9 +5,12 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { freshFolder, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
+import { freshFolder, LONG_TIMEOUTS, type RunningSidecar, startProcess } from "../../support/sidecar.ts";
 import { Link } from "../system/link.ts";
 import { INBOXES } from "./load.ts";
+
+/** An empty variable selects the default. The run checks how soon service resumes with those. */
+const DEFAULT_TIMEOUTS = Object.fromEntries(Object.keys(LONG_TIMEOUTS).map((name) => [name, ""]));
 
 /** With a short timeout, the deliveries of a killed sidecar are soon claimed again. */
 const RETRIES = {
@@ -64,7 +67,7 @@ export class Sidecars {
   }
 
   async #startOne(index: number): Promise<void> {
-    const sidecar = await startProcess(this.#settings);
+    const sidecar = await startProcess({ ...DEFAULT_TIMEOUTS, ...this.#settings });
     this.processes[index] = sidecar;
     this.links[index] ??= new Link();
     await this.links[index].open(Number(sidecar.ready.listen.split(":").at(-1)));

@@ -219,7 +219,7 @@ describe("the sweep", () => {
     };
     await harness.advance(LONG);
     await expect.poll(() => harness.store.status().serving).toBe(false);
-    await expect.poll(() => harness.store.status().serving, { timeout: 10_000 }).toBe(true);
+    await expect.poll(() => harness.store.status().serving).toBe(true);
     await nothingIsLeft(harness);
   });
 });

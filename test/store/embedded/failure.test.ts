@@ -19,7 +19,7 @@ function failOnce(harness: EmbeddedHarness): void {
 }
 
 async function served(harness: EmbeddedHarness): Promise<void> {
-  await expect.poll(() => harness.store.status().serving, { timeout: 10_000 }).toBe(true);
+  await expect.poll(() => harness.store.status().serving).toBe(true);
 }
 
 describe("a failed write", () => {

@@ -73,7 +73,7 @@ describe("the embedded store, of an attempt that runs", () => {
     expect((await subject.read()).duplicates).toBe(3);
     const { id } = locationOf(subject.at);
     const onDisk = () => tryUnpack(lookUp(harness.database(), id), id)?.record.duplicates;
-    await expect.poll(onDisk, { timeout: 10_000 }).toBe(3);
+    await expect.poll(onDisk).toBe(3);
     await subject.finish(record.token);
     expect((await subject.read()).duplicates).toBe(3);
   });
@@ -88,7 +88,7 @@ describe("the embedded store, of an attempt that runs", () => {
       throw new Error("No space left on device");
     };
     await expect(other.begin()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
-    await expect.poll(() => harness.store.status().serving, { timeout: 10_000 }).toBe(true);
+    await expect.poll(() => harness.store.status().serving).toBe(true);
     expect((await subject.get()).kind).toBe("not_found");
   });
 

@@ -50,7 +50,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     // It is answered when a majority has extended; the last node may still hold it for the time before.
     const clients = nodes.map((node) => lab.client(node));
     const shortest = async () => Math.min(...(await Promise.all(clients.map((client) => client.pttl(LOCK)))));
-    await expect.poll(shortest, { timeout: 10_000 }).toBeGreaterThan(30_000);
+    await expect.poll(shortest).toBeGreaterThan(30_000);
     const shorter = await store.renew(ADDRESS, { leaseId, token, ttlMs: durationMs(100) });
     expect(shorter.kind === "renewed" && shorter.validityMs).toBeGreaterThan(30_000);
     const wrongToken = { leaseId, token: fencingToken(token + 1n), ttlMs: durationMs(1000) };
@@ -68,7 +68,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     const { store } = await open();
     const { leaseId, ttlMs, owner } = leaseOf(200);
     const { token } = acquired(await store.acquire(ADDRESS, { leaseId, ttlMs: ttlMs, owner }));
-    await expect.poll(() => store.inspect(ADDRESS), { timeout: 10_000 }).toBeUndefined();
+    await expect.poll(() => store.inspect(ADDRESS)).toBeUndefined();
     expect(await store.renew(ADDRESS, { leaseId, token, ttlMs: ttlMs })).toEqual({ kind: "lost" });
     expect(acquired(await store.acquire(ADDRESS, leaseOf())).token).toBeGreaterThan(token);
   });
@@ -119,7 +119,7 @@ describe.each([1, 3, 5])("a lease on %i nodes", (count) => {
     await store.release(ADDRESS, { ...command, token });
     for (const node of nodes) {
       const left = () => lab.client(node).keys("onceward:lease:*:payments*");
-      await expect.poll(left, { timeout: 10_000 }).toEqual(["onceward:lease:last:payments:ledger/42"]);
+      await expect.poll(left).toEqual(["onceward:lease:last:payments:ledger/42"]);
     }
   });
 });

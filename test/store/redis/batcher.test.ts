@@ -114,15 +114,15 @@ it("turns away what begins, and not what ends, while others wait for answers tha
     return outcome;
   };
   const first = asked("begin", "first");
-  await vi.waitUntil(() => answers.length === 1);
+  await expect.poll(() => answers.length).toBe(1);
   ran.ms = 800;
   answers[0]?.(alike("one"));
   expect(await first).toBe("one");
   const second = asked("begin", "second"); // nobody waits by then
-  await vi.waitUntil(() => answers.length === 2);
+  await expect.poll(() => answers.length).toBe(2);
   expect(await asked("begin", "third")).toContain("more calls are queued for shard a than it can serve in time");
   const ending = asked("complete", "fourth");
-  await vi.waitUntil(() => answers.length === 3);
+  await expect.poll(() => answers.length).toBe(3);
   for (const answer of answers) answer(alike("one"));
   expect(await Promise.all([second, ending])).toEqual(["one", "one"]);
   expect(sent.join()).not.toContain("third");
