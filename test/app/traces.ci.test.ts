@@ -143,7 +143,9 @@ describe("traces", () => {
   it("of a call that fails say why, by the reason alone", async () => {
     const { client } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.httpUrl });
     const own = trace();
-    await expect(client.begin({ address: { ...address(), namespace: `${SECRET}!` } }, own)).rejects.toThrow();
+    await expect(client.begin({ address: { ...address(), namespace: `${SECRET}!` } }, own)).rejects.toThrow(
+      /INVALID_ARGUMENT/,
+    );
     expect(await serverSpanOf(own.traceId)).toMatchObject({
       failed: false, // it is the caller's mistake
       attributes: { "rpc.status_code": "INVALID_ARGUMENT", "error.type": "INVALID_ARGUMENT" },

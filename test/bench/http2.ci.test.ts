@@ -72,8 +72,9 @@ describe("the caller of the bench", () => {
       closing.addService({ One: { ...method, path: "/test.Echo/One" } }, { One: () => closing.forceShutdown() });
       closing.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (_, bound) => resolve(bound));
     });
+    const broke = /the server (sent a frame of type [37]|closed the connection)|ECONNRESET/;
     const broken = new Http2Connection(`127.0.0.1:${port}`);
-    await expect(broken.call("/test.Echo/One", message(1, 1))).rejects.toThrow();
-    await expect(broken.call("/test.Echo/One", message(1, 1))).rejects.toThrow();
+    await expect(broken.call("/test.Echo/One", message(1, 1))).rejects.toThrow(broke);
+    await expect(broken.call("/test.Echo/One", message(1, 1))).rejects.toThrow(broke);
   });
 });

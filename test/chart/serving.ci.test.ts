@@ -163,7 +163,9 @@ describe("an injector whose files are replaced", () => {
     await said(injector, "a new certificate is in use");
     const { shown, status } = await ask(injector, review(pod()), anew.ca);
     expect([status, shown]).toEqual([200, certificateOf(anew.certificate)]);
-    await expect(ask(injector)).rejects.toThrow(); // by the old CA
+    await expect(ask(injector)).rejects.toThrow(
+      /unable to verify|self-signed certificate|certificate signature failure/,
+    ); // by the old CA
     expect(await metric(injector, 'onceward_injector_reloads_total{what="certificate",result="taken"}')).toBe(1);
   });
 

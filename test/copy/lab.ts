@@ -11,8 +11,9 @@ import { loadSettings } from "../../src/config/load.ts";
 import { parseYaml } from "../../src/config/yaml.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
 import { onceward } from "../cli/process.ts";
+import { openClient, refusalOf } from "../support/grpc.ts";
 import { RedisServer, type RedisServerOptions } from "../support/redis-server.ts";
-import { freshFolder } from "../support/sidecar.ts";
+import { freshFolder, LONG_TIMEOUTS } from "../support/sidecar.ts";
 
 export const POLL = { timeout: 60_000, interval: 25 };
 type Environment = Readonly<Record<string, string>>;
@@ -58,7 +59,9 @@ export async function sidecarOn(store: string, env: Environment = {}, config?: o
   if (file) writeFileSync(file, JSON.stringify(config));
   const environment = {
     ...{ ONCEWARD_STORE: store, ONCEWARD_LISTEN: "127.0.0.1:0", ONCEWARD_OPS_LISTEN: "127.0.0.1:0" },
-    ...{ ONCEWARD_REDIS_COMMAND_TIMEOUT: "10s", ...(file && { ONCEWARD_CONFIG: file }), ...env },
+    ...LONG_TIMEOUTS,
+    ...(file && { ONCEWARD_CONFIG: file }),
+    ...env,
   };
   const { settings } = loadSettings(environment, parseYaml);
   const sidecar = await startSidecar(settings, { logger: silentLogger, environment });
@@ -115,6 +118,13 @@ export async function runEffects({ call }: Sidecar, count: number, prefix = "k")
     });
     await call("IdempotencyService/CompleteBatch", { items: completions });
   }
+}
+
+/** The reason for which a Begin fails. It uses a plain gRPC client, which does not retry. */
+export async function whyNoBegin({ address }: Sidecar): Promise<string | undefined> {
+  const client = openClient(address);
+  onTestFinished(() => client.close());
+  return (await refusalOf(client.begin({ address: { key: "k0" } }))).errorInfo?.reason;
 }
 
 /** The number of those effects that replay their own result. */

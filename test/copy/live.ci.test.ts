@@ -1,30 +1,12 @@
 import { describe, expect, it, onTestFinished } from "vitest";
-import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { documentedAcl } from "../support/redis-acl.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { RedisSentinel } from "../support/redis-sentinel.ts";
-import {
-  copy,
-  countReplays,
-  POLL,
-  readySidecar,
-  redis,
-  rejection,
-  runEffects,
-  type Sidecar,
-  sidecarOn,
-} from "./lab.ts";
+import { copy, countReplays, POLL, readySidecar, redis, rejection, runEffects, sidecarOn, whyNoBegin } from "./lab.ts";
 import { startLoad } from "./load.ts";
 import { openShop } from "./shop.ts";
 
 const FAIL_OPEN = { ONCEWARD_FAIL_OPEN: "true" };
-
-/** Uses a short timeout, because the client retries until then. */
-async function expectNoBegin({ address }: Sidecar): Promise<void> {
-  const client = openOnceward({ address, timeoutMs: 1000 });
-  onTestFinished(() => client.close());
-  await expect(client.call("IdempotencyService/Begin", { address: { key: "k0" } })).rejects.toThrow();
-}
 
 describe("onceward copy from a Redis in use", { timeout: 180_000 }, () => {
   it("moves to a cluster under load: nothing runs twice, fails open or is served by both", async () => {
@@ -98,17 +80,17 @@ describe("onceward copy from a Redis in use", { timeout: 180_000 }, () => {
     await server.client(1).flushdb();
     await expect.poll(next.readiness, POLL).not.toContain("is receiving a copy");
     expect(await next.readiness()).toMatch(/^503 .*was emptied while it received a copy/s);
-    await expectNoBegin(next);
+    expect(await whyNoBegin(next)).toBe("STORE_UNAVAILABLE");
 
     await copy(from, to, "--finish");
     await next.ready();
     expect(await countReplays(next, 3)).toBe(3);
-    await expectNoBegin(old);
+    expect(await whyNoBegin(old)).toBe("STORE_UNAVAILABLE");
     await expect.poll(old.readiness, POLL).toContain(`moved to ${to}`);
     await server.client().flushdb();
     await expect.poll(old.readiness, POLL).not.toContain(`moved to ${to}`);
     expect(await old.readiness()).toMatch(/^503 .*was then deleted/s);
-    await expectNoBegin(old);
+    expect(await whyNoBegin(old)).toBe("STORE_UNAVAILABLE");
     expect(await server.client().dbsize()).toBe(0);
   });
 

@@ -35,6 +35,7 @@ import {
   runEffects,
   type Sidecar,
   sidecarOn,
+  whyNoBegin,
 } from "./lab.ts";
 import { openShop } from "./shop.ts";
 
@@ -260,7 +261,7 @@ describe("onceward copy --merge", { timeout: 180_000 }, () => {
     const { server, file, strict, acceptLoss, startedAt } = await strictSidecarWithBackup();
     await server.client().flushall();
     await merge(file, server.url());
-    await expect(runEffects(strict, 1)).rejects.toThrow();
+    expect(await whyNoBegin(strict)).toBe("STORE_UNAVAILABLE");
     const mergedAt = Date.now();
     await acceptLoss();
     expect(await countReplays(strict, 5)).toBe(5);
@@ -272,7 +273,7 @@ describe("onceward copy --merge", { timeout: 180_000 }, () => {
     const { server, strict, acceptLoss } = await strictSidecarWithBackup();
     const client = server.client();
     await client.del((await client.keys("*")).filter((key) => key !== "onceward:losses"));
-    await expect(runEffects(strict, 1)).rejects.toThrow();
+    expect(await whyNoBegin(strict)).toBe("STORE_UNAVAILABLE");
     await acceptLoss();
     expect(await gapsOf(strict)).toEqual([{ from: 0, to: expect.anything() }]);
   });

@@ -66,16 +66,16 @@ describe("a backup of a running sidecar", () => {
   });
 
   it.each([
-    ["the sidecar stops", (sidecar: Sidecar) => sidecar.stop()],
-    ["the command fails", () => expect.unreachable()],
-  ])("leaves no file if %s", async (_when, interrupt) => {
+    ["the sidecar stops", (sidecar: Sidecar) => sidecar.stop(), /cannot reach a sidecar|is stopping|shutting down/],
+    ["the command fails", () => expect.unreachable("its output is closed"), /its output is closed/],
+  ])("leaves no file if %s", async (_when, interrupt, error) => {
     const [sidecar, path] = [await readySidecar(embedded()), pathOf(backupFile())];
     await runEffects(sidecar, 100);
     let interrupted: Promise<unknown> | undefined;
     const backup = backUpSidecar({ address: sidecar.address, actor: "" }, path, () => {
       interrupted ??= interrupt(sidecar);
     });
-    await expect(backup).rejects.toThrow();
+    await expect(backup).rejects.toThrow(error);
     await interrupted;
     expect(readdirSync(dirname(path))).toEqual([]);
   });

@@ -72,7 +72,8 @@ export function run(
   return new Promise((resolve, reject) => {
     execFile(file, args, options, (error, stdout, stderr) => {
       // The commands whose answer is a no exit with 1: what counts is what they print.
-      if (error !== null && error.code !== 1) reject(new Error(`${file} ${args.join(" ")}: ${stderr}`));
+      if (error !== null && error.code !== 1)
+        reject(new Error(`${file} ${args.join(" ")}: ${stderr}`, { cause: error }));
       else resolve(stdout + stderr);
     });
   });

@@ -122,7 +122,7 @@ describe("an example in Python", () => {
     });
     const charge = (...args: readonly string[]) =>
       run(python(), args, { ...given(), ONCEWARD_ADDRESS: short.ready.listen });
-    await expect(charge("-c", killed)).rejects.toThrow();
+    await expect(charge("-c", killed)).rejects.toMatchObject({ cause: { signal: "SIGKILL" } });
     await sleep(250);
     expect(await charge("examples/python/charge.py")).toMatch(/^STARTED/);
     expect(await charge("examples/python/charge.py")).toBe("REPLAY charged 100 EUR\n");

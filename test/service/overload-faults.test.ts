@@ -195,7 +195,7 @@ describe("a unary call that waits for the end of its turn", { timeout: 60_000 },
     const batch = heldBatch();
     const completed = served.client.complete({ address, fencingToken: attempt?.fencingToken ?? 0, kind: "SUCCEEDED" });
     await batch.joined;
-    await Promise.all([served.stop(), expect(completed).rejects.toThrow()]);
+    await Promise.all([served.stop(), expect(completed).rejects.toThrow(/CANCELLED|UNAVAILABLE/)]);
     batch.end();
     await expect.poll(() => other.client.get({ address }), POLL).toMatchObject({ record: { state: "SUCCEEDED" } });
   });

@@ -116,10 +116,10 @@ it("keeps no entry for a Begin that had no connection", async () => {
 });
 
 it.each([
-  ["succeeded", () => "receipt"],
-  ["failed", () => Promise.reject(new Fatal("declined"))],
-  ["retryable", () => Promise.reject(new Retryable("busy"))],
-])("stores the outcome %s after the caller has stopped retrying Complete", async (state, end) => {
+  ["succeeded", () => "receipt", "the effect has run, but its result was not stored"],
+  ["failed", () => Promise.reject(new Fatal("declined")), "declined"],
+  ["retryable", () => Promise.reject(new Retryable("busy")), "busy"],
+])("stores the outcome %s after the caller has stopped retrying Complete", async (state, end, error) => {
   const address = anAddress();
   const now = performance.now.bind(performance);
   const clock = vi.spyOn(performance, "now");
@@ -129,7 +129,7 @@ it.each([
     clock.mockImplementation(() => now() + 40 * SECOND);
     return UNAVAILABLE;
   };
-  await expect(open().once<string>("charge", address.key, end, { timeoutMs: 60 * SECOND })).rejects.toThrow();
+  await expect(open().once<string>("charge", address.key, end, { timeoutMs: 60 * SECOND })).rejects.toThrow(error);
   await lab.advance(40 * SECOND);
   expect(await stateOf(other, address)).toBe("unknown");
   restore();

@@ -162,7 +162,7 @@ describe("a handler of node:http", () => {
   it("does not run where the service itself is wrong", async () => {
     const wrong = { repeatible: true } as object;
     const { begin, errors } = await serve(() => expect.unreachable(), wrong);
-    await expect(answerTo(begin("misspelt").end())).rejects.toThrow();
+    await expect(answerTo(begin("misspelt").end())).rejects.toMatchObject({ code: "ECONNRESET" });
     expect(errors).toEqual([expect.stringContaining("repeatible is not known")]);
     expect(() => idempotencyKey(lab.client, undefined as never)).toThrow("needs a scope function");
   });

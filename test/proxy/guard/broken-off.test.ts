@@ -72,7 +72,7 @@ describe("a guarded request", () => {
     held[0]?.writeHead(200, { "content-length": 100 }).write("half of a ");
     const answer = await first;
     held[0]?.destroy();
-    await expect(answer.text()).rejects.toThrow();
+    await expect(answer.text()).rejects.toMatchObject({ cause: { code: "UND_ERR_SOCKET" } });
     await guard.advance(LAPSE_MS);
     expect(await reasonOf(await guard.post("/charges", "k"))).toBe("outcome-unknown");
   });

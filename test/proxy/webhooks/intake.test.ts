@@ -138,7 +138,7 @@ describe("an event that the service still works on", () => {
     const first = lab.deliver("/hooks/stripe", sent, { signal: gone.signal });
     await vi.waitFor(() => expect(times(id)).toBe(1), BOUND);
     gone.abort();
-    await expect(first).rejects.toThrow();
+    await expect(first).rejects.toMatchObject({ name: "AbortError" });
     end();
     const again = await lab.deliver("/hooks/stripe", sent);
     expect([again.status, again.headers.get("idempotent-replayed")]).toEqual([200, "true"]);

@@ -54,7 +54,7 @@ describe("a message that is read by its table", () => {
 
   it("is refused when it is not whole", () => {
     for (const bytes of [bytesField(1, "default").subarray(0, 5), bytesField(2, Buffer.from([0x83]))]) {
-      expect(() => readMessage(LIST, bytes)).toThrow();
+      expect(() => readMessage(LIST, bytes)).toThrow(/past the end of its message/);
     }
   });
 

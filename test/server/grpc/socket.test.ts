@@ -51,6 +51,6 @@ describe("a listener on a Unix socket", () => {
 
   it("says so when its folder is not there", async () => {
     path = join(folder.path, "missing", "onceward.sock");
-    await expect(serve()).rejects.toThrow();
+    await expect(serve()).rejects.toThrow(/the directory of \S+ does not exist: create it/);
   });
 });

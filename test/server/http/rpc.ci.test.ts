@@ -154,7 +154,7 @@ describe("a call by HTTP that waits", () => {
     const left = call(BEGIN, JSON.stringify({ address: at, waitMs: 30_000 }), { signal: leave.signal });
     await waiting(1);
     leave.abort();
-    await expect(left).rejects.toThrow();
+    await expect(left).rejects.toMatchObject({ name: "AbortError" });
     await waiting(0);
   });
 

@@ -29,7 +29,7 @@ const openOnFullDisk: OpenDatabase = async (directory, options) => ({
 /** Opens the database while another process tries to open it, too. */
 const openBesideAnother: OpenDatabase = async (directory, options) => {
   const database = await openDatabase(directory, options);
-  await expect(openDatabase(directory, options)).rejects.toThrow();
+  await expect(openDatabase(directory, options)).rejects.toMatchObject({ cause: { code: "LEVEL_LOCKED" } });
   return database;
 };
 
