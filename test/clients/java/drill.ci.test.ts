@@ -8,6 +8,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { seeded } from "../../../bench/random.ts";
+import { SEED } from "../../support/seeded.ts";
 import { openSql } from "../../support/sql.ts";
 import { build, HAS_JAVA, JAVA_MS_MAX, startJava, TARGET } from "./java.ts";
 import { startServers } from "./servers.ts";
@@ -17,6 +19,7 @@ const KILLS = Number(process.env.DRILL_KILLS ?? 25);
 /** How many charges stand at each step when their process is killed: starting another one takes seconds. */
 const TOGETHER = Math.min(KILLS / 5, 12);
 const DRILL_MS_MAX = JAVA_MS_MAX + KILLS * 10_000;
+const random = seeded(SEED);
 const ANY = "at any moment";
 const STEPS = ["begun", "in the transaction", "row written", "charged", "committed", "completed"];
 
@@ -56,7 +59,7 @@ describe.skipIf(!HAS_JAVA)("workers in Java that are killed (skipped where a JDK
       const worker = await startWorker(stopped);
       expect(worker.printed).toEqual(stopped.sort());
       for (const order of orders.filter((one) => one.endsWith(ANY))) worker.order(order);
-      await sleep(Math.random() * 50);
+      await sleep(random() * 50);
       worker.child.kill("SIGKILL");
       killed.push(...orders);
     }

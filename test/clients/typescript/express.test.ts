@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
@@ -29,7 +30,7 @@ async function openShop(express: typeof express5) {
   const guard = idempotencyKey(lab.client, userOf, { waitMs: 0 });
   app.use(compression({ threshold: 0 }));
   app.use((_, response, next) => {
-    response.set("X-Request-Id", String(Math.random()));
+    response.set("X-Request-Id", randomUUID());
     next();
   });
   const charge: RequestHandler = (request, response) => {

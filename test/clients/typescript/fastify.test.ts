@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { fastify } from "fastify";
@@ -23,7 +24,7 @@ async function openShop() {
   const shop = { charges: 0, go: () => {} };
   const counted = () => ++shop.charges;
   app.addHook("onRequest", async (_, reply) => {
-    reply.header("x-request-id", String(Math.random()));
+    reply.header("x-request-id", randomUUID());
   });
   await app.register(idempotencyKey(lab.client, ({ headers }) => String(headers.user ?? ""), { waitMs: 0 }));
   app.post("/charges", async (request, reply) => {

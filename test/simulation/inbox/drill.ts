@@ -42,6 +42,8 @@ export class Drill {
   readonly #options: DrillOptions;
   readonly #sends: readonly Send[];
   readonly #random: () => number;
+  /** Separate, so that the number of resends does not change the faults. */
+  readonly #sendRandom: () => number;
   readonly #agent = new Agent({ keepAlive: true });
   /** An entry is undefined while its sidecar restarts. */
   readonly #sidecars: (RunningSidecar | undefined)[] = [];
@@ -55,6 +57,7 @@ export class Drill {
     this.#options = options;
     this.#sends = sends;
     this.#random = seeded(options.seed + 1);
+    this.#sendRandom = seeded(~options.seed);
     this.targets = [
       new Target("upstream", events, seeded(options.seed + 2)),
       new Target("audit", events, seeded(options.seed + 3)),
@@ -142,7 +145,7 @@ export class Drill {
   /** Sends one copy. The last copy is resent until the event is acknowledged, since a gap would block its stream. */
   async #send({ event, isLastCopy }: Send): Promise<void> {
     do {
-      const sidecar = this.#sidecars[Math.floor(Math.random() * this.#sidecars.length)];
+      const sidecar = this.#sidecars[Math.floor(this.#sendRandom() * this.#sidecars.length)];
       const secret = this.operator.senderSecret;
       const status = sidecar === undefined ? undefined : await this.#post(sidecar, event, secret);
       if (status === 200 && !this.#secrets.has(event.id)) this.#secrets.set(event.id, secret);
