@@ -24,7 +24,7 @@ export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): read
         "service its own namespace, or set it to default to keep this service's existing records",
     );
   }
-  for (const [index, { stream, order, events, hmac, secrets, targets }] of settings.webhooks.entries()) {
+  for (const [index, { stream, order, events, sender, secrets, targets }] of settings.webhooks.entries()) {
     if (stream !== undefined && order === "newer" && events === undefined) {
       warn(
         `webhooks[${index}].events`,
@@ -40,7 +40,8 @@ export function proxyWarnings(settings: Settings, isNamespaceSet: boolean): read
           "rejects late deliveries. Give the target sign: standard and a secret of its own",
       );
     }
-    if (hmac?.timestamp !== undefined && !hmac.signed.includes("{timestamp}")) {
+    const { layout } = sender;
+    if (layout.kind === "single" && layout.timestamp !== undefined && !layout.signed.includes("{timestamp}")) {
       warn(`webhooks[${index}].timestamp`, "does not prevent replays, because signed does not contain {timestamp}");
     }
   }

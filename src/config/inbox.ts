@@ -16,8 +16,8 @@ import { type FieldValues, readFields, readList, readMapping, setting } from "./
 import { didYouMean, suggestSetting } from "./suggest-setting.ts";
 import { parseFixedHeaders, readHeaderValue } from "./target-headers.ts";
 import { duration, integer, oneOf, path, showDuration, size } from "./values.ts";
-import { type SigningSettings, senderHeaders } from "./webhook-headers.ts";
 import { parseSecretPlaces, readSecret, type SecretPlace, type WebhookSecret } from "./webhook-secret.ts";
+import { SENDERS, type Sender, senderHeaders } from "./webhook-senders.ts";
 
 const [KIB, HOUR] = [1024, 3_600_000];
 const NAME_RULE = "up to 63 lowercase letters, digits and . _ -";
@@ -120,7 +120,7 @@ export function readLimits(content: unknown, remember: DurationMs, label: string
 /** Reads `topics` and `targets`. If it adds to `problems`, the result must not be used. */
 export function readInbox(
   file: Readonly<Record<string, unknown>>,
-  webhooks: ReadonlyArray<SigningSettings & { readonly path: string; readonly targets: readonly string[] }>,
+  webhooks: ReadonlyArray<{ readonly sender: Sender; readonly path: string; readonly targets: readonly string[] }>,
   environment: Environment,
   problems: string[],
 ): InboxSettings {
@@ -137,7 +137,7 @@ export function readInbox(
     }
     for (const target of webhook.targets) {
       for (const { name } of targets.get(target)?.headers ?? []) {
-        if (!senderHeaders(webhook).includes(name.toLowerCase())) continue;
+        if (!senderHeaders(webhook.sender).includes(name.toLowerCase())) continue;
         problems.push(
           `targets.${target}.headers: ${name} signs or identifies the events of ${webhook.path}. Remove it`,
         );
@@ -240,7 +240,7 @@ function* conflictsIn(target: TargetSettings): Generator<string> {
 
 /** Standard Webhooks libraries decode the secret from base64, so any other text could not be verified. */
 function readSigningSecret(place: SecretPlace, environment: Environment): WebhookSecret {
-  const secret = readSecret(place, "standard", environment);
+  const secret = readSecret(place, SENDERS.standard, environment);
   if (secret.kind === "shared" && secret.textKey !== undefined) return secret;
   const fix = 'generate one with: echo "whsec_$(openssl rand -base64 32)"';
   throw new Error(`${place.kind}:${place.name} must be whsec_ followed by base64; ${fix}`);

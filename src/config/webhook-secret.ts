@@ -8,10 +8,7 @@ import { readFileSync } from "node:fs";
 import { decodeText, readErrorReason } from "../base/file-text.ts";
 import { showSecretPath, showVariableName } from "../base/pasted-secret.ts";
 import { trimInput } from "./input-schema.ts";
-
-/** Whose way of signing a webhook follows. */
-export const WEBHOOK_SCHEMES = ["standard", "stripe", "github", "shopify", "slack", "paddle", "hmac"] as const;
-export type WebhookScheme = (typeof WEBHOOK_SCHEMES)[number];
+import type { Sender } from "./webhook-senders.ts";
 
 export type WebhookSecret =
   /** Known to both sides: the key of an HMAC. `textKey` is a second key to try: the undecoded secret. */
@@ -22,17 +19,6 @@ export type WebhookSecret =
 /** Shortest shared secret in bytes. A shorter one can be found by trying, from one delivery alone. */
 const SECRET_BYTES_MIN = 16;
 const PUBLIC_KEY_BYTES = 32;
-
-/** What each sender calls the secret, so that it is found there. */
-const CALLED: Readonly<Record<WebhookScheme, string>> = {
-  standard: "the endpoint's signing secret (whsec_…) or the sender's public key (whpk_…)",
-  stripe: "the endpoint's signing secret, whsec_…",
-  github: "the value of the webhook's Secret field",
-  shopify: "the app's client secret",
-  slack: "the app's Signing Secret",
-  paddle: "the notification destination's secret key, pdl_ntfset_…",
-  hmac: "the sender's signing secret",
-};
 
 /** Other secrets of the same senders, which sign nothing. */
 const OTHER_SECRETS: readonly (readonly [begin: RegExp, name: string])[] = [
@@ -67,12 +53,12 @@ export function parseSecretPlaces(text: string): readonly SecretPlace[] {
  */
 export function readSecret(
   place: SecretPlace,
-  scheme: WebhookScheme,
+  sender: Sender,
   environment: Readonly<Record<string, string | undefined>>,
 ): WebhookSecret {
-  const text = readSecretText(place, environment, CALLED[scheme]);
+  const text = readSecretText(place, environment, sender.secretName);
   try {
-    return parseSecret(text, scheme);
+    return parseSecret(text, sender);
   } catch (error) {
     throw new Error(`${place.kind}:${place.name} ${error instanceof Error ? error.message : "cannot be read"}`);
   }
@@ -102,13 +88,14 @@ function readSecretFile(path: string): string {
   }
 }
 
-function parseSecret(text: string, scheme: WebhookScheme): WebhookSecret {
-  // Any sender may use the hmac scheme, and its signing secret may have one of these prefixes.
-  const other = scheme === "hmac" ? undefined : OTHER_SECRETS.find(([begin]) => begin.test(text))?.[1];
-  if (other !== undefined) throw new Error(`contains ${other}: set it to ${CALLED[scheme]}`);
-  if (scheme === "standard" && text.startsWith("whpk_")) return { kind: "public", key: readPublicKey(text.slice(5)) };
+function parseSecret(text: string, { layout, secretName, isCustom }: Sender): WebhookSecret {
+  // A custom sender's secret may have one of these prefixes.
+  const other = isCustom ? undefined : OTHER_SECRETS.find(([begin]) => begin.test(text))?.[1];
+  if (other !== undefined) throw new Error(`contains ${other}: set it to ${secretName}`);
+  if (layout.kind === "standard" && text.startsWith("whpk_"))
+    return { kind: "public", key: readPublicKey(text.slice(5)) };
   const textKey = Buffer.from(text);
-  const decoded = scheme === "standard" ? readStandardKey(text) : undefined;
+  const decoded = layout.kind === "standard" ? readStandardKey(text) : undefined;
   if ((decoded ?? textKey).length < SECRET_BYTES_MIN) {
     throw new Error(`is shorter than ${SECRET_BYTES_MIN} bytes and can be guessed: generate a longer secret`);
   }

@@ -8,28 +8,24 @@ import { type InboxLimits, readLimits, targetsField } from "./inbox.ts";
 import { inputSchema } from "./input-schema.ts";
 import { readFields, readList, readMapping, setting } from "./setting.ts";
 import { duration, oneOf } from "./values.ts";
+import { hmacFields, hmacSender } from "./webhook-custom.ts";
 import { parsePayloadField } from "./webhook-fields.ts";
-import type { SigningSettings } from "./webhook-headers.ts";
-import { hmacFields } from "./webhook-hmac.ts";
-import {
-  parseSecretPlaces,
-  readSecret,
-  type SecretPlace,
-  WEBHOOK_SCHEMES,
-  type WebhookScheme,
-  type WebhookSecret,
-} from "./webhook-secret.ts";
+import { parseSecretPlaces, readSecret, type SecretPlace, type WebhookSecret } from "./webhook-secret.ts";
+import { BUILT_IN_SCHEMES, SENDERS, type Sender, signsTimestamp } from "./webhook-senders.ts";
 
 const SECOND = 1000;
 const HOUR = 3600 * SECOND;
 const PATH_LENGTH_MAX = 128;
-/** GitHub sends up to 25 MB and never retries, so a lower default would lose events. */
-const GITHUB_BODY_BYTES_MAX = 25 * 1024 * 1024;
+
+const WEBHOOK_SCHEMES = [...BUILT_IN_SCHEMES, "hmac"] as const;
+export type WebhookScheme = (typeof WEBHOOK_SCHEMES)[number];
 
 /** One path at which a sender's webhooks arrive. */
-export type WebhookSettings = SigningSettings & DeliverySettings;
-
-interface DeliverySettings {
+export interface WebhookSettings {
+  readonly scheme: WebhookScheme;
+  readonly sender: Sender;
+  /** The sender's id for this endpoint if it signs that too, or empty. */
+  readonly endpoint_id: string;
   readonly path: string;
   /** A delivery has to fit one of them. */
   readonly secrets: readonly WebhookSecret[];
@@ -61,20 +57,6 @@ interface DeliverySettings {
   readonly targets: readonly string[];
   readonly inbox: InboxLimits;
 }
-
-/** Senders that sign the time at which they send. */
-const TIMED: ReadonlySet<WebhookScheme> = new Set(["standard", "stripe", "slack", "paddle"]);
-
-/** How long a delivery waits by default, ms: a little less than its sender, who may not come again. */
-const WAIT_MS: Readonly<Record<WebhookScheme, number>> = {
-  standard: 10_000,
-  stripe: 8000,
-  github: 8000,
-  shopify: 3500,
-  slack: 2000,
-  paddle: 3500,
-  hmac: 2000,
-};
 
 /** Built when it is needed: most sidecars take no webhooks. */
 export function fieldsOfWebhook() {
@@ -111,15 +93,13 @@ export function readWebhooks(
     const given = readMapping(one, label, problems);
     const nested = [...Object.keys(hmacFields()), "inbox"];
     const { scheme, ...fields } = readFields(fieldsOfWebhook(), given, { label, nested, problems });
-    const signing =
-      scheme === "hmac"
-        ? { scheme, hmac: readFields(hmacFields(), given, { label, nested: Object.keys(given), problems }) }
-        : { scheme };
+    const own = { label, nested: Object.keys(given), problems };
+    const sender: Sender = scheme === "hmac" ? hmacSender(readFields(hmacFields(), given, own)) : SENDERS[scheme];
     const inbox = readLimits(given.inbox, fields.remember, `${label}.inbox`, problems);
     if (problems.length > found) return [];
     const secrets = fields.secrets.flatMap((place) => {
       try {
-        return [readSecret(place, scheme, environment)];
+        return [readSecret(place, sender, environment)];
       } catch (error) {
         problems.push(`${label}.secrets: ${error instanceof Error ? error.message : "cannot be read"}`);
         return [];
@@ -127,9 +107,10 @@ export function readWebhooks(
     });
     const webhook = {
       ...fields,
-      ...signing,
+      scheme,
+      sender,
       upstream: fields.upstream ?? fields.path,
-      wait: fields.wait ?? durationMs(WAIT_MS[scheme]),
+      wait: fields.wait ?? durationMs(sender.waitMs),
       namespace: fields.namespace ?? httpNamespace,
       isNamespaceSet: fields.namespace !== undefined,
       secrets,
@@ -147,19 +128,20 @@ export function readWebhooks(
 }
 
 /** The longest body that a webhook accepts, bytes. */
-export function webhookBodyMax(http: HttpSettings, { scheme }: WebhookSettings): number {
-  return scheme === "github" && !http.isBodyMaxSet ? GITHUB_BODY_BYTES_MAX : http.body_max;
+export function webhookBodyMax(http: HttpSettings, { sender }: WebhookSettings): number {
+  return http.isBodyMaxSet ? http.body_max : (sender.bodyBytesMax ?? http.body_max);
 }
 
 /** Checks fields that depend on each other. `given` is the entry as it is written in the file. */
 function* conflictsIn(webhook: WebhookSettings, given: Readonly<Record<string, unknown>>): Generator<string> {
-  const { scheme, hmac, stream, sequence, events } = webhook;
+  const { scheme, sender, stream, sequence, events } = webhook;
+  const { layout } = sender;
   if (stream === undefined) {
     const field = sequence === undefined ? ["order", "events"].find((name) => name in given) : "sequence";
     if (field !== undefined) yield `${field}: needs stream, the field that identifies the event's subject`;
   } else {
     if (sequence === undefined) yield "stream: needs sequence, the field with an increasing number or timestamp";
-    if (hmac?.id.kind === "none") yield "stream: cannot order events with id: none. Remove stream, or change id";
+    if (sender.id.kind === "none") yield "stream: cannot order events with id: none. Remove stream, or change id";
     if ("events" in given && events === undefined) yield "events: must list at least one event type, such as [issues]";
   }
   if (webhook.targets.length === 0) {
@@ -167,18 +149,19 @@ function* conflictsIn(webhook: WebhookSettings, given: Readonly<Record<string, u
     else if ("inbox" in given) yield "inbox: needs targets, such as targets: [upstream]";
   }
   if ("endpoint_id" in given && scheme !== "standard") yield "endpoint_id: applies only to scheme: standard. Remove it";
-  if (hmac === undefined) {
-    if ("tolerance" in given && !TIMED.has(scheme)) yield `tolerance: ${scheme} does not sign a timestamp. Remove it`;
+  if (scheme !== "hmac" || layout.kind !== "single") {
+    if ("tolerance" in given && !signsTimestamp(sender))
+      yield `tolerance: ${scheme} does not sign a timestamp. Remove it`;
     for (const name of Object.keys(hmacFields())) {
       if (name in given) yield `${name}: applies only to scheme: hmac. Remove it`;
     }
-  } else if (hmac.timestamp !== undefined) {
-    if (webhook.targets.length > 0 && hmac.signed.split("{body}").length > 2) {
+  } else if (layout.timestamp !== undefined) {
+    if (webhook.targets.length > 0 && layout.signed.split("{body}").length > 2) {
       yield "signed: contains {body} twice, which the inbox cannot re-sign. Remove targets";
     }
   } else {
     if ("tolerance" in given) yield "tolerance: needs timestamp: header:NAME";
-    if (hmac.signed.includes("{timestamp}")) yield "signed: contains {timestamp}, which needs timestamp: header:NAME";
+    if (layout.signed.includes("{timestamp}")) yield "signed: contains {timestamp}, which needs timestamp: header:NAME";
   }
 }
 

@@ -1,5 +1,6 @@
 /** What a drill is asked to do, and what it finds. */
-import type { WebhookScheme, WebhookSecret } from "../config/webhook-secret.ts";
+import type { WebhookSecret } from "../config/webhook-secret.ts";
+import { type BuiltInScheme, SENDERS, signsTimestamp } from "../config/webhook-senders.ts";
 
 /** In the order in which they run. `lost-reply` is last, so that no later crash is blamed on it. */
 export const SCENARIOS = [
@@ -31,7 +32,7 @@ export interface Dependency extends Endpoint {
 }
 
 export interface Webhook {
-  readonly scheme: Exclude<WebhookScheme, "hmac">;
+  readonly scheme: BuiltInScheme;
   readonly secret: WebhookSecret;
 }
 
@@ -111,7 +112,7 @@ export function whyUnavailable(scenario: Scenario, plan: Omit<DrillPlan, "scenar
     case "bad-signature":
     case "stale-signature": {
       if (webhook === undefined) return "needs --webhook";
-      const hasNoTimestamp = webhook.scheme === "github" || webhook.scheme === "shopify";
+      const hasNoTimestamp = !signsTimestamp(SENDERS[webhook.scheme]);
       return scenario === "stale-signature" && hasNoTimestamp ? "needs a scheme that signs a timestamp" : undefined;
     }
     case "restart":

@@ -5,15 +5,13 @@ import { request as httpsRequest } from "node:https";
 import { TLSSocket } from "node:tls";
 import { systemClock } from "../base/clock.ts";
 import { runAfter } from "../base/wait.ts";
-import { idSourceOf } from "../config/webhook-headers.ts";
+import { SENDERS, signatureHeaders } from "../config/webhook-senders.ts";
 import { senderSigner } from "../proxy/inbox/signing.ts";
 import { quote, type RequestTemplate, type Webhook } from "./plan.ts";
 
 /** Well beyond the usual tolerance of five minutes. */
 const STALE_MS = 3_600_000;
 const RESPONSE_LENGTH_KEPT = 1000;
-/** The signer renews the signature headers that a request has. These select the usual ones. */
-const SIGNATURE_HEADERS = ["webhook-signature", "", "x-shopify-hmac-sha256", ""];
 
 export interface Copy {
   readonly key: string;
@@ -44,7 +42,7 @@ function noResponse(reason: string): Reply {
 /** The header in which a sender identifies an event; undefined if the id is in the body. */
 export function keyHeader(webhook: Webhook | undefined): string | undefined {
   if (webhook === undefined) return "idempotency-key";
-  const source = idSourceOf({ scheme: webhook.scheme, endpoint_id: "" });
+  const source = SENDERS[webhook.scheme].id;
   return source.kind === "header" ? source.names[0]?.toLowerCase() : undefined;
 }
 
@@ -105,10 +103,12 @@ function build({ url, headers: given, bodies, webhook }: RequestTemplate, { key,
 }
 
 function sign({ scheme, secret }: Webhook, headers: Map<string, string>, body: Buffer, flaw: Copy["flaw"]): void {
+  // The signer renews the signature headers that a request has.
+  const [usual = ""] = signatureHeaders(SENDERS[scheme]);
   const signer = senderSigner(
-    { scheme, endpoint_id: "" },
+    SENDERS[scheme],
     [flaw === "wrong-secret" ? { kind: "shared", key: randomBytes(32) } : secret],
-    { headers: [...SIGNATURE_HEADERS, ...[...headers].flat()], secretId: undefined },
+    { headers: [usual, "", ...[...headers].flat()], secretId: undefined },
     systemClock.now() - (flaw === "stale" ? STALE_MS : 0),
   );
   signer?.update(body);

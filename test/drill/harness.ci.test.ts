@@ -10,6 +10,7 @@ import { buffer } from "node:stream/consumers";
 import { afterAll, describe, expect, it, vi } from "vitest";
 import { type DrillOptions, readPlan } from "../../src/cli/commands/drill/options.ts";
 import { drillReport } from "../../src/cli/commands/drill/report.ts";
+import { SENDERS } from "../../src/config/webhook-senders.ts";
 import { runDrill } from "../../src/drill/drill.ts";
 import { Harness } from "../../src/drill/harness.ts";
 import { ProcessTree } from "../../src/drill/process-tree.ts";
@@ -109,7 +110,7 @@ describe("a request", () => {
       const secretFile = join(folder.path, scheme);
       writeFileSync(secretFile, SENDER_SECRETS[scheme]);
       const delivery = await sent(scheme, { webhook: scheme, secretFile, data: ['{"id":"{key}"}'] });
-      const claim = readClaim({ scheme, endpoint_id: "" }, delivery);
+      const claim = readClaim(SENDERS[scheme].layout, delivery, "");
       const at = "time" in claim ? Number(claim.time) : 0;
       expect(delivery.headers).toMatchObject(sendAs(scheme, { body: '{"id":"k"}', id: "k", at }).headers);
     },

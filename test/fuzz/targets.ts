@@ -4,10 +4,9 @@ import fc from "fast-check";
 import { METHODS } from "../../src/api/gen/messages.ts";
 import { writeMessage } from "../../src/api/table-codec.ts";
 import { epochMs, slot } from "../../src/base/units.ts";
-import { readSecret, type WebhookScheme } from "../../src/config/webhook-secret.ts";
+import { readWebhooks } from "../../src/config/webhooks.ts";
 import { toStoredResult } from "../../src/domain/result.ts";
 import { RawJsonObject } from "../../src/proxy/webhooks/raw-json.ts";
-import { SLACK } from "../../src/proxy/webhooks/schemes.ts";
 import { verifyDelivery } from "../../src/proxy/webhooks/verify.ts";
 import { methodsOf } from "../../src/server/grpc/methods.ts";
 import { toJson } from "../../src/server/http/json-writer.ts";
@@ -18,7 +17,7 @@ import { packResult } from "../../src/store/format/sections.ts";
 import { unpackRecord } from "../../src/store/format/unpack-record.ts";
 import { anyMessage } from "../support/any-message.ts";
 import { anyRecord } from "../support/any-record.ts";
-import { KeyedSender, SENDER_SECRETS, sendAs } from "../support/webhook-senders.ts";
+import { HMAC_SENDER, KeyedSender, SENDER_SECRETS, type SignedScheme, sendAs } from "../support/webhook-senders.ts";
 import { backup } from "./backup.ts";
 import { rejection, type Target, variantOf, withVariant } from "./target.ts";
 
@@ -68,17 +67,16 @@ const json: Target = {
 
 const EVENT = { body: '{"id":"evt_1"}', id: "msg_1", at: 1_800_000_000 };
 const KEYED = new KeyedSender();
-const HMAC = { ...SLACK, signature: "x-signature", prefix: "", timestamp: "x-timestamp", signed: "{timestamp}.{body}" };
 
-function senderOf(scheme: WebhookScheme, secret: string, sent = sendAs(scheme, EVENT)) {
-  const secrets = [readSecret({ kind: "env", name: "SECRET" }, scheme, { SECRET: secret })];
-  const hmac = scheme === "hmac" ? { ...HMAC, algorithm: "sha256" } : undefined;
-  const settings = { scheme, hmac, secrets, endpoint_id: "ep_1", tolerance: 300_000 };
-  return { sent, settings: settings as unknown as Parameters<typeof verifyDelivery>[0] };
+function senderOf(scheme: SignedScheme, secret: string, sent = sendAs(scheme, EVENT)) {
+  const entry = { path: "/in", scheme, secrets: "env:SECRET", ...(scheme === "hmac" && HMAC_SENDER) };
+  const [settings] = readWebhooks([entry], { SECRET: secret }, []);
+  assert(settings !== undefined, `invalid settings for ${scheme}`);
+  return { sent, settings: { ...settings, endpoint_id: "ep_1" } };
 }
 
 const SENDERS = [
-  ...Object.entries(SENDER_SECRETS).map(([scheme, secret]) => senderOf(scheme as WebhookScheme, secret)),
+  ...Object.entries(SENDER_SECRETS).map(([scheme, secret]) => senderOf(scheme as SignedScheme, secret)),
   ...[undefined, "ep_1"].map((endpoint) => senderOf("standard", KEYED.publicKey, KEYED.send(EVENT, endpoint))),
 ];
 

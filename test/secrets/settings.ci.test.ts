@@ -12,7 +12,7 @@ import { INJECTOR_SETTINGS, injectorVariable, loadInjectorSettings } from "../..
 import { ConfigError, type Environment, readSettings } from "../../src/config/load.ts";
 import type { Setting } from "../../src/config/setting.ts";
 import { SETTINGS } from "../../src/config/settings.ts";
-import { hmacFields } from "../../src/config/webhook-hmac.ts";
+import { hmacFields } from "../../src/config/webhook-custom.ts";
 import { fieldsOfWebhook } from "../../src/config/webhooks.ts";
 import { openLogger } from "../../src/telemetry/logger.ts";
 import { readOtlpSettings } from "../../src/telemetry/otlp/settings.ts";

@@ -6,11 +6,10 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { startSidecar } from "../../src/app/sidecar.ts";
 import { loadSettings } from "../../src/config/load.ts";
-import type { WebhookScheme } from "../../src/config/webhook-secret.ts";
 import { parseYaml } from "../../src/config/yaml.ts";
 import { openLogger } from "../../src/telemetry/logger.ts";
 import { freshFolder, LONG_TIMEOUTS, startProcess } from "./sidecar.ts";
-import { SENDER_SECRETS, type Sent, sendAs } from "./webhook-senders.ts";
+import { SENDER_SECRETS, type Sent, type SignedScheme, sendAs } from "./webhook-senders.ts";
 
 interface Received {
   readonly method: string;
@@ -127,7 +126,7 @@ export async function openWebhookLab(
 }
 
 /** A delivery of this moment. */
-export function sendNow(scheme: WebhookScheme, payload: object | string, id?: string): Sent {
+export function sendNow(scheme: SignedScheme, payload: object | string, id?: string): Sent {
   const body = typeof payload === "string" ? payload : JSON.stringify(payload);
   return sendAs(scheme, { body, at: Math.floor(Date.now() / 1000), ...(id !== undefined && { id }) });
 }

@@ -1,6 +1,8 @@
 /** Signs deliveries as their senders do. */
 import { createHash, createHmac, generateKeyPairSync, type KeyObject, sign } from "node:crypto";
-import type { WebhookScheme } from "../../src/config/webhook-secret.ts";
+import type { BuiltInScheme } from "../../src/config/webhook-senders.ts";
+
+export type SignedScheme = BuiltInScheme | "hmac";
 
 export interface Sent {
   readonly headers: Readonly<Record<string, string>>;
@@ -16,7 +18,7 @@ interface Event {
 }
 
 /** A secret for each scheme, as its sender would show it. */
-export const SENDER_SECRETS: Readonly<Record<WebhookScheme, string>> = {
+export const SENDER_SECRETS: Readonly<Record<SignedScheme, string>> = {
   standard: `whsec_${Buffer.alloc(24, "standard").toString("base64")}`,
   stripe: "whsec_0123456789abcdefghijklmnopqrstuv",
   github: "a text that somebody thought of",
@@ -25,6 +27,8 @@ export const SENDER_SECRETS: Readonly<Record<WebhookScheme, string>> = {
   paddle: "pdl_ntfset_01hv8x29_0123456789abcdefghijklmn",
   hmac: "0123456789abcdef-signing-secret",
 };
+
+export const SIGNED_SCHEMES = Object.keys(SENDER_SECRETS) as readonly SignedScheme[];
 
 /** The settings that match what {@link sendAs} sends for the hmac scheme. */
 export const HMAC_SENDER = {
@@ -35,16 +39,12 @@ export const HMAC_SENDER = {
 } as const;
 
 /** One delivery, with a signature for each secret, as senders make them while they change theirs. */
-export function sendAs(
-  scheme: WebhookScheme,
-  { body: given, id = "", at }: Event,
-  ...secrets: readonly string[]
-): Sent {
+export function sendAs(scheme: SignedScheme, { body: given, id = "", at }: Event, ...secrets: readonly string[]): Sent {
   const body = Buffer.from(given);
   const keys = secrets.length > 0 ? secrets : [SENDER_SECRETS[scheme]];
   const hex = (text: string) => keys.map((key) => createHmac("sha256", key).update(text).update(body).digest("hex"));
   const [first = ""] = hex("");
-  const headersOf: Readonly<Record<WebhookScheme, () => Readonly<Record<string, string>>>> = {
+  const headersOf: Readonly<Record<SignedScheme, () => Readonly<Record<string, string>>>> = {
     standard: () => {
       const macs = keys.map((key) =>
         createHmac("sha256", Buffer.from(key.replace("whsec_", ""), "base64"))

@@ -1,6 +1,5 @@
 /** Applies a target's `events` filter to a queued event. */
 import { OncewardError } from "../../base/errors.ts";
-import { typeSourceOf } from "../../config/webhook-headers.ts";
 import type { EventHead } from "../../domain/inbox/event.ts";
 import { topicEventType, wantsType } from "../../domain/inbox/filter.ts";
 import { readPayload } from "../../store/inbox/payload.ts";
@@ -23,13 +22,13 @@ export async function isFilteredOut(context: DispatchContext, route: Route, head
 /** An event that was accepted before its source had a filter may be stored without its type. */
 async function readType({ inbox }: DispatchContext, { queue, source }: Route, head: EventHead) {
   const { webhook, limits } = source;
-  const needsBody = webhook === undefined || typeSourceOf(webhook).kind === "json";
+  const needsBody = webhook === undefined || webhook.sender.type.kind === "json";
   const parts: Buffer[] = [];
   const collect = needsBody ? (part: Buffer) => void parts.push(Buffer.from(part)) : undefined;
   const { request } = await readPayload({ inbox, source: queue, head }, () => collect);
   const body = Buffer.concat(parts);
   if (webhook === undefined) return topicEventType(body);
   const delivery = { headers: headersByName(request.headers), body };
-  const parsed = needsBody ? parseBody(webhook.scheme, delivery, limits.bodyBytesMax) : undefined;
-  return eventTypeOf(webhook, delivery, parsed && "payload" in parsed ? parsed.payload : undefined);
+  const parsed = needsBody ? parseBody(webhook.sender, delivery, limits.bodyBytesMax) : undefined;
+  return eventTypeOf(webhook.sender, delivery, parsed && "payload" in parsed ? parsed.payload : undefined);
 }

@@ -1,7 +1,7 @@
 /** Builds the HTTP request of one delivery from a stored event. */
 import { readVersion } from "../../base/version.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
-import { hasSenderPrefix, senderHeaders, signatureHeaders } from "../../config/webhook-headers.ts";
+import { SENDERS, senderHeaders, signatureHeaders } from "../../config/webhook-senders.ts";
 import type { InboxQueue } from "../../domain/inbox/entry.ts";
 import { type EventHead, type EventRequest, isCredentialHeader } from "../../domain/inbox/event.ts";
 import type { ServiceDeps } from "../../service/context.ts";
@@ -40,19 +40,21 @@ const SVIX = ["svix-id", "svix-timestamp", "svix-signature"];
 export function routeOf(source: SourceSettings, target: TargetSettings, endpoint: Endpoint): Route {
   const { name, secrets, secret_places } = target;
   const queue = { namespace: source.namespace, source: source.source, target: name };
-  const targetSecrets = { path: `targets.${name}`, scheme: "standard", secrets, secret_places } as const;
+  const targetSecrets = { path: `targets.${name}`, sender: SENDERS.standard, secrets, secret_places };
   return { queue, source, target, endpoint, targetSecrets, forwards: headerFilter(source, target) };
 }
 
 /** A proxy in front of the sidecar can add credentials under any name, so a `url` target gets an allowlist. */
 function headerFilter({ webhook }: SourceSettings, { url, sign }: TargetSettings): Route["forwards"] {
   if (webhook === undefined) return () => true;
-  const [signatures, configured] = [signatureHeaders(webhook), senderHeaders(webhook)];
+  const signatures = signatureHeaders(webhook.sender);
+  const configured = senderHeaders(webhook.sender);
+  const prefixes = ["content-", ...webhook.sender.headerPrefixes];
   return (name) => {
     if (signatures.includes(name)) return sign === "sender";
     if (sign === "standard" && SVIX.includes(name)) return false;
     if (url === "" || name === "user-agent" || configured.includes(name)) return true;
-    const isAllowed = webhook.scheme === "hmac" || name.startsWith("content-") || hasSenderPrefix(webhook, name);
+    const isAllowed = prefixes.some((prefix) => name.startsWith(prefix));
     return isAllowed && name !== "host" && !isCredentialHeader(name);
   };
 }
@@ -109,7 +111,7 @@ function signerFor(
   const known = secrets.secretsOf(webhook);
   // The listener may have read a changed secret file before the dispatcher did.
   const listed = findKey(known, secretId) === undefined ? (secrets.newerOf(webhook) ?? known) : known;
-  return senderSigner(webhook, listed, { headers, secretId }, deps.clock.now());
+  return senderSigner(webhook.sender, listed, { headers, secretId }, deps.clock.now());
 }
 
 function messageId({ position }: EventHead): string {

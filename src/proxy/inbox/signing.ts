@@ -1,9 +1,9 @@
 /** Signs a delivery while its body is read, so that the body is not held in memory as a whole. */
 import { createHmac } from "node:crypto";
-import type { SigningSettings } from "../../config/webhook-headers.ts";
 import type { WebhookSecret } from "../../config/webhook-secret.ts";
+import { type Sender, type SingleLayout, signsTimestamp } from "../../config/webhook-senders.ts";
 import { headersByName, type RawHeaders, valuesOf } from "../http/headers.ts";
-import { GITHUB, readClaim, SHOPIFY, type SingleForm, SLACK } from "../webhooks/schemes.ts";
+import { readClaim } from "../webhooks/schemes.ts";
 import { secretIdOf } from "../webhooks/verify.ts";
 
 export interface Signer {
@@ -44,7 +44,7 @@ export function findKey(secrets: readonly WebhookSecret[], secretId: string | un
  * undefined if the original signature stays.
  */
 export function senderSigner(
-  webhook: SigningSettings,
+  sender: Sender,
   secrets: readonly WebhookSecret[],
   { headers, secretId }: Original,
   nowMs: number,
@@ -54,13 +54,13 @@ export function senderSigner(
   const isByPublicKey = secretId === undefined && shared.length < secrets.length;
   if (first === undefined || isByPublicKey) return undefined;
   const recorded = findKey(shared, secretId);
-  if (recorded !== undefined && !hasTimestamp(webhook)) return undefined;
-  const recipes = senderRecipes(webhook, headers, nowMs);
+  if (recorded !== undefined && !signsTimestamp(sender)) return undefined;
+  const recipes = senderRecipes(sender, headers, nowMs);
   const fallback = recorded === undefined ? sharedKeys(first) : [recorded];
   if (shared.length === 1) return signerOf(recipes, fallback);
   // The stored id names at most one secret, so the original signatures are checked again.
   const keys = shared.flatMap(sharedKeys);
-  const check = checkOriginal(webhook, headers, keys);
+  const check = checkOriginal(sender, headers, keys);
   const signers = signerOf(recipes, keys);
   return {
     update(part) {
@@ -80,18 +80,14 @@ function sharedKeys(secret: WebhookSecret): readonly Buffer[] {
   return secret.textKey === undefined ? [secret.key] : [secret.key, secret.textKey];
 }
 
-function hasTimestamp({ scheme, hmac }: SigningSettings): boolean {
-  return hmac === undefined ? scheme !== "github" && scheme !== "shopify" : hmac.timestamp !== undefined;
-}
-
 /** Finds the keys that made a stored request's signatures, in the order of the signatures. */
-function checkOriginal(webhook: SigningSettings, raw: RawHeaders, keys: readonly Buffer[]) {
+function checkOriginal({ layout }: Sender, raw: RawHeaders, keys: readonly Buffer[]) {
   const body = Buffer.alloc(0);
-  const claim = readClaim(webhook, { headers: headersByName(raw), body });
+  const claim = readClaim(layout, { headers: headersByName(raw), body }, "");
   const signatures = "header" in claim ? [] : claim.signatures.filter(({ by }) => by === "shared");
   const around = [""];
   for (const piece of signatures[0]?.content ?? []) around.push(piece === body ? "" : `${around.pop()}${piece}`);
-  const macs = bodyMacs({ around, algorithm: webhook.hmac?.algorithm }, keys);
+  const macs = bodyMacs({ around, algorithm: layout.kind === "single" ? layout.algorithm : undefined }, keys);
   return {
     update: macs.update,
     matchingKeys(): readonly Buffer[] {
@@ -102,43 +98,39 @@ function checkOriginal(webhook: SigningSettings, raw: RawHeaders, keys: readonly
   };
 }
 
-function senderRecipes(webhook: SigningSettings, original: RawHeaders, nowMs: number): readonly Recipe[] {
+function senderRecipes({ layout }: Sender, original: RawHeaders, nowMs: number): readonly Recipe[] {
   const time = secondsOf(nowMs);
   const has = (name: string) => valuesOf(original, name.toLowerCase()).length > 0;
-  const single = (form: SingleForm, algorithm?: string): Recipe => {
-    const { signature, prefix, timestamp, encoding } = form;
+  const single = (form: SingleLayout): Recipe => {
+    const { header, prefix, timestamp, algorithm, encoding } = form;
     const inMs = valuesOf(original, timestamp?.toLowerCase() ?? "")[0]?.length === String(nowMs).length;
     const signed = inMs ? String(nowMs) : time;
     const around = form.signed.replaceAll("{timestamp}", signed).split("{body}");
     const others = timestamp === undefined ? [] : [timestamp, signed];
-    return { around, algorithm, encoding, headers: ([mac]) => [signature, prefix + mac, ...others] };
+    return { around, algorithm, encoding, headers: ([mac]) => [header, prefix + mac, ...others] };
   };
-  switch (webhook.scheme) {
+  switch (layout.kind) {
     case "standard": {
       const prefixes = ["webhook", "svix"].filter((prefix) => has(`${prefix}-signature`));
       const [id] = valuesOf(original, `${prefixes[0]}-id`);
       return id === undefined ? [] : [standardRecipe(id, time, prefixes)];
     }
-    case "stripe": {
-      const headers: Recipe["headers"] = (macs) => ["Stripe-Signature", `t=${time},v1=${macs.join(",v1=")}`];
-      return [{ around: [`${time}.`, ""], encoding: "hex", headers }];
+    case "pairs": {
+      const { header, between, signature, join } = layout;
+      const pairs = (macs: readonly string[]) => [
+        `${layout.time}=${time}`,
+        ...macs.map((mac) => `${signature}=${mac}`),
+      ];
+      return [{ around: [time + join, ""], encoding: "hex", headers: (macs) => [header, pairs(macs).join(between)] }];
     }
-    case "paddle": {
-      const headers: Recipe["headers"] = (macs) => ["Paddle-Signature", `ts=${time};h1=${macs.join(";h1=")}`];
-      return [{ around: [`${time}:`, ""], encoding: "hex", headers }];
+    case "single": {
+      const { alias, legacy } = layout;
+      const forms = [layout];
+      if (alias !== undefined) forms.push({ ...layout, header: alias });
+      if (legacy !== undefined) forms.push({ ...layout, ...legacy });
+      const present = forms.filter(({ header }) => has(header));
+      return (present.length > 0 ? present : [layout]).map(single);
     }
-    case "github": {
-      const legacy = { ...GITHUB, signature: "X-Hub-Signature", prefix: "sha1=" };
-      return has(legacy.signature) ? [single(GITHUB), single(legacy, "sha1")] : [single(GITHUB)];
-    }
-    case "shopify":
-      return ["X-Shopify-Hmac-Sha256", "Shopify-Hmac-Sha256"]
-        .filter(has)
-        .map((signature) => single({ ...SHOPIFY, signature }));
-    case "slack":
-      return [single(SLACK)];
-    case "hmac":
-      return [single(webhook.hmac, webhook.hmac.algorithm)];
   }
 }
 

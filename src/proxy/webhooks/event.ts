@@ -1,6 +1,5 @@
 /** Identifies the event in a verified delivery: its record's address and its position in a stream. */
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
-import { idSourceOf, typeSourceOf } from "../../config/webhook-headers.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { type RecordAddress, shortened } from "../../domain/address.ts";
 import { type RecordPlaces, streamName } from "../../domain/inbox/records.ts";
@@ -33,10 +32,10 @@ export function needsPayload(
   delivery: Delivery,
   { httpBodyMax, isFiltered }: { readonly httpBodyMax: number; readonly isFiltered: boolean },
 ): boolean {
-  if (idSourceOf(webhook).kind === "json") return true;
-  if ((isFiltered || webhook.handshakes !== undefined) && typeSourceOf(webhook).kind === "json") return true;
+  if (webhook.sender.id.kind === "json") return true;
+  if ((isFiltered || webhook.handshakes !== undefined) && webhook.sender.type.kind === "json") return true;
   if (webhook.stream === undefined) return false;
-  const type = eventTypeOf(webhook, delivery, undefined);
+  const type = eventTypeOf(webhook.sender, delivery, undefined);
   const isUnordered = type !== undefined && webhook.events?.includes(type) === false;
   // An unordered event is parsed only for its old address, and earlier builds rejected bodies above `http.body_max`.
   return !isUnordered || delivery.body.length <= httpBodyMax;
@@ -49,10 +48,10 @@ export function readEvent(
   { payload, isPlain }: ParsedBody,
   knownId: string | undefined,
 ): ReadEvent {
-  const { scheme, namespace, path, events } = webhook;
-  const type = eventTypeOf(webhook, delivery, payload);
+  const { sender, namespace, path, events } = webhook;
+  const type = eventTypeOf(sender, delivery, payload);
   if (isHandshake(webhook, delivery, type)) return { kind: "no_event" };
-  const source = idSourceOf(webhook);
+  const source = sender.id;
   const id = knownId ?? eventIdOf(source, delivery, payload);
   if (id === undefined) {
     return source.kind === "header" ? { kind: "id_missing", header: source.names[0] ?? "" } : { kind: "no_event" };
@@ -63,7 +62,7 @@ export function readEvent(
   const sequence = isOrdered && webhook.sequence ? sequenceIn(textAt(payload, webhook.sequence) ?? "") : undefined;
   if (isOrdered && sequence === undefined) return { kind: "unordered" };
   const address = { namespace, operation: path, stream: isOrdered ? stream : "", key: shortened(id, KEY_BYTES_MAX) };
-  const name = subscriptionOf(scheme, delivery, payload);
+  const name = subscriptionOf(sender, delivery, payload);
   return {
     kind: "event",
     type,
@@ -79,5 +78,5 @@ export function readEvent(
 function oldAddressOf(webhook: WebhookSettings, address: RecordAddress, stream: string): RecordAddress | undefined {
   const namespace = webhook.isNamespaceSet ? address.namespace : "default";
   const hasMoved = namespace !== address.namespace || stream !== address.stream;
-  return hasMoved && webhook.scheme !== "hmac" ? { ...address, namespace, stream } : undefined;
+  return hasMoved && !webhook.sender.isCustom ? { ...address, namespace, stream } : undefined;
 }

@@ -100,7 +100,7 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   const isFiltered = source !== undefined && deps.inbox.isFiltered(source);
   const parsed = parse(intake, webhook, delivery, isFiltered);
   if ("name" in parsed) return rejectBody(deps, read, parsed);
-  const id = source !== undefined && webhook.hmac?.id.kind === "none" ? uniqueId() : verified.id;
+  const id = source !== undefined && webhook.sender.id.kind === "none" ? uniqueId() : verified.id;
   const event = readEvent(webhook, delivery, parsed, id);
   if (parsed.decoded !== undefined) releaseBody(parsed.decoded);
   if (event.kind === "no_event" && deps.settings.http_upstream === "") {
@@ -161,7 +161,7 @@ function parse(
   const httpBodyMax = deps.settings.http.body_max;
   if (!needsPayload(webhook, delivery, { httpBodyMax, isFiltered })) return { payload: undefined, isPlain: false };
   const { scheme, path } = webhook;
-  const parsed = parseBody(scheme, delivery, webhookBodyMax(deps.settings.http, webhook));
+  const parsed = parseBody(webhook.sender, delivery, webhookBodyMax(deps.settings.http, webhook));
   const isSlackCommand = scheme === "slack" && isUrlencoded(delivery.headers);
   if ("payload" in parsed && parsed.payload === undefined && !isSlackCommand) {
     warn(path, { webhook: path }, "a webhook body is not JSON; forwarding it without reading an id or stream from it");
@@ -287,7 +287,7 @@ function countForInbox({ inboxCounters }: ServiceDeps, { source }: Exchange, res
 }
 
 /** The id lets an operator redeliver the event. It may be unverified, so its length is limited. */
-function logFields({ request, webhook }: Exchange, id = idInHeaders(webhook, request.headers)) {
+function logFields({ request, webhook }: Exchange, id = idInHeaders(webhook.sender, request.headers)) {
   return { webhook: webhook.path, id: id && truncateUtf8(id, KEY_BYTES_MAX) };
 }
 

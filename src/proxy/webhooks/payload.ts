@@ -1,6 +1,6 @@
 /** Reads what a payload says of the event. The payload itself is passed on as it came. */
 import { type JsonPointer, valueAtPointer } from "../../base/json-pointer.ts";
-import type { WebhookScheme } from "../../config/webhook-secret.ts";
+import type { Sender } from "../../config/webhook-senders.ts";
 import { UINT64_MAX } from "../../domain/stream.ts";
 import { bodyText, formValues, isUrlencoded, onlyFormValue, parseJsonKeepingDigits } from "../http/content.ts";
 import type { Problem } from "../http/problem.ts";
@@ -29,10 +29,10 @@ const FRACTION = /^(\d{1,10})\.(\d{1,9})$/;
 const PARSED_BYTES_MAX = 1024 * 1024;
 
 /** Parses a body of any depth, also if it is compressed, has a byte order mark, or is GitHub's `payload=` form. */
-export function parseBody(scheme: WebhookScheme, { headers, body }: Delivery, maxBytes: number): ParsedBody | Problem {
+export function parseBody({ formField }: Sender, { headers, body }: Delivery, maxBytes: number): ParsedBody | Problem {
+  const isForm = formField !== undefined && isUrlencoded(headers);
   if (body.length > PARSED_BYTES_MAX) {
-    const isForm = scheme === "github" && isUrlencoded(headers);
-    const field = isForm ? onlyFormValue(body, "payload") : undefined;
+    const field = isForm ? onlyFormValue(body, formField) : undefined;
     const large = RawJsonObject.of(field ?? body);
     if (large !== undefined) return { payload: large, isPlain: field === undefined, decoded: field };
   }
@@ -40,7 +40,7 @@ export function parseBody(scheme: WebhookScheme, { headers, body }: Delivery, ma
   if (plain !== undefined) return { payload: plain, isPlain: true };
   const text = bodyText(headers, body, maxBytes);
   if (typeof text !== "string") return text;
-  const [json = text] = scheme === "github" && isUrlencoded(headers) ? formValues(text, "payload") : [];
+  const [json = text] = isForm ? formValues(text, formField) : [];
   const value = parseJsonKeepingDigits(json);
   return { payload: typeof value === "object" && value !== null ? value : undefined, isPlain: false };
 }

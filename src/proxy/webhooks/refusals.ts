@@ -14,8 +14,7 @@ const BAD_SIGNATURE: ReadonlySet<WebhookRefusal["kind"]> = new Set(["unsigned", 
 /** Describes the rejection and its fix, without anything that helps to forge a signature. */
 export function refusalProblem(refusal: WebhookRefusal, webhook: WebhookSettings): Problem {
   const problem: Problem = { name: `webhook_${refusal.kind}`, detail: detailOf(refusal, webhook) };
-  // Shopify's app review requires 401.
-  return webhook.scheme === "shopify" && BAD_SIGNATURE.has(refusal.kind) ? { ...problem, status: 401 } : problem;
+  return BAD_SIGNATURE.has(refusal.kind) ? { ...problem, status: webhook.sender.unauthorizedStatus } : problem;
 }
 
 function detailOf(refusal: WebhookRefusal, { tolerance, sequence = [] }: WebhookSettings): string {

@@ -1,8 +1,7 @@
-/** How each sender signs: which headers it sends, and which bytes its signatures are about. */
+/** Reads the signatures of a request, and the bytes that they cover, for each layout. */
 import { createHash } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
-import type { SigningSettings } from "../../config/webhook-headers.ts";
-import type { HmacSettings } from "../../config/webhook-hmac.ts";
+import type { PairsLayout, Sender, SingleLayout } from "../../config/webhook-senders.ts";
 
 /** A request as it came; nothing in it is known to be true. */
 export interface Delivery {
@@ -42,44 +41,15 @@ export interface NoClaim {
 const SIGNATURES_MAX = 8;
 const HEX = /^(?:[0-9a-f]{2})+$/i;
 
-/** One signature in one header. */
-export type SingleForm = Omit<HmacSettings, "algorithm" | "id" | "type">;
-
-export const GITHUB: SingleForm = {
-  signature: "X-Hub-Signature-256",
-  prefix: "sha256=",
-  encoding: "hex",
-  signed: "{body}",
-  timestamp: undefined,
-};
-export const SLACK: SingleForm = {
-  signature: "X-Slack-Signature",
-  prefix: "v0=",
-  encoding: "hex",
-  signed: "v0:{timestamp}:{body}",
-  timestamp: "X-Slack-Request-Timestamp",
-};
-export const SHOPIFY = { prefix: "", encoding: "base64", signed: "{body}", timestamp: undefined } as const;
-
 /** Reads the signature headers of a delivery. */
-export function readClaim(webhook: SigningSettings, delivery: Delivery): Claim | NoClaim {
-  switch (webhook.scheme) {
+export function readClaim(layout: Sender["layout"], delivery: Delivery, endpointId: string): Claim | NoClaim {
+  switch (layout.kind) {
     case "standard":
-      return readStandard(delivery, webhook.endpoint_id);
-    case "stripe":
-      return readPairs(delivery, { header: "Stripe-Signature", between: ",", time: "t", signature: "v1", join: "." });
-    case "paddle":
-      return readPairs(delivery, { header: "Paddle-Signature", between: ";", time: "ts", signature: "h1", join: ":" });
-    case "github":
-      return readSingle(delivery, GITHUB);
-    case "slack":
-      return readSingle(delivery, SLACK);
-    case "shopify": {
-      const prefix = delivery.headers["shopify-hmac-sha256"] === undefined ? "X-" : "";
-      return readSingle(delivery, { ...SHOPIFY, signature: `${prefix}Shopify-Hmac-Sha256` });
-    }
-    case "hmac":
-      return readSingle(delivery, webhook.hmac);
+      return readStandard(delivery, endpointId);
+    case "pairs":
+      return readPairs(delivery, layout);
+    case "single":
+      return readSingle(delivery, layout);
   }
 }
 
@@ -114,17 +84,7 @@ function readStandard(delivery: Delivery, endpointId: string): Claim | NoClaim {
   return { ...malformed, fix: "To verify v2a signatures, set endpoint_id to the sender's id for this endpoint." };
 }
 
-interface PairsForm {
-  readonly header: string;
-  readonly between: string;
-  readonly time: string;
-  readonly signature: string;
-  /** Stands between the time and the body in what is signed. */
-  readonly join: string;
-}
-
-/** `t=1700000000,v1=HEX,v1=HEX`: a time, and a signature for each secret. */
-function readPairs(delivery: Delivery, { header, between, time, signature, join }: PairsForm): Claim | NoClaim {
+function readPairs(delivery: Delivery, { header, between, time, signature, join }: PairsLayout): Claim | NoClaim {
   const given = headerOf(delivery, header);
   if (given === undefined) return { header };
   const pairs = given
@@ -141,8 +101,9 @@ function readPairs(delivery: Delivery, { header, between, time, signature, join 
   return { signatures: found.map((hex) => ({ by: "shared", bytes: Buffer.from(hex, "hex"), content })), time: sent };
 }
 
-function readSingle(delivery: Delivery, form: SingleForm): Claim | NoClaim {
-  const { signature: header, prefix, encoding, signed, timestamp } = form;
+function readSingle(delivery: Delivery, layout: SingleLayout): Claim | NoClaim {
+  const { alias, prefix, encoding, signed, timestamp } = layout;
+  const header = alias !== undefined && delivery.headers[alias.toLowerCase()] !== undefined ? alias : layout.header;
   const time = timestamp && headerOf(delivery, timestamp);
   if (timestamp !== undefined && time === undefined) return { header: timestamp };
   const given = headerOf(delivery, header);

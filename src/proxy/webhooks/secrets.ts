@@ -11,7 +11,7 @@ const FRESH_MS = 10_000;
 const DOUBTED_MS = 1000;
 
 /** Whose secrets they are: a webhook's, or an inbox target's. `path` names the owner in the log. */
-export type SecretOwner = Pick<WebhookSettings, "path" | "scheme" | "secrets" | "secret_places">;
+export type SecretOwner = Pick<WebhookSettings, "path" | "sender" | "secrets" | "secret_places">;
 
 interface Known<Value> {
   readonly values: readonly Value[];
@@ -63,7 +63,7 @@ export class SecretFiles {
     const read = reread(
       known,
       owner.secret_places,
-      (place) => readSecret(place, owner.scheme, {}),
+      (place) => readSecret(place, owner.sender, {}),
       (err) => {
         this.#logger.warn({ err, webhook: owner.path }, "cannot reload a webhook secret; keeping the previous value");
       },

@@ -2,7 +2,6 @@
 import { createHmac, timingSafeEqual, verify } from "node:crypto";
 import { sha256 } from "../../base/sha256.ts";
 import type { EpochMs } from "../../base/units.ts";
-import type { SigningSettings } from "../../config/webhook-headers.ts";
 import type { WebhookSecret } from "../../config/webhook-secret.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { type Delivery, readClaim, type Signature } from "./schemes.ts";
@@ -30,22 +29,22 @@ const SECONDS = /^[1-9]\d{0,11}$/;
 const MILLISECONDS = /^[1-9]\d{12}$/;
 
 export function verifyDelivery(
-  webhook: SigningSettings & Pick<WebhookSettings, "secrets" | "tolerance">,
+  webhook: Pick<WebhookSettings, "sender" | "endpoint_id" | "secrets" | "tolerance">,
   delivery: Delivery,
   now: EpochMs,
 ): Verification {
-  const claim = readClaim(webhook, delivery);
+  const { layout, isCustom } = webhook.sender;
+  const claim = readClaim(layout, delivery, webhook.endpoint_id);
   if ("header" in claim) {
     const { header, form } = claim;
     return form === undefined ? { kind: "unsigned", header } : { ...claim, kind: "malformed", form };
   }
-  const isHmac = webhook.scheme === "hmac";
-  const inMs = isHmac && MILLISECONDS.test(claim.time ?? "");
+  const inMs = isCustom && MILLISECONDS.test(claim.time ?? "");
   if (claim.time !== undefined && !inMs && !SECONDS.test(claim.time)) {
-    const form = `Unix time in whole seconds${isHmac ? " or milliseconds" : ""}`;
+    const form = `Unix time in whole seconds${isCustom ? " or milliseconds" : ""}`;
     return { kind: "malformed", header: "The signed timestamp", form };
   }
-  const algorithm = isHmac ? webhook.hmac.algorithm : "sha256";
+  const algorithm = layout.kind === "single" ? layout.algorithm : "sha256";
   const matching = matchingSecrets(claim.signatures, webhook.secrets.flatMap(keysOf), algorithm);
   if (matching.length === 0) return { kind: "wrong_signature" };
   const key = matching.find((secret) => secret.kind === "shared")?.key;

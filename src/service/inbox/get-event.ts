@@ -80,8 +80,8 @@ async function payloadFields(deps: ServiceDeps, event: StoredEvent, chunk: numbe
     // The checksum covers all chunks, so it is verified once, with the first.
     if (chunk === 0 && chunkCount(event.head.bodyBytes) > 1) await readPayload(event);
     const { request, body } = await readBodyChunk(event, chunk);
-    const webhook = deps.inbox.source(event.source.source)?.webhook;
-    const signature = webhook?.scheme === "hmac" ? webhook.hmac.signature : "";
+    const layout = deps.inbox.source(event.source.source)?.webhook?.sender.layout;
+    const signature = layout?.kind === "single" ? layout.header : "";
     return { method: request.method, headers: visibleHeaders(request.headers, signature), body, payloadError: "" };
   } catch (error) {
     if (!(error instanceof OncewardError) || error.code !== "STORE_DAMAGED") throw error;

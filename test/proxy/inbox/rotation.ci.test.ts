@@ -6,19 +6,18 @@ import { isValidSlackRequest } from "@slack/bolt";
 import { Webhook } from "standardwebhooks";
 import Stripe from "stripe";
 import { afterAll, expect, it } from "vitest";
-import type { WebhookScheme } from "../../../src/config/webhook-secret.ts";
 import { RELEASES } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { startProcess } from "../../support/sidecar.ts";
-import { HMAC_SENDER, SENDER_SECRETS, type Sent, sendAs } from "../../support/webhook-senders.ts";
+import { HMAC_SENDER, SENDER_SECRETS, type Sent, type SignedScheme, sendAs } from "../../support/webhook-senders.ts";
 import { eventually, type Lab, onBothStores, openLab, post, QUICK, TARGET_SECRETS } from "./lab.ts";
 
 const NEW = TARGET_SECRETS.SECOND;
-const SCHEMES = Object.keys(SENDER_SECRETS) as WebhookScheme[];
+const SCHEMES = Object.keys(SENDER_SECRETS) as SignedScheme[];
 const mac = (algorithm: string, secret: string, text: string) => createHmac(algorithm, secret).update(text);
 
 /** Each returns false or throws for a wrong signature. The senders without a library here are checked by hand. */
-const CHECKS: Record<WebhookScheme, (secret: string, body: string, headers: Sent["headers"]) => unknown> = {
+const CHECKS: Record<SignedScheme, (secret: string, body: string, headers: Sent["headers"]) => unknown> = {
   standard: (secret, body, headers) => new Webhook(secret).verify(body, headers),
   stripe: (secret, body, headers) => Stripe.webhooks.constructEvent(body, headers["stripe-signature"] ?? "", secret),
   github: async (secret, body, headers) =>
@@ -41,7 +40,7 @@ const CHECKS: Record<WebhookScheme, (secret: string, body: string, headers: Sent
     headers["x-signature"] === mac("sha256", secret, `${headers["x-timestamp"]}.${body}`).digest("hex"),
 };
 
-function signed(scheme: WebhookScheme, id: string, secrets: readonly string[], padding = 0): Sent {
+function signed(scheme: SignedScheme, id: string, secrets: readonly string[], padding = 0): Sent {
   const body = JSON.stringify({ id, event_id: id, padding: "x".repeat(padding) });
   const sent = sendAs(scheme, { body, id, at: Math.floor(Date.now() / 1000) }, ...secrets);
   const second = {
@@ -52,10 +51,10 @@ function signed(scheme: WebhookScheme, id: string, secrets: readonly string[], p
 }
 
 /** Makes the upstream accept only this secret of each scheme. Returns the accepted events as `<scheme> <id>`. */
-function expectSecret({ upstream }: Lab, secretOf: (scheme: WebhookScheme) => string): string[] {
+function expectSecret({ upstream }: Lab, secretOf: (scheme: SignedScheme) => string): string[] {
   const accepted: string[] = [];
   upstream.respond = async ({ url = "", body, headers, id }) => {
-    const scheme = url.slice(1) as WebhookScheme;
+    const scheme = url.slice(1) as SignedScheme;
     const check = async () => CHECKS[scheme](secretOf(scheme), body.toString(), headers as Sent["headers"]);
     if (!(await check().catch(() => false))) return 401;
     accepted.push(`${scheme} ${id}`);

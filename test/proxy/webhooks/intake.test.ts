@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
-import { WEBHOOK_SCHEMES } from "../../../src/config/webhook-secret.ts";
 import { openWebhookLab, sendNow, type WebhookLab } from "../../support/webhook-lab.ts";
-import { HMAC_SENDER } from "../../support/webhook-senders.ts";
+import { HMAC_SENDER, SIGNED_SCHEMES } from "../../support/webhook-senders.ts";
 
 /** Longest that something is waited for, ms. */
 const BOUND = { timeout: 20_000 };
@@ -9,7 +8,7 @@ const BOUND = { timeout: 20_000 };
 let lab: WebhookLab;
 beforeAll(async () => {
   lab = await openWebhookLab([
-    ...WEBHOOK_SCHEMES.map((scheme) => ({
+    ...SIGNED_SCHEMES.map((scheme) => ({
       path: `/hooks/${scheme}`,
       scheme,
       upstream: "/webhooks",
@@ -30,7 +29,7 @@ const fresh = () => `evt_${++last}`;
 const times = (id: string) =>
   lab.received.filter(({ body, headers }) => `${body}${JSON.stringify(headers)}`.includes(`"${id}"`)).length;
 
-describe.each(WEBHOOK_SCHEMES)("an event of %s", (scheme) => {
+describe.each(SIGNED_SCHEMES)("an event of %s", (scheme) => {
   const path = `/hooks/${scheme}`;
 
   it("reaches the service once, as it was sent, and each repetition is answered 200", async () => {

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { SENDERS } from "../../../src/config/webhook-senders.ts";
 import { formValues, onlyFormValue } from "../../../src/proxy/http/content.ts";
 import { parseBody, readPayload, textAt } from "../../../src/proxy/webhooks/payload.ts";
 import { RawJsonObject } from "../../../src/proxy/webhooks/raw-json.ts";
@@ -60,7 +61,7 @@ describe("a large body", () => {
     ["JSON with a byte order mark", {}, `\ufeff${json()}`, false, false],
     ["deep JSON", {}, json("[".repeat(100_000) + "]".repeat(100_000)), false, false],
   ])("is read if it is %s", (_, headers, text, isRaw, isPlain) => {
-    const parsed = parseBody("github", { headers, body: Buffer.from(text) }, 2 ** 25);
+    const parsed = parseBody(SENDERS.github, { headers, body: Buffer.from(text) }, 2 ** 25);
     const payload = "payload" in parsed ? parsed.payload : undefined;
     expect([textAt(payload, ["id"]), payload instanceof RawJsonObject]).toEqual(["a é+", isRaw]);
     expect(parsed).toHaveProperty("isPlain", isPlain);

@@ -1,21 +1,26 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { epochMs } from "../../../src/base/units.ts";
-import { idSourceOf } from "../../../src/config/webhook-headers.ts";
-import { WEBHOOK_SCHEMES, type WebhookScheme } from "../../../src/config/webhook-secret.ts";
 import { readWebhooks } from "../../../src/config/webhooks.ts";
 import { eventIdOf } from "../../../src/proxy/webhooks/event-id.ts";
 import { readPayload } from "../../../src/proxy/webhooks/payload.ts";
 import type { Delivery } from "../../../src/proxy/webhooks/schemes.ts";
 import { verifyDelivery } from "../../../src/proxy/webhooks/verify.ts";
-import { HMAC_SENDER, KeyedSender, SENDER_SECRETS, sendAs } from "../../support/webhook-senders.ts";
+import {
+  HMAC_SENDER,
+  KeyedSender,
+  SENDER_SECRETS,
+  SIGNED_SCHEMES,
+  type SignedScheme,
+  sendAs,
+} from "../../support/webhook-senders.ts";
 
 const AT = 1_798_000_000;
-const TIMED: readonly WebhookScheme[] = ["standard", "stripe", "slack", "paddle", "hmac"];
+const TIMED: readonly SignedScheme[] = ["standard", "stripe", "slack", "paddle", "hmac"];
 /** A payload whose bytes another writer of JSON would change. */
 const BODY = '{ "id":"evt_1", "event_id":"evt_1", "total": 10.00, "name":"Käse \\u00e9" }\n';
 
-function hookOf(scheme: WebhookScheme, secrets: readonly string[] = [SENDER_SECRETS[scheme]], endpointId = "") {
+function hookOf(scheme: SignedScheme, secrets: readonly string[] = [SENDER_SECRETS[scheme]], endpointId = "") {
   const environment = Object.fromEntries(secrets.map((secret, n) => [`SECRET_${n}`, secret]));
   const entry = {
     path: "/hooks",
@@ -33,7 +38,7 @@ function check(hook: ReturnType<typeof hookOf>, delivery: Delivery, secondsLater
   return verifyDelivery(hook, delivery, epochMs((AT + secondsLater) * 1000)).kind;
 }
 
-describe.each(WEBHOOK_SCHEMES)("a delivery signed as by %s", (scheme) => {
+describe.each(SIGNED_SCHEMES)("a delivery signed as by %s", (scheme) => {
   const event = { body: BODY, id: "evt_1", at: AT };
   const sent = sendAs(scheme, event);
   const other = SENDER_SECRETS[scheme].replace(/.{4}$/, "AAAA");
@@ -76,7 +81,7 @@ describe.each(WEBHOOK_SCHEMES)("a delivery signed as by %s", (scheme) => {
   it("has the id by which its sender knows the event", () => {
     const verified = verifyDelivery(hookOf(scheme), sent, epochMs(AT * 1000));
     const signedId = verified.kind === "genuine" ? verified.id : undefined;
-    expect(signedId ?? eventIdOf(idSourceOf(hookOf(scheme)), sent, readPayload(sent.body))).toBe("evt_1");
+    expect(signedId ?? eventIdOf(hookOf(scheme).sender.id, sent, readPayload(sent.body))).toBe("evt_1");
   });
 });
 

@@ -2,7 +2,7 @@ import { Command, Option } from "commander";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
 import { runEvery } from "../../../base/wait.ts";
 import { duration, oneOf } from "../../../config/values.ts";
-import { WEBHOOK_SCHEMES } from "../../../config/webhook-secret.ts";
+import { BUILT_IN_SCHEMES } from "../../../config/webhook-senders.ts";
 import { runDrill } from "../../../drill/drill.ts";
 import { type DrillPlan, type DrillResult, HarnessError, isFailure, SCENARIOS } from "../../../drill/plan.ts";
 import { CommandFailed, printError } from "../../exit.ts";
@@ -16,7 +16,6 @@ import { drillReport, skippedScenarios } from "./report.ts";
 
 const HOUR_MS = 3_600_000;
 const PROGRESS_EVERY_MS = 100;
-const SCHEMES = WEBHOOK_SCHEMES.filter((scheme) => scheme !== "hmac");
 
 const ABOUT = [
   "Tests whether an HTTP endpoint runs its effect exactly once. It repeats requests, kills the service after every",
@@ -58,7 +57,11 @@ export function drillCommand(): Command {
     .option("--count <command>", "shell command that prints the number of effects for $DRILL_KEY")
     .option("--start <command>", "shell command that runs the service, which the drill kills and restarts")
     .option("--dependency <name=host:port>", "relay this server at 127.0.0.1:$DRILL_PORT_<NAME>; repeatable", collect)
-    .option("--webhook <scheme>", `sign each request: ${SCHEMES.join(", ")}`, parseWith(oneOf(SCHEMES)))
+    .option(
+      "--webhook <scheme>",
+      `sign each request: ${BUILT_IN_SCHEMES.join(", ")}`,
+      parseWith(oneOf(BUILT_IN_SCHEMES)),
+    )
     .option("--secret-file <path>", "file with the webhook's signing secret")
     .option("--state <command>", "shell command that prints the state for $DRILL_KEY")
     .addOption(time("--settle <duration>", "how long to retry unacknowledged requests and wait for late effects", 45))

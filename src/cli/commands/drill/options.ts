@@ -3,6 +3,7 @@ import { validateHeaderName, validateHeaderValue } from "node:http";
 import { isIPv4 } from "node:net";
 import { jsonMistake } from "../../../base/json-mistake.ts";
 import { readSecret, type WebhookSecret } from "../../../config/webhook-secret.ts";
+import { SENDERS } from "../../../config/webhook-senders.ts";
 import {
   type Dependency,
   type DrillPlan,
@@ -146,7 +147,7 @@ function readWebhook({ webhook: scheme, secretFile }: DrillOptions): Webhook | u
   if (scheme === undefined || secretFile === undefined) throw usageError("pass --webhook and --secret-file together");
   let secret: WebhookSecret;
   try {
-    secret = readSecret({ kind: "file", name: secretFile }, scheme, {});
+    secret = readSecret({ kind: "file", name: secretFile }, SENDERS[scheme], {});
   } catch (error) {
     throw usageError(printable(error instanceof Error ? error.message : String(error)), error);
   }

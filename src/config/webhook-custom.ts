@@ -1,32 +1,10 @@
-/** Settings of the `hmac` scheme, which describe how a sender without a built-in scheme signs its webhooks. */
-import type { JsonPointer } from "../base/json-pointer.ts";
+/** Settings that describe a sender without a built-in scheme. */
 import { optional } from "./http-routes.ts";
 import { inputSchema } from "./input-schema.ts";
-import { setting } from "./setting.ts";
+import { type FieldValues, setting } from "./setting.ts";
 import { oneOf } from "./values.ts";
 import { parseHeaderField, parsePayloadField } from "./webhook-fields.ts";
-
-export type EventField =
-  /** The first of these headers that is present. */
-  | { readonly kind: "header"; readonly names: readonly string[] }
-  | { readonly kind: "json"; readonly names: JsonPointer };
-
-/** Where an event's id comes from. `body` is the body's digest; `none` turns deduplication off. */
-export type EventIdSource = EventField | { readonly kind: "body" | "none" };
-
-export interface HmacSettings {
-  /** Name of the signature header. */
-  readonly signature: string;
-  readonly prefix: string;
-  readonly algorithm: "sha1" | "sha256" | "sha512";
-  readonly encoding: "hex" | "base64";
-  /** Template of the signed bytes, with `{body}` and optionally `{timestamp}`. */
-  readonly signed: string;
-  /** Name of the timestamp header, if the sender has one. */
-  readonly timestamp: string | undefined;
-  readonly id: EventIdSource;
-  readonly type: EventField;
-}
+import type { EventField, EventIdSource, Sender } from "./webhook-senders.ts";
 
 export function hmacFields() {
   return {
@@ -38,6 +16,18 @@ export function hmacFields() {
     timestamp: setting(optional(inputSchema(parseHeaderField)), "", "Header that carries the signed timestamp."),
     id: setting(inputSchema(parseIdSource), "", "Source of the event id."),
     type: setting(inputSchema(parseEventField), "json:/type", "Source of the event type."),
+  };
+}
+
+export function hmacSender({ signature, id, type, ...layout }: FieldValues<ReturnType<typeof hmacFields>>): Sender {
+  return {
+    layout: { kind: "single", header: signature, ...layout },
+    id,
+    type,
+    waitMs: 2000,
+    secretName: "the sender's signing secret",
+    headerPrefixes: [""],
+    isCustom: true,
   };
 }
 
