@@ -66,6 +66,14 @@ groups:
         annotations:
           summary: More than 10% of webhooks to {{ $labels.onceward_webhook_path }} are rejected
           description: "Console: Records > Find a key. Command: `onceward find`. Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days."
+      - alert: OncewardWebhooksUnrecorded
+        expr: sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_without_id_total[6h])) / clamp_min(sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"taken|queued|failed|duplicate|stale|postponed|unrecorded"}[6h])), 5) > 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Most webhooks to {{ $labels.onceward_webhook_path }} are unrecorded because they have no event id
+          description: "Console: Health. Command: `onceward info`. They are not deduplicated, and only the upstream receives them. Correct the path's `id` or `scheme`, then redeliver the events that the inbox's other targets missed."
   - name: onceward store
     rules:
       - alert: OncewardShardDown

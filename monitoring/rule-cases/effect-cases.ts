@@ -1,4 +1,18 @@
-import { age, begins, completes, event, PAY, pay, type RuleCase, records, starts, webhooks } from "./rule-case.ts";
+import {
+  age,
+  begins,
+  completes,
+  event,
+  PAY,
+  PROCESS,
+  pay,
+  type RuleCase,
+  records,
+  starts,
+  webhooks,
+} from "./rule-case.ts";
+
+const WITHOUT_ID = `onceward_webhooks_without_id_total{${PROCESS},onceward_webhook_path="/hooks/pay"}`;
 
 /** When the alerts about effects fire and when they do not. */
 export const EFFECTS: readonly RuleCase[] = [
@@ -140,6 +154,32 @@ export const EFFECTS: readonly RuleCase[] = [
     story: "a stranger knocks now and then where little comes",
     series: { [webhooks("taken")]: "0x20 1x20", [webhooks("unsigned")]: "0x20 1x20" },
     at: "25m",
+    fires: [],
+  },
+  {
+    rule: "OncewardWebhooksUnrecorded",
+    story: "the id setting names the wrong field, and three events arrive",
+    series: { [webhooks("unrecorded")]: "0x10 3x30", [WITHOUT_ID]: "0x10 3x30" },
+    at: "35m",
+    fires: [
+      {
+        labels: { onceward_webhook_path: "/hooks/pay" },
+        summary: "Most webhooks to /hooks/pay are unrecorded because they have no event id",
+      },
+    ],
+  },
+  {
+    rule: "OncewardWebhooksUnrecorded",
+    story: "a new path receives one ping",
+    series: { [webhooks("unrecorded")]: "0x10 1x30", [WITHOUT_ID]: "0x10 1x30" },
+    at: "35m",
+    fires: [],
+  },
+  {
+    rule: "OncewardWebhooksUnrecorded",
+    story: "the path has id: none",
+    series: { [webhooks("unrecorded")]: "0+9x40", [WITHOUT_ID]: "0x40" },
+    at: "35m",
     fires: [],
   },
 ];

@@ -101,3 +101,11 @@ export function webhooksRefusedShare(scope: Scope): string {
   const all = `clamp_min(sum ${by} (${increase("webhooks", scope)}), 10)`;
   return `sum ${by} (${increase("webhooks", scope, refused)}) / ${all}`;
 }
+
+/** The share of a path's verified webhooks that had no event id. One or two, such as a ping, stay below a half. */
+export function webhooksWithoutIdShare(scope: Scope): string {
+  const by = groupedBy(scope, prometheusLabel("onceward.webhook.path"));
+  const verified = { "onceward.webhook.result": "taken|queued|failed|duplicate|stale|postponed|unrecorded" };
+  const all = `clamp_min(sum ${by} (${increase("webhooks", scope, verified)}), 5)`;
+  return `sum ${by} (${increase("webhooksWithoutId", scope)}) / ${all}`;
+}

@@ -206,6 +206,12 @@ const WAITING: readonly Panel[] = [
     unit: "reqps",
     queries: [perSecond("onceward_webhook_result", "webhooks", HERE)],
   },
+  {
+    title: "Webhooks without an event id",
+    meaning: "These are neither deduplicated nor stored. Check the path's id setting.",
+    unit: "reqps",
+    queries: [perSecond("onceward_webhook_path", "webhooksWithoutId", HERE)],
+  },
 ];
 
 const IS_PROXY = `on (instance) ${select("httpListening", HERE)} == 1`;

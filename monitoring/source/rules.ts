@@ -17,6 +17,7 @@ import {
   unknownShare,
   WORKLOAD,
   webhooksRefusedShare,
+  webhooksWithoutIdShare,
 } from "./expressions.ts";
 import { HTTP } from "./http-rules.ts";
 import { INBOX } from "./inbox-rules.ts";
@@ -124,6 +125,18 @@ const EFFECTS: readonly Rule[] = [
     remedy:
       "Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each " +
       "rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days.",
+  },
+  {
+    name: "OncewardWebhooksUnrecorded",
+    measure: webhooksWithoutIdShare(looking("6h")),
+    comparison: ">",
+    threshold: 0.5,
+    lasts: "5m",
+    severity: "warning",
+    summary: "Most webhooks to {{ $labels.onceward_webhook_path }} are unrecorded because they have no event id",
+    remedy:
+      "They are not deduplicated, and only the upstream receives them. Correct the path's `id` or `scheme`, then " +
+      "redeliver the events that the inbox's other targets missed.",
   },
 ];
 

@@ -17,6 +17,7 @@ export const RUNBOOKS: Readonly<Record<string, Runbook>> = {
   OncewardRecordRetried: ["Retries", "stats"],
   OncewardSequenceGaps: ["Streams", "sequence list"],
   OncewardWebhooksRefused: ["Records > Find a key", "find"],
+  OncewardWebhooksUnrecorded: HEALTH,
   OncewardShardDown: HEALTH,
   OncewardLeaseNodeDown: HEALTH,
   OncewardGapWindow: HEALTH,

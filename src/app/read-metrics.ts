@@ -84,6 +84,7 @@ function readTimes({ rpcs, transitions, waits, holds, admission, waiting, settin
     waitsRefused: waits.refusals(),
     leaseHold: holds.points(),
     webhooks: webhooks.points(),
+    webhooksWithoutId: webhooks.withoutIdPoints(),
     inFlight: single(admission.inFlight),
     inFlightLimit: single(admission.max),
     waiting: single(waiting.waiting),

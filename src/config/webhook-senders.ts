@@ -61,6 +61,8 @@ export interface Sender {
   readonly bodyBytesMax?: number;
   /** The status for a missing or invalid signature, if the sender requires one. */
   readonly unauthorizedStatus?: number;
+  /** True if the sender also posts requests that are not events and have no id, such as Slack's commands. */
+  readonly sendsCommands?: boolean;
   /** True if the settings file describes the sender, so the description may be wrong. */
   readonly isCustom?: boolean;
 }
@@ -132,6 +134,7 @@ export const SENDERS = {
     secretName: "the app's Signing Secret",
     headerPrefixes: ["slack-", "x-slack-"],
     subscription: { field: json("api_app_id") },
+    sendsCommands: true,
   },
   paddle: {
     layout: { kind: "pairs", header: "Paddle-Signature", between: ";", time: "ts", signature: "h1", join: ":" },

@@ -199,6 +199,15 @@ export const METRICS = {
     meaning: "Webhook deliveries, by result.",
     attributes: ["onceward.webhook.path", "onceward.webhook.result"],
   },
+  webhooksWithoutId: {
+    name: "onceward.webhooks.without_id",
+    kind: "counter",
+    unit: "{delivery}",
+    meaning:
+      "Verified webhooks that went unrecorded because their event id was not found. Handshakes, Slack's commands " +
+      "and paths with `id: none` are not counted.",
+    attributes: ["onceward.webhook.path"],
+  },
   unfinished: {
     name: "onceward.unfinished_records",
     kind: "gauge",

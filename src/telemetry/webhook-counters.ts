@@ -1,3 +1,4 @@
+import type { EpochMs } from "../base/units.ts";
 import type { Point } from "./metric-snapshot.ts";
 
 /** Why a delivery is not passed on: somebody has to mend something. */
@@ -8,7 +9,7 @@ export const WEBHOOK_REFUSALS = {
   too_old: "The signature is too old: a replay, or clock skew.",
   too_new: "The signed timestamp is ahead of this machine's clock.",
   id_missing: "The event id is missing.",
-  id_reused: "The id belongs to a different event that the upstream already accepted.",
+  id_reused: "The id belongs to a different event that was already received.",
   unordered: "The event has a stream but no sequence number.",
   too_long: "The body exceeds the size limit (`http.body_max`).",
 } as const;
@@ -28,14 +29,50 @@ export const WEBHOOK_RESULTS = {
 
 export type WebhookResult = keyof typeof WEBHOOK_RESULTS;
 
+interface WebhookWarning {
+  readonly code: string;
+  readonly message: string;
+  readonly namespace: string;
+  readonly since: EpochMs;
+}
+
+/** After this many events in a row with an id, a path's warning always ends. */
+const LEAD_MAX = 10;
+
 /** Counts deliveries by the path at which they came, and by what became of them. */
 export class WebhookCounters {
   readonly #byPath = new Map<string, Map<string, number>>();
+  readonly #withoutId = new Map<string, number>();
+  /** The paths where recent requests without an id outnumber those with one, and by how many. */
+  readonly #warnings = new Map<string, { readonly lead: number; readonly warning: WebhookWarning }>();
 
-  /** Shows a path with zeros, so that its first refusal is an increase. */
-  add(path: string): void {
-    if (this.#byPath.has(path)) return;
-    this.#byPath.set(path, new Map(Object.keys(WEBHOOK_RESULTS).map((result) => [result, 0])));
+  /** Shows new paths with zeros, so that a first rejection is an increase. New settings end the warnings. */
+  configure(paths: readonly string[]): void {
+    this.#warnings.clear();
+    for (const path of paths.filter((one) => !this.#byPath.has(one))) {
+      this.#byPath.set(path, new Map(Object.keys(WEBHOOK_RESULTS).map((result) => [result, 0])));
+      this.#withoutId.set(path, 0);
+    }
+  }
+
+  countWithoutId(path: string, latest: WebhookWarning): void {
+    this.#withoutId.set(path, (this.#withoutId.get(path) ?? 0) + 1);
+    const { lead = 0, warning = latest } = this.#warnings.get(path) ?? {};
+    this.#warnings.set(path, { lead: Math.min(lead + 1, LEAD_MAX), warning });
+  }
+
+  countWithId(path: string): void {
+    const known = this.#warnings.get(path);
+    if (known !== undefined && known.lead > 1) this.#warnings.set(path, { ...known, lead: known.lead - 1 });
+    else this.#warnings.delete(path);
+  }
+
+  get warnings(): readonly WebhookWarning[] {
+    return [...this.#warnings.values()].map(({ warning }) => warning);
+  }
+
+  withoutIdPoints(): Point[] {
+    return [...this.#withoutId].map(([path, value]) => ({ attributes: { "onceward.webhook.path": path }, value }));
   }
 
   /** Counts a delivery at a path that was added. */

@@ -54,7 +54,7 @@ export function isCredentialHeader(name: string): boolean {
 /** An event to store. */
 export interface NewEvent extends Omit<Position, "arrival"> {
   readonly details: EventDetails;
-  /** A digest of the body, up to 255 ASCII characters; empty if a reused id with another body is a duplicate. */
+  /** A digest of the body or of the event type, up to 255 ASCII characters; empty if any reused id is a duplicate. */
   readonly digest: string;
   readonly request: EventRequest;
   readonly body: Buffer;

@@ -18,7 +18,7 @@ export interface Pace {
   nextUs: number;
 }
 
-/** Whether a stored event with the same id has a different body. An empty digest is not compared. */
+/** Whether a stored event with the same id has a different body or type. An empty digest is not compared. */
 export function isMismatch(stored: EventHead, given: EventHead): boolean {
   return stored.digest !== "" && given.digest !== "" && stored.digest !== given.digest;
 }

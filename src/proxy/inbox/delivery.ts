@@ -7,6 +7,7 @@ import { FILTERED_METADATA } from "../../domain/inbox/filter.ts";
 import { NOT_SENT, recordPlaces, SENDING } from "../../domain/inbox/records.ts";
 import { responseMetadata, statusError, withoutResponse } from "../../domain/inbox/response.ts";
 import { isHealthyStatus, retryDelay } from "../../domain/inbox/retry.ts";
+import { typeFingerprint } from "../../domain/inbox/type-digest.ts";
 import { INTERNAL } from "../../service/access/identity.ts";
 import type { BeginResult, GuardedAttempt } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
@@ -77,7 +78,7 @@ export class Delivery {
   async #begin(): Promise<DeliveryOutcome> {
     const { deps } = this.#context;
     const { queue, target } = this.#route;
-    const { details, position } = this.#head;
+    const { details, position, digest } = this.#head;
     const order = details.order ?? "newer";
     const isFiltered = target.events !== undefined && (await isFilteredOut(this.#context, this.#route, this.#head));
     // Under `newer`, an event that is not sent must not make older ones stale.
@@ -87,7 +88,7 @@ export class Delivery {
     if (ordering !== null && target.unknown_streams === "adopt") ordering.onUnknownStream = "ADOPT";
     const places = recordPlaces(queue, details, this.#run);
     const queued = { maxAttempts: target.max_attempts };
-    const request = { event: places, order, ordering, waitMs: 0, leaseMs: LEASE_MS_MAX, queued };
+    const request = { event: places, digest, order, ordering, waitMs: 0, leaseMs: LEASE_MS_MAX, queued };
     const begun = await beginForSubscription(deps, request, this.#caller());
     if ("error" in begun) {
       const { retryAfterMs = 0, message } = begun.error;
@@ -133,6 +134,10 @@ export class Delivery {
     const { logger } = this.#context.deps;
     const { outcome, record, retryAfterMs = 0 } = response;
     if (outcome === "REPLAY") return { next: "done", result: "skipped" };
+    if (outcome === "MISMATCH") {
+      logger.error(this.#logFields(), "skipped an event whose id was used for another type; send it with replay --run");
+      return { next: "done", result: "skipped" };
+    }
     if (outcome === "GAP") return { next: "parked", result: "parked" };
     if (outcome === "STALE" && !tied) {
       logger.info(this.#logFields(), "dropped a stale event: its stream has moved past it");
@@ -196,7 +201,8 @@ export class Delivery {
       const failed = await this.#fail(attempt, statusError(status, body), retryAfter);
       return { ...failed, isHealthy: isHealthyStatus(status) };
     }
-    const stored = { digest: this.#head.digest, rememberMs: source.remember };
+    const { digest } = this.#head;
+    const stored = { digest: typeFingerprint(digest) ? "" : digest, rememberMs: source.remember };
     const isStored = await recordSuccess(attempt, status, stored, responseMetadata(body));
     // Without a finished record the stream would stay blocked, so the next Begin has to decide.
     return { next: isStored ? "done" : RETRY_MS, result: "delivered", isHealthy: true };

@@ -46,7 +46,7 @@ export async function enqueueWebhook(
       },
       sequence: event.sequence,
       // Only Standard Webhooks promises that an id always comes with the same body.
-      digest: source.webhook?.scheme === "standard" ? digestOf(body) : "",
+      digest: source.webhook?.scheme === "standard" ? digestOf(body) : event.typeDigest,
       request: { method, query: queryOf(url), headers: without(endToEnd(rawHeaders), NOT_STORED) },
       body,
     });

@@ -1,8 +1,10 @@
 /** Identifies the event in a verified delivery: its record's address and its position in a stream. */
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
+import type { Sender } from "../../config/webhook-senders.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { type RecordAddress, shortened } from "../../domain/address.ts";
 import { type RecordPlaces, streamName } from "../../domain/inbox/records.ts";
+import { typeDigest } from "../../domain/inbox/type-digest.ts";
 import { eventIdOf, eventTypeOf, subscriptionOf } from "./event-id.ts";
 import { isHandshake } from "./handshake.ts";
 import { type ParsedBody, sequenceIn, textAt } from "./payload.ts";
@@ -13,6 +15,8 @@ export interface WebhookEvent extends RecordPlaces {
   readonly kind: "event";
   /** Undefined if the event has none, or if it is in a body that was not parsed. */
   readonly type: string | undefined;
+  /** Empty if the event has no type, or if its id is known to identify it. */
+  readonly typeDigest: string;
   /** The value of the `stream` field; undefined if the event is not ordered. */
   readonly subject: string | undefined;
   /** Undefined if the event is not ordered. */
@@ -21,10 +25,15 @@ export interface WebhookEvent extends RecordPlaces {
 
 type ReadEvent =
   | WebhookEvent
-  /** A handshake, or another request without an id. It is forwarded and not recorded. */
-  | { readonly kind: "no_event" }
+  /** Forwarded and not recorded. `isExpected` is false if the request may be an event whose id was not found. */
+  | { readonly kind: "no_event"; readonly isExpected: boolean }
   | { readonly kind: "id_missing"; readonly header: string }
   | { readonly kind: "unordered" };
+
+/** Whether the id comes from a field that the settings name, which may identify an object instead of an event. */
+export function hasCustomId({ isCustom = false, id }: Sender): boolean {
+  return isCustom && "names" in id;
+}
 
 /** Whether {@link readEvent} needs the parsed body, which can take several times the body's memory. */
 export function needsPayload(
@@ -50,11 +59,12 @@ export function readEvent(
 ): ReadEvent {
   const { sender, namespace, path, events } = webhook;
   const type = eventTypeOf(sender, delivery, payload);
-  if (isHandshake(webhook, delivery, type)) return { kind: "no_event" };
+  if (isHandshake(webhook, delivery, type)) return { kind: "no_event", isExpected: true };
   const source = sender.id;
   const id = knownId ?? eventIdOf(source, delivery, payload);
   if (id === undefined) {
-    return source.kind === "header" ? { kind: "id_missing", header: source.names[0] ?? "" } : { kind: "no_event" };
+    if (source.kind === "header") return { kind: "id_missing", header: source.names[0] ?? "" };
+    return { kind: "no_event", isExpected: source.kind === "none" || sender.sendsCommands === true };
   }
   const subject = webhook.stream && textAt(payload, webhook.stream);
   const stream = subject === undefined ? "" : streamName(path, subject);
@@ -66,6 +76,7 @@ export function readEvent(
   return {
     kind: "event",
     type,
+    typeDigest: type !== undefined && hasCustomId(sender) ? typeDigest(type) : "",
     address,
     oldAddress: oldAddressOf(webhook, address, isPlain ? stream : ""),
     subscription: name === undefined ? undefined : { name, key: shortened(`${id} ${name}`, KEY_BYTES_MAX) },

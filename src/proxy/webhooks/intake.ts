@@ -22,7 +22,7 @@ import { proxyCaller } from "../http/trace.ts";
 import type { Upstream } from "../http/upstream.ts";
 import { DIGEST_METADATA, deliver, digestOf, wasTaken } from "./deliver.ts";
 import { enqueueWebhook } from "./enqueue.ts";
-import { needsPayload, readEvent, type WebhookEvent } from "./event.ts";
+import { hasCustomId, needsPayload, readEvent, type WebhookEvent } from "./event.ts";
 import { idInHeaders } from "./event-id.ts";
 import { respondToHandshake } from "./handshake.ts";
 import { queryOf } from "./paths.ts";
@@ -32,6 +32,7 @@ import type { Delivery } from "./schemes.ts";
 import type { SecretFiles } from "./secrets.ts";
 import { beginInTurn, isTie, type StreamWaiters } from "./turn.ts";
 import { type Verification, verifyDelivery } from "./verify.ts";
+import { reportMissingId, reportUnordered, reportUntypedDuplicate } from "./warnings.ts";
 
 interface Intake {
   readonly deps: ServiceDeps;
@@ -63,6 +64,7 @@ const POSTPONED_MS = 10_000;
 const UPSTREAM_MS_MAX = 10 * 60_000;
 /** Longest unverified body that is parsed, bytes. Slack's certificate check has two short fields. */
 const SSL_CHECK_BYTES_MAX = 1024;
+const NOT_PARSED: ParsedBody = { payload: undefined, isPlain: false };
 const OWN_LENGTH: ReadonlySet<string> = new Set(["content-length", "trailer"]);
 
 /** Answers a delivery and counts what became of it. Never rejects. */
@@ -88,7 +90,7 @@ export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<
 }
 
 async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
-  const { deps, upstream, waiters } = intake;
+  const { deps, upstream } = intake;
   const { request, response, webhook, source, body } = read;
   const delivery = { headers: request.headers, body };
   const verified = verify(intake, webhook, delivery);
@@ -103,6 +105,7 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   const id = source !== undefined && webhook.sender.id.kind === "none" ? uniqueId() : verified.id;
   const event = readEvent(webhook, delivery, parsed, id);
   if (parsed.decoded !== undefined) releaseBody(parsed.decoded);
+  if (event.kind === "no_event" && !event.isExpected) reportMissingId(intake, webhook);
   if (event.kind === "no_event" && deps.settings.http_upstream === "") {
     if (respondToHandshake(response, webhook, delivery, verified.key)) return "unrecorded";
     const detail = "This request is not an event, so only an upstream can respond to it. Set ONCEWARD_HTTP_UPSTREAM.";
@@ -119,15 +122,37 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
     return status === undefined ? "failed" : "unrecorded";
   }
   if (event.kind !== "event") return refuse(deps, read, event);
-  if (source !== undefined) {
-    if (isFiltered && event.type === undefined) {
-      intake.warn(`${webhook.path} type`, logFields(read), "a webhook has no event type; sending it to every target");
-    }
-    const stored = await enqueueWebhook(deps, source, { request, body, event, key: verified.key });
-    // After a timeout, a write to the store may still be reading the body.
-    if (stored.kind !== "unavailable") releaseBody(body);
-    return answerFromInbox(deps, { ...read, source }, event, stored);
+  deps.webhooks.countWithId(webhook.path);
+  reportUnordered(intake, webhook, event);
+  if (isFiltered && event.type === undefined) {
+    intake.warn(`${webhook.path} type`, logFields(read), "a webhook has no event type; sending it to every target");
   }
+  const result = await (source === undefined
+    ? deliverNow(intake, read, event)
+    : queue(intake, { ...read, source }, event, verified.key));
+  if (result === "duplicate") reportUntypedDuplicate(intake, webhook, event);
+  return result;
+}
+
+async function queue(
+  { deps }: Intake,
+  read: Read & { readonly source: SourceSettings },
+  event: WebhookEvent,
+  key: Buffer | undefined,
+): Promise<WebhookResult> {
+  const { request, source, body } = read;
+  const stored = await enqueueWebhook(deps, source, { request, body, event, key });
+  // After a timeout, a write to the store may still be reading the body.
+  if (stored.kind !== "unavailable") releaseBody(body);
+  return answerFromInbox(deps, read, event, stored);
+}
+
+async function deliverNow(
+  { deps, upstream, waiters }: Intake,
+  read: Read,
+  event: WebhookEvent,
+): Promise<WebhookResult> {
+  const { response, webhook } = read;
   const caller = proxyCaller(deps, read);
   const begun = await beginInTurn(deps, { webhook, event, waiters, until: read.waitUntil }, caller);
   if ("error" in begun) {
@@ -158,12 +183,14 @@ function parse(
   delivery: Delivery,
   isFiltered: boolean,
 ): ParsedBody | Problem {
-  const httpBodyMax = deps.settings.http.body_max;
-  if (!needsPayload(webhook, delivery, { httpBodyMax, isFiltered })) return { payload: undefined, isPlain: false };
-  const { scheme, path } = webhook;
-  const parsed = parseBody(webhook.sender, delivery, webhookBodyMax(deps.settings.http, webhook));
-  const isSlackCommand = scheme === "slack" && isUrlencoded(delivery.headers);
-  if ("payload" in parsed && parsed.payload === undefined && !isSlackCommand) {
+  const { sender, path } = webhook;
+  const isNeeded = needsPayload(webhook, delivery, { httpBodyMax: deps.settings.http.body_max, isFiltered });
+  if (!isNeeded && !(hasCustomId(sender) && sender.type.kind === "json")) return NOT_PARSED;
+  const parsed = parseBody(sender, delivery, webhookBodyMax(deps.settings.http, webhook));
+  // The type only helps to detect a reused id, so an event is accepted without it.
+  if (!isNeeded) return "payload" in parsed ? parsed : NOT_PARSED;
+  const isCommand = sender.sendsCommands && isUrlencoded(delivery.headers);
+  if ("payload" in parsed && parsed.payload === undefined && !isCommand) {
     warn(path, { webhook: path }, "a webhook body is not JSON; forwarding it without reading an id or stream from it");
   }
   return parsed;
@@ -242,6 +269,7 @@ async function answerWithoutService(
   const { response, webhook, body } = read;
   const { outcome, record, retryAfterMs = 0 } = begun.response;
   const { namespace, key } = record?.address ?? event.address;
+  if (outcome === "MISMATCH") return refuse(deps, read, { kind: "id_reused" });
   if (outcome === "REPLAY") {
     const digest = webhook.scheme === "standard" ? record?.result?.metadata?.[DIGEST_METADATA] : undefined;
     if (digest !== undefined && digest !== digestOf(body)) return refuse(deps, read, { kind: "id_reused" });

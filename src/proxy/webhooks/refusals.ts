@@ -3,6 +3,7 @@ import { formatJsonPointer } from "../../base/json-pointer.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { Problem } from "../http/problem.ts";
 import type { Distrust } from "./verify.ts";
+import { showSource } from "./warnings.ts";
 
 export type WebhookRefusal =
   | Distrust
@@ -17,7 +18,7 @@ export function refusalProblem(refusal: WebhookRefusal, webhook: WebhookSettings
   return BAD_SIGNATURE.has(refusal.kind) ? { ...problem, status: webhook.sender.unauthorizedStatus } : problem;
 }
 
-function detailOf(refusal: WebhookRefusal, { tolerance, sequence = [] }: WebhookSettings): string {
+function detailOf(refusal: WebhookRefusal, { tolerance, sequence = [], sender }: WebhookSettings): string {
   switch (refusal.kind) {
     case "unsigned":
       return `${refusal.header} is missing. Configure the sender to sign its webhooks with this endpoint's secret.`;
@@ -34,6 +35,12 @@ function detailOf(refusal: WebhookRefusal, { tolerance, sequence = [] }: Webhook
     case "id_missing":
       return `${refusal.header} is missing. It identifies the event, so every proxy must forward it.`;
     case "id_reused":
+      if (sender.isCustom) {
+        return (
+          `An event of another type was already received with this id, so ${showSource(sender.id)} does not ` +
+          "identify the event. Set id to a field that does, or set id: body."
+        );
+      }
       return "A different payload was already received with this id. The sender must give each event a unique id.";
     case "unordered":
       return (

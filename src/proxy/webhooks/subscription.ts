@@ -5,23 +5,33 @@
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { subscriptionFingerprint } from "../../domain/fingerprint.ts";
 import type { RecordPlaces } from "../../domain/inbox/records.ts";
+import { typeFingerprint } from "../../domain/inbox/type-digest.ts";
 import { type AttemptRequest, type BeginResult, beginAttempt, getRecord } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
 import { policies, type ServiceDeps } from "../../service/context.ts";
 
 interface EventRequest extends Pick<AttemptRequest, "waitMs" | "leaseMs" | "ordering" | "queued"> {
   readonly event: RecordPlaces;
+  /** Compared with the record if it is the digest of an event type. */
+  readonly digest: string;
   readonly order: WebhookSettings["order"];
 }
 
 export async function beginForSubscription(
   deps: ServiceDeps,
-  { event, order, ...options }: EventRequest,
+  { event, digest, order, ...options }: EventRequest,
   caller: Caller,
 ): Promise<BeginResult> {
   const { address, oldAddress, subscription } = event;
   const request = { ...options, address, fingerprint: null, lapsePolicy: "TAKE_OVER" } as const;
-  if (subscription === undefined) return beginAttempt(deps, { ...request, oldAddress }, caller);
+  if (subscription === undefined) {
+    const type = typeFingerprint(digest);
+    return beginAttempt(
+      deps,
+      { ...request, oldAddress, fingerprint: type ? { source: "digest", ...type } : null },
+      caller,
+    );
+  }
   const ownAddress = { ...address, key: subscription.key };
   const failsOpen = policies(deps, address).fail_open && address.stream === "" && options.queued === undefined;
   // Check the subscription's own key first: after Release or Forget the plain id accepts any fingerprint.

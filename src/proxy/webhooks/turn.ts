@@ -65,7 +65,8 @@ export async function beginInTurn(
     const leftMs = Math.max(0, Math.floor(until - monotonicMs()));
     const ordering = orderingOf(webhook, event, deps.clock.nowUs());
     const waitMs = isOfRecord ? leftMs : 0;
-    const result = await beginForSubscription(deps, { event, order: webhook.order, waitMs, leaseMs, ordering }, caller);
+    const request = { event, digest: event.typeDigest, order: webhook.order, waitMs, leaseMs, ordering };
+    const result = await beginForSubscription(deps, request, caller);
     const mayChange =
       "response" in result && (MAY_CHANGE.has(result.response.outcome) || (await isTie(deps, webhook, event, result)));
     if (!mayChange || leftMs === 0 || caller.signal().aborted) return result;

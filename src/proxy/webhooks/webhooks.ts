@@ -33,7 +33,7 @@ export function openWebhooks(deps: ServiceDeps, upstream: Upstream): Webhooks {
     warn: throttledWarnings(logger),
   };
   const register = (webhooks: readonly WebhookSettings[]) => {
-    for (const { path } of webhooks) deps.webhooks.add(path);
+    deps.webhooks.configure(webhooks.map(({ path }) => path));
     // `http_namespace` is not reloaded, so a new value in the file must not move the records before a restart.
     const namespace = settings.http_namespace;
     return webhookFinder(webhooks.map((webhook) => (webhook.isNamespaceSet ? webhook : { ...webhook, namespace })));

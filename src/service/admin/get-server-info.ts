@@ -24,7 +24,8 @@ export async function getServerInfo(
   const status = deps.store.status();
   const leases = deps.leases.status();
   const warnings = [...status.warnings, ...formatWarnings(deps), ...leases.warnings, ...deps.access.warnings(identity)];
-  const stuck = deps.inbox.dispatcher?.warnings.filter(({ namespace }) => isGranted(identity, namespace)) ?? [];
+  const byNamespace = [...(deps.inbox.dispatcher?.warnings ?? []), ...deps.webhooks.warnings];
+  const granted = byNamespace.filter(({ namespace }) => isGranted(identity, namespace));
   return {
     version: deps.version,
     storeKind: status.kind,
@@ -34,7 +35,7 @@ export async function getServerInfo(
     limits: limitsMessage(deps),
     defaults: defaultsMessage(deps),
     durability: status.durability,
-    warnings: [...warnings, ...stuck].map(({ code, message, since }) => ({ code, message, since: timestamp(since) })),
+    warnings: [...warnings, ...granted].map(({ code, message, since }) => ({ code, message, since: timestamp(since) })),
     gapWindows: status.gaps.map(({ shard, from, to }) => ({
       shard,
       beganAt: from === 0 ? null : timestamp(from),

@@ -3,11 +3,14 @@ import { UPSTREAM } from "../../base/limits.ts";
 import { truncateUtf8 } from "../../base/text.ts";
 import { showSize } from "../../config/values.ts";
 import { locationOf } from "../../domain/address.ts";
+import { type Fingerprint, sameFingerprint } from "../../domain/fingerprint.ts";
 import type { EventDetails, NewEvent } from "../../domain/inbox/event.ts";
 import { needsQueueing, TYPE_BYTES_MAX } from "../../domain/inbox/filter.ts";
 import { ownAddress, streamDetails } from "../../domain/inbox/records.ts";
+import { typeFingerprint } from "../../domain/inbox/type-digest.ts";
 import type { AddOutcome, Full } from "../../store/inbox-port.ts";
 import type { ServiceDeps } from "../context.ts";
+import { deliveryRecord } from "./delivery-record.ts";
 import type { SourceSettings } from "./hub.ts";
 
 /** How long a sender should wait after a full backlog, ms. */
@@ -39,7 +42,11 @@ export async function acceptEvent(
     const withoutEntries = wanted.length === 0;
     const { targets, limits, order } = source;
     const options = { targets: withoutEntries ? targets : wanted, limits, order, withoutEntries };
-    const outcome = await (await deps.store.inbox.open()).add(source, event, options);
+    const type = typeFingerprint(event.digest);
+    const outcome: AddOutcome =
+      type !== undefined && (await wasDeliveredAsOtherType(deps, source, event, type))
+        ? { kind: "mismatch" }
+        : await (await deps.store.inbox.open()).add(source, event, options);
     events[outcome.kind]++;
     for (const name of outcome.kind === "accepted" ? targets : []) {
       if (!wanted.includes(name)) counters.queue(name).deliveries.filtered++;
@@ -50,6 +57,19 @@ export async function acceptEvent(
     events.unavailable++;
     throw error;
   }
+}
+
+/** The inbox compares only with the events that it still keeps. Records are remembered for longer. */
+async function wasDeliveredAsOtherType(
+  deps: Deps,
+  { namespace, source, targets }: SourceSettings,
+  event: NewEvent,
+  type: Fingerprint,
+): Promise<boolean> {
+  const records = targets.map((target) => deliveryRecord(deps, { namespace, source, target }, event, ""));
+  return (await Promise.all(records)).some(
+    ({ outcome }) => outcome.kind === "found" && !sameFingerprint(outcome.record.fingerprint, [type]),
+  );
 }
 
 function newEvent(settings: SourceSettings, { details: given, sequence, ...payload }: IncomingEvent): NewEvent {

@@ -14,9 +14,9 @@ export interface DeliveryRecord {
 
 /** Like `findRecord`, except that one corrupt record does not fail the whole page of an operator call. */
 export async function deliveryRecord(
-  { store }: ServiceDeps,
+  { store }: Pick<ServiceDeps, "store">,
   queue: InboxQueue,
-  { details }: EventHead,
+  { details }: Pick<EventHead, "details">,
   run: string,
 ): Promise<DeliveryRecord> {
   try {

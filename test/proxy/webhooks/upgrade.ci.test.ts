@@ -5,7 +5,8 @@ import { treeOf } from "../../contract/tree.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 import { deliverAll, openWebhookLab, sendNow, type WebhookLab } from "../../support/webhook-lab.ts";
-import type { Sent } from "../../support/webhook-senders.ts";
+import { HMAC_SENDER, type Sent } from "../../support/webhook-senders.ts";
+import { eventually } from "../inbox/lab.ts";
 import { DEEP, FORM, fromGitHub, fromStandard, fromStripe, gitHubTarget, issueAt } from "./libraries.ts";
 
 const release = RELEASES.find(({ commit }) => commit.startsWith("b3cb2b8"));
@@ -94,4 +95,32 @@ describe.skipIf(tree === undefined).each(["embedded", "Redis"])("after an upgrad
       expect(next).toEqual([503, "attempt 1", "attempt 1"]);
     });
   });
+});
+
+it("deduplicates the hmac events that 0.2.0 recorded without their type", async ({ skip, onTestFinished }) => {
+  const recorded = RELEASES.find(({ commit }) => commit.startsWith("cbf7019"));
+  const source = recorded && treeOf(recorded);
+  skip(source === undefined, "needs the git history");
+  const folder = freshFolder();
+  onTestFinished(() => {
+    source?.remove();
+    folder.remove();
+  });
+  const entry = { scheme: "hmac", ...HMAC_SENDER };
+  const entries = [
+    { ...entry, path: "/direct" },
+    { ...entry, path: "/inbox", targets: ["upstream"] },
+  ];
+  const settings = { store: `embedded:${folder.path}` };
+  const sent = sendNow("hmac", { id: 1, type: "paid" });
+  const old = await openWebhookLab(entries, { settings, tree: source?.path ?? "" });
+  for (const { path } of entries) await old.deliver(path, sent);
+  await eventually(() => expect(old.received).toHaveLength(2));
+  await old.stop();
+  const lab = await openWebhookLab(entries, { settings });
+  for (const { path } of entries) await lab.deliver(path, sent);
+  const counts = [await lab.counts("/direct"), await lab.counts("/inbox")];
+  await lab.stop();
+  expect(counts).toEqual([{ duplicate: 1 }, { duplicate: 1 }]);
+  expect(lab.received).toEqual([]);
 });

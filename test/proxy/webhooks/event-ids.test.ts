@@ -1,0 +1,175 @@
+/** What happens when the `id`, `type` or `stream` setting does not match the sender's payloads. */
+import { gzipSync } from "node:zlib";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { systemClock } from "../../../src/base/clock.ts";
+import { durationMs, epochMs, epochUs } from "../../../src/base/units.ts";
+import { INTERNAL } from "../../../src/service/access/identity.ts";
+import { getServerInfo } from "../../../src/service/admin/get-server-info.ts";
+import type { Caller } from "../../../src/service/caller.ts";
+import { openEmbeddedStore } from "../../../src/store/embedded/open.ts";
+import { deliverAll, openWebhookLab, sendNow, type WebhookLab } from "../../support/webhook-lab.ts";
+import { HMAC_SENDER, type Sent, sendAs } from "../../support/webhook-senders.ts";
+import { eventually, type Lab, onBothStores, openLab, openReceiver, PATH } from "../inbox/lab.ts";
+
+const HMAC = { scheme: "hmac", ...HMAC_SENDER };
+const BY_OBJECT = { ...HMAC, id: "json:/data/id" };
+const DAY_MS = 86_400_000;
+const FIRST = "attempt 1";
+const order = (type: string | undefined, attempt = 1): Sent => sendNow("hmac", { type, attempt, data: { id: 7 } });
+
+async function infoWarnings({ deps }: Lab): Promise<readonly string[]> {
+  const { warnings = [] } = await getServerInfo(deps, {}, { identity: INTERNAL } as Caller);
+  return warnings.flatMap(({ code, message }) => (code === "WEBHOOK_WITHOUT_ID" ? [`${message}`] : []));
+}
+
+describe("a payload without the configured id", () => {
+  it("is reported in the log, in the server info and in a metric", async (context) => {
+    const lab = await openLab(context, undefined, { webhook: { ...HMAC, id: "json:/eventId" } });
+    const sent = sendNow("hmac", { event_id: "e1" });
+    await lab.accept(sent, sent, sent);
+    const expected = [expect.stringMatching(/^a request to \/hooks has no event id at json:\/eventId.* Correct id/)];
+    expect(lab.messages().filter((message) => message.includes("event id"))).toEqual(expected);
+    expect(await infoWarnings(lab)).toEqual(expected);
+    expect(lab.deps.webhooks.withoutIdPoints()).toEqual([{ attributes: { "onceward.webhook.path": PATH }, value: 3 }]);
+
+    await lab.accept(sendNow("hmac", { eventId: 1 }), sendNow("hmac", { eventId: 2 }));
+    expect(await infoWarnings(lab)).toEqual(expected);
+    await lab.accept(sendNow("hmac", { eventId: 3 }));
+    expect(await infoWarnings(lab)).toEqual([]);
+  });
+
+  it.for([
+    ["a built-in scheme", 1, { scheme: "stripe" }, sendNow("stripe", {})],
+    ["a listed handshake", 0, { ...HMAC, handshakes: ["ping"] }, sendNow("hmac", { type: "ping" })],
+    ["id: none", 0, { ...HMAC, id: "none", targets: undefined }, sendNow("hmac", {})],
+    ["a request of Slack", 0, { scheme: "slack" }, sendNow("slack", { type: "url_verification" })],
+  ] as const)("under %s causes %d warnings", async ([, count, webhook, sent], context) => {
+    const lab = await openLab(context, undefined, { webhook });
+    await lab.accept(sent);
+    expect(lab.upstream.received).toHaveLength(1);
+    expect(await infoWarnings(lab)).toHaveLength(count);
+  });
+});
+
+describe("a synchronous path", () => {
+  let lab: WebhookLab;
+  beforeAll(async () => {
+    const ordered = { ...HMAC, events: ["paid"], stream: "json:/orderId", sequence: "json:/n" };
+    const webhooks = [
+      { ...BY_OBJECT, path: "/untyped" },
+      { ...HMAC, path: "/header", id: "header:x-id" },
+      { ...HMAC, path: "/slash/" },
+      { ...ordered, path: "/stream" },
+      { ...ordered, path: "/type", type: "json:/kind" },
+    ];
+    lab = await openWebhookLab(webhooks, { settings: { http: { body_max: "4KiB" } } });
+  });
+  afterAll(() => lab.stop());
+  const logged = (path: string) => lab.logged.filter(({ webhook }) => webhook === path).map(({ msg }) => msg);
+  const withId = (id: string, { headers, body }: Sent, more = {}): Sent => ({
+    headers: { ...headers, "x-id": id, ...more },
+    body,
+  });
+
+  it("warns when it drops a duplicate whose type it cannot read", async () => {
+    expect(await deliverAll(lab, "/untyped", order(undefined), order(undefined, 2))).toEqual([FIRST, 200]);
+    expect(logged("/untyped")).toEqual([expect.stringMatching(/no event type at json:\/type.*set id: body/)]);
+  });
+
+  it("compares the types of an id in a header, and needs no readable body for that", async () => {
+    const at = Math.floor(Date.now() / 1000);
+    const oversized = withId("c", sendAs("hmac", { body: gzipSync(" ".repeat(5000)), at }), {
+      "content-encoding": "gzip",
+    });
+    const sent = [withId("b", sendNow("hmac", "<xml/>")), oversized];
+    expect(await deliverAll(lab, "/header", ...sent)).toEqual([FIRST, FIRST]);
+    expect(logged("/header")).toEqual([]);
+    const reused = [withId("a", order("created")), withId("a", order("refunded"))];
+    expect(await deliverAll(lab, "/header", ...reused)).toEqual([FIRST, 422]);
+  });
+
+  it.each([
+    ["/stream", "an event has no stream at json:/orderId"],
+    ["/type", "an event has no type at json:/kind"],
+  ])("warns at %s that an event is not ordered", async (path, message) => {
+    expect(await deliverAll(lab, path, sendNow("hmac", { id: 1, type: "paid", order_id: 1, n: 1 }))).toEqual([FIRST]);
+    expect(logged(path)).toEqual([expect.stringContaining(message)]);
+  });
+
+  it("forwards to the path as it is configured, whether or not the sender adds the slash", async () => {
+    await deliverAll(lab, "/slash", sendNow("hmac", { id: 1 }));
+    await deliverAll(lab, "/slash/", sendNow("hmac", { id: 2 }));
+    expect(lab.received.slice(-2).map(({ url }) => url)).toEqual(["/slash/", "/slash/"]);
+  });
+});
+
+onBothStores("an id that comes again with another event type", (store) => {
+  const SYNCHRONOUS = { ...BY_OBJECT, targets: undefined };
+
+  async function expectRejected(lab: Lab): Promise<void> {
+    const { status, text } = await lab.post(order("order_refunded"));
+    expect(status).toBe(422);
+    expect(text).toMatch(/#webhook-id-reused".*json:\/data\/id does not identify the event.*id: body/);
+    await lab.accept(order("order_created", 2));
+  }
+
+  it("is rejected on a synchronous path, while a retry with a new counter is a duplicate", async (context) => {
+    const lab = await openLab(context, store(), { webhook: SYNCHRONOUS });
+    await lab.accept(order("order_created"));
+    await expectRejected(lab);
+    expect(lab.upstream.received).toHaveLength(1);
+  });
+
+  it("is rejected while the first event waits in the inbox", async (context) => {
+    const lab = await openLab(context, store(), { webhook: BY_OBJECT, isPaused: true });
+    await lab.accept(order("order_created"));
+    await expectRejected(lab);
+  });
+
+  it("is rejected after the inbox has deleted the first event", async (context) => {
+    const audit = await openReceiver(context);
+    const webhook = { ...BY_OBJECT, targets: ["audit"], inbox: { keep_bytes: 0 } };
+    const lab = await openLab(context, store(), { webhook, targets: { audit: { url: audit.url, sign: "none" } } });
+    await lab.accept(order("order_created"));
+    await eventually(async () => expect(await lab.status()).toMatchObject({ backlogEntries: 0, keptBytes: 0 }));
+    await expectRejected(lab);
+    await lab.settled();
+    expect(audit.received).toHaveLength(1);
+  });
+
+  it("does not block the queue if its record appeared after it was stored", async (context) => {
+    const lab = await openLab(context, store(), { webhook: BY_OBJECT, isPaused: true });
+    await lab.accept(order("order_refunded"));
+    await lab.restart({ webhook: SYNCHRONOUS, isPaused: true });
+    await lab.accept(order("order_created"));
+    await lab.restart({ webhook: BY_OBJECT });
+    await lab.settled();
+    expect(lab.messages()).toContainEqual(expect.stringContaining("whose id was used for another type"));
+  });
+});
+
+it("rejects a reused id after the first event's result has expired", async (context) => {
+  let laterMs = 0;
+  const now = () => systemClock.now() + laterMs;
+  const clock = { now: () => epochMs(now()), nowUs: () => epochUs(now() * 1000) };
+  const lab = await openLab(context, undefined, {
+    webhook: { ...BY_OBJECT, targets: undefined },
+    openStore: ({ store }, logger) => {
+      const directory = store.kind === "embedded" ? store.directory : "";
+      return openEmbeddedStore({
+        directory,
+        clock,
+        logger,
+        retentionMax: durationMs(DAY_MS),
+        format: 2,
+        strict: false,
+      });
+    },
+  });
+  await lab.accept(order("order_created"));
+  laterMs = 20 * DAY_MS;
+  expect(await lab.deps.store.get(lab.address("7"))).toMatchObject({
+    record: { state: "succeeded", result: undefined },
+  });
+  expect((await lab.post(order("order_refunded"))).status).toBe(422);
+});
