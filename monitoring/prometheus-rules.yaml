@@ -59,7 +59,7 @@ groups:
           summary: Events in {{ $labels.onceward_namespace }} keep arriving out of order
           description: "Console: Streams. Command: `onceward sequence list`. An earlier event is missing or failed. Find it with `onceward sequence get`; `sequence skip` skips it."
       - alert: OncewardWebhooksRefused
-        expr: sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"unsigned|malformed|wrong_signature|too_old|too_new|id_missing|id_reused|unordered|too_long"}[15m])) / clamp_min(sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total[15m])), 10) > 0.1
+        expr: (sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"unsigned|malformed|wrong_signature|too_old|too_new|id_missing|id_reused|unordered|too_long"}[15m])) + clamp_min(2 * sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"challenged"}[15m])) - sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total[15m])), 0) or sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"unsigned|malformed|wrong_signature|too_old|too_new|id_missing|id_reused|unordered|too_long"}[15m]))) / clamp_min(sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total[15m])), 10) > 0.1
         for: 5m
         labels:
           severity: warning

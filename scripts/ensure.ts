@@ -46,6 +46,10 @@ const TOOLS: Readonly<Record<string, Tool>> = {
   chromium: { ensure: () => system.installUnless(() => hasTool("chromium"), "chromium"), needs: "Chromium" },
   compose: { ensure: ensureCompose, needs: "micromamba, to install Docker Compose" },
   prometheus: { ensure: system.ensurePrometheus, needs: "prometheus and promtool 2.40 or later" },
+  alertmanager: {
+    ensure: system.ensureAlertmanager,
+    needs: "prometheus-alertmanager on the PATH, or root on Debian 12",
+  },
   kubernetes: {
     ensure: ensureKubernetesTools,
     needs: "Linux on x86-64, tar, Python 3 with venv, and the registries of npm and PyPI",

@@ -157,6 +157,25 @@ export const EFFECTS: readonly RuleCase[] = [
     fires: [],
   },
   {
+    rule: "OncewardWebhooksRefused",
+    story: "a sender waits for the Basic challenge before every delivery",
+    series: { [webhooks("taken")]: "0+9x40", [webhooks("challenged")]: "0+9x40", [webhooks("unsigned")]: "0x40" },
+    at: "38m",
+    fires: [],
+  },
+  {
+    rule: "OncewardWebhooksRefused",
+    story: "a sender has no Basic credentials",
+    series: { [webhooks("taken")]: "0x40", [webhooks("challenged")]: "0+9x40", [webhooks("unsigned")]: "0x40" },
+    at: "38m",
+    fires: [
+      {
+        labels: { onceward_webhook_path: "/hooks/pay" },
+        summary: "More than 10% of webhooks to /hooks/pay are rejected",
+      },
+    ],
+  },
+  {
     rule: "OncewardWebhooksUnrecorded",
     story: "the id setting names the wrong field, and three events arrive",
     series: { [webhooks("unrecorded")]: "0x10 3x30", [WITHOUT_ID]: "0x10 3x30" },

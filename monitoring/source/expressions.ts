@@ -99,7 +99,10 @@ export function webhooksRefusedShare(scope: Scope): string {
   const by = groupedBy(scope, prometheusLabel("onceward.webhook.path"));
   const refused = { "onceward.webhook.result": Object.keys(WEBHOOK_REFUSALS).join("|") };
   const all = `clamp_min(sum ${by} (${increase("webhooks", scope)}), 10)`;
-  return `sum ${by} (${increase("webhooks", scope, refused)}) / ${all}`;
+  const sum = (matchers?: Matchers) => `sum ${by} (${increase("webhooks", scope, matchers)})`;
+  // A Basic challenge is a rejection only if no second request follows. Older sidecars have no such series.
+  const unanswered = `clamp_min(2 * ${sum({ "onceward.webhook.result": "challenged" })} - ${sum()}, 0)`;
+  return `(${sum(refused)} + ${unanswered} or ${sum(refused)}) / ${all}`;
 }
 
 /** The share of a path's verified webhooks that had no event id. One or two, such as a ping, stay below a half. */

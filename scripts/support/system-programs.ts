@@ -1,6 +1,6 @@
 /** Finds programs on this machine or gets them from Debian, and lets npm scripts start them by name. */
 import { spawnSync } from "node:child_process";
-import { existsSync, globSync, mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { findTool, hasTool } from "../../test/support/tools.ts";
 import { BIN, canInstall, download, install, linkTool, onPath, pathFolders } from "./apt.ts";
@@ -95,6 +95,23 @@ export function linkMariadb(): boolean {
 export async function ensureNats(): Promise<void> {
   const nats = { name: "nats-server", packages: [["nats-server", "2.9.10-1+b3"]] } as const;
   linkTool(nats.name, onPath(nats.name) ?? (await unpack(nats)));
+}
+
+/** Debian's build of Alertmanager does not start without its templates in this folder. */
+const ALERTMANAGER_TEMPLATES = "/usr/share/prometheus/alertmanager";
+
+/** Only the templates are installed, because the package would start a service on port 9093. */
+export async function ensureAlertmanager(): Promise<void> {
+  const name = "prometheus-alertmanager";
+  const installed = onPath(name);
+  if (installed !== undefined) return linkTool(name, installed);
+  const program = await unpack({ name, file: name, packages: [[name, "0.25.0-1+b4"]] });
+  if (!existsSync(ALERTMANAGER_TEMPLATES)) {
+    if (!canInstall())
+      throw new Failed(`cannot write ${ALERTMANAGER_TEMPLATES}: install Debian's package ${name} as root`);
+    cpSync(join(dirname(program), ALERTMANAGER_TEMPLATES), ALERTMANAGER_TEMPLATES, { recursive: true });
+  }
+  linkTool(name, program);
 }
 
 export function hasJava(): boolean {

@@ -136,6 +136,11 @@ export function readInbox(
       problems.push(`webhooks: targets of ${webhook.path}: ${problem}`);
     }
     for (const target of webhook.targets) {
+      if (webhook.sender.layout.kind === "token" && target !== UPSTREAM && targets.get(target)?.sign === "sender") {
+        problems.push(
+          `targets.${target}.sign: the token of ${webhook.path} is never sent to a url. Use sign: standard or none`,
+        );
+      }
       for (const { name } of targets.get(target)?.headers ?? []) {
         if (!senderHeaders(webhook.sender).includes(name.toLowerCase())) continue;
         problems.push(

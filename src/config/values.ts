@@ -120,6 +120,7 @@ function joinWithOr(words: readonly string[]): string {
 export function oneOf<const Word extends string>(
   words: readonly Word[],
   suggestions: Readonly<Record<string, NoInfer<Word>>> = {},
+  advice = "",
 ): z.ZodType<Word> {
   const read = plainInputSchema((text) => {
     const lower = text.toLowerCase();
@@ -127,7 +128,7 @@ export function oneOf<const Word extends string>(
     if (found !== undefined) return found;
     const other = Object.hasOwn(suggestions, lower) ? suggestions[lower] : nearest(lower, words);
     const all = `must be ${joinWithOr(words)}`;
-    throw new Error(other === undefined ? all : `${all}: write ${other}, not ${text}`);
+    throw new Error(other === undefined ? all + advice : `${all}: write ${other}, not ${text}`);
   });
   // Lists the words in the generated schema.
   return read.meta({ enum: words });

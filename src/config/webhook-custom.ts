@@ -1,10 +1,10 @@
 /** Settings that describe a sender without a built-in scheme. */
 import { optional } from "./http-routes.ts";
-import { inputSchema } from "./input-schema.ts";
+import { inputSchema, rawSchema } from "./input-schema.ts";
 import { type FieldValues, setting } from "./setting.ts";
 import { oneOf } from "./values.ts";
 import { parseHeaderField, parsePayloadField } from "./webhook-fields.ts";
-import type { EventField, EventIdSource, Sender } from "./webhook-senders.ts";
+import type { EventField, EventIdSource, Sender, TokenLayout } from "./webhook-senders.ts";
 
 export function hmacFields() {
   return {
@@ -14,21 +14,72 @@ export function hmacFields() {
     encoding: setting(oneOf(["hex", "base64"]), "hex", "Encoding of the signature."),
     signed: setting(inputSchema(parseTemplate), "{body}", "Template of the signed bytes."),
     timestamp: setting(optional(inputSchema(parseHeaderField)), "", "Header that carries the signed timestamp."),
-    id: setting(inputSchema(parseIdSource), "", "Source of the event id."),
-    type: setting(inputSchema(parseEventField), "json:/type", "Source of the event type."),
+    ...eventFields(),
   };
 }
 
-export function hmacSender({ signature, id, type, ...layout }: FieldValues<ReturnType<typeof hmacFields>>): Sender {
+export function tokenFields() {
   return {
+    token: setting(inputSchema(parseTokenPlace), "", "Where requests carry the secret."),
+    ...eventFields(),
+  };
+}
+
+function eventFields() {
+  return {
+    id: setting(inputSchema(parseIdSource), "", "Source of the event id."),
+    type: setting(inputSchema(parseEventField), "json:/type", "Source of the event type."),
+    ack: setting(rawSchema(parseAck), "", "Body of the sidecar's own 200 responses."),
+  };
+}
+
+const CUSTOM = { waitMs: 2000, isCustom: true };
+
+export function hmacSender({
+  signature,
+  id,
+  type,
+  ack,
+  ...layout
+}: FieldValues<ReturnType<typeof hmacFields>>): Sender {
+  return {
+    ...CUSTOM,
     layout: { kind: "single", header: signature, ...layout },
     id,
     type,
-    waitMs: 2000,
+    ack,
     secretName: "the sender's signing secret",
     headerPrefixes: [""],
-    isCustom: true,
   };
+}
+
+/** The default `ack` is empty, because some senders act on a text: Twilio sends it to the customer as an SMS. */
+export function tokenSender({ token, id, type, ack = "" }: FieldValues<ReturnType<typeof tokenFields>>): Sender {
+  return {
+    ...CUSTOM,
+    layout: token,
+    id,
+    type,
+    ack,
+    secretName: "the secret that the sender presents",
+    headerPrefixes: [],
+    unauthorizedStatus: 401,
+  };
+}
+
+function parseAck(given: unknown): string | undefined {
+  if (typeof given === "string") return given || undefined;
+  throw new Error(`must be in quotes, such as "[accepted]" or '{"ok":true}'`);
+}
+
+/** The error quotes nothing, because the text may be the token itself. */
+function parseTokenPlace(text: string): TokenLayout {
+  const place = text.toLowerCase();
+  if (place === "bearer" || place === "basic") return { kind: "token", place, name: "Authorization" };
+  if (place.startsWith("header:")) return { kind: "token", place: "header", name: parseHeaderField(text) };
+  const [, name] = /^query:\s*([\w.~-]+)$/i.exec(text) ?? [];
+  if (name !== undefined) return { kind: "token", place: "query", name };
+  throw new Error("must be header:NAME, bearer, basic or query:NAME. The token itself belongs in secrets");
 }
 
 /** Whitespace is significant in a prefix such as `HMAC ` and in a template that ends with a newline. */

@@ -8,10 +8,10 @@ import { readFileSync } from "node:fs";
 import { decodeText, readErrorReason } from "../base/file-text.ts";
 import { showSecretPath, showVariableName } from "../base/pasted-secret.ts";
 import { trimInput } from "./input-schema.ts";
-import type { Sender } from "./webhook-senders.ts";
+import type { Sender, TokenLayout } from "./webhook-senders.ts";
 
 export type WebhookSecret =
-  /** Known to both sides: the key of an HMAC. `textKey` is a second key to try: the undecoded secret. */
+  /** Known to both sides: a token, or the key of an HMAC. `textKey` is a second key to try: the undecoded secret. */
   | { readonly kind: "shared"; readonly key: Buffer; readonly textKey?: Buffer }
   /** The sender's public key, ed25519. */
   | { readonly kind: "public"; readonly key: KeyObject };
@@ -94,12 +94,34 @@ function parseSecret(text: string, { layout, secretName, isCustom }: Sender): We
   if (other !== undefined) throw new Error(`contains ${other}: set it to ${secretName}`);
   if (layout.kind === "standard" && text.startsWith("whpk_"))
     return { kind: "public", key: readPublicKey(text.slice(5)) };
+  if (layout.kind === "token") checkToken(text, layout);
   const textKey = Buffer.from(text);
   const decoded = layout.kind === "standard" ? readStandardKey(text) : undefined;
   if ((decoded ?? textKey).length < SECRET_BYTES_MIN) {
     throw new Error(`is shorter than ${SECRET_BYTES_MIN} bytes and can be guessed: generate a longer secret`);
   }
   return decoded === undefined ? { kind: "shared", key: textKey } : { kind: "shared", key: decoded, textKey };
+}
+
+/** Rejects a token that no request could match. */
+function checkToken(text: string, { place }: TokenLayout): void {
+  if (!/^[ -~]+$/.test(text)) throw new Error("must be one line of printable ASCII. List several tokens in secrets");
+  if ((place === "bearer" || place === "query") && text.includes(" ")) {
+    throw new Error("contains a space: set it to the token alone, without a prefix such as Bearer");
+  }
+  if (place !== "basic") return;
+  if (!text.includes(":")) throw new Error("must be USER:PASSWORD, not encoded");
+  if (passwordOf(text).length < SECRET_BYTES_MIN) {
+    throw new Error(
+      `has a password shorter than ${SECRET_BYTES_MIN} bytes, which can be guessed: generate a longer one`,
+    );
+  }
+}
+
+/** The secret part of `USER:PASSWORD`. Some senders put their token in the user name and leave the password empty. */
+export function passwordOf(credentials: string): string {
+  const colon = credentials.indexOf(":");
+  return credentials.slice(colon + 1) || credentials.slice(0, colon);
 }
 
 /**

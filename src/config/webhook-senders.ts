@@ -39,9 +39,17 @@ export interface PairsLayout {
   readonly join: string;
 }
 
+/** No signature: the request contains the secret itself. */
+export interface TokenLayout {
+  readonly kind: "token";
+  readonly place: "header" | "bearer" | "basic" | "query";
+  /** Of the header or query parameter. */
+  readonly name: string;
+}
+
 export interface Sender {
   /** `standard` is Standard Webhooks, whose header names are fixed. */
-  readonly layout: SingleLayout | PairsLayout | { readonly kind: "standard" };
+  readonly layout: SingleLayout | PairsLayout | TokenLayout | { readonly kind: "standard" };
   readonly id: EventIdSource;
   readonly type: EventField;
   /** The default of `wait`: a little less than the sender's timeout. */
@@ -61,6 +69,8 @@ export interface Sender {
   readonly bodyBytesMax?: number;
   /** The status for a missing or invalid signature, if the sender requires one. */
   readonly unauthorizedStatus?: number;
+  /** The body of every 200 that the sidecar sends itself. By default, a duplicate gets an explanation. */
+  readonly ack?: string | undefined;
   /** True if the sender also posts requests that are not events and have no id, such as Slack's commands. */
   readonly sendsCommands?: boolean;
   /** True if the settings file describes the sender, so the description may be wrong. */
@@ -151,7 +161,7 @@ export type BuiltInScheme = keyof typeof SENDERS;
 export const BUILT_IN_SCHEMES = Object.keys(SENDERS) as readonly BuiltInScheme[];
 
 export function signsTimestamp({ layout }: Sender): boolean {
-  return layout.kind === "single" ? layout.timestamp !== undefined : true;
+  return layout.kind === "single" ? layout.timestamp !== undefined : layout.kind !== "token";
 }
 
 /** Lowercase names of the headers that carry a signature or signed timestamp. The usual signature header is first. */
@@ -159,6 +169,8 @@ export function signatureHeaders({ layout }: Sender): readonly string[] {
   switch (layout.kind) {
     case "standard":
       return ["webhook-signature", "webhook-timestamp", "svix-signature", "svix-timestamp"];
+    case "token":
+      return [];
     case "pairs":
       return [layout.header.toLowerCase()];
     case "single": {

@@ -8,17 +8,18 @@ import { type InboxLimits, readLimits, targetsField } from "./inbox.ts";
 import { inputSchema } from "./input-schema.ts";
 import { readFields, readList, readMapping, setting } from "./setting.ts";
 import { duration, oneOf } from "./values.ts";
-import { hmacFields, hmacSender } from "./webhook-custom.ts";
+import { hmacFields, hmacSender, tokenFields, tokenSender } from "./webhook-custom.ts";
 import { parsePayloadField } from "./webhook-fields.ts";
 import { parseSecretPlaces, readSecret, type SecretPlace, type WebhookSecret } from "./webhook-secret.ts";
-import { BUILT_IN_SCHEMES, SENDERS, type Sender, signsTimestamp } from "./webhook-senders.ts";
+import { BUILT_IN_SCHEMES, SENDERS, type Sender, senderHeaders, signsTimestamp } from "./webhook-senders.ts";
 
 const SECOND = 1000;
 const HOUR = 3600 * SECOND;
 const PATH_LENGTH_MAX = 128;
 
-const WEBHOOK_SCHEMES = [...BUILT_IN_SCHEMES, "hmac"] as const;
-export type WebhookScheme = (typeof WEBHOOK_SCHEMES)[number];
+const WEBHOOK_SCHEMES = [...BUILT_IN_SCHEMES, "hmac", "token"] as const;
+const OTHER_SENDERS = ". For PayPal, Adyen, Twilio and others, see docs/webhooks.md#other-senders";
+type WebhookScheme = (typeof WEBHOOK_SCHEMES)[number];
 
 /** One path at which a sender's webhooks arrive. */
 export interface WebhookSettings {
@@ -63,7 +64,7 @@ export function fieldsOfWebhook() {
   const schemes = { svix: "standard", standardwebhooks: "standard", "standard-webhooks": "standard" } as const;
   return {
     path: setting(inputSchema(parsePath), "", "Path that the sender posts to."),
-    scheme: setting(oneOf(WEBHOOK_SCHEMES, schemes), "", "The sender's signature scheme."),
+    scheme: setting(oneOf(WEBHOOK_SCHEMES, schemes, OTHER_SENDERS), "", "How the sender authenticates."),
     secrets: setting(inputSchema(parseSecretPlaces, { list: true }), "", "Where the signing secrets are stored."),
     upstream: setting(optional(inputSchema(parsePath)), "", "Path of the upstream's handler; `path` by default."),
     namespace: setting(optional(inputSchema(parseNamespace)), "", "Record namespace; `http_namespace` by default."),
@@ -91,10 +92,9 @@ export function readWebhooks(
     const label = `webhooks[${index}]`;
     const found = problems.length;
     const given = readMapping(one, label, problems);
-    const nested = [...Object.keys(hmacFields()), "inbox"];
+    const nested = [...Object.keys({ ...hmacFields(), ...tokenFields() }), "inbox"];
     const { scheme, ...fields } = readFields(fieldsOfWebhook(), given, { label, nested, problems });
-    const own = { label, nested: Object.keys(given), problems };
-    const sender: Sender = scheme === "hmac" ? hmacSender(readFields(hmacFields(), given, own)) : SENDERS[scheme];
+    const sender = readSender(scheme, given, label, problems);
     const inbox = readLimits(given.inbox, fields.remember, `${label}.inbox`, problems);
     if (problems.length > found) return [];
     const secrets = fields.secrets.flatMap((place) => {
@@ -127,6 +127,17 @@ export function readWebhooks(
   return webhooks;
 }
 
+function readSender(
+  scheme: WebhookScheme,
+  given: Readonly<Record<string, unknown>>,
+  label: string,
+  problems: string[],
+): Sender {
+  const options = { label, nested: Object.keys(given), problems };
+  if (scheme === "hmac") return hmacSender(readFields(hmacFields(), given, options));
+  return scheme === "token" ? tokenSender(readFields(tokenFields(), given, options)) : SENDERS[scheme];
+}
+
 /** The longest body that a webhook accepts, bytes. */
 export function webhookBodyMax(http: HttpSettings, { sender }: WebhookSettings): number {
   return http.isBodyMaxSet ? http.body_max : (sender.bodyBytesMax ?? http.body_max);
@@ -149,12 +160,23 @@ function* conflictsIn(webhook: WebhookSettings, given: Readonly<Record<string, u
     else if ("inbox" in given) yield "inbox: needs targets, such as targets: [upstream]";
   }
   if ("endpoint_id" in given && scheme !== "standard") yield "endpoint_id: applies only to scheme: standard. Remove it";
+  const custom = Object.entries({ hmac: hmacFields(), token: tokenFields() });
+  for (const name of Object.keys(given)) {
+    const owners = custom.flatMap(([owner, fields]) => (name in fields ? [owner] : []));
+    if (owners.length > 0 && !owners.includes(scheme)) {
+      yield `${name}: applies only to scheme: ${owners.join(" or ")}. Remove it`;
+    }
+  }
+  if (
+    layout.kind === "token" &&
+    layout.place !== "query" &&
+    senderHeaders(sender).includes(layout.name.toLowerCase())
+  ) {
+    yield "token: is also the header of id or type, which are stored and logged. Change id or type";
+  }
   if (scheme !== "hmac" || layout.kind !== "single") {
     if ("tolerance" in given && !signsTimestamp(sender))
       yield `tolerance: ${scheme} does not sign a timestamp. Remove it`;
-    for (const name of Object.keys(hmacFields())) {
-      if (name in given) yield `${name}: applies only to scheme: hmac. Remove it`;
-    }
   } else if (layout.timestamp !== undefined) {
     if (webhook.targets.length > 0 && layout.signed.split("{body}").length > 2) {
       yield "signed: contains {body} twice, which the inbox cannot re-sign. Remove targets";

@@ -3,9 +3,9 @@ import type { Point } from "./metric-snapshot.ts";
 
 /** Why a delivery is not passed on: somebody has to mend something. */
 export const WEBHOOK_REFUSALS = {
-  unsigned: "The signature header is missing.",
+  unsigned: "The signature header or token is missing.",
   malformed: "The signature header or signed timestamp is malformed.",
-  wrong_signature: "No signature matches any of the secrets.",
+  wrong_signature: "No signature or token matches any of the secrets.",
   too_old: "The signature is too old: a replay, or clock skew.",
   too_new: "The signed timestamp is ahead of this machine's clock.",
   id_missing: "The event id is missing.",
@@ -23,6 +23,7 @@ export const WEBHOOK_RESULTS = {
   stale: "The upstream had already accepted a newer event of the stream and was not called.",
   postponed: "The event arrived out of order, or an earlier delivery was still in progress. The sender must retry.",
   unrecorded: "Forwarded without a record: it is not an event and has no id, such as a ping.",
+  challenged: "The request had no Basic credentials and got 401. Some senders start every delivery this way.",
   unavailable: "The store did not respond, the inbox is full, or the body got no memory. The sender must retry.",
   ...WEBHOOK_REFUSALS,
 } as const;

@@ -38,6 +38,11 @@ function hmac(fields: object): string {
   return JSON.stringify({ webhooks: [{ ...entry, ...fields }] });
 }
 
+function token(fields: object): string {
+  const entry = { path: "/a", scheme: "token", secrets: "env:GITHUB_SECRET", token: "header:x-token", id: "body" };
+  return JSON.stringify({ webhooks: [{ ...entry, ...fields }] });
+}
+
 const ORDERED = ["stream: json:/issue/id", "sequence: json:/issue/updated_at"];
 
 describe("webhooks in the settings file", () => {
@@ -95,6 +100,17 @@ describe("webhooks in the settings file", () => {
     [github(...ORDERED, "events: []"), /events: must list at least one event type/],
     [github(...ORDERED, "events: [orders/*]"), /events: must list exact event types/],
     [github("id: body"), /id: applies only to scheme: hmac/],
+    [
+      github().replace("scheme: github", "scheme: paypal"),
+      /or token\. For PayPal, .* see docs\/webhooks.md#other-senders$/,
+    ],
+    [hmac({ token: "bearer" }), /token: applies only to scheme: token\. Remove it$/],
+    [token({ token: undefined }), /token: must be header:NAME, bearer, basic or query:NAME/],
+    [token({ prefix: "Token " }), /prefix: applies only to scheme: hmac\. Remove it$/],
+    [token({ tolerance: "1m" }), /tolerance: token does not sign a timestamp/],
+    [token({ id: "header:X-Token" }), /token: is also the header of id or type/],
+    [token({ token: "basic" }), /secrets: env:GITHUB_SECRET must be USER:PASSWORD/],
+    [token({ ack: ["accepted"] }), /ack: must be in quotes/],
     [hmac({ id: undefined }), /id: must be header:NAME, json:\/POINTER, body/],
     [hmac({ signature: undefined }), /signature: must be header: followed by a header name/],
     [hmac({ signed: "v0" }), /signed: must contain \{body\}/],

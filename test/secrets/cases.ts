@@ -181,6 +181,20 @@ export const CASES: Readonly<Record<string, Cases>> = {
     pemCases(place, (jwks) => ({ env: { ...PROXY, ONCEWARD_HTTP_SCOPE: "jwt:sub" }, file: { http: { jwks } } })),
   "webhooks.secrets": (place) =>
     signingSecretCases(place, (secrets) => ({ webhooks: [{ path: "/in", scheme: "standard", secrets }] })),
+  "webhooks.token": ({ file }) => {
+    const webhook = (token: string, secret: string) => ({
+      file: { webhooks: [{ path: "/in", scheme: "token", token, id: "body", secrets: `file:${file(secret)}` }] },
+    });
+    return {
+      "the token instead of its place": webhook(PASSWORD, PASSWORD),
+      "the token after its place": webhook(`Bearer ${PASSWORD}`, PASSWORD),
+      "the token in the parameter": webhook(`query:token=${PASSWORD}`, PASSWORD),
+      "the token in the header": webhook(`header:X-Token: ${PASSWORD}`, PASSWORD),
+      "a secret with its prefix": webhook("bearer", `Bearer ${PASSWORD}`),
+      "a password without a user": webhook("basic", PASSWORD),
+      "a file with two lines": webhook("header:X-Token", `${PASSWORD}\n${PASSWORD}`),
+    };
+  },
   "targets.secrets": (place) => signingSecretCases(place, (secrets) => target({ sign: "standard", secrets })),
   "targets.headers": ({ file }) => {
     const headers = {
@@ -215,6 +229,8 @@ export const NOT_SECRET: readonly string[] = [
   ...["path", "upstream", "namespace", "stream", "sequence", "events", "endpoint_id", "targets", "wait"].map(
     (name) => `webhooks.${name}`,
   ),
-  ...["signature", "prefix", "signed", "timestamp", "id", "type", "handshakes"].map((name) => `webhooks.${name}`),
+  ...["signature", "prefix", "signed", "timestamp", "id", "type", "ack", "handshakes"].map(
+    (name) => `webhooks.${name}`,
+  ),
   ...["topics.name", "topics.targets", "topics.namespace", "targets.events"],
 ];

@@ -38,7 +38,10 @@ async function start() {
   ]);
   const webhook = { path: "/in", scheme: "standard", secrets: [secrets, "env:SECRET"] };
   const file = {
-    webhooks: [{ ...webhook, targets: targets.map(([name]) => name) }],
+    webhooks: [
+      { ...webhook, targets: targets.map(([name]) => name) },
+      { path: "/token", scheme: "token", token: "query:token", id: "body", secrets: "env:SECRET" },
+    ],
     targets: Object.fromEntries(targets),
   };
   const entry = { name: "root", role: "operator", tokens: [TOKEN], namespaces: "*" } as const;
@@ -93,6 +96,11 @@ it("keeps every secret out of logs, errors, commands, metrics and traces", { tim
 
   await vi.waitFor(async () => expect(await post(sidecar, "first", WHSEC)).toBe("200 "), BOUND);
   outputs.push(await post(sidecar, "forged", `${WHSEC}AAAA`));
+  for (const [token, status] of Object.entries({ [WHSEC]: 500, [PASSWORD]: 401 })) {
+    const response = await fetch(`http://${sidecar.ready.http}/token?token=${token}`, { method: "POST", body: "{}" });
+    expect(response.status).toBe(status);
+    outputs.push(await response.text());
+  }
   await vi.waitFor(
     async () => expect((await scrape("/metrics"))?.match(/breaker_open\{.*\} 1/g)).toHaveLength(3),
     BOUND,
@@ -119,6 +127,7 @@ it("keeps every secret out of logs, errors, commands, metrics and traces", { tim
   sidecar.signal("SIGTERM");
   await sidecar.exited;
   expect(collector.spans.map(({ name }) => name).join()).toMatch(/deliver/i);
+  expect(collector.spans.map(({ name }) => name)).toContain("POST /token");
   expect(collector.headers()["api-key"]).toBe(PASSWORD);
   const everything = [...outputs, sidecar.stdout(), sidecar.stderr(), collector.raw().toString("latin1")];
   expect(leaksIn(everything.join("\n"))).toEqual([]);

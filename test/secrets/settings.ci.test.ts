@@ -12,7 +12,7 @@ import { INJECTOR_SETTINGS, injectorVariable, loadInjectorSettings } from "../..
 import { ConfigError, type Environment, readSettings } from "../../src/config/load.ts";
 import type { Setting } from "../../src/config/setting.ts";
 import { SETTINGS } from "../../src/config/settings.ts";
-import { hmacFields } from "../../src/config/webhook-custom.ts";
+import { hmacFields, tokenFields } from "../../src/config/webhook-custom.ts";
 import { fieldsOfWebhook } from "../../src/config/webhooks.ts";
 import { openLogger } from "../../src/telemetry/logger.ts";
 import { readOtlpSettings } from "../../src/telemetry/otlp/settings.ts";
@@ -87,11 +87,15 @@ async function outputOfStart(environment: Environment): Promise<string> {
 
 it("has cases for every setting that can hold a secret", () => {
   const sections = {
-    ...{ "": SETTINGS, "http.": httpFields(), "webhooks.": { ...fieldsOfWebhook(), ...hmacFields() } },
+    ...{
+      "": SETTINGS,
+      "http.": httpFields(),
+      "webhooks.": { ...fieldsOfWebhook(), ...hmacFields(), ...tokenFields() },
+    },
     ...{ "topics.": topicFields(), "targets.": targetFields(), "inbox.": limitFields() },
   };
   const takesText = ({ schema, default: fallback }: Setting<unknown>) => {
-    const isChoice = /^must be [\w-]+(, [\w-]+)* or [\w-]+$/.test(
+    const isChoice = /^must be [\w-]+(, [\w-]+)* or [\w-]+(\. |$)/.test(
       schema.safeParse("?").error?.issues[0]?.message ?? "",
     );
     return !isChoice && !["number", "boolean"].includes(typeof schema.safeParse(fallback).data);

@@ -176,7 +176,7 @@ export class Delivery {
     const response = await this.#route.endpoint.send(request, (abort) => {
       this.#abortRequest = abort;
     });
-    const body = response.kind === "status" && { body: withoutValues(response.body, request.fixedValues) };
+    const body = response.kind === "status" && { body: withoutValues(response.body, request.secretValues) };
     return this.#record(attempt, { ...response, ...body }, number > 1);
   }
 

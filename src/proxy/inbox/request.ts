@@ -9,8 +9,9 @@ import type { SourceSettings } from "../../service/inbox/hub.ts";
 import { readPayload } from "../../store/inbox/payload.ts";
 import type { InboxStore } from "../../store/inbox-port.ts";
 import type { ThrottledWarn } from "../../telemetry/throttled-warnings.ts";
-import { type RawHeaders, valuesOf } from "../http/headers.ts";
+import { type RawHeaders, valuesOf, without } from "../http/headers.ts";
 import type { SecretFiles, SecretOwner } from "../webhooks/secrets.ts";
+import { restoreToken, tokenForms } from "../webhooks/token.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { findKey, type Signer, senderSigner, standardSigner } from "./signing.ts";
 
@@ -69,7 +70,7 @@ export async function buildRequest(
   route: Route,
   head: EventHead,
   own: RawHeaders,
-): Promise<Parameters<Endpoint["send"]>[0] & { readonly fixedValues: readonly string[] }> {
+): Promise<Parameters<Endpoint["send"]>[0] & { readonly secretValues: readonly string[] }> {
   const { queue, source, target, endpoint } = route;
   let signer: Signer | undefined;
   const { request, body } = await readPayload({ inbox: context.inbox, source: queue, head }, (stored) => {
@@ -78,7 +79,16 @@ export async function buildRequest(
   });
   const fixedValues = context.secrets.headerValuesOf(target);
   const fixed = target.headers.flatMap(({ name }, n) => [name, fixedValues[n] ?? ""]);
-  const added = [...fixed, ...own, ...(signer?.headers() ?? []), "Content-Length", String(head.bodyBytes)];
+  const token = tokenFor(context, route, request.query);
+  const secretValues = [...fixedValues, ...token.forms];
+  const added = [
+    ...fixed,
+    ...token.headers,
+    ...own,
+    ...(signer?.headers() ?? []),
+    "Content-Length",
+    String(head.bodyBytes),
+  ];
   const replaced = new Set<string>();
   for (let n = 0; n < added.length; n += 2) replaced.add(added[n]?.toLowerCase() ?? "");
   const kept: string[] = [];
@@ -93,8 +103,20 @@ export async function buildRequest(
   // Without an id, the target of an unsigned delivery could not recognize a repeat.
   if (target.sign === "none" && valuesOf(kept, "webhook-id").length === 0) kept.push("webhook-id", messageId(head));
   const headers = [...kept, ...added];
-  if (endpoint.path !== undefined) return { method: "POST", path: endpoint.path, headers, body, fixedValues };
-  return { method: request.method, path: `${source.webhook?.upstream}${request.query}`, headers, body, fixedValues };
+  if (endpoint.path !== undefined) return { method: "POST", path: endpoint.path, headers, body, secretValues };
+  return { method: request.method, path: `${source.webhook?.upstream}${token.query}`, headers, body, secretValues };
+}
+
+/** The stored request has no token. Only the upstream gets one, unless a fixed header replaces it. */
+function tokenFor({ secrets }: DispatchContext, { source: { webhook }, target }: Route, query: string) {
+  const layout = webhook?.sender.layout;
+  if (webhook === undefined || layout?.kind !== "token" || target.url !== "" || target.sign !== "sender") {
+    return { headers: [], query, forms: [] };
+  }
+  const listed = secrets.secretsOf(webhook);
+  const restored = restoreToken(layout, listed, query);
+  const fixed = new Set(target.headers.map(({ name }) => name.toLowerCase()));
+  return { query: restored.query, headers: without(restored.headers, fixed), forms: tokenForms(layout, listed) };
 }
 
 function signerFor(
@@ -106,7 +128,7 @@ function signerFor(
   if (target.sign === "standard") {
     return standardSigner(secrets.secretsOf(targetSecrets), messageId(head), deps.clock.now());
   }
-  if (target.sign === "none" || webhook === undefined) return undefined;
+  if (target.sign === "none" || webhook === undefined || webhook.sender.layout.kind === "token") return undefined;
   const { secretId } = head.details;
   const known = secrets.secretsOf(webhook);
   // The listener may have read a changed secret file before the dispatcher did.

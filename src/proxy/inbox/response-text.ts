@@ -52,7 +52,7 @@ function decode(bytes: Buffer, contentType = ""): string {
 }
 
 /**
- * Hides the values of fixed headers, which a target may quote in its response. Parts are hidden too, because the quote
+ * Hides fixed headers and tokens, which a target may quote in its response. Parts are hidden too, because the quote
  * may be truncated, escaped or without a prefix such as `Bearer`.
  */
 export function withoutValues(text: string, values: readonly string[]): string {

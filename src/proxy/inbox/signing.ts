@@ -83,8 +83,9 @@ function sharedKeys(secret: WebhookSecret): readonly Buffer[] {
 /** Finds the keys that made a stored request's signatures, in the order of the signatures. */
 function checkOriginal({ layout }: Sender, raw: RawHeaders, keys: readonly Buffer[]) {
   const body = Buffer.alloc(0);
-  const claim = readClaim(layout, { headers: headersByName(raw), body }, "");
-  const signatures = "header" in claim ? [] : claim.signatures.filter(({ by }) => by === "shared");
+  const claim = layout.kind === "token" ? undefined : readClaim(layout, { headers: headersByName(raw), body }, "");
+  const signatures =
+    claim === undefined || "header" in claim ? [] : claim.signatures.filter(({ by }) => by === "shared");
   const around = [""];
   for (const piece of signatures[0]?.content ?? []) around.push(piece === body ? "" : `${around.pop()}${piece}`);
   const macs = bodyMacs({ around, algorithm: layout.kind === "single" ? layout.algorithm : undefined }, keys);
@@ -115,6 +116,8 @@ function senderRecipes({ layout }: Sender, original: RawHeaders, nowMs: number):
       const [id] = valuesOf(original, `${prefixes[0]}-id`);
       return id === undefined ? [] : [standardRecipe(id, time, prefixes)];
     }
+    case "token":
+      return [];
     case "pairs": {
       const { header, between, signature, join } = layout;
       const pairs = (macs: readonly string[]) => [

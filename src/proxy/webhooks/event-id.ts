@@ -1,12 +1,20 @@
 /** Reads an event's id, type and subscription. */
-import { sha256 } from "../../base/sha256.ts";
-import type { EventField, EventIdSource, Sender } from "../../config/webhook-senders.ts";
+import { createHash } from "node:crypto";
+import type { EventField, Sender } from "../../config/webhook-senders.ts";
 import { type Payload, textAt } from "./payload.ts";
 import { type Delivery, headerOf } from "./schemes.ts";
+import { queryWithoutToken } from "./token.ts";
 
-export function eventIdOf(source: EventIdSource, delivery: Delivery, payload: Payload | undefined): string | undefined {
-  if ("names" in source) return readField(source, delivery, payload);
-  return source.kind === "body" ? `sha256:${sha256(delivery.body).toString("hex")}` : undefined;
+export function eventIdOf(
+  { id, layout }: Sender,
+  delivery: Delivery,
+  payload: Payload | undefined,
+): string | undefined {
+  if ("names" in id) return readField(id, delivery, payload);
+  if (id.kind === "none") return undefined;
+  // A token vouches for the query as much as for the body, and some senders put the event there.
+  const query = layout.kind === "token" ? queryWithoutToken(layout, delivery.query ?? "") : "";
+  return `sha256:${createHash("sha256").update(query).update(delivery.body).digest("hex")}`;
 }
 
 /** The event's id, if the sender puts it in a header. */

@@ -61,7 +61,7 @@ export function readEvent(
   const type = eventTypeOf(sender, delivery, payload);
   if (isHandshake(webhook, delivery, type)) return { kind: "no_event", isExpected: true };
   const source = sender.id;
-  const id = knownId ?? eventIdOf(source, delivery, payload);
+  const id = knownId ?? eventIdOf(sender, delivery, payload);
   if (id === undefined) {
     if (source.kind === "header") return { kind: "id_missing", header: source.names[0] ?? "" };
     return { kind: "no_event", isExpected: source.kind === "none" || sender.sendsCommands === true };

@@ -13,7 +13,7 @@ import type { AcceptResult } from "../../telemetry/inbox-metrics.ts";
 import type { ThrottledWarn } from "../../telemetry/throttled-warnings.ts";
 import type { WebhookResult } from "../../telemetry/webhook-counters.ts";
 import { type BodyMemory, readGuardedBody, releaseBody } from "../http/body.ts";
-import { formValues, isUrlencoded } from "../http/content.ts";
+import { formValues, isUrlencoded, parseJsonBody } from "../http/content.ts";
 import { forward } from "../http/forward.ts";
 import { endToEnd, without } from "../http/headers.ts";
 import { type Problem, sendProblem } from "../http/problem.ts";
@@ -25,11 +25,12 @@ import { enqueueWebhook } from "./enqueue.ts";
 import { hasCustomId, needsPayload, readEvent, type WebhookEvent } from "./event.ts";
 import { idInHeaders } from "./event-id.ts";
 import { respondToHandshake } from "./handshake.ts";
-import { queryOf } from "./paths.ts";
+import { isReadOnly, queryOf } from "./paths.ts";
 import { type ParsedBody, parseBody } from "./payload.ts";
 import { refusalProblem, type WebhookRefusal } from "./refusals.ts";
 import type { Delivery } from "./schemes.ts";
 import type { SecretFiles } from "./secrets.ts";
+import { challengeFor } from "./token.ts";
 import { beginInTurn, isTie, type StreamWaiters } from "./turn.ts";
 import { type Verification, verifyDelivery } from "./verify.ts";
 import { reportMissingId, reportUnordered, reportUntypedDuplicate } from "./warnings.ts";
@@ -71,6 +72,8 @@ const OWN_LENGTH: ReadonlySet<string> = new Set(["content-length", "trailer"]);
 export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<void> {
   const { deps, memory } = intake;
   const { request, response, webhook } = exchange;
+  const unauthorized = rejectWithoutToken(intake, exchange);
+  if (unauthorized !== undefined) return deps.webhooks.count(webhook.path, unauthorized);
   const waitUntil = monotonicMs() + webhook.wait;
   const limits = { max: webhookBodyMax(deps.settings.http, webhook), memory, waitUntil };
   const body = await readGuardedBody(request, response, limits);
@@ -89,10 +92,28 @@ export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<
   }
 }
 
+/** A token is checked before the body is read, so that a request without it takes no memory. */
+function rejectWithoutToken(intake: Intake, exchange: Exchange): WebhookResult | undefined {
+  const { request, response, webhook } = exchange;
+  const { layout } = webhook.sender;
+  if (layout.kind !== "token") return undefined;
+  const verified = verify(intake, webhook, deliveryOf(request, Buffer.alloc(0)));
+  if (verified.kind === "genuine") return undefined;
+  const challenge = challengeFor(layout);
+  if (challenge !== undefined) response.setHeader("www-authenticate", challenge);
+  if (layout.place !== "basic" || verified.kind !== "unsigned") return refuse(intake.deps, exchange, verified);
+  sendProblem(response, refusalProblem(verified, webhook));
+  return "challenged";
+}
+
+function deliveryOf({ headers, url = "" }: IncomingMessage, body: Buffer): Delivery {
+  return { headers, body, query: queryOf(url) };
+}
+
 async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   const { deps, upstream } = intake;
   const { request, response, webhook, source, body } = read;
-  const delivery = { headers: request.headers, body };
+  const delivery = deliveryOf(request, body);
   const verified = verify(intake, webhook, delivery);
   if (verified.kind !== "genuine") {
     if (!isSlackSslCheck(webhook, delivery)) return refuse(deps, read, verified);
@@ -100,12 +121,15 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
     return "unrecorded";
   }
   const isFiltered = source !== undefined && deps.inbox.isFiltered(source);
-  const parsed = parse(intake, webhook, delivery, isFiltered);
+  const parsed = isReadOnly(request) ? NOT_PARSED : parse(intake, webhook, delivery, isFiltered);
   if ("name" in parsed) return rejectBody(deps, read, parsed);
   const id = source !== undefined && webhook.sender.id.kind === "none" ? uniqueId() : verified.id;
-  const event = readEvent(webhook, delivery, parsed, id);
+  // The inbox cannot respond to a GET, which is often a handshake.
+  const event = isReadOnly(request)
+    ? ({ kind: "no_event", isExpected: webhook.sender.id.kind === "none" && source === undefined } as const)
+    : readEvent(webhook, delivery, parsed, id);
   if (parsed.decoded !== undefined) releaseBody(parsed.decoded);
-  if (event.kind === "no_event" && !event.isExpected) reportMissingId(intake, webhook);
+  if (event.kind === "no_event" && !event.isExpected) reportMissingId(intake, webhook, isReadOnly(request));
   if (event.kind === "no_event" && deps.settings.http_upstream === "") {
     if (respondToHandshake(response, webhook, delivery, verified.key)) return "unrecorded";
     const detail = "This request is not an event, so only an upstream can respond to it. Set ONCEWARD_HTTP_UPSTREAM.";
@@ -135,13 +159,14 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
 }
 
 async function queue(
-  { deps }: Intake,
+  { deps, secrets }: Intake,
   read: Read & { readonly source: SourceSettings },
   event: WebhookEvent,
   key: Buffer | undefined,
 ): Promise<WebhookResult> {
-  const { request, source, body } = read;
-  const stored = await enqueueWebhook(deps, source, { request, body, event, key });
+  const { request, webhook, source, body } = read;
+  const verified = { request, body, event, key, sender: webhook.sender, secrets: secrets.secretsOf(webhook) };
+  const stored = await enqueueWebhook(deps, source, verified);
   // After a timeout, a write to the store may still be reading the body.
   if (stored.kind !== "unavailable") releaseBody(body);
   return answerFromInbox(deps, read, event, stored);
@@ -233,10 +258,10 @@ function answerFromInbox(
   const { response, source } = exchange;
   switch (stored.kind) {
     case "accepted":
-      if (!response.closed) response.writeHead(200, { "content-length": "0" }).end();
+      acknowledge(exchange);
       return "queued";
     case "duplicate":
-      sendNote(response, "This event was already received.");
+      acknowledge(exchange, "This event was already received.");
       return "duplicate";
     case "mismatch":
       return refuse(deps, exchange, { kind: "id_reused" });
@@ -273,12 +298,12 @@ async function answerWithoutService(
   if (outcome === "REPLAY") {
     const digest = webhook.scheme === "standard" ? record?.result?.metadata?.[DIGEST_METADATA] : undefined;
     if (digest !== undefined && digest !== digestOf(body)) return refuse(deps, read, { kind: "id_reused" });
-    sendNote(response, "This event was already delivered.");
+    acknowledge(read, "This event was already delivered.");
     return "duplicate";
   }
   if (outcome === "STALE" && !(await isTie(deps, webhook, event, begun))) {
     deps.logger.info({ webhook: webhook.path, id: key }, "dropped a stale webhook event: its stream has moved past it");
-    sendNote(response, "This event was dropped because its stream has moved past it.");
+    acknowledge(read, "This event was dropped because its stream has moved past it.");
     return "stale";
   }
   const detail =
@@ -323,11 +348,21 @@ function postpone(response: ServerResponse, problem: Problem): void {
   sendProblem(response, { ...problem, retryAfterMs: problem.retryAfterMs ?? POSTPONED_MS });
 }
 
-/** Says that all is well, in words for whoever reads the sender's log. */
-function sendNote(response: ServerResponse, text: string): void {
+/** @param note explains in the sender's log why the event is not delivered, unless the sender needs a certain body */
+function acknowledge({ response, webhook }: Exchange, note?: string): void {
   if (response.closed) return;
-  const headers = { "content-type": "text/plain; charset=utf-8", "idempotent-replayed": "true" };
-  response.writeHead(200, headers).end(`${text}\n`);
+  const body = webhook.sender.ack ?? (note === undefined ? "" : `${note}\n`);
+  response.writeHead(200, {
+    "content-length": Buffer.byteLength(body),
+    ...(body !== "" && { "content-type": contentTypeOf(body) }),
+    ...(note !== undefined && { "idempotent-replayed": "true" }),
+  });
+  response.end(body);
+}
+
+function contentTypeOf(ack: string): string {
+  if (ack.startsWith("<")) return "text/xml; charset=utf-8";
+  return ack.startsWith("{") && parseJsonBody(ack) !== undefined ? "application/json" : "text/plain; charset=utf-8";
 }
 
 function sendAnswer(response: ServerResponse, { status, headers, body }: ServiceAnswer): void {

@@ -15,15 +15,20 @@ export function webhookFinder(webhooks: readonly WebhookSettings[]): FindWebhook
   const places = new Map<string, WebhookPlace>();
   for (const webhook of webhooks) places.set(comparablePath(webhook.upstream), { kind: "upstream", webhook });
   for (const webhook of webhooks) places.set(comparablePath(webhook.path), { kind: "webhook", webhook });
-  return ({ method = "", url = "", headers }) => {
+  return (request) => {
     if (places.size === 0) return undefined;
-    const hasBody = headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;
-    // Some services do not look at the method.
-    if (/^(GET|HEAD|OPTIONS)$/.test(method) && !hasBody) return undefined;
-    const path = comparablePath(url);
+    const path = comparablePath(request.url ?? "");
     // Some take /hooks.json for /hooks.
-    return places.get(path) ?? places.get(path.replace(/\.[^./]*$/, ""));
+    const place = places.get(path) ?? places.get(path.replace(/\.[^./]*$/, ""));
+    // A signature covers a body, but a token can be checked on any request.
+    return place?.webhook.sender.layout.kind === "token" || !isReadOnly(request) ? place : undefined;
   };
+}
+
+/** A request with a body is not, because some services ignore the method. */
+export function isReadOnly({ method = "", headers }: Pick<IncomingMessage, "method" | "headers">): boolean {
+  const hasBody = headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;
+  return /^(GET|HEAD|OPTIONS)$/.test(method) && !hasBody;
 }
 
 /** The query of a request's target with its `?`, or an empty string. */

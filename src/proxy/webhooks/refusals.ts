@@ -1,5 +1,6 @@
 /** What a sender, or whoever reads its log of deliveries, is told about one that is not passed on. */
 import { formatJsonPointer } from "../../base/json-pointer.ts";
+import type { TokenLayout } from "../../config/webhook-senders.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { Problem } from "../http/problem.ts";
 import type { Distrust } from "./verify.ts";
@@ -19,14 +20,17 @@ export function refusalProblem(refusal: WebhookRefusal, webhook: WebhookSettings
 }
 
 function detailOf(refusal: WebhookRefusal, { tolerance, sequence = [], sender }: WebhookSettings): string {
+  const token = sender.layout.kind === "token" && describeToken(sender.layout);
   switch (refusal.kind) {
     case "unsigned":
+      if (token) return `The request has no ${token}. Configure the sender to present this endpoint's secret.`;
       return `${refusal.header} is missing. Configure the sender to sign its webhooks with this endpoint's secret.`;
     case "malformed": {
       const { header, form, fix = "Check that the scheme matches the sender and no proxy changes headers." } = refusal;
       return `${header} must be ${form}. ${fix}`;
     }
     case "wrong_signature":
+      if (token) return `The request has the wrong ${token}. Check that the secret matches the sender's.`;
       return "The signature is invalid. Check that the secret matches the sender's and no proxy changes the body.";
     case "too_old":
       return `${apart(refusal.byMs, "ago", tolerance)}. Check the receiver's clock, or redeliver the event.`;
@@ -48,6 +52,11 @@ function detailOf(refusal: WebhookRefusal, { tolerance, sequence = [], sender }:
         "Correct the sequence setting, or list only the event types that have this field in the events setting."
       );
   }
+}
+
+function describeToken({ place, name }: TokenLayout): string {
+  const header = `${name} header`;
+  return { header, bearer: "bearer token", basic: "Basic credentials", query: `query parameter ${name}` }[place];
 }
 
 function apart(byMs: number, when: string, toleranceMs: number): string {

@@ -1,7 +1,7 @@
 /** Reads the signatures of a request, and the bytes that they cover, for each layout. */
 import { createHash } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
-import type { PairsLayout, Sender, SingleLayout } from "../../config/webhook-senders.ts";
+import type { PairsLayout, Sender, SingleLayout, TokenLayout } from "../../config/webhook-senders.ts";
 
 /** A request as it came; nothing in it is known to be true. */
 export interface Delivery {
@@ -9,6 +9,8 @@ export interface Delivery {
   readonly headers: Readonly<IncomingHttpHeaders>;
   /** The raw bytes: a payload that is read and written again has other ones. */
   readonly body: Buffer;
+  /** With its `?`. No signature covers it. */
+  readonly query?: string;
 }
 
 export interface Signature {
@@ -42,7 +44,11 @@ const SIGNATURES_MAX = 8;
 const HEX = /^(?:[0-9a-f]{2})+$/i;
 
 /** Reads the signature headers of a delivery. */
-export function readClaim(layout: Sender["layout"], delivery: Delivery, endpointId: string): Claim | NoClaim {
+export function readClaim(
+  layout: Exclude<Sender["layout"], TokenLayout>,
+  delivery: Delivery,
+  endpointId: string,
+): Claim | NoClaim {
   switch (layout.kind) {
     case "standard":
       return readStandard(delivery, endpointId);

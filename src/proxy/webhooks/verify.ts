@@ -3,8 +3,10 @@ import { createHmac, timingSafeEqual, verify } from "node:crypto";
 import { sha256 } from "../../base/sha256.ts";
 import type { EpochMs } from "../../base/units.ts";
 import type { WebhookSecret } from "../../config/webhook-secret.ts";
+import type { TokenLayout } from "../../config/webhook-senders.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { type Delivery, readClaim, type Signature } from "./schemes.ts";
+import { presentedToken } from "./token.ts";
 
 /** Why a delivery is not taken as its sender's, or not as one of now. */
 export type Distrust =
@@ -18,7 +20,7 @@ interface Genuine {
   readonly kind: "genuine";
   /** The event's id, if it is in a signed header. */
   readonly id: string | undefined;
-  /** The shared key that verified the signature; undefined for a public key. */
+  /** The shared key that verified the signature; undefined for a public key or a token. */
   readonly key: Buffer | undefined;
 }
 
@@ -34,6 +36,7 @@ export function verifyDelivery(
   now: EpochMs,
 ): Verification {
   const { layout, isCustom } = webhook.sender;
+  if (layout.kind === "token") return verifyToken(layout, webhook.secrets, delivery);
   const claim = readClaim(layout, delivery, webhook.endpoint_id);
   if ("header" in claim) {
     const { header, form } = claim;
@@ -53,6 +56,15 @@ export function verifyDelivery(
   const byMs = now - Number(claim.time) * (inMs ? 1 : 1000);
   if (Math.abs(byMs) <= webhook.tolerance) return genuine;
   return { kind: byMs > 0 ? "too_old" : "too_new", byMs: Math.abs(byMs) };
+}
+
+/** Compares digests, and with every secret, so that the time reveals neither a secret's length nor its bytes. */
+function verifyToken(layout: TokenLayout, secrets: readonly WebhookSecret[], delivery: Delivery): Verification {
+  const token = presentedToken(layout, delivery);
+  if (token === undefined) return { kind: "unsigned", header: layout.name };
+  const digest = sha256(token);
+  const matching = secrets.filter((secret) => secret.kind === "shared" && timingSafeEqual(sha256(secret.key), digest));
+  return matching.length > 0 ? { kind: "genuine", id: undefined, key: undefined } : { kind: "wrong_signature" };
 }
 
 const secretIds = new WeakMap<Buffer, string>();

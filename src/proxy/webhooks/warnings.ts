@@ -17,12 +17,15 @@ export function showSource(source: EventIdSource): string {
   return source.kind === "header" ? `header:${source.names[0]}` : source.kind;
 }
 
-export function reportMissingId({ deps, warn }: Reporter, { path, namespace, sender }: WebhookSettings): void {
-  const fix = `Correct ${sender.isCustom ? "id" : "scheme"}, or list the type in handshakes if it is not an event`;
-  const message =
-    `a request to ${path} has no event id at ${showSource(sender.id)}, so it was neither deduplicated nor ` +
-    `stored. ${fix}`;
-  warn(`${path} id`, { webhook: path }, message);
+/** @param isReadOnly whether it is a GET, HEAD or OPTIONS request without a body */
+export function reportMissingId({ deps, warn }: Reporter, webhook: WebhookSettings, isReadOnly: boolean): void {
+  const { path, namespace, sender } = webhook;
+  const cause = isReadOnly ? "has no body" : `has no event id at ${showSource(sender.id)}`;
+  const fix = isReadOnly
+    ? "If the sender reports events with GET, call enqueue in your handler"
+    : `Correct ${sender.isCustom ? "id" : "scheme"}, or list the type in handshakes if it is not an event`;
+  const message = `a request to ${path} ${cause}, so it was neither deduplicated nor stored. ${fix}`;
+  warn(path, { webhook: path }, message);
   deps.webhooks.countWithoutId(path, { code: "WEBHOOK_WITHOUT_ID", message, namespace, since: deps.clock.now() });
 }
 

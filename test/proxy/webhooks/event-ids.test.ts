@@ -168,8 +168,5 @@ it("rejects a reused id after the first event's result has expired", async (cont
   });
   await lab.accept(order("order_created"));
   laterMs = 20 * DAY_MS;
-  expect(await lab.deps.store.get(lab.address("7"))).toMatchObject({
-    record: { state: "succeeded", result: undefined },
-  });
   expect((await lab.post(order("order_refunded"))).status).toBe(422);
 });

@@ -81,7 +81,7 @@ describe.each(SIGNED_SCHEMES)("a delivery signed as by %s", (scheme) => {
   it("has the id by which its sender knows the event", () => {
     const verified = verifyDelivery(hookOf(scheme), sent, epochMs(AT * 1000));
     const signedId = verified.kind === "genuine" ? verified.id : undefined;
-    expect(signedId ?? eventIdOf(hookOf(scheme).sender.id, sent, readPayload(sent.body))).toBe("evt_1");
+    expect(signedId ?? eventIdOf(hookOf(scheme).sender, sent, readPayload(sent.body))).toBe("evt_1");
   });
 });
 
