@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { attempts, checkGuard, type IdempotencyOptions, type ScopeOf } from "./http/guard.ts";
 import { isGuarded, reportError, send, serveNode } from "./http/node.ts";
-import { digestRequest } from "./http/node-request.ts";
+import { digestRequest, suspendReaders } from "./http/node-request.ts";
 import type { Answer } from "./http/stored-answer.ts";
 import type { OnceAttempt } from "./once-attempt.ts";
 import type { Onceward } from "./onceward.ts";
@@ -26,6 +26,7 @@ export function idempotencyKey<Request extends IncomingMessage>(
       return;
     }
     let isHandled = false;
+    const resumeReaders = suspendReaders(request);
     const exchange = {
       asked: request,
       request,
@@ -35,6 +36,7 @@ export function idempotencyKey<Request extends IncomingMessage>(
       send: (answer: Answer) => send(response, answer),
       proceed() {
         isHandled = true;
+        resumeReaders();
         return next();
       },
     };

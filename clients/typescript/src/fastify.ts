@@ -2,7 +2,7 @@
 import type { FastifyPluginCallback, FastifyRequest } from "fastify";
 import { attempts, checkGuard, type IdempotencyOptions, type ScopeOf } from "./http/guard.ts";
 import { isGuarded, reportError, sendReply, serveNode } from "./http/node.ts";
-import { digestRequest } from "./http/node-request.ts";
+import { digestRequest, suspendReaders } from "./http/node-request.ts";
 import type { Answer } from "./http/stored-answer.ts";
 import type { OnceAttempt } from "./once-attempt.ts";
 import type { Onceward } from "./onceward.ts";
@@ -24,7 +24,10 @@ export function idempotencyKey(
   checkGuard(guard);
   const plugin: FastifyPluginCallback = (app, _options, done) => {
     app.addHook("preParsing", async ({ raw }, reply) => {
-      if (isGuarded(raw, options) && options.fingerprint === undefined) await digestRequest(raw, reply.raw, options);
+      if (!isGuarded(raw, options) || options.fingerprint !== undefined) return;
+      const resumeReaders = suspendReaders(raw);
+      await digestRequest(raw, reply.raw, options);
+      resumeReaders();
     });
     app.addHook("onError", async ({ raw }, _reply, error) => reportError(raw, error));
     app.addHook("preHandler", (request, reply, next) => {

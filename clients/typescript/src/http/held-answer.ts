@@ -1,4 +1,5 @@
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
+import { Http2ServerResponse } from "node:http2";
 import { giveUpLater } from "../leaving.ts";
 import { ANSWER_BYTES_MAX, type HandledAnswer } from "./stored-answer.ts";
 
@@ -19,6 +20,7 @@ export class HeldAnswer {
   #length = 0;
   #head: Pick<HandledAnswer, "status" | "headers"> | undefined;
   #hasLeft = false;
+  #sendHead: (() => void) | undefined;
   #sendEnd: (() => void) | undefined;
   #isReleased = false;
   #isDiscarding = false;
@@ -66,22 +68,39 @@ export class HeldAnswer {
   /** Sends the end, and from then on whatever comes. */
   release(): void {
     this.#isReleased = true;
+    this.#flushHead();
     this.#sendEnd?.();
     if (this.#hasLeft) this.#response.emit("close");
   }
 
   #holdHead(): void {
     const response = this.#response;
+    const isHttp2: boolean = response instanceof Http2ServerResponse;
     const writeHead: (status: number, reason?: string) => ServerResponse = response.writeHead.bind(response);
     const held = (status: number, ...given: readonly unknown[]) => {
-      if (this.#isDiscarding) return response;
+      if (this.#isDiscarding || this.#sendHead !== undefined) return response;
       const reason = typeof given[0] === "string" ? [given[0]] : [];
       const headers = given.at(-1);
       if (typeof headers === "object" && headers !== null) setHeaders(response, headers);
       if (!response.headersSent) this.#head = { status, headers: this.#ownHeaders() };
-      return writeHead(status, ...reason);
+      if (!isHttp2 || this.#isReleased || response.headersSent) return writeHead(status, ...reason);
+      // HTTP/1 buffers the head until the first write. HTTP/2 would send it now, before the response is stored.
+      response.statusCode = status;
+      Object.defineProperty(response, "headersSent", { value: true });
+      this.#sendHead = () => writeHead(status, ...reason);
+      return response;
     };
     response.writeHead = held as typeof response.writeHead;
+    if (!isHttp2) return;
+    response.flushHeaders = () => {
+      if (!response.headersSent) response.writeHead(response.statusCode);
+      this.#flushHead();
+    };
+  }
+
+  #flushHead(): void {
+    this.#sendHead?.();
+    this.#sendHead = undefined;
   }
 
   #ownHeaders(): HandledAnswer["headers"] {
@@ -100,7 +119,10 @@ export class HeldAnswer {
       if (this.#isReleased) return write(...given);
       if (!response.headersSent) response.writeHead(response.statusCode);
       this.#copy(given);
-      if (!this.#hasLeft && !this.#isDiscarding) return write(...given);
+      if (!this.#hasLeft && !this.#isDiscarding) {
+        this.#flushHead();
+        return write(...given);
+      }
       const done = given.find((one) => typeof one === "function");
       if (done !== undefined) process.nextTick(done);
       return true;

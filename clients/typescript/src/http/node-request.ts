@@ -1,5 +1,6 @@
 /** Reads a `node:http` request, and leaves its body readable for the handler. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { Http2ServerRequest } from "node:http2";
 import { shared } from "../shared.ts";
 import { BodyBuffer, type BodyLimits, bodyIncomplete, bodyTimedOut } from "./body.ts";
 import { digestOf, type RequestHead } from "./request.ts";
@@ -33,7 +34,9 @@ async function bodyOf(request: NodeRequest, response: ServerResponse, limits: Bo
   for (const kept of [request.rawBody, request.body]) if (kept instanceof Uint8Array) return kept;
   if (request.readableDidRead) {
     const { "content-length": length, "transfer-encoding": encoding } = request.headers;
-    if (encoding === undefined && (length === undefined || length === "0")) return Buffer.alloc(0);
+    // HTTP/2 needs neither header to send a body.
+    const isEmpty = length === undefined ? request.httpVersionMajor !== 2 : length === "0";
+    if (encoding === undefined && isEmpty) return Buffer.alloc(0);
     throw new Error(PARSED);
   }
   if (response.destroyed || request.socket?.destroyed) throw bodyIncomplete();
@@ -47,8 +50,27 @@ const PARSED =
   "the request body was consumed before idempotencyKey could read it: put idempotencyKey before the body parser, " +
   "use express.json({ verify: keepBody }), or set the fingerprint option";
 
-/** Whether the last byte is here. Requests that a test injects into Fastify are plain streams, which tell nobody. */
-function hasCome(request: IncomingMessage): boolean {
+/**
+ * Detaches the readers that are already attached, such as a pipe to a decompressor. They would get the body twice, or
+ * drain it before the handler runs. The returned function attaches them again.
+ */
+export function suspendReaders(request: IncomingMessage): () => void {
+  if (!request.readableFlowing || request.readableDidRead) return () => {};
+  const listeners = request.rawListeners("data") as ((chunk: unknown) => void)[];
+  request.pause();
+  // After `removeAllListeners`, Node still assumes a reader, and resumes the stream.
+  for (const listener of listeners) request.off("data", listener);
+  return () => {
+    for (const listener of listeners) request.on("data", listener);
+    request.resume();
+  };
+}
+
+/** Whether the last byte has arrived. */
+function hasArrived(request: IncomingMessage): boolean {
+  // Under HTTP/2, `complete` waits until the request has been read, and is also true after a reset.
+  if (request instanceof Http2ServerRequest) return request.stream.readableEnded && !request.aborted;
+  // A request that a test injects into Fastify is a plain stream, without `complete`.
   const { _readableState: state } = request as { readonly _readableState?: { readonly ended?: boolean } };
   return request.complete ?? state?.ended;
 }
@@ -73,7 +95,7 @@ function readAndPutBack(request: IncomingMessage, buffer: BodyBuffer): Promise<U
         idle.refresh();
         // Reading on after the last byte would end the stream, which then takes nothing back.
         while (request.readableLength > 0) buffer.add(request.read());
-        if (!hasCome(request)) return;
+        if (!hasArrived(request)) return;
         leave();
         const body = buffer.take();
         if (body.length > 0) request.unshift(body);
@@ -82,7 +104,12 @@ function readAndPutBack(request: IncomingMessage, buffer: BodyBuffer): Promise<U
         fail(error);
       }
     };
-    request.on("readable", read).on("error", broken).on("close", broken);
+    if (!hasArrived(request)) {
+      // Without a read in progress, a `readable` listener schedules one for the next tick. If the body has turned out
+      // to be empty by then, that read emits `end`, which the handler would miss.
+      request.read(0);
+      request.on("readable", read).on("error", broken).on("close", broken);
+    }
     read();
   });
 }

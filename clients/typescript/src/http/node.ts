@@ -1,5 +1,6 @@
 /** Connects the guard to frameworks that write to a `node:http` response. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { Http2ServerResponse } from "node:http2";
 import type { OnceAttempt } from "../once-attempt.ts";
 import { shared } from "../shared.ts";
 import { RolledBack } from "../sql/ledger.ts";
@@ -46,7 +47,7 @@ export async function serveNode<Request>(guard: Guard<Request>, exchange: NodeEx
   const left = new AbortController();
   const leave = () => left.abort();
   response.once("close", leave);
-  if (response.destroyed) leave();
+  if (response instanceof Http2ServerResponse ? response.stream.destroyed : response.destroyed) leave();
   let held: HeldAnswer | undefined;
   const hasResponded = () => held?.hasEnded === true;
   let running: Promise<unknown> | undefined;
@@ -81,16 +82,21 @@ export async function serveNode<Request>(guard: Guard<Request>, exchange: NodeEx
       // The response also reports the handler's error, if it threw one.
       running = running?.catch(() => {});
       if (held?.reset()) send(response, answer);
-      else response.destroy();
+      else abort(response);
     }
   } catch (error) {
     if (held === undefined || !(error instanceof RolledBack)) throw error;
     // The status can no longer be changed. A broken connection makes the client retry.
-    response.destroy();
+    abort(response);
     process.emitWarning(error);
   }
   held?.release();
   await running;
+}
+
+/** Without an error, an HTTP/2 stream is reset with NO_ERROR, which a client may treat as a complete response. */
+function abort(response: ServerResponse): void {
+  response.destroy(response instanceof Http2ServerResponse ? new Error("the response was discarded") : undefined);
 }
 
 export function send(response: ServerResponse, { status, headers, body }: Answer): void {
