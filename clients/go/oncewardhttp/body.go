@@ -29,7 +29,7 @@ func (g *guard) readBody(w http.ResponseWriter, r *http.Request) (body []byte, r
 	if r.Body != nil && r.Body != http.NoBody {
 		body, err = io.ReadAll(http.MaxBytesReader(w, reader, bodyMax))
 	}
-	if err == nil {
+	if err == nil && r.Body != http.NoBody { // A handler or a proxy may test for NoBody.
 		r.Body = io.NopCloser(bytes.NewReader(body))
 	}
 	return body, func() { bodyBytes.Add(-reader.count) }, err

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable
+from io import BytesIO
 from typing import TYPE_CHECKING, Any
 
 from flask import Request, Response, current_app, request
@@ -22,7 +23,7 @@ from ._http.answers import (
     record_key,
     refusal,
 )
-from ._http.bodies import BODY_MEMORY, BodyMemory, Reserve
+from ._http.bodies import BODY_MEMORY, BodyMemory, Reserve, incomplete
 from ._http.guard import GUARDED, KeyedRequest, admit, result_of, run_handler
 from ._options import Key, Options
 from ._results.values import Result
@@ -119,11 +120,18 @@ def _handle(error: Exception) -> Any:
 def _keyed(key: str, reserve: Reserve) -> KeyedRequest:
     """A form counts by its fields and files, without the CSRF token: a CSRF check may have consumed its bytes."""
     reserve(length := request.content_length or 0)
+    is_unread = "stream" not in vars(request)
     content_type, body = request.content_type or "", request.get_data()
+    if is_unread and len(body) < length and not request.content_encoding:
+        raise incomplete()  # Werkzeug leaves this check to a server that terminates the input, and gunicorn has none.
     reserve(max(len(body) - length, 0))
     if request.mimetype in FORMS:
         fields = (field for field in request.form.lists() if field[0] != "csrf_token")
         content_type, body = request.mimetype, form_body(fields, request.files.lists(), lambda file: file.filename)
+    # `stream` is a cached property. Set it only now, because parsing a form replaces the stream with an exhausted one.
+    vars(request)["stream"] = BytesIO(request.get_data())
+    if is_unread:
+        request.environ["wsgi.input"] = BytesIO(request.get_data())
     target = request.script_root + request.full_path.removesuffix("?")
     digest = fingerprint(request.method, target.encode(), content_type.encode("latin-1"), body)
     return KeyedRequest(request.method, key, target, digest)

@@ -29,6 +29,7 @@ final class GuardedRequest extends HttpServletRequestWrapper {
   private final Form form;
   private Map<String, String[]> parameters;
   private ServletInputStream input;
+  private BufferedReader reader;
 
   GuardedRequest(HttpServletRequest request, byte[] body) {
     super(request);
@@ -46,7 +47,10 @@ final class GuardedRequest extends HttpServletRequestWrapper {
 
   @Override
   public BufferedReader getReader() {
-    return new BufferedReader(new InputStreamReader(getInputStream(), charset()));
+    if (reader == null) { // A second reader would miss what the first has buffered.
+      reader = new BufferedReader(new InputStreamReader(getInputStream(), charset()));
+    }
+    return reader;
   }
 
   private Charset charset() {

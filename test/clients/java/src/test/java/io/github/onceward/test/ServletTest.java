@@ -86,6 +86,19 @@ class ServletTest {
   }
 
   @Test
+  void eachCallOfGetReaderContinuesTheBody() throws Exception {
+    String[] answers =
+        twice(
+            "text/plain",
+            "one\ntwo\n",
+            (request, response) -> {
+              String first = request.getReader().readLine();
+              response.getWriter().print(first + " " + request.getReader().readLine());
+            });
+    assertBoth("200 one two", answers);
+  }
+
+  @Test
   void aFormIsThereAsParameters() throws Exception {
     String[] answers =
         twice(
