@@ -14,7 +14,7 @@ from fastapi import FastAPI, HTTPException
 
 import onceward
 
-client = onceward.Client(repeatable=True)  # ONCEWARD_ADDRESS, or 127.0.0.1:7600
+client = onceward.Client()  # ONCEWARD_ADDRESS, or 127.0.0.1:7600
 app = FastAPI()
 database = os.environ["DATABASE_URL"]
 with psycopg.connect(database) as bank:
@@ -31,7 +31,7 @@ class Receipt:
     balance: int
 
 
-@client.once("charge", key=lambda order: order)
+@client.once("charge", key=lambda order: order, repeatable=True)
 def charge(order: str) -> Receipt:
     """Takes the price of an order from the account. A row in the same transaction says that it has happened."""
     with psycopg.connect(database) as bank:

@@ -16,7 +16,7 @@ import onceward
 
 QUEUE, DEAD_LETTERS = os.environ["QUEUE_URL"], os.environ["DEAD_LETTERS"]
 NAME = QUEUE.rpartition("/")[2]
-sqs, client = boto3.client("sqs"), onceward.Client(repeatable=True, max_attempts=10, tombstone=30 * 86_400)
+sqs, client = boto3.client("sqs"), onceward.Client(max_attempts=10, tombstone=30 * 86_400)
 SETTINGS = sqs.get_queue_attributes(QueueUrl=QUEUE, AttributeNames=["All"])["Attributes"]
 VISIBILITY = max(int(SETTINGS["VisibilityTimeout"]), 2)
 ALL = {"MessageAttributeNames": ["All"], "MessageSystemAttributeNames": ["All"], "VisibilityTimeout": VISIBILITY}
@@ -100,9 +100,16 @@ def dead_letter(message: dict[str, Any], key: str, reason: str) -> None:
 def process(message: dict[str, Any]) -> None:
     body, attributes = unwrapped(message)
     key, trace = key_of(message, attributes), lambda: attributes.get("traceparent")
-    verdict = client.handle(NAME, key, apply, body, fingerprint=body, retry_for=1200, traceparent=trace)
+
+    def handle(text: str) -> onceward.Verdict:
+        """`apply` is repeatable because it only writes in `in_tx`."""
+        return client.handle(
+            NAME, key, apply, body, fingerprint=text, repeatable=True, retry_for=1200, traceparent=trace
+        )
+
+    verdict = handle(body)
     if verdict.outcome == "MISMATCH" and body != message["Body"]:  # Release 0.1.0 used the whole envelope.
-        verdict = client.handle(NAME, key, apply, body, fingerprint=message["Body"], retry_for=1200, traceparent=trace)
+        verdict = handle(message["Body"])
     if verdict.outcome == "REFUSED" and len(key.encode()) <= 512:
         print(verdict.error, file=sys.stderr)  # An option is wrong; the message is not.
         os._exit(1)

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from functools import partial
 from typing import Annotated
 
 import flask
@@ -56,6 +57,8 @@ async def status(http, key, url="/pay", **options):
 async def test_the_documented_endpoint(database, key, rows):
     async def create_payment(session, order) -> dict:
         payment = await ask_async(session, f"{insert(key)} RETURNING id")
+        if "crash" in order:
+            raise TimeoutError
         if order:
             raise HTTPException(402)
         return {"id": payment}
@@ -81,7 +84,27 @@ async def test_the_documented_endpoint(database, key, rows):
         others = [("expired", {}), ("alice", {"cents": 1}), ("bob", {"cents": 1}), ("bob", {"cents": 1})]
         assert [(await post(*other)).status_code for other in others] == [403, 422, 402, 402]
         assert (await http.post("/v1/payments", json={})).status_code == 400
+        # It is repeatable, so it runs again after an exception.
+        assert [await status(http, key + "p", "/v1/payments", json={"crash": True}) for _ in range(2)] == [500, 500]
     assert rows() == 1
+
+
+async def test_a_route_that_is_added_to_the_documented_router_is_not_repeatable(key, monkeypatch):
+    monkeypatch.setattr(onceward, "AsyncClient", partial(onceward.AsyncClient, wait=0))  # Saves 10 s per retry.
+    names = {**globals(), "Db": str, "Order": dict, "Receipt": dict}
+    exec(example("fastapi"), names)
+    calls = []
+
+    @names["router"].post("/refunds")
+    async def refund():
+        calls.append("provider")
+        raise TimeoutError
+
+    app = FastAPI()
+    app.include_router(names["router"])
+    async with names["client"], serving(app) as http:
+        assert [await status(http, key, "/refunds") for _ in range(3)] == [500, 409, 409]
+    assert calls == ["provider"]
 
 
 async def test_a_commit_that_fails_after_the_response(guarded, database, key, rows, monkeypatch):
@@ -196,3 +219,64 @@ def test_wsgi_bodies_share_one_memory_limit(app, key):
     app.post("/pay")(lambda: {"concurrent": post("inner").status_code})
     assert [post("a").json, post("b").json] == [{"concurrent": 503}] * 2
     assert post("c", 11 * MIB).status_code == 413
+
+
+FORM = "application/x-www-form-urlencoded"
+MULTIPART = b'--b\r\nContent-Disposition: form-data; name="f"; filename="a"\r\n\r\npayload\r\n--b--\r\n'
+READERS = {
+    "stream": lambda request: request.stream.read(),
+    "input_stream": lambda request: request.input_stream.read(request.content_length or 0),
+    "get_data": lambda request: request.get_data(),
+    "get_json": lambda request: request.get_json(silent=True),
+    "form": lambda request: request.form.to_dict(),
+    "files": lambda request: [file.read() for file in request.files.values()],
+}
+
+
+def flask_app(client, guard, view):
+    app = flask.Flask(__name__)
+    if guard == "decorator":
+        view = onceward.flask.idempotent(client, lambda request: "alice")(view)
+    else:
+        app.wsgi_app = onceward.wsgi.IdempotencyKey(app.wsgi_app, client, lambda environ: "alice")
+    app.post("/")(view)
+    return app
+
+
+@pytest.mark.parametrize("guard", ["decorator", "middleware"])
+@pytest.mark.parametrize("reader", READERS)
+def test_a_flask_view_reads_the_same_body_with_and_without_a_key(client, key, guard, reader):
+    http = flask_app(client, guard, lambda: repr(READERS[reader](flask.request))).test_client()
+    bodies = [
+        ("application/octet-stream", bytes(range(100))),
+        ("application/json", b'{"cents": 100}'),
+        ("application/json", b""),
+        (FORM, b"cents=100"),
+        ("multipart/form-data; boundary=b", MULTIPART),
+    ]
+    for index, (content_type, body) in enumerate(bodies):
+        keyed = {"idempotency-key": f"{key}-{index}"}
+        plain, first, retry = (http.post(data=body, content_type=content_type, headers=h) for h in ({}, keyed, keyed))
+        assert (plain.status_code, first.text, retry.text) == (200, plain.text, plain.text)
+        assert retry.headers["idempotent-replayed"] == "true"
+
+
+@pytest.mark.parametrize("guard", ["decorator", "middleware"])
+def test_flask_on_a_server_that_terminates_the_input(client, key, guard):
+    """Like gunicorn, which decodes chunks and does not report a body that ends early."""
+    http = flask_app(client, guard, lambda: READERS["stream"](flask.request)).test_client()
+
+    def post(body, length):
+        environ = {"wsgi.input_terminated": True, "CONTENT_LENGTH": length}
+        return http.post(data=body, headers={"idempotency-key": key}, environ_overrides=environ)
+
+    assert post(b"upl", "6").status_code == 400
+    assert post(b"upload", "").text == "upload"
+    assert post(b"upload", "6").headers["idempotent-replayed"] == "true"
+
+
+def test_flask_accepts_a_form_that_a_hook_has_parsed(client, key):
+    app = flask_app(client, "decorator", lambda: flask.request.form["cents"])
+    app.before_request(lambda: flask.request.form.get("csrf_token"))
+    responses = [app.test_client().post(data={"cents": cents}, headers={"idempotency-key": key}) for cents in "112"]
+    assert ([response.status_code for response in responses], responses[0].text) == ([200, 200, 422], "1")

@@ -20,14 +20,14 @@ public class Payments {
     try (var connection = database.getConnection(); var statement = connection.createStatement()) {
       statement.execute(Onceward.SCHEMA);
     }
-    var onceward = Onceward.builder().repeatable().build();
+    var onceward = Onceward.builder().build();
     int port = Integer.parseInt(System.getenv("PORT"));
     var server = HttpServer.create(new InetSocketAddress("127.0.0.1", port), 0);
     server.setExecutor(Executors.newCachedThreadPool());
     server.createContext("/orders/", exchange -> {
       var order = exchange.getRequestURI().getPath().split("/")[2];
       try {
-        var receipt = onceward.once("charge", order, Receipt.class)
+        var receipt = onceward.once("charge", order, Receipt.class).repeatable()
             .run(attempt -> attempt.inTx(database, Receipt.class, tx -> charge(tx, order)));
         answer(exchange, 200, new Gson().toJson(receipt));
       } catch (OncewardException e) {
