@@ -2,7 +2,11 @@
 
 import asyncio
 import base64
+import contextlib
+import hashlib
 import io
+import socket
+import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -59,8 +63,73 @@ def told_of(status: int, headers: Pairs, body: bytes, runs: int) -> Told:
     }
 
 
+def send_raw(port: int, wire: list[str]) -> str:
+    """Writes the pieces to one connection, and returns the head of the response in base64."""
+    response = b""
+    with socket.create_connection(("127.0.0.1", port)) as connection:
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        with contextlib.suppress(ConnectionError):  # The server has rejected the request early.
+            for piece in wire:
+                connection.sendall(base64.b64decode(piece))
+                time.sleep(0.005)
+        with contextlib.suppress(ConnectionError):  # A reset may follow the response.
+            while b"\r\n\r\n" not in response and (received := connection.recv(65536)):
+                response += received
+    return base64.b64encode(response).decode()
+
+
+async def wire_aio(client: onceward.AsyncClient, call: Told) -> Told:
+    """Sends a raw request to an ASGI application on uvicorn."""
+    import uvicorn  # noqa: PLC0415  # A driver starts for each scenario, and few need a server.
+
+    runs: list[bool] = []
+
+    async def charges(scope: Any, receive: Any, send: Any) -> None:
+        runs.append(True)
+        digest = hashlib.sha256(dict(scope["headers"])[b"x-note"])
+        message: Told = {"more_body": True}
+        while message.get("more_body"):
+            message = await receive()
+            digest.update(message["body"])
+        headers = [(b"x-received", digest.hexdigest().encode())]
+        await send({"type": "http.response.start", "status": call["handler"]["status"], "headers": headers})
+        await send({"type": "http.response.body"})
+
+    app = onceward.asgi.IdempotencyKey(charges, client, lambda scope: str(call["scope"]))
+    server = uvicorn.Server(uvicorn.Config(app, lifespan="off", ws="none", log_level="error"))
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        port = listener.getsockname()[1]
+        serving = asyncio.create_task(server.serve([listener]))
+        response = await asyncio.to_thread(send_raw, port, call["wire"])
+        server.should_exit = True
+        await serving
+    return {"response": response, "handler_runs": len(runs)}
+
+
+def wire_threads(client: onceward.Client, call: Told) -> Told:
+    """Sends a raw request to a WSGI application on Werkzeug's server."""
+    from werkzeug.serving import make_server  # noqa: PLC0415
+    from werkzeug.wsgi import get_input_stream  # noqa: PLC0415
+
+    runs: list[bool] = []
+
+    def charges(environ: Any, start_response: Any) -> list[bytes]:
+        runs.append(True)
+        digest = hashlib.sha256(environ["HTTP_X_NOTE"].encode("latin-1") + get_input_stream(environ).read())
+        start_response(f"{call['handler']['status']} Created", [("X-Received", digest.hexdigest())])
+        return []
+
+    app = onceward.wsgi.IdempotencyKey(charges, client, lambda environ: str(call["scope"]))
+    with make_server("127.0.0.1", 0, app) as server, ThreadPoolExecutor(1) as sender:
+        response = sender.submit(send_raw, server.port, call["wire"])
+        server.handle_request()
+    return {"response": response.result(), "handler_runs": len(runs)}
+
+
 async def http_aio(client: onceward.AsyncClient, call: Told) -> Told:
     """Makes one request of an application on ASGI."""
+    if "wire" in call:
+        return await wire_aio(client, call)
     runs: list[bool] = []
     sent: list[Any] = []
 
@@ -98,6 +167,8 @@ async def http_aio(client: onceward.AsyncClient, call: Told) -> Told:
 
 def http_threads(client: onceward.Client, call: Told) -> Told:
     """Makes one request of an application on WSGI."""
+    if "wire" in call:
+        return wire_threads(client, call)
     runs: list[bool] = []
     answered: list[Any] = []
 

@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { differenceOf } from "./match.ts";
 import { KINDS, type Message, readScenarios, type Scenario, toJson } from "./scenario.ts";
+import { parseResponse } from "./shapes.ts";
 import { openScriptedSidecar } from "./sidecar.ts";
 
 /** Longest a driver may take for one scenario, ms: clients repeat a lost Complete for 30 s. */
@@ -31,6 +32,9 @@ function differencesOf({ results }: Scenario, printed: string): string[] {
   } catch {
     return [`the driver printed no JSON: ${printed}`];
   }
+  actual = actual.map((result) =>
+    typeof result?.response === "string" ? { ...result, ...parseResponse(result.response) } : result,
+  );
   const differences = results.map((expected, index) => differenceOf(expected, withDetail(actual[index]), new Map()));
   return differences.flatMap((difference, index) =>
     difference === undefined ? [] : [`result ${index + 1}: ${difference} in ${JSON.stringify(actual[index])}`],

@@ -6,6 +6,7 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parse } from "yaml";
+import { casesOfShape, type Shape } from "./shapes.ts";
 
 /** A message of the contract, by the field names of `proto/`; 64-bit numbers are text or bigint. */
 export type Message = Readonly<Record<string, unknown>>;
@@ -55,6 +56,7 @@ interface Written {
   /** The clients that implement the scenario, if not all do. */
   readonly only?: readonly string[];
   readonly cases?: readonly Case[];
+  readonly shapes?: readonly Shape[];
   readonly call?: Call;
   readonly calls?: readonly Call[];
   readonly sidecar?: readonly Step[];
@@ -69,7 +71,8 @@ interface Vector {
   readonly payload?: string;
 }
 
-const YAML = { intAsBigInt: true, customTags: ["binary"] } satisfies Parameters<typeof parse>[2];
+const FILLER = { tag: "!filler", resolve: (length: string) => "x".repeat(Number(length)) };
+const YAML = { intAsBigInt: true, customTags: ["binary", FILLER] } satisfies Parameters<typeof parse>[2];
 const FOLDER = fileURLToPath(new URL("../scenarios/", import.meta.url));
 
 /** The scenarios whose calls are of these kinds, those of a file in their order. */
@@ -87,6 +90,7 @@ function scenarioOf(written: Written): Scenario {
   const { name, call, calls = call === undefined ? [] : [call], result, fingerprints } = written;
   if (fingerprints !== undefined) return ofVectors(name, fingerprints);
   if (written.cases !== undefined) return ofCases(name, written.cases);
+  if (written.shapes !== undefined) return ofCases(name, written.shapes.flatMap(casesOfShape));
   const results = written.results ?? (result === undefined ? [] : [result]);
   return { name, calls: calls.map(withDefaults), sidecar: written.sidecar ?? [], results };
 }

@@ -3,11 +3,11 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.ts";
 import { ROOT } from "../../../scripts/support/run.ts";
-import { CLIENT, PYTHON_MS_MAX, pythonFor } from "./python.ts";
+import { CLIENT, PYTHON_MS_MAX, pythonWithTools } from "./python.ts";
 
 let python: string;
 beforeAll(async () => {
-  python = await pythonFor();
+  python = await pythonWithTools();
 }, PYTHON_MS_MAX);
 
 describe.concurrent.each([

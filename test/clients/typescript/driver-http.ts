@@ -1,8 +1,10 @@
 /** What the driver does for a request: it serves a handler behind the middleware, and sends the request there. */
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, request, type ServerResponse } from "node:http";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { buffer } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { idempotencyKey } from "../../../clients/typescript/src/express.ts";
 import type { Onceward } from "../../../clients/typescript/src/index.ts";
 
@@ -19,6 +21,7 @@ export interface AskedHttp extends Settings {
   readonly key?: string;
   readonly content_type: string;
   readonly body: string;
+  readonly wire?: readonly string[];
   readonly required?: boolean;
   readonly handler: {
     readonly status?: bigint;
@@ -45,22 +48,43 @@ export async function callHttp(client: Onceward, asked: AskedHttp): Promise<obje
   const server = createServer((incoming, response) => {
     const handle = () => {
       runs++;
-      answer(asked, response);
+      if (asked.wire === undefined) return answer(asked, response);
+      // Unlike an iterator, these listeners hang if `end` has already been emitted.
+      const digest = createHash("sha256").update(String(incoming.headers["x-note"]), "latin1");
+      incoming.on("data", (chunk) => digest.update(chunk));
+      incoming.on("end", () => answer(asked, response.setHeader("X-Received", digest.digest("hex"))));
     };
     guard(incoming, response, handle).catch(() => response.destroy());
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
-  const key = asked.key === undefined ? {} : { "Idempotency-Key": asked.key };
-  const headers = { "Content-Type": asked.content_type, ...key };
-  const outgoing = request({ port, method: asked.method, path: asked.path, headers }).end(asked.body);
-  const result = await once(outgoing, "response").then(
-    ([response]: IncomingMessage[]) => resultOf(response as IncomingMessage),
-    () => ({}), // the handler failed
-  );
+  const result = await (asked.wire === undefined ? send(port, asked) : sendRaw(port, asked.wire));
   server.close();
   server.closeAllConnections();
   return { ...result, handler_runs: runs };
+}
+
+async function sendRaw(port: number, wire: readonly string[]): Promise<object> {
+  const received: Buffer[] = [];
+  const socket = connect({ port, host: "127.0.0.1", noDelay: true });
+  socket.on("data", (chunk: Buffer) => received.push(chunk)).on("error", () => {});
+  const closed = new Promise((resolve) => socket.on("close", resolve));
+  for (const piece of wire) {
+    await new Promise((resolve) => socket.write(piece, "base64", resolve));
+    await sleep(5);
+  }
+  await closed;
+  return { response: Buffer.concat(received).toString("base64") };
+}
+
+function send(port: number, asked: AskedHttp): Promise<object> {
+  const key = asked.key === undefined ? {} : { "Idempotency-Key": asked.key };
+  const headers = { "Content-Type": asked.content_type, ...key };
+  const outgoing = request({ port, method: asked.method, path: asked.path, headers }).end(asked.body);
+  return once(outgoing, "response").then(
+    ([response]: IncomingMessage[]) => resultOf(response as IncomingMessage),
+    () => ({}), // the handler failed
+  );
 }
 
 async function resultOf(response: IncomingMessage): Promise<object> {

@@ -1,10 +1,16 @@
 package main
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"io"
+	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/onceward/onceward/clients/go"
 	"github.com/onceward/onceward/clients/go/oncewardhttp"
@@ -14,6 +20,7 @@ type httpCall struct {
 	Method, Path, Scope, Body, Ambiguous string
 	ContentType                          string `json:"content_type"`
 	Key                                  *string
+	Wire                                 [][]byte
 	Required                             bool
 	WaitMs                               *int `json:"wait_ms"`
 	Handler                              struct {
@@ -26,8 +33,14 @@ type httpCall struct {
 
 func (c *httpCall) run(client *onceward.Client) result {
 	runs := 0
-	handler := func(w http.ResponseWriter, _ *http.Request) {
+	handler := func(w http.ResponseWriter, r *http.Request) {
 		runs++
+		if c.Wire != nil {
+			digest := sha256.New()
+			digest.Write([]byte(r.Header.Get("X-Note")))
+			_, _ = io.Copy(digest, r.Body)
+			w.Header().Set("X-Received", hex.EncodeToString(digest.Sum(nil)))
+		}
 		if c.Handler.Fails != "" {
 			panic(c.Handler.Fails)
 		}
@@ -48,6 +61,12 @@ func (c *httpCall) run(client *onceward.Client) result {
 	if c.Required {
 		options = append(options, oncewardhttp.Required())
 	}
+	scope := func(*http.Request) string { return c.Scope }
+	guarded := oncewardhttp.IdempotencyKey(client, scope, options...)(http.HandlerFunc(handler))
+	if c.Wire != nil {
+		response := sendRaw(guarded, c.Wire)
+		return result{"response": response, "handler_runs": runs}
+	}
 	request := httptest.NewRequest(c.Method, c.Path, strings.NewReader(c.Body))
 	request.Header.Set("Content-Type", c.ContentType)
 	if c.Key != nil {
@@ -56,8 +75,7 @@ func (c *httpCall) run(client *onceward.Client) result {
 	answer := httptest.NewRecorder()
 	func() {
 		defer func() { _ = recover() }() // As a server does.
-		scope := func(*http.Request) string { return c.Scope }
-		oncewardhttp.IdempotencyKey(client, scope, options...)(http.HandlerFunc(handler)).ServeHTTP(answer, request)
+		guarded.ServeHTTP(answer, request)
 	}()
 	headers := map[string]string{}
 	for name, values := range answer.Header() {
@@ -68,4 +86,23 @@ func (c *httpCall) run(client *onceward.Client) result {
 		"status": answer.Code, "headers": headers, "body": answer.Body.String(), "body_base64": answer.Body.Bytes(),
 		"replayed": headers["idempotent-replayed"] == "true", "retry_after": retryAfter, "handler_runs": runs,
 	}
+}
+
+// sendRaw serves the handler, writes the pieces to one connection, and returns the response.
+func sendRaw(handler http.Handler, wire [][]byte) []byte {
+	server := httptest.NewServer(handler)
+	defer server.Close()
+	connection, err := net.Dial("tcp", server.Listener.Addr().String())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer connection.Close()
+	for _, piece := range wire {
+		if _, err := connection.Write(piece); err != nil {
+			break // The server has rejected the request early.
+		}
+		time.Sleep(5 * time.Millisecond)
+	}
+	response, _ := io.ReadAll(connection) // A reset may follow the response.
+	return response
 }

@@ -2,6 +2,7 @@ package io.github.onceward.test;
 
 import static io.github.onceward.test.ScriptedEffect.textOf;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import io.github.onceward.Onceward;
@@ -10,14 +11,20 @@ import io.github.onceward.servlet.IdempotencyKeyFilter;
 import jakarta.servlet.http.HttpServlet;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.net.Socket;
+import java.net.SocketException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.Base64;
+import java.util.HexFormat;
 import java.util.Locale;
 
 /** Makes a request of a servlet behind the filter, as a scenario asks. */
@@ -36,6 +43,11 @@ final class HttpCall {
       filter.required();
     }
     try (ServletServer server = new ServletServer(new Charges(call, result), filter.build())) {
+      if (call.has("wire")) {
+        byte[] response = sendRaw(URI.create(server.address()), call.getAsJsonArray("wire"));
+        result.addProperty("response", Base64.getEncoder().encodeToString(response));
+        return;
+      }
       HttpRequest.Builder request =
           HttpRequest.newBuilder(URI.create(server.address() + textOf(call, "path")))
               .header("Content-Type", textOf(call, "content_type"))
@@ -48,6 +60,37 @@ final class HttpCall {
       describe(
           HttpClient.newHttpClient().send(request.build(), HttpResponse.BodyHandlers.ofByteArray()),
           result);
+    }
+  }
+
+  private static byte[] sendRaw(URI server, JsonArray wire) throws Exception {
+    ByteArrayOutputStream response = new ByteArrayOutputStream();
+    try (Socket socket = new Socket(server.getHost(), server.getPort())) {
+      socket.setTcpNoDelay(true);
+      try {
+        for (JsonElement piece : wire) {
+          socket.getOutputStream().write(Base64.getDecoder().decode(piece.getAsString()));
+          Thread.sleep(5);
+        }
+      } catch (SocketException e) {
+        // The server has rejected the request early.
+      }
+      try {
+        socket.getInputStream().transferTo(response);
+      } catch (SocketException e) {
+        // A reset may follow the response.
+      }
+    }
+    return response.toByteArray();
+  }
+
+  private static String digestOf(HttpServletRequest request) throws IOException {
+    try {
+      MessageDigest digest = MessageDigest.getInstance("SHA-256");
+      digest.update(request.getHeader("X-Note").getBytes(StandardCharsets.ISO_8859_1));
+      return HexFormat.of().formatHex(digest.digest(request.getInputStream().readAllBytes()));
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException(e);
     }
   }
 
@@ -83,6 +126,9 @@ final class HttpCall {
       result.addProperty("handler_runs", result.get("handler_runs").getAsInt() + 1);
       if (script.has("fails")) {
         throw new IllegalStateException(textOf(script, "fails"));
+      }
+      if (request.getHeader("X-Note") != null) {
+        response.setHeader("X-Received", digestOf(request));
       }
       response.setStatus(script.get("status").getAsInt());
       if (script.has("headers")) {
