@@ -48,6 +48,18 @@ async def test_an_exception_is_retried_in_process_without_a_redelivery(rabbit):
     assert [message.redelivered for message in rabbit.runs] == [False] * 3
 
 
+@pytest.mark.parametrize("size", [1 << 20, (1 << 20) + 1])
+async def test_a_body_over_1_mib_is_compared_by_its_hash(rabbit, aclient, size):
+    body = b"x" * size
+    changed = [body[:at] + b"y" + body[at + 1 :] for at in (0, size // 2, size - 1)]
+    await rabbit.send(body, body, *changed, message_id="m")
+    async with rabbit.consuming(concurrency=1):
+        assert set(await rabbit.dead_letters(3)) == {other.decode() for other in changed}
+    assert len(rabbit.applied) == 1
+    fingerprint = hashlib.sha256(body).digest() if size > 1 << 20 else body
+    assert (await aclient.handle(f"/{rabbit.name}", "m", pytest.fail, fingerprint=fingerprint)).outcome == "DONE"
+
+
 async def test_the_key_is_the_header_or_the_message_id_and_a_long_key_or_body_is_hashed(rabbit):
     await rabbit.send("id", "id", message_id="m")
     await rabbit.send("header", "header", headers={"idempotency-key": 17})

@@ -48,8 +48,9 @@ export async function openBroker() {
       await eventually(async () => expect(await ends(topic)).toEqual(Array(partitions).fill(0n)));
       clearMetadata();
     },
-    async send(topic: string, messages: readonly Outgoing[]): Promise<void> {
-      await producer.send({ messages: messages.map((message) => ({ topic, partition: 0, ...message })) });
+    /** The broker's limit of about 1 MiB applies after compression. */
+    async send(topic: string, messages: readonly Outgoing[], compression: "none" | "gzip" = "none"): Promise<void> {
+      await producer.send({ compression, messages: messages.map((message) => ({ topic, partition: 0, ...message })) });
     },
     /** Sends a record whose `idempotency-key` is not text. */
     async sendBinaryKey(topic: string, partition: number, value: string, key: Buffer): Promise<void> {

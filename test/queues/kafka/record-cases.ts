@@ -11,6 +11,8 @@ import { LEASE_MS, order, type Setup } from "./setup.ts";
 
 export type Context = () => Setup & { readonly broker: Broker };
 
+const MIB = 1024 * 1024;
+
 export const ids = (prefix: string, count: number) => Array.from({ length: count }, (_, n) => `${prefix}-${n}`);
 export const body = (id: string, more = {}) => JSON.stringify({ id, ...more });
 
@@ -34,13 +36,25 @@ export function keyCases(context: Context): void {
   });
 
   it("uses a key function, and dead-letters a missing or reused key through a function", async () => {
-    const { lane, rows, logged } = context();
+    const { lane, rows, logged, output, broker, topicOf } = context();
     const values = [body("keyed-0"), body("keyed-0"), "{}", body("keyed-0", { version: 2 }), body("keyed-1")];
     await lane("keyed").send(...values.map((value) => ({ value })));
     await lane("keyed").drained();
     expect(await rows(/^keyed/)).toEqual(ids("keyed", 2));
     await logged("function got BAD_MESSAGE: ");
     await logged("function got MISMATCH: ");
+    // A body over 1 MiB is hashed by the consumer. A duplicate is still skipped, and any change is still a mismatch.
+    for (const [index, bytes] of [MIB, MIB + 1].entries()) {
+      const id = `large-${index}`;
+      const length = bytes - body(id, { padding: "" }).length;
+      const padded = (padding: string) => body(id, { padding: padding.padEnd(length, "x") });
+      const changed = [0, length >> 1, length - 1].map((at) => padded(`${"x".repeat(at)}y`));
+      for (const value of [padded(""), padded(""), ...changed])
+        await broker.send(topicOf("keyed"), [{ value }], "gzip");
+    }
+    await lane("keyed").drained();
+    expect(await rows(/^large/)).toEqual(ids("large", 2));
+    await eventually(() => expect(output().match(/function got MISMATCH: /g)).toHaveLength(1 + 2 * 3));
   });
 
   it("dead-letters a key that is reused with another body", async () => {

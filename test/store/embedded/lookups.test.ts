@@ -185,6 +185,19 @@ describe("preloaded values", () => {
     expect(db.read(ABSENT)).toBeUndefined();
   });
 
+  it.each([
+    { extraBytes: 0, lookups: 0 },
+    { extraBytes: 1, lookups: 1 },
+  ])("of adjacent keys take $lookups lookups at 4 MiB + $extraBytes bytes", async ({ extraBytes, lookups }) => {
+    const keys = keysOf(0, 256).sort(Buffer.compare);
+    const writes = keys.map((key, n) => ({ key, value: Buffer.alloc(16_384 + (n === 0 ? extraBytes : 0), key) }));
+    const db = await open([]);
+    await db.write(writes);
+    await db.preload([], keys);
+    const wrong = () => writes.filter(({ key, value }) => !db.read(key)?.equals(value));
+    expect(lookupsOf(() => expect(wrong()).toEqual([]))).toBe(lookups);
+  });
+
   it("are dropped by a write that started before they were loaded and ends later", async () => {
     const keys = keysOf(0, 2);
     const db = await open(keys);

@@ -102,17 +102,13 @@ public class SpringConsumers {
     }
 
     @KafkaListener(id = "${TOPIC}.keyed", topics = "${TOPIC}.keyed")
-    @Once(
-        inTx = true,
-        key = "#record.value().id",
-        fingerprint = "#record.value()",
-        deadLetters = "@printer")
+    @Once(inTx = true, key = "#record.value().id", deadLetters = "@printer")
     void keyed(ConsumerRecord<String, Order> record) {
       insert("", record);
     }
 
     @KafkaListener(id = "${TOPIC}.stopping", topics = "${TOPIC}.stopping")
-    @Once(inTx = true, deadLetters = Once.STOP)
+    @Once(inTx = true, fingerprint = "#record.value()", deadLetters = Once.STOP)
     void stopping(ConsumerRecord<String, Order> record) {
       insert("", record);
     }
