@@ -104,7 +104,7 @@ describe("onceward lease run", () => {
     const resource = uniqueId();
     const { leaseId, fencingToken } = await client.acquire({ resource, ttlMs: 60_000 });
     const waiting = run(resource, "--wait", "30s", "--", "echo", "ran");
-    await sleep(500);
+    await expect.poll(async () => (await client.getStats({})).waiters).toBe(1);
     await client.releaseLease({ resource, leaseId, fencingToken });
     expect(await waiting).toEqual({ code: 0, stdout: "ran\n", stderr: "" });
   });

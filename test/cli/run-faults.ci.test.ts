@@ -57,7 +57,7 @@ describe("onceward run, its sidecar being restarted,", TIME, () => {
     await sleep(2000);
     command.end();
     await vi.waitUntil(() => running.stdout() === "up\ndone\n", BOUND);
-    await sleep(500);
+    await expect.poll(running.stderr).toContain("retrying for up to");
     await startSidecar();
     expect(await running.exited).toEqual({ code: 0, signal: null });
     expect(running.stderr()).not.toContain("onceward complete");
@@ -92,16 +92,28 @@ describe("onceward run, its sidecar being restarted,", TIME, () => {
     expect(await start(listen, key, "--", "false").exited).toEqual({ code: 0, signal: null });
   });
 
-  it("ends the command before the next may start, where that is not for an operator to decide", async () => {
+  it("terminates the command before its lease lapses, if another attempt may then take over", async () => {
+    const { listen, startSidecar } = place();
+    await startSidecar();
+    // The command line's clock stands still, and at SIGUSR2 jumps to 10 s before the end of the lease.
+    const clock = 'let now = 0; performance.now = () => now; process.on("SIGUSR2", () => (now = 3_590_000))';
+    const node = [process.execPath, "--import", `data:text/javascript,${clock}`] as const;
+    const command = ["--take-over", "--lease", "1h", "--", "sh", "-c", "echo up; exec sleep 600"];
+    const running = spawnSidecar({ ONCEWARD_ADDRESS: listen }, [...node, MAIN, "run", uniqueId(), ...command]);
+    await expect.poll(running.stdout).toBe("up\n");
+    running.signal("SIGUSR2");
+    expect(await running.exited).toEqual({ code: 1, signal: null });
+    expect(running.stderr()).toMatch(/^onceward: LOST: .*, so the command was terminated/m);
+  });
+
+  it("terminates such a command if the sidecar stops responding", async () => {
     const { listen, startSidecar } = place();
     const sidecar = await startSidecar();
     const script = "trap 'echo told; exit 0' TERM; echo up; while :; do sleep 0.02; done";
     const running = start(listen, uniqueId(), "--take-over", "--lease", "5s", "--", "sh", "-c", script);
     await vi.waitUntil(() => running.stdout() === "up\n", BOUND);
-    const stoppedAt = performance.now();
     sidecar.signal("SIGSTOP");
     expect(await running.exited).toEqual({ code: 1, signal: null });
-    expect(performance.now() - stoppedAt).toBeLessThan(5000);
     expect(running.stdout()).toBe("up\ntold\n");
     expect(running.stderr()).toMatch(
       /^onceward: LOST: the sidecar did not respond in time.*, so the command was terminated/m,

@@ -85,7 +85,7 @@ function stateOfProcess(pid: number): string | undefined {
 
 it("stops together with its command at Ctrl-Z, and both go on together", TIME, async () => {
   const [pid, beats] = [join(folder.path, uniqueId()), join(folder.path, uniqueId())];
-  const script = `echo $PPID > ${pid}; while :; do echo >> ${beats}; sleep 0.01; done`;
+  const script = `echo $$ > ${pid}.command; echo $PPID > ${pid}; while :; do echo >> ${beats}; sleep 0.01; done`;
   // As a shell has it that people type into: only a process group that somebody can wake is stopped.
   const running = shell('set -m; run "$1" -- sh -c "$2" & wait -f $!', uniqueId(), script);
   const guard = await pidIn(pid);
@@ -93,7 +93,9 @@ it("stops together with its command at Ctrl-Z, and both go on together", TIME, a
   await vi.waitUntil(() => count() > 0, BOUND);
   process.kill(guard, "SIGTSTP");
   await vi.waitUntil(() => stateOfProcess(guard) === "T", BOUND);
-  await sleep(100);
+  const command = await pidIn(`${pid}.command`);
+  // A shell that was stopped in the middle of a vfork is in state D.
+  await expect.poll(() => stateOfProcess(command)).toMatch(/[TD]/);
   const before = count();
   await sleep(300);
   expect(count()).toBe(before);

@@ -168,7 +168,7 @@ describe("what onceward run begins with", TIME, () => {
       stderr: expect.stringMatching(/^onceward: IN_PROGRESS: .+ in /),
     });
     const waiting = run(key, "--wait", "25s", "--", "echo", "two");
-    await sleep(300);
+    await expect.poll(async () => (await client.getStats({})).waiters).toBe(1);
     execFile("rm", [file]);
     expect(await Promise.all([first, waiting])).toEqual([1, 2].map(() => ({ code: 0, stdout: "one\n", stderr: "" })));
   });

@@ -7,23 +7,36 @@ import { type Subject, subjectOf } from "../support/subject.ts";
 import type { Harness } from "./harness.ts";
 
 const ANNOUNCE = { notifyWhenEnded: true } as const;
-/** Long enough for a wake that is on its way, ms: a watch may first have to be told to a server. */
+/** How long a test checks that no wake arrives, ms. */
 const HINT_MS = 100;
-/** Longest a wake may take on a busy machine, ms. */
-const WAKE_MS_MAX = 10_000;
 
 /** Watch: who waits for the end of an attempt is woken. */
 export function watchCases(on: () => Harness): void {
   describe("a watcher", () => wakes(on));
 }
 
-/** Counts the wakes of an address; settled once the store may be expected to watch. */
+const woken = { interval: 5 };
+
+/** Waits until wakes arrive from the shard of an address. A store may first have to subscribe to them. */
+async function subscribed(on: Harness, at: RecordAddress): Promise<void> {
+  let probe = subjectOf(on);
+  while (on.store.shardOf(probe.at) !== on.store.shardOf(at)) probe = subjectOf(on);
+  const { record } = await probe.start();
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const watch = on.store.watch(probe.at, resolve);
+  await probe.get(ANNOUNCE);
+  await probe.finish(record.token);
+  await promise;
+  watch.close();
+}
+
+/** Counts the wakes of an address. */
 async function watching(on: Harness, at: RecordAddress) {
+  await subscribed(on, at);
   let wakes = 0;
   const watch = on.store.watch(at, () => {
     wakes += 1;
   });
-  await sleep(HINT_MS);
   return { wakes: () => wakes, close: () => watch.close() };
 }
 
@@ -39,8 +52,6 @@ const ENDINGS: readonly (readonly [string, (subject: Subject, token: bigint) => 
 const RESOLUTIONS = ["succeeded", "failed", "retry"] as const;
 
 function wakes(on: () => Harness): void {
-  const woken = { timeout: WAKE_MS_MAX, interval: 5 };
-
   it.each(ENDINGS)("that found the attempt running is woken by %s", async (_how, end) => {
     const subject = await reach(on(), "with a live lease");
     const watcher = await watching(on(), subject.at);

@@ -20,8 +20,12 @@ const PRICE = 100;
 const BEFORE = 10_000;
 /** The shortest there is: whoever is killed is soon taken over, and whoever is slow as well. */
 const LEASE_MS = 100;
-/** Long enough for a statement to reach its database, mostly. What comes out is the same if it does not. */
-const ARRIVES_MS = 200;
+/** Counts the statements that wait for another transaction. */
+const BLOCKED = {
+  postgres: "SELECT count(*) FROM pg_locks WHERE NOT granted;",
+  mariadb: `SELECT variable_value FROM information_schema.global_status
+    WHERE variable_name = 'INNODB_ROW_LOCK_CURRENT_WAITS';`,
+};
 /** How long the page keeps a row: three times as long as the record of an attempt that died waits for the next one. */
 const KEPT_DAYS = 3 * Number.parseInt(POLICIES.unfinished_retention.default, 10);
 /** Callers are processes, and each takes a second to start on a busy machine. */
@@ -65,6 +69,11 @@ describe.each(DATABASES)("an effect beside its row in %s", { timeout: TEST_MS_MA
     return { ...where, statements, values, key, leaseMs: LEASE_MS, ...more };
   };
   const toItsEnd = (given: Charge) => charge(given, async () => {});
+  const blocked = async () => {
+    // SQLite does not show who waits. The result is the same if the statement arrives later.
+    if (kind === "sqlite") await sleep(200);
+    else await expect.poll(async () => (await sql.run(BLOCKED[kind])).rows).toEqual(["1"]);
+  };
   const balance = async () => Number((await sql.run("SELECT balance FROM accounts WHERE id = 1;")).rows[0]);
   const expectCharged = async (orders: number) => {
     charged += orders * PRICE;
@@ -91,7 +100,7 @@ describe.each(DATABASES)("an effect beside its row in %s", { timeout: TEST_MS_MA
     await slow.until("UPDATE");
     await next.until("INSERT");
     next.goOn();
-    await sleep(ARRIVES_MS); // and waits for the slow one's transaction
+    await blocked();
     expect(await slow.finish()).toBe("fenced slow");
     expect(await next.finish()).toBe("stored slow");
     await expectCharged(1);
@@ -102,7 +111,7 @@ describe.each(DATABASES)("an effect beside its row in %s", { timeout: TEST_MS_MA
     await slow.until("COMMIT");
     await next.until("INSERT");
     next.goOn();
-    await sleep(ARRIVES_MS);
+    await blocked();
     await slow.kill();
     expect(await next.finish()).toBe("stored next");
     await expectCharged(1);

@@ -1,11 +1,13 @@
 import { describe, expect, it } from "vitest";
 import { SEED as seed } from "../support/seeded.ts";
-import { runLeaseChaos } from "./lease-chaos.ts";
+import { type ChaosOptions, runLeaseChaos } from "./lease-chaos.ts";
 import { type Acquisition, duplicatesIn, inversionsIn, overlapsIn } from "./lease-chaos-history.ts";
 
 const SECONDS = 3;
-/** So many leases are the least in that time on a machine with two busy cores: fewer would prove nothing. */
-const ACQUISITIONS_MIN = 30;
+
+/** A run with fewer leases, or without a stale token, would prove nothing. On a slow machine it takes longer. */
+const isEnough: NonNullable<ChaosOptions["isEnough"]> = ({ acquisitions, counts }) =>
+  acquisitions > 30 && "fence stale" in counts;
 
 describe("leases under faults of a minority of their nodes", () => {
   it.each([
@@ -14,11 +16,9 @@ describe("leases under faults of a minority of their nodes", () => {
     { nodes: 3, shifts: true, durable: true },
     { nodes: 5, shifts: true, durable: false },
   ])("rise in tokens, exclude each other and say truly why not: %o", async (how) => {
-    const { acquisitions, counts, faults } = await runLeaseChaos({ ...how, seed, seconds: SECONDS });
+    const { counts, faults } = await runLeaseChaos({ ...how, seed, seconds: SECONDS, isEnough });
     const about = `ONCEWARD_SEED=${seed} ${JSON.stringify(counts)}`;
     expect(faults, about).toEqual([]);
-    expect(acquisitions, about).toBeGreaterThan(ACQUISITIONS_MIN);
-    expect(counts["fence stale"] ?? 0, about).toBeGreaterThan(0);
     expect((counts.kill ?? 0) + (counts.hold ?? 0) + (counts.drop ?? 0), about).toBeGreaterThan(0);
   });
 });

@@ -1,4 +1,6 @@
 /** Leases on nodes that are killed, held up, cut off and out of time, and a check of all that was answered. */
+
+import { seeded } from "../../bench/random.ts";
 import { OncewardError } from "../../src/base/errors.ts";
 import { uniqueId } from "../../src/base/random.ts";
 import { durationMs, fencingToken } from "../../src/base/units.ts";
@@ -27,14 +29,18 @@ export interface ChaosOptions {
   readonly nodes: number;
   readonly seed: number;
   readonly seconds: number;
+  /** The run goes on after `seconds` until this holds. */
+  readonly isEnough?: (soFar: Progress) => boolean;
   /** Clocks jump, too. */
   readonly shifts: boolean;
   /** Nodes keep their data, and so are killed without a pause. */
   readonly durable: boolean;
   /** Nodes that do not are killed back to an older state, not emptied. */
   readonly snapshots?: boolean;
-  readonly onProgress?: (soFar: Pick<ChaosReport, "acquisitions" | "counts">) => void;
+  readonly onProgress?: (soFar: Progress) => void;
 }
+
+type Progress = Pick<ChaosReport, "acquisitions" | "counts">;
 
 export interface ChaosReport {
   readonly acquisitions: number;
@@ -46,25 +52,18 @@ export interface ChaosReport {
   readonly faults: readonly string[];
 }
 
-/** Uniform in [0, 1), the same for the same seed (mulberry32). */
-function seededRandom(seed: number): () => number {
-  let state = seed >>> 0;
-  return () => {
-    state = (state + 0x6d2b79f5) >>> 0;
-    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
-}
-
 export async function runLeaseChaos(options: ChaosOptions): Promise<ChaosReport> {
-  const random = seededRandom(options.seed);
+  const random = seeded(options.seed);
   const { nodes: count, durable, snapshots = false } = options;
   const world = await openWorld({ count, durable, snapshots, random });
   const run = new Run(world, random, options.shifts);
   const stop = new AbortController();
-  const ending = setTimeout(() => stop.abort(), options.seconds * 1000);
-  const telling = setInterval(() => options.onProgress?.(run.soFar()), PROGRESS_MS);
+  let elapsedMs = 0;
+  const ticking = setInterval(() => {
+    elapsedMs += PROGRESS_MS;
+    options.onProgress?.(run.soFar());
+    if (elapsedMs >= options.seconds * 1000 && (options.isEnough?.(run.soFar()) ?? true)) stop.abort();
+  }, PROGRESS_MS);
   try {
     const contending = RESOURCES.flatMap((resource) =>
       Array.from({ length: CONTENDERS_PER_RESOURCE }, (_, n) => run.contend(resource, n, stop.signal)),
@@ -81,8 +80,7 @@ export async function runLeaseChaos(options: ChaosOptions): Promise<ChaosReport>
     await run.recover();
     return run.report();
   } finally {
-    clearTimeout(ending);
-    clearInterval(telling);
+    clearInterval(ticking);
     await world.close();
   }
 }
@@ -101,7 +99,7 @@ class Run {
     this.#shifts = shifts;
   }
 
-  soFar(): Pick<ChaosReport, "acquisitions" | "counts"> {
+  soFar(): Progress {
     return { acquisitions: this.#history.length, counts: Object.fromEntries(this.counts) };
   }
 

@@ -100,7 +100,7 @@ describe("run", () => {
       })
       .then(({ completion }) => completion ?? { kind: "" });
     expect(kind).toBe("stored");
-    await new Promise((resolve) => setTimeout(resolve, 300)); // one may have been on its way
+    await lab.client.get(anAddress()); // arrives after a renewal that was already sent
     const renewals = rpcs().filter((rpc) => rpc === "Renew").length;
     await new Promise((resolve) => setTimeout(resolve, 300));
     expect(rpcs().filter((rpc) => rpc === "Renew").length).toBe(renewals);

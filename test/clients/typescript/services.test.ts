@@ -1,5 +1,5 @@
 /** What the client says and is told about leases, sequences and records that an operator looks at. */
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { type Lease, LeaseLost, type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
 import { SECOND } from "../../support/commands.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
@@ -27,6 +27,15 @@ async function acquired(resource = aResource(), ttlMs = 30 * SECOND): Promise<Le
   return outcome.lease;
 }
 
+const TTL_MS = 300 * SECOND;
+
+/** Stops the timers for this test, so that a long lease can be renewed without waiting. */
+function controlRenewals(): () => void {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  return () => void vi.advanceTimersByTime(TTL_MS / 3);
+}
+
 describe("a lease", () => {
   it("is held by one, shown to people, and free once it is released", async () => {
     const resource = aResource();
@@ -43,19 +52,25 @@ describe("a lease", () => {
   });
 
   it("is renewed while it is held", async () => {
-    const lease = await acquired(aResource(), 600);
-    const { validUntil } = lease;
-    await expect.poll(() => lease.validUntil, { timeout: 20 * SECOND }).toBeGreaterThan(validUntil + 600);
+    const renewNow = controlRenewals();
+    const lease = await acquired(aResource(), TTL_MS);
+    for (let renewals = 0; renewals < 2; renewals++) {
+      const { validUntil } = lease;
+      renewNow();
+      await expect.poll(() => lease.validUntil).toBeGreaterThan(validUntil);
+    }
     expect(lease.signal.aborted).toBe(false);
     expect(await lease.release()).toEqual({ kind: "released" });
   });
 
   it("that is taken away tells its holder", async () => {
     const resource = aResource();
-    const lease = await acquired(resource, 600);
+    const renewNow = controlRenewals();
+    const lease = await acquired(resource, TTL_MS);
     const decision = { reason: "the host is gone", actor: "kim", token: lease.token };
     expect(await client.leases.forceRelease(resource, decision)).toEqual({ kind: "released" });
-    await expect.poll(() => lease.signal.aborted, { timeout: 20 * SECOND }).toBe(true);
+    renewNow();
+    await expect.poll(() => lease.signal.aborted).toBe(true);
     expect(lease.signal.reason).toBeInstanceOf(LeaseLost);
     expect(await lease.release()).toEqual({ kind: "lost" });
   });

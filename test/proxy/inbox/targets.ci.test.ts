@@ -1,4 +1,6 @@
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { writeFileSync } from "node:fs";
+import type { ClientRequest } from "node:http";
 import { join } from "node:path";
 import { Webhook } from "standardwebhooks";
 import Stripe from "stripe";
@@ -6,7 +8,6 @@ import { expect, it } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
 import { OncewardError } from "../../../src/base/errors.ts";
 import { epochMs } from "../../../src/base/units.ts";
-import { sleep } from "../../../src/base/wait.ts";
 import { verifyDelivery } from "../../../src/proxy/webhooks/verify.ts";
 import { authority } from "../../support/certificates.ts";
 import { sendNow } from "../../support/webhook-lab.ts";
@@ -189,9 +190,14 @@ onBothStores("a url target", (store) => {
   it("gets the event again if it acknowledged early and the store then failed", async (context) => {
     const lab = await openLab(context, store(), { isPaused: true, targets: { upstream: QUICK } });
     const whole: unknown[] = [];
-    let requests = 0;
+    const acknowledged = Promise.withResolvers<void>();
+    const onResponse = (message: unknown) => {
+      const { request } = message as { request: ClientRequest };
+      if (lab.upstream.address.endsWith(`:${request.socket?.remotePort}`)) setImmediate(acknowledged.resolve);
+    };
+    subscribe("http.client.response.finish", onResponse);
+    context.onTestFinished(() => void unsubscribe("http.client.response.finish", onResponse));
     lab.upstream.server.removeAllListeners("request").on("request", (request, response) => {
-      requests++;
       request.resume().on("end", () => whole.push(request.headers["onceward-attempt"]));
       response.end();
     });
@@ -202,8 +208,7 @@ onBothStores("a url target", (store) => {
     inbox.chunk = async (source, head, index) => {
       // The first read of the last chunk verifies the payload, and the second sends it.
       if (index !== 2 || ++reads !== 2) return read(source, head, index);
-      await eventually(() => expect(requests).toBe(1));
-      await sleep(50); // lets the response arrive first
+      await acknowledged.promise;
       throw new OncewardError("STORE_UNAVAILABLE", "the store is down");
     };
     await lab.dispatch();

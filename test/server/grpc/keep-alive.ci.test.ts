@@ -1,3 +1,4 @@
+import { getEventListeners } from "node:events";
 import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { sleep } from "../../../src/base/wait.ts";
@@ -88,10 +89,13 @@ describe("a KeepAlive", () => {
   it.each(["halfClose", "cancel"] as const)("renews no more after %s, and gives nothing back", async (way) => {
     const kept = await keep(400);
     await vi.waitUntil(() => kept.told.length >= 1, BOUND);
+    // Each open KeepAlive listens for the shutdown.
+    const listeners = () => getEventListeners(served.deps.stopping, "abort").length;
+    const before = listeners();
     void kept[way]();
     await kept.ended;
+    await expect.poll(listeners).toBe(before - 1);
     expect((await served.client.inspect({ resource: RESOURCE })).held).toBe(true);
-    await sleep(100);
     await harness.advance(400);
     await sleep(400);
     expect((await served.client.inspect({ resource: RESOURCE })).held).toBe(false);

@@ -33,7 +33,7 @@ it("on lease nodes, too, whoever has waited longest is served first", { timeout:
     };
     const giveBack = await acquire(0);
     const waiting = [wait("the first in line")];
-    await sleep(20);
+    await expect.poll(() => deps.waiting.waiting).toBe(1);
     for (let n = 0; n < NEWCOMERS; n++) {
       waiting.push(wait("a newcomer"));
       if (n === NEWCOMERS / 2) waiting.push(giveBack().then(() => {}));

@@ -2,9 +2,9 @@ import { describe, expect, it } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
 import { locationOf } from "../../../src/domain/address.ts";
 import { recordKey } from "../../../src/store/redis/scripts/keys.ts";
-import { address, beginCommand, resultOf } from "../../support/commands.ts";
+import { address, beginCommand, HOUR, resultOf } from "../../support/commands.ts";
 import { live, main, redisLab, SOON } from "../../support/redis-lab.ts";
-import { subjectOf } from "../../support/subject.ts";
+import { bodyOf, narrow, subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
 
@@ -24,24 +24,34 @@ describe("under the server's own clock", () => {
     expect((await subject.complete(first.record.token)).kind).toBe("fenced");
   });
 
-  it("a back-off ends, a body leaves, and then its record leaves, by themselves", async () => {
+  it("a backoff holds, and expires", async () => {
+    const store = await lab.open(main(await lab.server()));
+    const afterFailure = async (retryAfterMs: number) => {
+      const subject = subjectOf(live(store));
+      await subject.fail((await subject.start()).record.token, { retryAfterMs });
+      return async () => (await subject.begin({ attemptId: "next" })).kind;
+    };
+    await expect.poll(await afterFailure(50), SOON).toBe("started");
+    const retry = await afterFailure(HOUR);
+    expect(await retry()).toBe("backing_off");
+  });
+
+  it("a body expires before its record, and the record's key expires too", async () => {
     const server = await lab.server();
     const store = await lab.open(main(server));
-    const subject = subjectOf(live(store));
-    await subject.fail((await subject.start()).record.token, { retryAfterMs: 50 });
-    expect((await subject.begin()).kind).toBe("backing_off");
-    await expect.poll(async () => (await subject.begin({ attemptId: "next" })).kind, SOON).toBe("started");
-    const { record } = await subject.start({ attemptId: "next" });
-    const retention = { result: 100, tombstone: 1500 };
-    await subject.finish(record.token, { result: resultOf(3000), retention });
-    expect(await subject.state()).toBe("succeeded");
-    const body = async () => {
-      const seen = await subject.get();
-      return seen.kind === "found" && "result" in seen.record ? seen.record.result?.body?.length : "absent";
+    const finished = async (tombstone: number) => {
+      const subject = subjectOf(live(store));
+      const retention = { result: 100, tombstone };
+      await subject.finish((await subject.start()).record.token, { result: resultOf(3000), retention });
+      return subject;
     };
-    await expect.poll(body, SOON).toBeUndefined();
-    await expect.poll(body, SOON).toBe("absent");
-    expect(await lab.client(server).exists(recordKey(locationOf(subject.at)))).toBe(0);
+    const kept = await finished(HOUR);
+    await expect.poll(async () => bodyOf(narrow("found", await kept.get())), SOON).toBeUndefined();
+    expect(await kept.state()).toBe("succeeded");
+    const expiring = await finished(200);
+    await expect.poll(expiring.state, SOON).toBe("absent");
+    const client = lab.client(server);
+    await expect.poll(() => client.exists(recordKey(locationOf(expiring.at))), SOON).toBe(0);
   });
 });
 
