@@ -88,6 +88,35 @@ describe("three sidecars", () => {
   });
 });
 
+describe.each([
+  ["a record", { key: "k" }, {}],
+  ["a stream's record", { key: "k", stream: "s" }, { ordering: place("strict_next", 1n) }],
+])("a sidecar that has not seen the takeover of %s", (_what, parts, given) => {
+  const writes: [string, string, (subject: Subject, token: bigint) => Promise<{ kind: string }>][] = [
+    ["a renewal", "fenced", (subject, token) => subject.renew(token)],
+    ["the end of the lease", "fenced", (subject, token) => subject.renew(token, { endLease: true })],
+    ["a checkpoint", "fenced", (subject, token) => subject.checkpoint(token)],
+    ["a success", "fenced", (subject, token) => subject.complete(token)],
+    ["a failure", "fenced", (subject, token) => subject.complete(token, { kind: "failed" })],
+    ["a retryable failure", "fenced", (subject, token) => subject.complete(token, { kind: "retryable" })],
+    ["a release", "fenced", (subject, token) => subject.release(token)],
+    ["a retry of the Begin", "in_progress", (subject) => subject.begin({ ...given, attemptId: "first" })],
+    ["another takeover", "in_progress", (subject) => subject.begin({ ...given, attemptId: "third" })],
+    ["a resolve", "in_progress", (subject) => subject.resolve()],
+  ];
+
+  it.each(writes)("rejects %s as %s, and changes nothing", async (_write, kind, write) => {
+    const [outdated, other] = onEach({ namespace: freshNamespace(), ...parts }) as [Subject, Subject];
+    const first = await outdated.start({ ...given, attemptId: "first" });
+    await harness.advance(LEASE);
+    const second = await other.start({ ...given, attemptId: "second" });
+    const before = await other.snapshot();
+    expect((await write(outdated, first.record.token)).kind).toBe(kind);
+    expect(await other.snapshot()).toEqual(before);
+    await other.finish(second.record.token);
+  });
+});
+
 describe("the sweep", () => {
   const rowOf = async ({ at }: Subject) =>
     (await harness.admin.query("SELECT data, body FROM onceward.records WHERE id = $1", [idBytes(locationOf(at).id)]))
