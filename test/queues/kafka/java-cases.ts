@@ -137,7 +137,8 @@ export function springCases(context: Context): void {
 /** This stops the sidecar, so it cannot run beside other cases. */
 export function javaOutageCase(context: Context): void {
   it("reports a success after an outage that outlasts the lease and Complete's timeout", async () => {
-    const { lab, lane, rows, gate, logged, broker, topicOf } = context();
+    const { lab, lane, rows, gate, logged, broker, topicOf, running } = context();
+    await running("held");
     const effect = await gate("unreported");
     await lane("held").send(order("unreported"));
     await effect.reached();

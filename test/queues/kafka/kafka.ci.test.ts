@@ -1,15 +1,24 @@
 /** The Kafka adapters and recipes on a real broker. All tests are in this file, so that one broker serves them. */
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { JAVA_MS_MAX } from "../../clients/java/java.ts";
 import { DRILL_MS_MAX, IS_FULL_DRILL, inWaves, PASSED, runKillDrill } from "../drill.ts";
-import { type Consumer, eventually } from "../lab.ts";
+import { eventually } from "../lab.ts";
 import { batchCases, switchingCase } from "./batch-cases.ts";
 import { type Broker, drillQueue, openBroker } from "./broker.ts";
 import { JAVA_CONSUMERS, javaCases, javaOutageCase, springCases } from "./java-cases.ts";
 import { ADAPTERS, CONTROL, JAVA_BATCHED, RECIPES } from "./programs.ts";
 import { pythonCases } from "./python-cases.ts";
 import { recipeCases } from "./recipe-cases.ts";
-import { type Context, casesWithoutSpring, deadLetterCases, keyCases, retryCases, stopCases } from "./record-cases.ts";
+import {
+  body,
+  type Context,
+  casesWithoutSpring,
+  deadLetterCases,
+  ids,
+  keyCases,
+  retryCases,
+  stopCases,
+} from "./record-cases.ts";
 import { order, type Setup, setUp } from "./setup.ts";
 
 const CONSUMERS = ["orders", "plain", "audit", "held", "keyed", "stopping", "uncopied", "wrong", "misspelt"];
@@ -29,10 +38,11 @@ beforeAll(async () => {
 }, JAVA_MS_MAX);
 afterAll(() => broker?.stop());
 
-/** These disturb the whole process, so they run in order. */
-function processCases(context: Context, running: () => Consumer): void {
+/** These disturb the sidecar or a whole process. They run one at a time, each on its own topics and consumers. */
+function faultCases(context: Context): void {
   it("commits nothing while the sidecar is down, and resumes when it is back", async () => {
-    const { lab, lane, rows, logged } = context();
+    const { lab, lane, rows, logged, running } = context();
+    await running("orders");
     await lab.killSidecar();
     await lane("orders", 0).send(order("outage-0"), order("outage-1"));
     await logged(/NO_ANSWER/);
@@ -43,38 +53,55 @@ function processCases(context: Context, running: () => Consumer): void {
   });
 
   it("finishes and commits the running effect at SIGTERM, and starts no other", async () => {
-    const { lane, rows, gate, topicOf } = context();
+    const { lane, rows, gate, topicOf, running, start } = context();
+    const consumer = await running("held", "keyed");
     const last = await gate("shutdown-0");
     await lane("held").send(order("shutdown-0"), order("shutdown-1"));
     await last.reached();
-    running().signal("SIGTERM");
+    consumer.signal("SIGTERM");
     await broker.left(topicOf("keyed"));
     await last.open();
-    await running().exited;
+    await consumer.exited;
     expect(await rows(/^shutdown/)).toEqual(["shutdown-0"]);
     // On a busy machine the consumer may have lost its partition first, and then cannot commit.
     expect(await lane("held").lag()).toBeGreaterThanOrEqual(1);
+    await start("held");
+    await lane("held").drained();
+    expect(await rows(/^shutdown/)).toEqual(["shutdown-0", "shutdown-1"]);
   });
-}
-
-function restartCases(context: Context): void {
-  let consumer: Consumer;
 
   it("applies the records of a re-created topic, and none again after an offset reset", async () => {
-    const { lane, rows, start, topicOf } = context();
-    const before = await rows(/^(key-|null|flaky|slow|after-poison|around|outage)/);
+    const { lane, rows, start, running, topicOf } = context();
+    const consumer = await running("orders", "plain");
+    const byPosition = (prefix: string) => ids(prefix, 10).map((id) => ({ value: body(id) }));
+    await lane("plain").send(...byPosition("old"));
+    await lane("orders").send(
+      order("kept-header"),
+      order("kept-long", { "idempotency-key": "é".repeat(300) }),
+      { value: body("kept-event"), headers: { ce_source: "/shop", ce_id: "7" } },
+      { value: body("kept-position") },
+      { key: "kept" },
+      order("flaky"),
+      order("fatal"),
+      order("kept-last"),
+    );
+    for (const name of ["orders", "plain"]) await lane(name).drained();
+    const before = await rows(/kept|flaky|fatal/);
+    expect(before).toHaveLength(7);
+    consumer.signal("SIGTERM");
+    await consumer.exited;
     await broker.recreate(topicOf("plain"));
-    await lane("plain").send(...Array.from({ length: 10 }, (_, n) => ({ value: JSON.stringify({ id: `new-${n}` }) })));
+    await lane("plain").send(...byPosition("new"));
     await eventually(() => broker.admin.deleteGroups({ groups: [topicOf("orders")] }));
-    consumer = await start("orders", "plain", "held");
-    await lane("plain").drained();
-    expect(await rows(/^new-/)).toHaveLength(10);
-    await eventually(async () => expect(await broker.lag(topicOf("orders"))).toBe(0));
-    expect(await rows(/^(key-|null|flaky|slow|after-poison|around|outage)/)).toEqual(before);
+    await start("orders", "plain");
+    for (const name of ["orders", "plain"]) await lane(name).drained();
+    expect(await rows(/^new-/)).toEqual(ids("new", 10));
+    expect(await rows(/kept|flaky|fatal/)).toEqual(before);
   });
 
   it("applies each record once when a consumer is suspended beyond the lease", async () => {
-    const { lane, rows, gate, start, query, deadLetter } = context();
+    const { lane, rows, gate, start, query, deadLetter, running } = context();
+    const consumer = await running("orders", "held");
     const gates = [await gate("suspended-0"), await gate("unknown-0")];
     await lane("orders", 0).send(order("suspended-0"), order("suspended-1"));
     await lane("held").send(order("unknown-0"), order("unknown-1"));
@@ -88,18 +115,17 @@ function restartCases(context: Context): void {
     consumer.signal("SIGCONT");
     for (const name of ["orders", "held"]) await lane(name).drained();
     expect(await rows(/^suspended/)).toEqual(["suspended-0", "suspended-1"]);
-    expect((await rows(/^unknown|^shutdown/)).sort()).toEqual(["shutdown-0", "shutdown-1", "unknown-0", "unknown-1"]);
+    expect((await rows(/^unknown/)).sort()).toEqual(["unknown-0", "unknown-1"]);
   });
 }
 
 ordinary.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX }, (name, program) => {
   let setup: Setup;
-  let consumer: Consumer;
   const context = () => ({ ...setup, broker });
   beforeAll(async () => {
     const more = MORE_CONSUMERS[name] ?? [];
     setup = await setUp(broker, name, await program(), more);
-    consumer = await setup.start(...CONSUMERS, ...more, ...(name === "spring" ? [] : ["ordered"]));
+    await setup.start(...CONSUMERS, ...more, ...(name === "spring" ? [] : ["ordered"]));
   }, JAVA_MS_MAX);
   afterAll(async () => {
     await setup?.stop();
@@ -114,9 +140,9 @@ ordinary.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX
   });
 
   describe("under faults", { concurrent: false }, () => {
+    beforeEach(() => setup.reset(), TEST_MS_MAX);
     if (name !== "python") javaOutageCase(context);
-    processCases(context, () => consumer);
-    restartCases(context);
+    faultCases(context);
   });
 });
 

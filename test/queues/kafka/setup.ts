@@ -33,7 +33,9 @@ export function order(id: string, headers: Record<string, string> = {}): Outgoin
 
 export type Setup = Awaited<ReturnType<typeof setUp>>;
 
-export async function setUp(broker: Broker, prefix: string, program: Program, moreTopics: readonly string[] = []) {
+export async function setUp(broker: Broker, topic: string, program: Program, moreTopics: readonly string[] = []) {
+  let prefix = topic;
+  let resets = 0;
   const collector = await startReceiver();
   const lab = await openLab({
     ONCEWARD_LEASE: `${LEASE_MS}ms`,
@@ -86,6 +88,23 @@ export async function setUp(broker: Broker, prefix: string, program: Program, mo
     rows: async (pattern: RegExp) => (await inTurn(lab.rows)).filter((id) => pattern.test(id)),
     start: (...names: string[]) => startWith(program, ...names),
     startWith,
+    /** Starts a consumer, and waits until it has applied a record from each of its topics. */
+    async running(...names: string[]) {
+      const consumer = await startWith(program, ...names);
+      for (const name of names) await lane(name).send(order(`ready-${name}`));
+      for (const name of names) await lane(name).drained();
+      return consumer;
+    },
+    /** Leaves nothing of earlier cases: no consumer, gate or row, and new topics, and with them new groups and keys. */
+    async reset() {
+      await Promise.all([lab.killConsumers(), lab.killSidecar()]);
+      consumers.length = 0;
+      await query("SELECT pg_advisory_unlock_all()");
+      await query("TRUNCATE orders; ALTER SEQUENCE flaky RESTART; ALTER SEQUENCE recovered RESTART");
+      prefix = `${topic}_${++resets}`;
+      await broker.create(["orders", "plain", "held", "keyed", "dead"].map(topicOf));
+      await lab.restartSidecar();
+    },
     /** Makes the effect of this ID wait in its insert. */
     async gate(id: string) {
       await query("SELECT pg_advisory_lock(1, abs(hashtext($1)))", id);
@@ -95,9 +114,9 @@ export async function setUp(broker: Broker, prefix: string, program: Program, mo
       };
     },
     /** The first dead letter with this value; a rebalance may repeat it. */
-    deadLetter: ({ value }: Outgoing, topic = "dead") =>
+    deadLetter: ({ value }: Outgoing, name = "dead") =>
       eventually(async () => {
-        const found = (await broker.read(topicOf(topic))).find((record) => record.value === value);
+        const found = (await broker.read(topicOf(name))).find((record) => record.value === value);
         if (found === undefined) throw new Error(`no dead letter has the value ${value?.slice(0, 100)}`);
         return { ...found, reason: found.headers?.["onceward-reason"] };
       }),
