@@ -1,7 +1,9 @@
 /** What a crash, a failover and a restore lose, and what is reported. */
 import { describe, expect, it, vi } from "vitest";
+import { sleep } from "../../src/base/wait.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
-import { completeCommand } from "../support/commands.ts";
+import { checkpointCommand, completeCommand } from "../support/commands.ts";
+import { eventually } from "../support/eventually.ts";
 import { TestQueue } from "../support/inbox-queue.ts";
 import { type PostgresServer, startPooler } from "../support/postgres-server.ts";
 import { narrow } from "../support/subject.ts";
@@ -82,24 +84,79 @@ describe("nothing is lost or reported", () => {
 });
 
 describe("without its synchronous replica", () => {
+  const WAITING = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+  const CANCELLED = { neverFailOpen: true, message: expect.stringContaining("synchronous replica was cancelled") };
+
+  /** Cancels every wait for the replica during `work`. Each such commit stays, on the primary alone. */
+  async function cancellingWaits(primary: PostgresServer, work: () => Promise<void>): Promise<void> {
+    const admin = await primary.connect();
+    let isDone = false;
+    const cancelling = (async () => {
+      for (; !isDone; await sleep(20)) await admin.query(`SELECT pg_cancel_backend(pid) ${WAITING}`);
+      await admin.end();
+    })();
+    try {
+      await work();
+    } finally {
+      isDone = true;
+      await cancelling;
+    }
+  }
+
+  it.each(["on", "local", "off"])(
+    "with synchronous_commit = %s, another sidecar does not acknowledge the retry of an unconfirmed write",
+    async (value) => {
+      const primary = await server({ settings: [`synchronous_commit = ${value}`] });
+      const url = primary.url(await primary.newDatabase());
+      const replica = await replicaOf(primary, true);
+      const setUp = await storeAt(url);
+      const tokenOf = async (key: string) => narrow("started", await begin(setUp, key)).record.token;
+      const complete = completeCommand(await tokenOf("complete"));
+      const checkpoint = checkpointCommand(await tokenOf("checkpoint"), { step: 1n });
+      const advance = {
+        mode: "monotonic",
+        sequence: 1n,
+        expected: 0n,
+        epoch: 0n,
+        tiebreak: 0n,
+        attemptId: "a",
+      } as const;
+      const writes: Record<string, (store: IdempotencyStore) => Promise<unknown>> = {
+        Begin: (store) => begin(store, "begin", "mine"),
+        Complete: (store) => store.complete(at("complete"), complete),
+        Checkpoint: (store) => store.checkpoint(at("checkpoint"), checkpoint),
+        Advance: (store) => store.sequences.advance({ namespace: "default", stream: "s" }, advance),
+      };
+      // Each call gets a sidecar that has not seen a failure yet.
+      const calls = await Promise.all(
+        Object.entries(writes).flatMap(([rpc, write]) =>
+          [rpc, `${rpc} again`].map(async (name) => ({ name, write, store: await storeAt(url) })),
+        ),
+      );
+      await replica.stop();
+      await cancellingWaits(primary, async () => {
+        for (const { name, write, store } of calls) await expect(write(store), name).rejects.toMatchObject(CANCELLED);
+      });
+      await replica.resume();
+      expect(await eventually(() => setUp.complete(at("complete"), complete))).toMatchObject({
+        kind: "already_stored",
+      });
+    },
+  );
+
   it("acknowledges nothing, also not to a retry, and leaves few connections waiting", async () => {
     const primary = await server();
     const database = await primary.newDatabase();
     const replica = await replicaOf(primary, true);
     const store = await storeAt(primary.url(database));
     await replica.stop();
-    const waiting = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
-    const cancel = async () => (await primary.sql(`SELECT pg_cancel_backend(pid) ${waiting}`)).length;
-    const timer = setInterval(cancel, 50);
     // The first Begin is committed on the primary alone. The second one finds it, and would resume it.
-    for (const _ of [1, 2]) {
-      const rejected = { neverFailOpen: true, message: expect.stringContaining("synchronous replica was cancelled") };
-      await expect(begin(store, "k", "mine")).rejects.toMatchObject(rejected);
-    }
-    clearInterval(timer);
+    await cancellingWaits(primary, async () => {
+      for (const _ of [1, 2]) await expect(begin(store, "k", "mine")).rejects.toMatchObject(CANCELLED);
+    });
     const impatient = await storeAt(primary.url(database), { timeoutMs: 300, firstCheckMs: 100 });
     await expect.poll(() => impatient.status().reason, POLL).toMatch(/a commit that waits for a replica/);
-    expect((await primary.sql(`SELECT ${waiting}`)).length).toBeLessThanOrEqual(3);
+    expect((await primary.sql(`SELECT ${WAITING}`)).length).toBeLessThanOrEqual(3);
     await replica.resume();
     await serving(impatient);
     expect(await vi.waitFor(() => begin(store, "k", "mine"), POLL)).toMatchObject({ kind: "started" });
