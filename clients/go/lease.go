@@ -110,7 +110,7 @@ func (c *Client) keepLease(
 	validity := milliseconds(acquired.ValidityMs)
 	pause := min(validity, time.Until(until)) / renewShare
 	for sleep(ctx, min(pause, time.Until(until))) {
-		if time.Now().After(until) {
+		if !time.Now().Before(until) {
 			lose(fmt.Errorf("%w: no renewal succeeded in time", ErrLeaseLost))
 			return
 		}
