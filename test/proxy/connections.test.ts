@@ -69,6 +69,39 @@ it("closes a WebSocket at shutdown, at both ends", async () => {
   expect(await Promise.all([text(client), text(service)])).toEqual(["", ""]);
 });
 
+it.each([
+  ["has not responded", ""],
+  ["streams an ordinary response", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n"],
+])("closes both connections of a client that leaves an upgrade while the upstream %s", async (_, response) => {
+  const upstream = await rawUpstream(() => {});
+  const guard = await openGuarded(upstream.address);
+  onTestFinished(() => guard.close());
+  const client = connectTo(guard.address);
+  client.write("GET / HTTP/1.1\r\nHost: shop\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+  const [, service] = await once(upstream.server, "upgrade");
+  service.write(response);
+  if (response !== "") {
+    await once(client, "data");
+    client.write("discarded");
+  }
+  client.resume().end();
+  expect(await text(service)).toBe("");
+  await expect.poll(() => guard.deps.http.connections).toBe(0);
+});
+
+it("forwards a response that follows the client's half-close of an upgraded connection", async () => {
+  const upstream = await rawUpstream(() => {});
+  const guard = await openGuarded(upstream.address);
+  onTestFinished(() => guard.close());
+  const client = connectTo(guard.address);
+  client.write("GET / HTTP/1.1\r\nHost: shop\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n");
+  const [, service] = await once(upstream.server, "upgrade");
+  service.write("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n");
+  await once(client, "data");
+  service.resume().on("end", () => service.end("output"));
+  expect(await text(client.end("input"))).toBe("output");
+});
+
 it("aborts an upload that the upstream has accepted early when its client disconnects", async () => {
   const upstream = await rawUpstream(({ socket }) => socket.write("HTTP/1.1 202 OK\r\nContent-Length: 0\r\n\r\n"));
   const guard = await openGuarded(upstream.address);

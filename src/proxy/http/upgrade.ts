@@ -50,7 +50,11 @@ export function passUpgrade(request: IncomingMessage, socket: Socket, upstream: 
     endServerSpan(request, { status: undefined, isComplete: false });
     outgoing.destroy();
   });
+  // Node leaves this socket half open when the client disconnects. Only another protocol may have a use for that.
+  const disconnect = () => void socket.destroy();
+  socket.once("end", disconnect);
   const onUpgrade = (answer: IncomingMessage, service: Socket, firstBack: Buffer) => {
+    socket.off("end", disconnect);
     service.on("error", () => socket.destroy()).once("close", () => socket.destroySoon());
     socket.once("close", () => service.destroy());
     writeHead(answer, ["Connection", "Upgrade", "Upgrade", answer.headers.upgrade ?? ""]);
@@ -61,6 +65,7 @@ export function passUpgrade(request: IncomingMessage, socket: Socket, upstream: 
   // The upstream may stay with HTTP. Further requests on the connection would not be guarded, so it is closed.
   const onResponse = (answer: IncomingMessage) => {
     writeHead(answer, CLOSE);
+    socket.resume();
     answer.once("close", () => socket.destroySoon()).pipe(socket);
   };
   outgoing.on("upgrade", contain(socket, onUpgrade)).on("response", contain(socket, onResponse));
