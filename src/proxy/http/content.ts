@@ -19,11 +19,17 @@ const DECODERS: ReadonlyMap<string, Decoder> = new Map<string, Decoder>([
 /** Bounds the work for one request. Real clients apply one coding. */
 const CODINGS_MAX = 3;
 
-/**
- * Decompresses and decodes a body, and drops its byte order mark. Returns a 413 problem if it decompresses to more than
- * `maxBytes`. A body with an unknown or wrong `Content-Encoding` is read as it is, as most frameworks do.
- */
+/** Decompresses and decodes a body, and drops its byte order mark. */
 export function bodyText(headers: IncomingHttpHeaders, body: Buffer, maxBytes: number): string | Problem {
+  const bytes = decompress(headers, body, maxBytes);
+  return "name" in bytes ? bytes : (decodeText(bytes) ?? new TextDecoder().decode(bytes));
+}
+
+/**
+ * Returns a 413 problem if the body decompresses to more than `maxBytes`. A body with an unknown or wrong
+ * `Content-Encoding` is returned as it is, as most frameworks do.
+ */
+export function decompress(headers: IncomingHttpHeaders, body: Buffer, maxBytes: number): Buffer | Problem {
   const codings = headers["content-encoding"]?.toLowerCase().split(",") ?? [];
   let bytes = body;
   try {
@@ -36,7 +42,7 @@ export function bodyText(headers: IncomingHttpHeaders, body: Buffer, maxBytes: n
       return { name: "body_too_long", detail };
     }
   }
-  return decodeText(bytes) ?? new TextDecoder().decode(bytes);
+  return bytes;
 }
 
 export function isUrlencoded(headers: IncomingHttpHeaders): boolean {

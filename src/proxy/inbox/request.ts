@@ -11,7 +11,7 @@ import type { InboxStore } from "../../store/inbox-port.ts";
 import type { ThrottledWarn } from "../../telemetry/throttled-warnings.ts";
 import { type RawHeaders, valuesOf, without } from "../http/headers.ts";
 import type { SecretFiles, SecretOwner } from "../webhooks/secrets.ts";
-import { restoreToken, tokenForms } from "../webhooks/token.ts";
+import { restoreToken, secretParts } from "../webhooks/token.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { findKey, type Signer, senderSigner, standardSigner } from "./signing.ts";
 
@@ -116,7 +116,12 @@ function tokenFor({ secrets }: DispatchContext, { source: { webhook }, target }:
   const listed = secrets.secretsOf(webhook);
   const restored = restoreToken(layout, listed, query);
   const fixed = new Set(target.headers.map(({ name }) => name.toLowerCase()));
-  return { query: restored.query, headers: without(restored.headers, fixed), forms: tokenForms(layout, listed) };
+  const forms = secretParts(layout, listed).flatMap((part) => [
+    part,
+    encodeURIComponent(part),
+    JSON.stringify(part).slice(1, -1).replaceAll("/", "\\/"),
+  ]);
+  return { query: restored.query, headers: without(restored.headers, fixed), forms };
 }
 
 function signerFor(

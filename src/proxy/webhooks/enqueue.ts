@@ -1,9 +1,7 @@
 /** Stores a verified webhook in the inbox. The sender gets its 200 only after the event is stored. */
 import type { IncomingMessage } from "node:http";
 import { OncewardError } from "../../base/errors.ts";
-import type { WebhookSecret } from "../../config/webhook-secret.ts";
-import type { Sender } from "../../config/webhook-senders.ts";
-import type { EventDetails } from "../../domain/inbox/event.ts";
+import type { EventDetails, EventRequest } from "../../domain/inbox/event.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { acceptEvent } from "../../service/inbox/accept.ts";
 import type { SourceSettings } from "../../service/inbox/hub.ts";
@@ -15,29 +13,29 @@ import { serverSpanOf } from "../http/trace.ts";
 import { digestOf, NOT_SENT_ON } from "./deliver.ts";
 import type { WebhookEvent } from "./event.ts";
 import { queryOf } from "./paths.ts";
-import { removeToken } from "./token.ts";
+import type { StoredRequest } from "./token.ts";
 import { secretIdOf } from "./verify.ts";
 
 const NOT_STORED: ReadonlySet<string> = new Set([...NOT_SENT_ON, REPLAY_HEADER.toLowerCase()]);
 
 interface Verified {
   readonly request: IncomingMessage;
-  readonly body: Buffer;
+  readonly stored: StoredRequest;
   readonly event: WebhookEvent;
   /** The shared key that verified the signature. */
   readonly key: Buffer | undefined;
-  readonly sender: Sender;
-  readonly secrets: readonly WebhookSecret[];
+}
+
+export function eventRequestOf({ method = "POST", url = "", rawHeaders }: IncomingMessage): EventRequest {
+  return { method, query: queryOf(url), headers: without(endToEnd(rawHeaders), NOT_STORED) };
 }
 
 /** Returns the error if the store is unavailable. There is no `fail_open`, because a 200 promises delivery. */
 export async function enqueueWebhook(
   deps: ServiceDeps,
   source: SourceSettings,
-  { request, body, event, key, sender: { layout }, secrets }: Verified,
+  { request, stored, event, key }: Verified,
 ): Promise<AddOutcome | { readonly kind: "unavailable"; readonly error: OncewardError }> {
-  const { method = "POST", url = "", rawHeaders } = request;
-  const original = { method, query: queryOf(url), headers: without(endToEnd(rawHeaders), NOT_STORED) };
   const sent = readTraceparent(request.headers.traceparent?.toString());
   const span = serverSpanOf(request)?.child(SPANS.accept, "internal", {
     "onceward.namespace": source.namespace,
@@ -52,9 +50,9 @@ export async function enqueueWebhook(
       },
       sequence: event.sequence,
       // Only Standard Webhooks promises that an id always comes with the same body.
-      digest: source.webhook?.scheme === "standard" ? digestOf(body) : event.typeDigest,
-      request: layout.kind === "token" ? removeToken(layout, secrets, original, body) : original,
-      body,
+      digest: source.webhook?.scheme === "standard" ? digestOf(stored.body) : event.typeDigest,
+      request: stored.request,
+      body: stored.body,
     });
     span?.set({ "onceward.outcome": outcome.kind });
     span?.end();

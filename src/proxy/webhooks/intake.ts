@@ -21,7 +21,7 @@ import type { ServiceAnswer } from "../http/send.ts";
 import { proxyCaller } from "../http/trace.ts";
 import type { Upstream } from "../http/upstream.ts";
 import { DIGEST_METADATA, deliver, digestOf, wasTaken } from "./deliver.ts";
-import { enqueueWebhook } from "./enqueue.ts";
+import { enqueueWebhook, eventRequestOf } from "./enqueue.ts";
 import { hasCustomId, needsPayload, readEvent, type WebhookEvent } from "./event.ts";
 import { idInHeaders } from "./event-id.ts";
 import { respondToHandshake } from "./handshake.ts";
@@ -30,10 +30,10 @@ import { type ParsedBody, parseBody } from "./payload.ts";
 import { refusalProblem, type WebhookRefusal } from "./refusals.ts";
 import type { Delivery } from "./schemes.ts";
 import type { SecretFiles } from "./secrets.ts";
-import { challengeFor } from "./token.ts";
+import { challengeFor, removeToken, type StoredRequest } from "./token.ts";
 import { beginInTurn, isTie, type StreamWaiters } from "./turn.ts";
 import { type Verification, verifyDelivery } from "./verify.ts";
-import { reportMissingId, reportUnordered, reportUntypedDuplicate } from "./warnings.ts";
+import { reportMaskedBody, reportMissingId, reportUnordered, reportUntypedDuplicate } from "./warnings.ts";
 
 interface Intake {
   readonly deps: ServiceDeps;
@@ -159,17 +159,25 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
 }
 
 async function queue(
-  { deps, secrets }: Intake,
+  intake: Intake,
   read: Read & { readonly source: SourceSettings },
   event: WebhookEvent,
   key: Buffer | undefined,
 ): Promise<WebhookResult> {
+  const { deps, secrets } = intake;
   const { request, webhook, source, body } = read;
-  const verified = { request, body, event, key, sender: webhook.sender, secrets: secrets.secretsOf(webhook) };
-  const stored = await enqueueWebhook(deps, source, verified);
+  const { layout } = webhook.sender;
+  const original: StoredRequest = { request: eventRequestOf(request), body };
+  const stored =
+    layout.kind === "token"
+      ? removeToken(layout, secrets.secretsOf(webhook), original, webhookBodyMax(deps.settings.http, webhook))
+      : original;
+  if ("name" in stored) return rejectBody(deps, read, stored);
+  if (stored.isMasked) reportMaskedBody(intake, webhook);
+  const outcome = await enqueueWebhook(deps, source, { request, stored, event, key });
   // After a timeout, a write to the store may still be reading the body.
-  if (stored.kind !== "unavailable") releaseBody(body);
-  return answerFromInbox(deps, read, event, stored);
+  if (outcome.kind !== "unavailable") releaseBody(body);
+  return answerFromInbox(deps, read, event, outcome);
 }
 
 async function deliverNow(

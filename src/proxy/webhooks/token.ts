@@ -3,11 +3,25 @@ import { unescape as percentDecode } from "node:querystring";
 import { passwordOf, type WebhookSecret } from "../../config/webhook-secret.ts";
 import type { TokenLayout } from "../../config/webhook-senders.ts";
 import type { EventRequest } from "../../domain/inbox/event.ts";
-import { inPairs, type RawHeaders } from "../http/headers.ts";
+import { decompress } from "../http/content.ts";
+import { headersByName, inPairs, type RawHeaders } from "../http/headers.ts";
+import type { Problem } from "../http/problem.ts";
 import { type Delivery, headerOf } from "./schemes.ts";
 
 /** The secret part of a header value such as `Token abc…`. */
 const WITHOUT_PREFIX = /\S{16,}$/;
+
+/** A body is searched in overlapping pieces, so that it is not copied as a whole. An escaped token fits the overlap. */
+const PIECE_BYTES = 64 * 1024;
+const OVERLAP_BYTES = 32 * 1024;
+
+/** A request as the inbox stores it. */
+export interface StoredRequest {
+  readonly request: EventRequest;
+  readonly body: Buffer;
+  /** Whether a token in the body was overwritten. */
+  readonly isMasked?: boolean;
+}
 
 /** The token that a request presents, if any. */
 export function presentedToken({ place, name }: TokenLayout, delivery: Delivery): Buffer | undefined {
@@ -30,45 +44,68 @@ export function challengeFor({ place }: TokenLayout): string | undefined {
   return place === "bearer" ? 'Bearer realm="onceward"' : undefined;
 }
 
-/** Each secret in the forms in which a request or a response may contain it. */
-export function tokenForms({ place }: TokenLayout, secrets: readonly WebhookSecret[]): readonly string[] {
-  const forms = textsOf(secrets).flatMap((text) => {
-    const secret = place === "basic" ? passwordOf(text) : (WITHOUT_PREFIX.exec(text)?.[0] ?? text);
-    const inJson = JSON.stringify(secret).slice(1, -1);
-    const escaped = [encodeURIComponent(secret), inJson, inJson.replaceAll("/", "\\/")];
-    return [secret, ...escaped, ...(place === "basic" ? [btoa(text).replace(/=+$/, "")] : [])];
-  });
-  return [...new Set(forms)];
+/** The parts of the secrets that must stay hidden, with Basic credentials also in base64. */
+export function secretParts({ place }: TokenLayout, secrets: readonly WebhookSecret[]): readonly string[] {
+  return textsOf(secrets).flatMap((text) =>
+    place === "basic" ? [passwordOf(text), btoa(text).replace(/=+$/, "")] : [WITHOUT_PREFIX.exec(text)?.[0] ?? text],
+  );
 }
 
-/** A query, with its `?`, without the parameter that carries the token. */
-export function queryWithoutToken({ place, name }: TokenLayout, query: string, forms: readonly string[] = []): string {
-  const isSecret = (parameter: string) => (place === "query" && isNamed(parameter, name)) || contains(parameter, forms);
+/** A query, with its `?`, without the parameter that carries the token and those that match `copies`. */
+export function queryWithoutToken({ place, name }: TokenLayout, query: string, copies?: RegExp): string {
+  const isSecret = (parameter: string) =>
+    (place === "query" && isNamed(parameter, name)) || (copies !== undefined && parameter.search(copies) >= 0);
   const kept = parametersOf(query).filter((parameter) => !isSecret(parameter));
   return kept.length === 0 ? "" : `?${kept.join("&")}`;
 }
 
 /**
- * Returns the request without the token, and overwrites any copy in `body` with asterisks. Copies are found by value,
- * because proxies repeat the URL in headers of any name, and some senders repeat it in the payload.
+ * Returns the request without the token, and overwrites any copy in the body with asterisks. Copies are found by value,
+ * because proxies repeat the URL in headers of any name, and some senders repeat it in the payload. A compressed body
+ * with a copy is returned decompressed.
  */
 export function removeToken(
   layout: TokenLayout,
   secrets: readonly WebhookSecret[],
-  request: EventRequest,
-  body: Buffer,
-): EventRequest {
-  const forms = tokenForms(layout, secrets);
-  for (const form of forms) {
-    for (let at = body.indexOf(form); at >= 0; at = body.indexOf(form, at + form.length)) {
-      body.fill("*", at, at + form.length);
+  { request, body }: StoredRequest,
+  maxBytes: number,
+): StoredRequest | Problem {
+  const plain = decompress(headersByName(request.headers), body, maxBytes);
+  if ("name" in plain) return plain;
+  const copies = patternOf(secretParts(layout, secrets));
+  const isMasked = mask(plain, copies);
+  const dropped = layout.place === "query" ? [] : [layout.name.toLowerCase()];
+  if (isMasked && plain !== body) dropped.push("content-encoding");
+  const headers = inPairs(request.headers)
+    .filter(([name, value]) => !dropped.includes(name.toLowerCase()) && value.search(copies) < 0)
+    .flat();
+  const query = queryWithoutToken(layout, request.query, copies);
+  return { request: { ...request, query, headers }, body: isMasked ? plain : body, isMasked };
+}
+
+/** Matches the texts with any of their characters escaped for JSON or a URL. Encoders differ in which they escape. */
+function patternOf(texts: readonly string[]): RegExp {
+  const spellings = (character: string) => {
+    const hex = character.charCodeAt(0).toString(16);
+    const backslashes = /["/\\]/.test(character) ? "\\\\{0,3}" : "";
+    const escaped = `(?:\\\\{1,2}u00|%(?:25)?)${hex[0]}[${hex[1]}${hex[1]?.toUpperCase()}]`;
+    return `(?:${escaped}|${backslashes}\\x${hex}${character === " " ? "|\\+" : ""})`;
+  };
+  // During a rotation, one secret may be the start of the other.
+  const longestFirst = texts.toSorted((a, b) => b.length - a.length);
+  return new RegExp(longestFirst.map((text) => [...text].map(spellings).join("")).join("|"), "g");
+}
+
+/** Overwrites each match in place. Returns whether there was one. */
+function mask(body: Buffer, pattern: RegExp): boolean {
+  let hasMatch = false;
+  for (let at = 0; at < body.length; at += PIECE_BYTES) {
+    for (const { 0: copy, index } of body.toString("latin1", at, at + PIECE_BYTES + OVERLAP_BYTES).matchAll(pattern)) {
+      body.fill("*", at + index, at + index + copy.length);
+      hasMatch = true;
     }
   }
-  const carrier = layout.place === "query" ? undefined : layout.name.toLowerCase();
-  const kept = inPairs(request.headers).filter(
-    ([name, value]) => name.toLowerCase() !== carrier && !contains(value, forms),
-  );
-  return { ...request, query: queryWithoutToken(layout, request.query, forms), headers: kept.flat() };
+  return hasMatch;
 }
 
 /** Presents the first secret as the sender would. During a rotation, that is the one that the upstream knows. */
@@ -94,9 +131,4 @@ function parametersOf(query: string): readonly string[] {
 
 function isNamed(parameter: string, name: string): boolean {
   return percentDecode(parameter.replace(/=.*/s, "")) === name;
-}
-
-function contains(text: string, forms: readonly string[]): boolean {
-  const decoded = percentDecode(text);
-  return forms.some((form) => text.includes(form) || decoded.includes(form));
 }

@@ -51,3 +51,11 @@ export function reportUntypedDuplicate(
     `${showSource(sender.id)}, they are lost: set id: body. Otherwise set type`;
   warn(`${path} duplicate`, { webhook: path, id: event.address.key }, message);
 }
+
+/** The token may equal ordinary data, or the target may need the body unchanged. */
+export function reportMaskedBody({ warn }: Reporter, { path }: WebhookSettings): void {
+  const message =
+    "a webhook's body contains its token, which was overwritten with asterisks. If the target needs that value, " +
+    "use another token, or a path without targets";
+  warn(`${path} token`, { webhook: path }, message);
+}

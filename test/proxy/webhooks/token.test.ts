@@ -1,6 +1,7 @@
 import { globSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inspect } from "node:util";
+import { brotliCompressSync, gzipSync, zstdCompressSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { readWebhooks } from "../../../src/config/webhooks.ts";
 import { parseYaml } from "../../../src/config/yaml.ts";
@@ -112,6 +113,54 @@ describe.concurrent.each(Object.entries(PLACES))("a token in %s", (place, { secr
     const contents = files.map((file) => readFileSync(file, "latin1")).join("\n");
     expect(contents).toContain("x-kept");
     expect(leaksIn(contents + JSON.stringify([audit.received, record, lab.logged]))).toEqual([]);
+  });
+});
+
+describe.concurrent("a token that is repeated in a queued body", () => {
+  const token = `/${TOKEN}`;
+  const settings = { webhook: { scheme: "token", token: "bearer", id: "body" }, env: { token } };
+  const authorization = `Bearer ${token}`;
+  const payload = (copy: string, padding = 0) => `{"padding":"${" ".repeat(padding)}","copy":"${copy}","cents":100}`;
+
+  it.for([
+    ["PHP's JSON", token.replaceAll("/", "\\/"), 0],
+    ["JSON that escapes only the first slash", `\\${token}`, 0],
+    [".NET's JSON", token.replace("+", "\\u002B"), 0],
+    ["JSON inside JSON", token.replaceAll("/", "\\\\\\/"), 0],
+    ["lowercase percent-encoding", token.replaceAll("/", "%2f").replace("=", "%3d"), 0],
+    ["a URL inside a URL", encodeURIComponent(encodeURIComponent(token)), 0],
+    ["a body, across the 64 KiB boundary", token, 65_500],
+    ["a body, after the first piece", token, 200_000],
+  ] as const)("is overwritten whole in %s, with a warning", async ([, copy, padding], context) => {
+    const lab = await openLab(context, undefined, settings);
+    await lab.accept({ headers: { authorization }, body: Buffer.from(payload(copy, padding)) });
+    await lab.settled();
+    expect(lab.upstream.received.map(({ body }) => String(body))).toEqual([payload("*".repeat(copy.length), padding)]);
+    expect(lab.logged.map(({ msg }) => msg)).toContainEqual(expect.stringContaining("body contains its token"));
+  });
+
+  it.for([
+    ["gzip", gzipSync],
+    ["gzip", (text: string) => gzipSync(text, { level: 0 })],
+    ["br", brotliCompressSync],
+    ["zstd", zstdCompressSync],
+  ] as const)("is overwritten under %s, and any other body stays compressed", async ([coding, compress], context) => {
+    const lab = await openLab(context, undefined, settings);
+    const headers = { authorization, "content-encoding": coding };
+    for (const copy of [token, "none"]) {
+      await lab.accept({ headers, body: compress(payload(copy)) });
+      await lab.settled();
+    }
+    expect(lab.upstream.received.map(({ headers, body }) => [headers["content-encoding"], body])).toEqual([
+      [undefined, Buffer.from(payload("*".repeat(token.length)))],
+      [coding, compress(payload("none"))],
+    ]);
+  });
+
+  it("is not stored unseen in a body that decompresses beyond the limit", async (context) => {
+    const lab = await openLab(context, undefined, settings);
+    const body = gzipSync(payload(token, 10 * 2 ** 20));
+    expect((await lab.post({ headers: { authorization, "content-encoding": "gzip" }, body })).status).toBe(413);
   });
 });
 
