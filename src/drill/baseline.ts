@@ -1,5 +1,6 @@
 /** Checks that the setup works before any verdict relies on it, and measures an undisturbed request. */
 import { randomUUID } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { monotonicMs } from "../base/clock.ts";
 import type { Harness } from "./harness.ts";
 import { HarnessError, quote, type Step } from "./plan.ts";
@@ -10,6 +11,7 @@ const POLL_MS = 100;
 const STABLE_MS = 300;
 /** A service may listen before it is ready, and a proxy before its upstream does. */
 const NOT_READY = [502, 503, 504];
+const TRACES_MAX = 8;
 
 export interface Baseline {
   readonly responseMs: number;
@@ -18,15 +20,27 @@ export interface Baseline {
   /** The service was seen to work after it had responded. */
   readonly isAsynchronous: boolean;
   readonly steps: readonly Step[];
+  /** The time from the response to the last step; 0 if that step came first. */
+  readonly lastStepMs: number;
+}
+
+/** How long after a response to expect more steps. Unlike {@link stableMs}, a slow count command does not raise it. */
+export function stepsMs({ lastStepMs }: Baseline): number {
+  return Math.max(STABLE_MS, 2 * lastStepMs);
 }
 
 export function stableMs({ effectMs }: Baseline): number {
   return Math.max(STABLE_MS, 2 * effectMs);
 }
 
+export async function awaitBackgroundWork(harness: Harness, { isAsynchronous, effectMs }: Baseline): Promise<void> {
+  if (isAsynchronous) await harness.pause(2 * effectMs);
+}
+
 export async function measureBaseline(harness: Harness): Promise<Baseline> {
   await checkFirstResponse(harness);
-  if (harness.plan.count === undefined) return { responseMs: 0, effectMs: 0, isAsynchronous: false, steps: [] };
+  if (harness.plan.count === undefined)
+    return { responseMs: 0, effectMs: 0, isAsynchronous: false, steps: [], lastStepMs: 0 };
   const key = randomUUID();
   const before = await harness.count(key);
   if (before !== 0) {
@@ -36,11 +50,11 @@ export async function measureBaseline(harness: Harness): Promise<Baseline> {
     );
   }
   const sentAt = monotonicMs();
-  await sendOrFail(harness, key);
+  const status = await sendOrFail(harness, key);
   const respondedAt = monotonicMs();
-  const polls = await awaitOneEffect(harness, key);
+  const polls = await awaitOneEffect(harness, key, status);
   const timing = { responseMs: respondedAt - sentAt, effectMs: monotonicMs() - respondedAt };
-  const baseline = { ...timing, isAsynchronous: polls > 1, steps: [] };
+  const baseline = { ...timing, isAsynchronous: polls > 1, steps: [], lastStepMs: 0 };
   const other = await harness.count(randomUUID());
   if (other !== 0) {
     throw new HarnessError(`the --count command printed ${other} for a key that was never sent: use $DRILL_KEY in it`);
@@ -61,18 +75,21 @@ async function checkFirstResponse(harness: Harness): Promise<void> {
   }
   const advice = reply.status === undefined ? "the URL, and that the service runs" : "the URL, -X, -H and -d";
   const secret = harness.plan.request.webhook === undefined ? "" : ", and --secret-file";
-  throw harness.failure(`the first request got ${reply.text}, but the drill needs a 2xx: check ${advice}${secret}`);
+  const problem = `the first request got ${reply.text}, but the drill needs a success: check ${advice}${secret}`;
+  if (reply.status === undefined) throw harness.failure(problem);
+  throw harness.failure(problem, `if that status means success, pass --success-status ${reply.status}`);
 }
 
-async function sendOrFail(harness: Harness, key: string, event = 0): Promise<void> {
-  const { isAcknowledged, text } = await harness.send({ key, event });
-  if (isAcknowledged) return;
+/** Returns the response's status. */
+async function sendOrFail(harness: Harness, key: string, event = 0): Promise<number | undefined> {
+  const { isAcknowledged, status, text } = await harness.send({ key, event });
+  if (isAcknowledged) return status;
   const what = event === 0 ? "a request with a new key" : `event ${event + 1}, sent in the given order,`;
-  throw harness.failure(`${what} got ${text}, but the drill needs a 2xx: put {key} in every field that must be unique`);
+  throw harness.failure(`${what} got ${text}, which is no success: put {key} in every field that must be unique`);
 }
 
 /** Returns how often it had to count. */
-async function awaitOneEffect(harness: Harness, key: string): Promise<number> {
+async function awaitOneEffect(harness: Harness, key: string, status = 200): Promise<number> {
   const deadline = monotonicMs() + harness.plan.timeoutMs;
   for (let polls = 1; ; polls++) {
     const effects = await harness.count(key);
@@ -82,6 +99,7 @@ async function awaitOneEffect(harness: Harness, key: string): Promise<number> {
       throw new HarnessError(
         `the --count command printed ${effects} after one acknowledged request, but it must print 1`,
         `check that the effect stores the request's {key}, and that the command counts it by $DRILL_KEY${slow}`,
+        ...(status < 300 ? [] : [`the response was HTTP ${status}: check that it is no error or redirect to a login`]),
       );
     }
     await harness.pause(POLL_MS);
@@ -89,18 +107,44 @@ async function awaitOneEffect(harness: Harness, key: string): Promise<number> {
 }
 
 /** The count command does not run meanwhile, because it may query the service and add steps. */
-async function trace(harness: Harness, baseline: Baseline): Promise<Baseline> {
+async function traceOnce(harness: Harness, baseline: Baseline) {
   const key = randomUUID();
   const steps: Step[] = [];
   await harness.pause(POLL_MS);
+  const { connections } = harness.relays;
+  let lastStepAt = 0;
   harness.relays.watch((step, message) => {
-    if (message === "reply") steps.push(step);
+    if (message === "request") return "forward";
+    steps.push(step);
+    lastStepAt = monotonicMs();
     return "forward";
   });
   await sendOrFail(harness, key);
-  const beforeResponse = steps.length;
+  const respondedAt = monotonicMs();
   await harness.pause(stableMs(baseline));
   harness.relays.watch();
+  const lastStepMs = Math.max(0, lastStepAt - respondedAt);
+  return { key, steps, lastStepMs, hasConnected: harness.relays.connections > connections };
+}
+
+/**
+ * Traces until a sequence of steps occurs twice, because a single trace may include the work of earlier requests. A
+ * login counts only if the service connects for every request, and so does not keep the connection.
+ */
+async function traceUntilRepeated(harness: Harness, baseline: Baseline) {
+  await harness.warmUpWorkers();
+  const earlier: Step[][] = [];
+  for (let number = 1; ; number++) {
+    const traced = await traceOnce(harness, baseline);
+    if (number === TRACES_MAX) return traced;
+    if (traced.hasConnected) continue;
+    if (earlier.some((steps) => isDeepStrictEqual(steps, traced.steps))) return traced;
+    earlier.push(traced.steps);
+  }
+}
+
+async function trace(harness: Harness, baseline: Baseline): Promise<Baseline> {
+  const { key, steps, lastStepMs } = await traceUntilRepeated(harness, baseline);
   for (const { name } of harness.plan.dependencies) {
     if (steps.some(({ dependency }) => dependency === name)) continue;
     throw new HarnessError(
@@ -109,7 +153,7 @@ async function trace(harness: Harness, baseline: Baseline): Promise<Baseline> {
     );
   }
   await awaitOneEffect(harness, key);
-  return { ...baseline, steps, isAsynchronous: baseline.isAsynchronous || steps.length > beforeResponse };
+  return { ...baseline, steps, lastStepMs, isAsynchronous: baseline.isAsynchronous || lastStepMs > 0 };
 }
 
 /** The state after the events in their given order. It is read for two keys, to check that it is reproducible. */

@@ -2,12 +2,9 @@
 import { setMaxListeners } from "node:events";
 import { measureBaseline } from "./baseline.ts";
 import { Harness } from "./harness.ts";
-import type { DrillCase, DrillPlan, DrillResult, Scenario } from "./plan.ts";
+import { DISRUPTIVE, type DrillCase, type DrillPlan, type DrillResult } from "./plan.ts";
 import { RUN_SCENARIO } from "./scenarios.ts";
 import { judge, type Trial } from "./trial.ts";
-
-/** These may restart the service. The others are judged before, or a restart's duplicate would be blamed on them. */
-const DISRUPTIVE: readonly Scenario[] = ["restart", "crash", "lost-reply"];
 
 /**
  * No process that it has started is left when it resolves or rejects.
@@ -26,6 +23,7 @@ export async function runDrill(
     progress("checking that one request has one effect");
     const baseline = await measureBaseline(harness);
     const cases: DrillCase[] = [];
+    // The other scenarios are judged first, or a restart's duplicate would be blamed on them.
     for (const isDisruptive of [false, true]) {
       const trials: Trial[] = [];
       for (const scenario of plan.scenarios.filter((one) => DISRUPTIVE.includes(one) === isDisruptive)) {

@@ -6,9 +6,17 @@ import { type DrillPlan, HarnessError } from "./plan.ts";
 import { countEffects, readState } from "./probes.ts";
 import { ProcessTree } from "./process-tree.ts";
 import { Relays, whyUnreachable } from "./relay.ts";
-import { type Copy, type Reply, sendCopy } from "./request.ts";
+import { type Copy, type Received, sendCopy } from "./request.ts";
+
+export interface Reply extends Received {
+  /** Its status means success. */
+  readonly isAcknowledged: boolean;
+}
 
 const POLL_MS = 25;
+/** What a form gets after a successful POST. */
+const REDIRECTS: readonly number[] = [302, 303];
+const WARM_UP_REQUESTS = 8;
 
 export class Harness {
   readonly plan: DrillPlan;
@@ -18,12 +26,15 @@ export class Harness {
   /** Reports what the drill is doing. */
   readonly progress: (text: string) => void;
   readonly #signal: AbortSignal;
+  readonly #successStatuses: Set<number>;
+  #hasSucceeded = false;
   #service: ProcessTree | undefined;
 
   /** After `signal` is aborted, every method but `kill` and `close` rejects with its reason. */
   constructor(plan: DrillPlan, signal: AbortSignal, progress: (text: string) => void) {
     this.plan = plan;
     this.#signal = signal;
+    this.#successStatuses = new Set(plan.successStatuses);
     this.progress = progress;
   }
 
@@ -44,10 +55,15 @@ export class Harness {
     await this.#start(start);
   }
 
+  /** A redirect counts as success only if the service's first successful request got it. */
   async send(copy: Copy): Promise<Reply> {
     const reply = await sendCopy(this.plan.request, copy, copy.timeoutMs ?? this.plan.timeoutMs, this.#signal);
     this.#signal.throwIfAborted();
-    return reply;
+    const { status = 0 } = reply;
+    if (!this.#hasSucceeded && REDIRECTS.includes(status)) this.#successStatuses.add(status);
+    const isAcknowledged = (status >= 200 && status < 300) || this.#successStatuses.has(status);
+    this.#hasSucceeded ||= isAcknowledged;
+    return { ...reply, isAcknowledged };
   }
 
   count(key: string): Promise<number> {
@@ -108,6 +124,11 @@ export class Harness {
       if (reply.isAcknowledged || monotonicMs() >= deadline || !(await this.#isListening())) return reply;
       await this.pause(4 * POLL_MS);
     }
+  }
+
+  /** Sends concurrent requests with new keys, so that every worker of the service connects to its dependencies. */
+  async warmUpWorkers(): Promise<void> {
+    await Promise.all(Array.from({ length: WARM_UP_REQUESTS }, () => this.send({ key: randomUUID() })));
   }
 
   /** An error that ends with the service's last output. */

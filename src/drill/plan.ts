@@ -56,6 +56,9 @@ export interface DrillPlan {
   readonly start: string | undefined;
   readonly dependencies: readonly Dependency[];
   readonly scenarios: readonly Scenario[];
+  /** The statuses that mean success besides 2xx. */
+  readonly successStatuses: readonly number[];
+  readonly failsOnHeld: boolean;
   readonly settleMs: number;
   /** For one request, and for one run of the count or state command. */
   readonly timeoutMs: number;
@@ -67,9 +70,13 @@ export interface DrillPlan {
 export interface Step {
   readonly dependency: string;
   readonly reply: number;
+  /** The command of the request that it replies to, such as `COMMIT`, if that can be read. */
+  readonly word: string | undefined;
+  /** It is the first reply on its connection. */
+  readonly opensConnection: boolean;
 }
 
-export type Verdict = "once" | "held" | "duplicated" | "lost" | "wrong" | "not-reached";
+export type Verdict = "once" | "held" | "duplicated" | "lost" | "wrong" | "blocked" | "not-reached";
 
 export interface DrillCase {
   readonly scenario: Scenario;
@@ -92,8 +99,11 @@ export interface DrillResult {
   readonly notes: readonly string[];
 }
 
-export function isFailure({ verdict }: Pick<DrillCase, "verdict">): boolean {
-  return verdict === "duplicated" || verdict === "lost" || verdict === "wrong";
+/** These may restart the service or cut its connections. The others break nothing in it. */
+export const DISRUPTIVE: readonly Scenario[] = ["restart", "crash", "lost-reply"];
+
+export function isFailure(verdict: Verdict, { failsOnHeld }: Pick<DrillPlan, "failsOnHeld">): boolean {
+  return verdict === "held" ? failsOnHeld : verdict !== "once" && verdict !== "not-reached";
 }
 
 /** Why a scenario cannot run with these options; undefined if it can. */

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { Transform } from "node:stream";
 import { runAfter } from "../base/wait.ts";
+import { FirstWords } from "./first-word.ts";
 import type { Dependency, Endpoint, Step } from "./plan.ts";
 
 /** The service's request to the dependency, or the dependency's reply. */
@@ -29,6 +30,11 @@ export class Relays {
     await once(server.listen(0, "127.0.0.1"), "listening");
     // A server that listens on TCP has such an address.
     this.env[portVariable(dependency.name)] = String((server.address() as AddressInfo).port);
+  }
+
+  /** How many connections the service has open. */
+  get connections(): number {
+    return this.#sockets.size / 2;
   }
 
   /** Numbers the replies from 1 again. Without a listener, everything is forwarded. */
@@ -60,10 +66,21 @@ export class Relays {
       service.destroy();
       dependency.destroy();
     };
-    const nextStep = () => ({ dependency: name, reply: (this.#replies.get(name) ?? 0) + 1 });
+    const words = new FirstWords();
+    let word: string | undefined;
+    let opensConnection = true;
+    const nextStep = (): Step => ({
+      dependency: name,
+      reply: (this.#replies.get(name) ?? 0) + 1,
+      word,
+      opensConnection,
+    });
     const requests = new Transform({
       transform: (chunk: Buffer, _encoding, done) => {
-        if (!isReplyDue && this.#listener?.(nextStep(), "request") === "withhold") return cut();
+        if (!isReplyDue) {
+          word = words.of(chunk);
+          if (this.#listener?.(nextStep(), "request") === "withhold") return cut();
+        }
         isReplyDue = true;
         if (this.#delayMs === 0) done(null, chunk);
         else runAfter(this.#delayMs, () => done(null, chunk));
@@ -74,6 +91,7 @@ export class Relays {
       if (!isReplyDue) return;
       isReplyDue = false;
       const step = nextStep();
+      opensConnection = false;
       this.#replies.set(name, step.reply);
       if (this.#listener?.(step, "reply") === "withhold") cut();
     });

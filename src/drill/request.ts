@@ -26,17 +26,16 @@ export interface Copy {
   readonly onSent?: () => void;
 }
 
-export interface Reply {
+export interface Received {
   /** Undefined without a complete response. */
   readonly status: number | undefined;
-  readonly isAcknowledged: boolean;
   readonly isCertificateRejected?: boolean;
   /** The status with the beginning of the body, or the network error. */
   readonly text: string;
 }
 
-function noResponse(reason: string): Reply {
-  return { status: undefined, isAcknowledged: false, text: `no response (${reason})` };
+function noResponse(reason: string): Received {
+  return { status: undefined, text: `no response (${reason})` };
 }
 
 /** The header in which a sender identifies an event; undefined if the id is in the body. */
@@ -49,11 +48,11 @@ export function keyHeader(webhook: Webhook | undefined): string | undefined {
 /** Never rejects. Each request has its own connection, so none is lost on a connection to a killed service. */
 export function sendCopy(template: RequestTemplate, copy: Copy, timeoutMs: number, signal: AbortSignal) {
   const { url, headers, body } = build(template, copy);
-  return new Promise<Reply>((resolve) => {
+  return new Promise<Received>((resolve) => {
     const open = url.protocol === "https:" ? httpsRequest : httpRequest;
     const request = open(url, { method: template.method, headers, agent: false, signal });
     const cancelTimeout = runAfter(timeoutMs, () => end(noResponse(`timeout after ${timeoutMs / 1000}s`)));
-    const end = (reply: Reply) => {
+    const end = (reply: Received) => {
       cancelTimeout();
       request.destroy();
       resolve(reply);
@@ -72,8 +71,7 @@ export function sendCopy(template: RequestTemplate, copy: Copy, timeoutMs: numbe
       });
       response.on("end", () => {
         const text = `HTTP ${status}${kept.trim() === "" ? "" : ` ${quote(kept)}`}`;
-        const isAcknowledged = status >= 200 && status < 300;
-        end(copy.disconnect === undefined ? { status, isAcknowledged, text } : noResponse("disconnected"));
+        end(copy.disconnect === undefined ? { status, text } : noResponse("disconnected"));
       });
     });
     request.end(body, () => {

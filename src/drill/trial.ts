@@ -2,11 +2,20 @@
 import { randomUUID } from "node:crypto";
 import { monotonicMs } from "../base/clock.ts";
 import { type Baseline, stableMs } from "./baseline.ts";
-import type { Harness } from "./harness.ts";
-import { CONCURRENT_COPIES, type DrillCase, HarnessError, quote, type Scenario, type Verdict } from "./plan.ts";
-import type { Copy, Reply } from "./request.ts";
+import type { Harness, Reply } from "./harness.ts";
+import {
+  CONCURRENT_COPIES,
+  DISRUPTIVE,
+  type DrillCase,
+  HarnessError,
+  quote,
+  type Scenario,
+  type Verdict,
+} from "./plan.ts";
+import type { Copy } from "./request.ts";
 
 const RETRY_PAUSE_MS = 500;
+const BRIEF_RETRY_MS = 500;
 const PROBES_AT_ONCE = 4;
 const STABLE_ROUNDS_MAX = 20;
 
@@ -17,7 +26,7 @@ export interface Trial {
   readonly step: number | null;
   /** The number of effects, or the state, that a correct service ends with. */
   readonly expected: number | string;
-  /** The events that have had no 2xx yet, and are retried. */
+  /** The events that have not been acknowledged yet, and are retried. */
   readonly unacknowledged: Set<number>;
   isReached: boolean;
   lastReply: string;
@@ -39,8 +48,13 @@ export async function deliver(harness: Harness, trial: Trial, copy: Omit<Copy, "
 }
 
 /** Like a real client, it does not retry what was acknowledged. */
-export async function retry(harness: Harness, trial: Trial, timeoutMs?: number): Promise<void> {
+async function retry(harness: Harness, trial: Trial, timeoutMs?: number): Promise<void> {
   for (const event of [...trial.unacknowledged]) await deliver(harness, trial, { event, timeoutMs });
+}
+
+/** A service may make the retry wait for a lease. Such keys wait together later, and not one after the other. */
+export function retryBriefly(harness: Harness, { responseMs }: Baseline, trial: Trial): Promise<void> {
+  return retry(harness, trial, Math.ceil(Math.max(BRIEF_RETRY_MS, 4 * responseMs)));
 }
 
 /** Rejects only when no work is running any more, so that no command outlives the drill. */
@@ -110,12 +124,12 @@ async function observe(harness: Harness, trials: readonly Trial[]): Promise<bool
   return hasChanged;
 }
 
-function verdictOf({ expected, found, unacknowledged, isReached }: Trial): Verdict {
+function verdictOf({ scenario, expected, found, unacknowledged, isReached }: Trial): Verdict {
   if (expected !== 1 && found !== expected) return "wrong";
   if (expected === 1 && Number(found) > 1) return "duplicated";
   if (expected === 1 && found === 0 && unacknowledged.size === 0) return "lost";
-  if (!isReached) return "not-reached";
-  return unacknowledged.size > 0 ? "held" : "once";
+  if (unacknowledged.size === 0) return isReached ? "once" : "not-reached";
+  return found === 0 && !DISRUPTIVE.includes(scenario) ? "blocked" : "held";
 }
 
 function toCase(trial: Trial): DrillCase {

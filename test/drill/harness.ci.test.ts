@@ -183,7 +183,9 @@ describe.concurrent("a broken setup stops the drill", () => {
   it("a service that ignores the relay", async () => {
     const args = [...(await stubArguments(folder.path)), "--dependency", `db=${address}`, "--json"];
     const stderr = expect.stringMatching(/did not use the relay to db.*\n.*\$DRILL_PORT_DB/);
-    expect(await onceward(["drill", ...args])).toEqual({ code: 69, stdout: "", stderr });
+    const result = await onceward(["drill", ...args]);
+    expect(result).toMatchObject({ code: 69, stderr });
+    expect(JSON.parse(result.stdout)).toEqual({ passed: false, error: stderr });
   });
 
   it("a wrong path, whose response is shown as text", async () => {
@@ -232,8 +234,8 @@ it("tests only the first 200 steps, and reports that", async ({ onTestFinished }
   const harness = new Harness(await planOf(`http://127.0.0.1:${port}/`, {}), NEVER, () => {});
   onTestFinished(() => void [echo.close(), service.close(), harness.relays.close()]);
   await harness.relays.open({ name: "db", host: "127.0.0.1", port: Number(db) });
-  const steps = Array(201).fill({ dependency: "db", reply: 1 });
-  const baseline = { responseMs: 1, effectMs: 0, isAsynchronous: false, steps };
+  const steps = Array(201).fill({ dependency: "db", reply: 1, opensConnection: true });
+  const baseline = { responseMs: 1, effectMs: 0, isAsynchronous: false, steps, lastStepMs: 0 };
   const trials = await RUN_SCENARIO["lost-reply"](harness, baseline);
   expect([trials.length, trials.at(-1)?.step]).toEqual([400, 200]);
   expect([...harness.notes]).toEqual(["Only the first 200 steps were tested."]);
@@ -281,7 +283,7 @@ describe("the report", () => {
       { ...base, step: 1, verdict: "once" } as const,
       { ...base, step: 2, verdict: "not-reached" } as const,
     ];
-    expect(drillReport(plan, { cases, steps: [], notes: [] })).toMatch(/untested[\s\S]* 1 case\. Not reached: 1\.$/);
+    expect(drillReport(plan, { cases, steps: [], notes: [] })).toMatch(/untested[\s\S]* 1 case\..* Not reached: 1\.$/);
   });
 });
 

@@ -23,10 +23,10 @@ export async function stubArguments(parent: string, start = STUB): Promise<strin
 export async function drillJson(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
   const { code, stdout, stderr } = await onceward(["drill", ...PATIENT, ...args, "--json"], { env });
   if (code !== 0 && code !== 1) throw new Error(`the drill exited with ${code}: ${stderr}`);
-  const { cases, notes }: { cases: DrillCase[]; notes: string[] } = JSON.parse(stdout);
+  const { cases, notes, summary }: { cases: DrillCase[]; notes: string[]; summary: string } = JSON.parse(stdout);
   /** The scenarios that have a case with this verdict. */
   const scenarios = (verdict: Verdict) => [
     ...new Set(cases.filter((one) => one.verdict === verdict).map(({ scenario }) => scenario)),
   ];
-  return { code, cases, notes, scenarios };
+  return { code, cases, notes, summary, scenarios };
 }

@@ -37,8 +37,15 @@ function handle(string $key): int
                 pay($key);
             }
             return 200;
+        case 'workers':
+            // Each worker connects at its first request, and keeps that connection.
+            $db = new PDO('pgsql:sslmode=disable;gssencmode=disable', options: [PDO::ATTR_PERSISTENT => true]);
+            if ($db->exec('INSERT INTO unique_payments VALUES (' . $db->quote($key) . ') ON CONFLICT DO NOTHING')) {
+                $db->exec('INSERT INTO drill_payments VALUES (' . $db->quote($key) . ', 100)');
+            }
+            return 200;
         case 'lock':
-            if (redis("SET lock:$key 1 NX EX 5") === null) {
+            if (redis("SET lock:$key 1 NX EX " . (getenv('LOCK_SECONDS') ?: 5)) === null) {
                 return redis("GET $key") === null ? 409 : 200;
             }
             if (redis("GET $key") === null) {

@@ -22,8 +22,13 @@ serve(async (key, { order, cents }) => {
     case "swallow":
       return payUnique().catch(() => {});
     case "ping":
-      // The drill traces its third request.
-      if (++requests <= 3) await pool.query("SELECT 1");
+      // The drill traces its 11th and 12th request, after the warm-up.
+      if (++requests > 12) return payUnique();
+      await payUnique();
+      return pool.query("SELECT 1");
+    case "late ping":
+      // After the trace, the first step is never the traced one.
+      if (++requests > 12) await pool.query("SELECT 1");
       return payUnique();
     case "background":
       // Errors are not handled, so a cut connection ends the process.

@@ -1,10 +1,11 @@
-/** Drills real services on PostgreSQL and Redis. `DRILL_RUNS=20` repeats the drill of the correct service. */
+/** Drills real services on PostgreSQL and Redis. `DRILL_RUNS=20` repeats the correct service and the lazy workers. */
 import { createHmac } from "node:crypto";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { text } from "node:stream/consumers";
 import pg from "pg";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -40,6 +41,7 @@ beforeAll(async () => {
   await pool.query(`ALTER SYSTEM SET synchronous_commit = off`);
   await pool.query(`SELECT pg_reload_conf();
     CREATE TABLE drill_payments (order_id TEXT NOT NULL, cents INT NOT NULL);
+    CREATE TABLE drill_keys (key TEXT PRIMARY KEY);
     CREATE TABLE unique_payments (order_id TEXT PRIMARY KEY);
     CREATE TABLE events (id TEXT PRIMARY KEY, order_id TEXT);
     CREATE TABLE orders (id TEXT PRIMARY KEY, version INT, status TEXT)`);
@@ -61,11 +63,12 @@ async function drillService(language: "php" | "node", pattern: string, ...more: 
   const args = [
     ...[`http://127.0.0.1:${port}/pay`, "-d", '{"order":"{key}","cents":100}', "--count", countIn("drill_payments")],
     ...["--start", `PGPORT=$DRILL_PORT_DB ${start}`, "--dependency", `db=127.0.0.1:${env.PGPORT}`],
-    ...(language === "php" ? ["--dependency", `redis=127.0.0.1:${redis.port}`] : []),
+    ...(language === "php" && pattern !== "workers" ? ["--dependency", `redis=127.0.0.1:${redis.port}`] : []),
   ];
   return drillJson([...args, "--settle", "4s", ...more], {
     ...env,
-    PATTERN: pattern,
+    PATTERN: pattern.replace(/ for \d+ s$/, ""),
+    LOCK_SECONDS: / for (\d+) s$/.exec(pattern)?.[1] ?? "",
     ONCEWARD_ADDRESS: sidecar.address,
   });
 }
@@ -77,7 +80,10 @@ function follow(name: string, port: number, where = ROOT, options = ""): Promise
     .join("\n")
     .replace(/3000|5432|127\.0\.0\.1:7600/g, (found) => addresses[found] ?? "")
     .replace("npx onceward", `"${process.execPath}" "${MAIN}"`);
-  return run("sh", ["-c", `cd "${where}"\n${block} ${PATIENT.join(" ")} ${options}\necho "status $?"`], env);
+  return run("sh", ["-c", `cd "${where}"\n${block} ${PATIENT.join(" ")} ${options}\necho "status $?"`], {
+    ...env,
+    PORT: String(port),
+  });
 }
 
 function expectPrinted(output: string, name: string): void {
@@ -125,6 +131,68 @@ describe.concurrent("onceward drill", { timeout: DRILL_MS_MAX }, () => {
     expect([code, scenarios("duplicated"), scenarios("held")]).toEqual([1, ["crash", "lost-reply"], []]);
   });
 
+  it("does not pass a lock that outlasts --settle, and fails it with --fail-on-held", async () => {
+    const args = ["--only", "crash", "--settle", "1s", "--fail-on-held"];
+    const { code, summary, scenarios } = await drillService("php", "lock for 120 s", ...args);
+    expect([code, scenarios("held"), scenarios("duplicated")]).toEqual([1, ["crash"], []]);
+    expect(summary).toMatch(/^FAILED \(--fail-on-held\): no duplicate within 1s .* [1-9] of them after the effect; if/);
+  });
+
+  it.for(["a file", "SQLite", "a provider"])("finds a duplicate in %s, which has no relay", async (effect, context) => {
+    const provider = createServer(({ url = "" }, response) => {
+      appendFileSync(join(folder.path, url), "effect\n");
+      response.end();
+    });
+    context.onTestFinished(() => provider.close().closeAllConnections());
+    await once(provider.listen(0, "127.0.0.1"), "listening");
+    const file = join(folder.path, "payments.db");
+    if (effect === "SQLite") {
+      using payments = new DatabaseSync(file);
+      payments.exec("CREATE TABLE payments (key TEXT)");
+    }
+    const rows = `sqlite3.connect("${file}", timeout=60).execute("SELECT * FROM payments WHERE key = ?", sys.argv[1:])`;
+    const countRows = `python3 -c 'import sqlite3, sys; print(len(${rows}.fetchall()))' $DRILL_KEY`;
+    const count = effect === "SQLite" ? countRows : `cat "${folder.path}/$DRILL_KEY" | wc -l`;
+    const port = await reservePort();
+    const start = `PORT=${port} "${process.execPath}" "${ROOT}/test/drill/unrelayed.ts"`;
+    const args = ["--start", start, "--count", count, "--dependency", `redis=127.0.0.1:${redis.port}`];
+    const { code, cases } = await drillJson([`http://127.0.0.1:${port}/`, ...args, "--only", "crash"], {
+      ...env,
+      EFFECT: effect,
+      EFFECTS: folder.path,
+      PROVIDER: `http://127.0.0.1:${(provider.address() as AddressInfo).port}`,
+    });
+    const action = "Killed the service before the 2nd request (SET) reached redis (step 2 of 2).";
+    expect([code, cases.filter(({ verdict }) => verdict !== "once")]).toMatchObject([
+      1,
+      [{ verdict: "duplicated", effects: 2, action }],
+    ]);
+  });
+
+  it("finds the lost payment of four workers that connect lazily", { timeout: RUNS * DRILL_MS_MAX }, async () => {
+    for (let number = 1; number <= RUNS; number++) {
+      const { cases } = await drillService("php", "workers", "--only", "crash", "--settle", "1s");
+      const verdicts = cases.map(({ step, verdict }) => `${step} ${verdict}`);
+      expect(verdicts).toEqual(["1 lost", "2 once", "1 once", "2 lost", "null once"]);
+    }
+  });
+
+  it("credits no case whose fault hit another command than the traced one", async () => {
+    const args = ["--count", countIn("unique_payments"), "--only", "lost-reply"];
+    await expect(drillService("node", "late ping", ...args)).rejects.toThrow("lost-reply reached none of the 1 steps");
+  });
+
+  it("runs the command of the docs in another folder", async () => {
+    const project = join(folder.path, "beside", "shop");
+    mkdirSync(project, { recursive: true });
+    symlinkSync(ROOT, join(project, "../onceward"));
+    symlinkSync(join(ROOT, "examples/drill/count.sh"), join(project, "count-payments.sh"));
+    writeFileSync(join(project, "server.js"), `import(${JSON.stringify(join(ROOT, "examples/drill/broken.ts"))});`);
+    expect(page("README.md")).toContain(linesOf(PAGE, "own").join("\n"));
+    const output = await follow("own", await reservePort(), project, "--only retry");
+    expect(output).toMatch(/^PASSED: .* 1 case\. No crash was tested\.\nstatus 0/m);
+  });
+
   it("finds the bug of GET, effect, SET", async () => {
     const { code, scenarios } = await drillService("php", "get-set");
     // A retry after a disconnect may or may not race with the first request.
@@ -153,7 +221,7 @@ describe.concurrent("onceward drill", { timeout: DRILL_MS_MAX }, () => {
 
   it.each([
     ["does not wait for its only write", "unawaited", "crash", /as soon as it had responded/],
-    ["returns a 2xx after a database error", "swallow", "lost-reply", /before the 1st request reached db/],
+    ["returns a 2xx after a database error", "swallow", "lost-reply", /before the 1st request \(INSERT\) reached db/],
   ])("finds the payment that is lost by a service that %s", async (_name, pattern, scenario, action) => {
     const args = ["--count", countIn("unique_payments"), "--only", scenario, "--settle", "1s"];
     const { code, cases } = await drillService("node", pattern, ...args);

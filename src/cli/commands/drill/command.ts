@@ -1,7 +1,7 @@
 import { Command, Option } from "commander";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
 import { runEvery } from "../../../base/wait.ts";
-import { duration, oneOf } from "../../../config/values.ts";
+import { duration, integer, oneOf } from "../../../config/values.ts";
 import { BUILT_IN_SCHEMES } from "../../../config/webhook-senders.ts";
 import { runDrill } from "../../../drill/drill.ts";
 import { type DrillPlan, type DrillResult, HarnessError, isFailure, SCENARIOS } from "../../../drill/plan.ts";
@@ -11,6 +11,7 @@ import { parseWith, withExample } from "../../options.ts";
 import { print, printJson } from "../../output.ts";
 import { endAs, Interruption } from "../../process/signals.ts";
 import { openProgressLine } from "../../progress.ts";
+import { conclude } from "./conclusion.ts";
 import { type DrillOptions, readPlan } from "./options.ts";
 import { drillReport, skippedScenarios } from "./report.ts";
 
@@ -18,8 +19,8 @@ const HOUR_MS = 3_600_000;
 const PROGRESS_EVERY_MS = 100;
 
 const ABOUT = [
-  "Tests whether an HTTP endpoint runs its effect exactly once. It repeats requests, kills the service after every",
-  "reply from its dependencies, and counts the effects. Needs no sidecar. The effects are real: use a test database.",
+  "Tests whether an HTTP endpoint runs its effect exactly once. It repeats requests, kills the service around every",
+  "call to its dependencies, and counts the effects. Needs no sidecar. The effects are real: use a test database.",
 ].join(" ");
 
 const HELP = `
@@ -34,8 +35,8 @@ Scenarios:
   out-of-order                                  needs --state and several -d
 
 Exit status:
-  0   no effect was duplicated, lost or wrong
-  1   an effect was duplicated, lost or wrong
+  0   no effect was duplicated, lost, wrong or blocked; the last line says what was not tested
+  1   an effect was duplicated, lost, wrong or blocked, or with --fail-on-held, a key is still held
   69  no verdict, because the service, a dependency or a command does not work`;
 
 export function drillCommand(): Command {
@@ -47,6 +48,10 @@ export function drillCommand(): Command {
   const scenarios = (text: string, before: readonly string[] = []) => [
     ...before,
     ...text.split(",").map(parseWith(oneOf(SCENARIOS))),
+  ];
+  const statuses = (text: string, before: readonly number[] = []) => [
+    ...before,
+    ...text.split(",").map(parseWith(integer({ min: 200, max: 599 }))),
   ];
   const command = new Command("drill")
     .description(ABOUT)
@@ -67,6 +72,8 @@ export function drillCommand(): Command {
     .addOption(time("--settle <duration>", "how long to retry unacknowledged requests and wait for late effects", 45))
     .addOption(time("--timeout <duration>", "timeout of a request, and of the count and state commands", 10))
     .addOption(time("--start-timeout <duration>", "how long the service may take to start", 30))
+    .option("--success-status <statuses>", "statuses besides 2xx that mean success, separated by commas", statuses)
+    .option("--fail-on-held", "fail if a key is still held after --settle")
     .option("--only <scenarios>", "run only these scenarios, separated by commas", scenarios)
     .option("--allow-remote", "allow a URL or dependency that is not on loopback")
     .option("--json", "print one JSON object")
@@ -84,8 +91,10 @@ async function drill(plan: DrillPlan, { json }: DrillOptions): Promise<number> {
   const interruption = new Interruption();
   try {
     const result = await runWithProgress(plan, interruption.signal);
-    const passed = !result.cases.some(isFailure);
-    if (json) printJson({ cases: result.cases, passed, skipped: skippedScenarios(plan), notes: result.notes });
+    const { cases, notes } = result;
+    const passed = !cases.some(({ verdict }) => isFailure(verdict, plan));
+    if (json)
+      printJson({ cases, passed, skipped: skippedScenarios(plan), notes, summary: conclude(plan, result).text });
     else print(drillReport(plan, result));
     return passed ? EXIT_CODE.done : EXIT_CODE.no;
   } catch (error) {
@@ -93,8 +102,9 @@ async function drill(plan: DrillPlan, { json }: DrillOptions): Promise<number> {
       printError(`interrupted by ${interruption.by}: there is no verdict`);
       return endAs(interruption.by);
     }
-    if (error instanceof HarnessError) throw new CommandFailed(EXIT_CODE.unavailable, error.lines.map(printable));
-    throw error;
+    if (!(error instanceof HarnessError)) throw error;
+    if (json) printJson({ passed: false, error: error.message });
+    throw new CommandFailed(EXIT_CODE.unavailable, error.lines.map(printable));
   } finally {
     interruption.close();
   }

@@ -31,6 +31,8 @@ export interface DrillOptions {
   readonly webhook?: Webhook["scheme"];
   readonly secretFile?: string;
   readonly state?: string;
+  readonly successStatus?: readonly number[];
+  readonly failOnHeld?: true;
   readonly settle: number;
   readonly timeout: number;
   readonly startTimeout: number;
@@ -62,7 +64,8 @@ export async function readPlan(url: string, options: DrillOptions): Promise<Dril
   }
   const times = { settleMs: options.settle, timeoutMs: options.timeout, startTimeoutMs: options.startTimeout };
   const request = await readRequest(url, options);
-  const plan = { request, service, count, state, start, dependencies, ...times, env: process.env };
+  const judging = { successStatuses: options.successStatus ?? [], failsOnHeld: options.failOnHeld === true };
+  const plan = { request, service, count, state, start, dependencies, ...times, ...judging, env: process.env };
   for (const scenario of only ?? []) {
     const reason = whyUnavailable(scenario, plan);
     if (reason !== undefined) throw usageError(`the scenario ${scenario} ${reason}`);

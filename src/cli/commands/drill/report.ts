@@ -11,9 +11,12 @@ import {
 } from "../../../drill/plan.ts";
 import { printable } from "../../format.ts";
 import { formatFields, paint, type Tone, table } from "../../output.ts";
+import { conclude } from "./conclusion.ts";
 
 /** From the worst to the best. */
-const VERDICTS: readonly Verdict[] = ["duplicated", "lost", "wrong", "held", "not-reached", "once"];
+const VERDICTS: readonly Verdict[] = ["duplicated", "lost", "wrong", "blocked", "held", "not-reached", "once"];
+
+const WORDS_SHOWN = 12;
 
 const TESTS: Readonly<Record<Scenario, string>> = {
   retry: "the same request again",
@@ -24,7 +27,7 @@ const TESTS: Readonly<Record<Scenario, string>> = {
   "stale-signature": "a signature that is an hour old",
   "out-of-order": "every order of the events, with duplicates",
   restart: "the same request after a restart",
-  crash: "the service is killed; the client retries until it gets a 2xx",
+  crash: "the service is killed; the client retries until it succeeds",
   "lost-reply": "a dependency's reply, or the request to it, is lost; the client retries",
 };
 
@@ -79,16 +82,27 @@ function adviceFor({ scenario, verdict }: DrillCase): Advice | undefined {
           page: "docs/ordering.md",
         }
       );
+    case "blocked":
+      return {
+        means: "Nothing failed in the service, yet no retry succeeds: a customer could not make this payment.",
+        fix: "Release the key if the request ends before its effect, and do not store the error of a disconnect.",
+      };
     case "held":
       return {
-        means: "Nothing ran twice, but no retry got a 2xx: a customer would wait until someone resolves the key.",
-        fix: "Raise --settle if a lock outlasts it. To recover automatically, make the effect safe to repeat.",
+        means: [
+          "No retry succeeded, so a customer would wait until the key expires or someone resolves it.",
+          "If it expires after the effect has happened, a retry may repeat the effect. That is untested.",
+        ].join("\n"),
+        fix: [
+          "If the key expires, set --settle above its lifetime. If it must never stay held, pass --fail-on-held.",
+          "If that response is how the service replays a success, pass its status as --success-status.",
+        ].join("\n"),
         page: EXACTLY_ONCE,
       };
     case "not-reached":
       return {
-        means: "This step did not occur again, so it is untested. It may be a heartbeat or a connection pool's ping.",
-        fix: "Turn off background traffic to the dependency during the drill.",
+        means: "This step did not occur again as traced, so it is untested. A heartbeat or a login can do that.",
+        fix: "Run one worker, and turn off background traffic to the dependency during the drill.",
       };
     case "once":
       return undefined;
@@ -100,28 +114,32 @@ export function skippedScenarios(plan: DrillPlan): { scenario: Scenario; reason:
   return skipped.map((scenario) => ({ scenario, reason: whyUnavailable(scenario, plan) ?? "not selected by --only" }));
 }
 
-export function drillReport(plan: DrillPlan, { cases, steps, notes }: DrillResult): string {
+export function drillReport(plan: DrillPlan, result: DrillResult): string {
+  const { cases, steps, notes } = result;
+  const conclusion = conclude(plan, result);
   const rows = plan.scenarios.map((scenario) => {
     const own = cases.filter((one) => one.scenario === scenario);
     return [scenario, tally(own), TESTS[scenario]];
   });
   const skipped = skippedScenarios(plan).map(({ scenario, reason }) => [scenario, paint("quiet", "skipped"), reason]);
-  const replies = [...Map.groupBy(steps, ({ dependency }) => dependency)].map(
-    ([name, { length }]) => `${length} from ${name}`,
-  );
+  const replies = [...Map.groupBy(steps, ({ dependency }) => dependency)].map(([name, own]) => {
+    const words = own.slice(0, WORDS_SHOWN).map(({ word }) => word ?? "?");
+    const list = `${words.join(", ")}${own.length > WORDS_SHOWN ? ", …" : ""}`;
+    return `${own.length} from ${name}${words.every((word) => word === "?") ? "" : ` (${list})`}`;
+  });
   const groups = Map.groupBy(cases, ({ scenario, verdict }) => `${scenario} ${verdict}`);
   const sections = [
     steps.length === 0 ? "" : `Each reply from a dependency is a step. One request has ${replies.join(" and ")}.`,
     table(["SCENARIO", "RESULT", "TEST"], [...rows, ...skipped]),
     ...[...groups.values()].map(finding),
     notes.map((note) => `Note: ${note}`).join("\n"),
-    conclusion(cases),
+    paint(conclusion.tone, conclusion.text),
   ];
   return sections.filter((text) => text !== "").join("\n\n");
 }
 
 function toneOf(verdict: Verdict): Tone {
-  if (isFailure({ verdict })) return "bad";
+  if (isFailure(verdict, { failsOnHeld: false })) return "bad";
   return verdict === "once" ? "good" : "doubtful";
 }
 
@@ -152,14 +170,4 @@ function finding([first, ...others]: readonly DrillCase[]): string {
     advice.page === undefined ? undefined : ["  See", `${advice.page} in the onceward repository`],
   ]);
   return `${paint(toneOf(first.verdict), `${first.scenario}: ${first.verdict.replace("-", " ")}`)}\n${fields}`;
-}
-
-function conclusion(cases: readonly DrillCase[]): string {
-  const failed = cases.filter(isFailure).length;
-  if (failed > 0) return paint("bad", `FAILED: ${failed} of ${cases.length} cases were duplicated, lost or wrong.`);
-  const count = (verdict: Verdict) => cases.filter((one) => one.verdict === verdict).length;
-  const [held, missed] = [count("held"), count("not-reached")];
-  const remarks = [held > 0 ? ` Held: ${held}.` : "", missed > 0 ? ` Not reached: ${missed}.` : ""].join("");
-  const tested = `${cases.length - missed} ${cases.length - missed === 1 ? "case" : "cases"}`;
-  return paint(remarks ? "doubtful" : "good", `PASSED: nothing was duplicated, lost or wrong in ${tested}.${remarks}`);
 }

@@ -1,0 +1,52 @@
+/**
+ * Names a request to a dependency by its command. The first printable text of a request can be an argument or a
+ * password, so a word is read only where a known framing puts the command. Other requests have no name.
+ */
+
+/** Enough for a command behind a statement's name and a comment, bytes. */
+const START_BYTES = 1024;
+
+const SQL = /^(?:[\s(]|\/\*(?:(?!\*\/).)*\*\/|--[^\n]*\n)*([a-z]{2,20})\b/is;
+const REDIS = /^\*\d+\r\n\$\d+\r\n([a-z]{2,30})\r\n/i;
+/** HTTP, SMTP and the like. */
+const TEXT = /^([A-Z]{3,10}) /;
+const MYSQL_QUERY = 0x03;
+const MYSQL_PREPARE = 0x16;
+
+/** Reads the requests of one connection. */
+export class FirstWords {
+  /** By the names of PostgreSQL's prepared statements, which later requests send instead of their text. */
+  readonly #prepared = new Map<string, string | undefined>();
+
+  of(request: Buffer): string | undefined {
+    const start = request.toString("latin1", 0, START_BYTES);
+    const word = mysqlWord(request, start) ?? this.#postgresWord(start) ?? (REDIS.exec(start) ?? TEXT.exec(start))?.[1];
+    return word?.toUpperCase();
+  }
+
+  /** A message is a type, four bytes of length, and strings that end in a zero byte. */
+  #postgresWord(start: string): string | undefined {
+    const [first = "", second = ""] = start.slice(5).split("\0", 2);
+    switch (start.slice(0, 2)) {
+      case "Q\0":
+        return sqlWord(first);
+      case "P\0":
+        return this.#prepared.set(first, sqlWord(second)).get(first);
+      case "B\0":
+        return this.#prepared.get(second);
+      default:
+        return undefined;
+    }
+  }
+}
+
+/** A command is three bytes of length, a zero, a type and the statement. Newer clients put `00 01` before that. */
+function mysqlWord(request: Buffer, start: string): string | undefined {
+  const isCommand = request.length > 5 && request.readUInt32LE(0) === request.length - 4;
+  if (!isCommand || (request[4] !== MYSQL_QUERY && request[4] !== MYSQL_PREPARE)) return undefined;
+  return sqlWord(start.slice(start.startsWith("\0\x01", 5) ? 7 : 5));
+}
+
+function sqlWord(statement: string): string | undefined {
+  return SQL.exec(statement)?.[1];
+}

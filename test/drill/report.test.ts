@@ -1,0 +1,86 @@
+import { describe, expect, it } from "vitest";
+import { conclude } from "../../src/cli/commands/drill/conclusion.ts";
+import { type DrillOptions, readPlan } from "../../src/cli/commands/drill/options.ts";
+import { FirstWords } from "../../src/drill/first-word.ts";
+import type { Verdict } from "../../src/drill/plan.ts";
+
+describe("the last line", () => {
+  const STEP = { dependency: "db", reply: 1, word: "COMMIT", opensConnection: false };
+  const RELAYED = { start: "true", dependency: ["db=127.0.0.1:1"] };
+  const HELD = "Still held: 2 keys, 1 of them after the effect; if the hold expires, a retry may repeat that effect.";
+  const PASSED = "PASSED: nothing was duplicated, lost or wrong in 1 case.";
+
+  it.each<[Partial<DrillOptions>, string[], string]>([
+    [RELAYED, ["once 1"], PASSED],
+    [{}, ["once 1"], `${PASSED} No crash was tested.`],
+    [{ ...RELAYED, only: ["lost-reply"] }, ["once 1"], `${PASSED} No crash was tested.`],
+    [{ start: "true" }, ["once 1"], `${PASSED} The crashes were only timed, so they may have missed a step.`],
+    [RELAYED, ["once 1", "not-reached 1"], `${PASSED} Not reached: 1.`],
+    [RELAYED, ["held 0", "held 1"], `INCONCLUSIVE: no duplicate within 45s in 2 cases. ${HELD}`],
+    [
+      { ...RELAYED, failOnHeld: true },
+      ["held 0", "held 1"],
+      `FAILED (--fail-on-held): no duplicate within 45s in 2 cases. ${HELD}`,
+    ],
+    [
+      RELAYED,
+      ["blocked 0", "held 0", "held 1"],
+      `FAILED: 1 of 3 cases were duplicated, lost, wrong or blocked. ${HELD}`,
+    ],
+  ])("with %j and %j", async (options, outcomes, line) => {
+    const defaults = { request: "POST", count: "true", settle: 45_000, timeout: 1, startTimeout: 1 };
+    const plan = await readPlan("http://127.0.0.1:1/", { ...defaults, ...options });
+    const cases = outcomes.map((outcome) => {
+      const [verdict, effects] = outcome.split(" ") as [Verdict, string];
+      return {
+        scenario: "crash",
+        step: 1,
+        key: "k",
+        effects: Number(effects),
+        verdict,
+        action: "",
+        observed: "",
+      } as const;
+    });
+    expect(conclude(plan, { cases, steps: plan.dependencies.map(() => STEP), notes: [] }).text).toBe(line);
+  });
+});
+
+describe("a step's name", () => {
+  const postgres = (type: string, text: string) => `${type}\0\0\0${String.fromCharCode(text.length + 4)}${text}`;
+  const mysql = (sequence: number, text: string) => `${String.fromCharCode(text.length, 0, 0, sequence)}${text}`;
+  const wordsOf = (...requests: string[]) => {
+    const words = new FirstWords();
+    return requests.map((request) => words.of(Buffer.from(request, "latin1")));
+  };
+
+  it.each([
+    ["COMMIT", postgres("Q", "commit\0")],
+    ["SELECT", postgres("Q", `${"SELECT 'secret'".padEnd(60)}\0`)], // its length is the letter A
+    ["INSERT", postgres("P", "stmtcache_ab\0/* user=secret */ -- name: Pay\n INSERT INTO t VALUES ($1)\0\0\0")],
+    ["UPDATE", mysql(0, "\x03UPDATE t SET a = 'secret'")],
+    ["BEGIN", mysql(0, "\x03\0\x01BEGIN")],
+    ["AUTH", "*2\r\n$4\r\nauth\r\n$6\r\nsecret\r\n"],
+    ["POST", "POST /secret HTTP/1.1\r\n"],
+  ])("is %s", (word, request) => {
+    expect(wordsOf(request)).toEqual([word]);
+  });
+
+  it("is that of the prepared statement that it runs", () => {
+    const [parse, bind] = [postgres("P", "s1\0DELETE FROM t\0\0\0"), postgres("B", "\0s1\0\0\0secret")];
+    expect(wordsOf(bind, parse, bind)).toEqual([undefined, "DELETE", "DELETE"]);
+  });
+
+  it.each([
+    ["a PostgreSQL password", postgres("p", "secret\0")],
+    ["a PostgreSQL login", "\0\0\0\x15\0\x03\0\0user\0secret\0\0"],
+    ["a MySQL password", mysql(3, "secret\0")],
+    ["the parameters of a MySQL statement", mysql(0, "\x17\x01\0\0\0secret")],
+    ["an SMTP password", "c2VjcmV0\r\n"],
+    ["an HTTP body", "secret text"],
+    ["a gRPC message", "\0\0\x0d\0\x01\0\0\0\x03\0\0\0\0\x08\n\x06secret"],
+    ["a TLS record", "\x17\x03\x03\0\x16secretsecretsecretsecr"],
+  ])("is missing for %s", (_, request) => {
+    expect(wordsOf(request)).toEqual([undefined]);
+  });
+});
