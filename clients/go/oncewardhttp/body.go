@@ -65,7 +65,7 @@ func (b *boundedBody) Read(buffer []byte) (int, error) {
 	}
 	b.count += int64(count)
 	// A body over its own limit gets 413, which a client does not retry.
-	if bodyBytes.Add(int64(count)) > b.guard.bodyMemory && b.count <= bodyMax {
+	if count > 0 && bodyBytes.Add(int64(count)) > b.guard.bodyMemory && b.count <= bodyMax {
 		return 0, errBodyMemory
 	}
 	return count, err

@@ -73,7 +73,7 @@ func TestAllRoutesShareOneBodyMemoryLimit(t *testing.T) {
 		handler := guard(t, created)
 		go func() { ended <- respond(handler, keyed(body)).Code }()
 		need(io.WriteString(sender, large))
-		need(io.WriteString(sender, "x")) // Returns once the previous bytes have been counted.
+		need(io.WriteString(sender, "")) // Returns once the previous bytes have been counted.
 		stalled = append(stalled, sender)
 	}
 	handler := guard(t, created)
