@@ -51,6 +51,8 @@ const PROGRAM: Step = {
 
 const TYPES: Step = { name: "types of the messages, generated", command: "node", args: ["scripts/generate-types.ts"] };
 
+const RELEASED: Step = { name: "earlier releases, unpacked", command: "node", args: ["test/contract/tree.ts"] };
+
 const STATIC: readonly Step[] = [
   {
     name: "format and lint",
@@ -142,7 +144,7 @@ function allHold(steps: readonly Step[]): boolean {
 
 function prepare(steps: readonly Step[]): boolean {
   process.env.TESTED_PROGRAM = join(PROGRAM_FOLDER, "onceward.mjs");
-  return allHold([TYPES, ...steps, PROGRAM]);
+  return allHold([TYPES, ...steps, RELEASED, PROGRAM]);
 }
 
 function test(tier: Omit<TestRun, "filters"> & Partial<TestRun>): void {

@@ -46,7 +46,6 @@ afterAll(async () => {
   await cluster.stop();
   await redis.remove();
   await killAll();
-  released?.remove();
 });
 
 function commands(name: string): string {

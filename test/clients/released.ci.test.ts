@@ -43,7 +43,6 @@ const REPLAYED = { returns: "receipt", effect_runs: 0 };
 
 for (const release of RELEASES) {
   const tree = treeOf(release);
-  closing.push(() => tree?.remove());
 
   describe.skipIf(tree === undefined)(`beside ${release.version} out of git's history`, () => {
     let address: string;

@@ -1,5 +1,5 @@
 /** After a rollback, a release replays the records that were erased. */
-import { afterAll, describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { address, beginCommand, completeCommand, result } from "../support/commands.ts";
 import { openEmbedded } from "../support/embedded-harness.ts";
@@ -27,7 +27,6 @@ async function expectReplay({ client, stop }: Serving): Promise<void> {
 
 for (const release of RELEASES) {
   const tree = treeOf(release);
-  afterAll(() => tree?.remove());
 
   describe.skipIf(tree === undefined)(`${release.version} from git's history replays an erased record`, () => {
     it("from a directory", async () => {

@@ -14,17 +14,13 @@ const MODULE = join(ROOT, "test/clients/go");
 for (const release of HAS_GO ? RELEASES : []) {
   const tree = treeOf(release);
   const client = join(tree?.path ?? ROOT, "clients/go");
-  if (!existsSync(client)) {
-    tree?.remove();
-    continue;
-  }
+  if (!existsSync(client)) continue;
 
   const folder = freshFolder();
   const file = (name: string) => join(folder.path, name);
   afterAll(async () => {
     await killAll();
     folder.remove();
-    tree?.remove();
   });
 
   describe.skipIf(tree === undefined)(`the Go client since ${release.version}`, { timeout: GO_MS_MAX }, () => {

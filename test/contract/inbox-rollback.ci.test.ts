@@ -1,5 +1,5 @@
 /** After a rollback, a release serves a store that has inbox data and leaves that data for the next upgrade. */
-import { afterAll, describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { openEmbeddedInbox } from "../support/inbox-harness.ts";
 import { bodyOf, TestQueue } from "../support/inbox-queue.ts";
 import { main, redisLab } from "../support/redis-lab.ts";
@@ -30,7 +30,6 @@ async function expectIntact(queue: TestQueue): Promise<void> {
 // Later releases deliver those events: see shop.cases.ts.
 for (const release of RELEASES.filter(({ format }) => format === 1)) {
   const tree = treeOf(release);
-  afterAll(() => tree?.remove());
 
   describe.skipIf(tree === undefined)(`${release.version} from git's history`, () => {
     it("serves a directory with an inbox", async () => {

@@ -27,7 +27,6 @@ for (const release of RELEASES) {
   const sources = tree?.path ?? "";
   const folder = freshFolder();
   afterAll(() => {
-    tree?.remove();
     folder.remove();
   });
   if (tree !== undefined && !existsSync(join(sources, "clients/java"))) continue; // released without a Java client

@@ -15,7 +15,6 @@ afterAll(async () => {
 
 for (const release of RELEASES) {
   const tree = treeOf(release);
-  afterAll(() => tree?.remove());
   const released = join(tree?.path ?? "", "clients/python/src");
   if (tree !== undefined && !existsSync(released)) continue;
 

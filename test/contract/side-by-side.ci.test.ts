@@ -29,7 +29,6 @@ async function cut({ socket }: RedisServer): Promise<void> {
 
 for (const release of RELEASES) {
   const tree = treeOf(release);
-  closing.push(() => tree?.remove());
   const folder = tree?.path ?? ROOT;
   const released: typeof import("../support/lease-lab.ts") = await import(
     pathToFileURL(join(folder, "test/support/lease-lab.ts")).href

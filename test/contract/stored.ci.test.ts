@@ -31,7 +31,6 @@ async function open(name: PlaceName): Promise<Place> {
 for (const release of RELEASES) {
   const { version, folder, format, stored } = release;
   const tree = treeOf(release);
-  closing.push(() => tree?.remove());
   // The releases before format 2 also had no Cluster, inbox, audit log or backup.
   const isEarly = format === 1;
   const hasSupport = !version.startsWith("0.1.");

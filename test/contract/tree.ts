@@ -1,37 +1,57 @@
-import { spawnSync } from "node:child_process";
-import { symlinkSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { freshFolder } from "../support/sidecar.ts";
-import type { Release } from "./releases.ts";
+import { RELEASES, type Release } from "./releases.ts";
 
 /** Today's tree. */
 export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 /** What a build needs to serve a store from its sources, and its charts. */
 const PARTS = ["src", "proto", "test", "clients", "examples", "scripts", "charts", "package.json", "tsconfig.json"];
-/** Longest to take them out of the history, on a busy machine, ms. */
-const UNPACK_MS_MAX = 60_000;
+/** Git ignores this folder. The trees keep their paths, so Node's and Go's compile caches work for them. */
+const TREES = join(ROOT, ".released");
 
-interface Tree {
-  readonly path: string;
-  remove(): void;
+/** The commit's full hash. Undefined if the checkout has no history, or not that part of it. */
+function findCommit(commit: string): string | undefined {
+  if (!existsSync(join(ROOT, ".git"))) return undefined;
+  const args = ["rev-parse", "--quiet", "--verify", `${commit}^{commit}`];
+  const { status, stdout, stderr, error } = spawnSync("git", args, { cwd: ROOT, encoding: "utf8" });
+  if (status !== 0 && status !== 1) throw new Error(`git cannot look up ${commit}: ${error?.message ?? stderr}`);
+  return status === 0 ? stdout.trim() : undefined;
+}
+
+function unpack(hash: string, path: string): void {
+  mkdirSync(TREES, { recursive: true });
+  const fresh = mkdtempSync(`${path}-`);
+  try {
+    const archive = join(fresh, "released.tar");
+    execFileSync("git", ["archive", "-o", archive, hash, ...PARTS], { cwd: ROOT });
+    execFileSync("tar", ["-xf", archive, "-C", fresh]);
+    rmSync(archive);
+    symlinkSync("../../node_modules", join(fresh, "node_modules"));
+    renameSync(fresh, path);
+  } catch (error) {
+    // Another process may have been faster.
+    if (!existsSync(path)) throw error;
+  } finally {
+    rmSync(fresh, { recursive: true, force: true });
+  }
 }
 
 /**
- * The sources of a release, to be run with today's dependencies: out of git's history, or else those in the folder that
- * `ONCEWARD_RELEASED` names. Undefined where the history is not there, as in a shallow clone.
+ * The sources of a release, to be run with today's dependencies: from git's history, or from the folder that
+ * `ONCEWARD_RELEASED` names. All tests share them, so do not change them. Undefined only where the commit is missing,
+ * as in a shallow clone; any other failure throws.
  */
-export function treeOf({ commit }: Pick<Release, "commit">): Tree | undefined {
+export function treeOf({ commit }: Pick<Release, "commit">): { readonly path: string } | undefined {
   const given = process.env.ONCEWARD_RELEASED;
-  if (given !== undefined) return { path: given, remove: () => {} };
-  const folder = freshFolder();
-  const archive = join(folder.path, "released.tar");
-  const does = (command: string, ...args: string[]) =>
-    spawnSync(command, args, { cwd: ROOT, stdio: "ignore", timeout: UNPACK_MS_MAX }).status === 0;
-  if (does("git", "archive", "-o", archive, commit, ...PARTS) && does("tar", "-xf", archive, "-C", folder.path)) {
-    symlinkSync(join(ROOT, "node_modules"), join(folder.path, "node_modules"));
-    return folder;
-  }
-  folder.remove();
-  return undefined;
+  if (given !== undefined) return { path: given };
+  const hash = findCommit(commit);
+  if (hash === undefined) return undefined;
+  const path = join(TREES, hash);
+  if (!existsSync(path)) unpack(hash, path);
+  return { path };
 }
+
+// scripts/verify.ts runs this file before the tests start.
+if (import.meta.main) for (const release of RELEASES) treeOf(release);

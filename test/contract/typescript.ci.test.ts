@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { idempotencyKey } from "../../clients/typescript/src/express.ts";
 import { type OnceAttempt, type Onceward, SCHEMA } from "../../clients/typescript/src/index.ts";
 import { openLab } from "../clients/typescript/lab.ts";
@@ -22,9 +22,6 @@ const TREES = RELEASES.filter(({ commit }) => !commit.startsWith("76dcc1c")).map
   ...one,
   tree: treeOf(one),
 }));
-afterAll(() => {
-  for (const { tree } of TREES) tree?.remove();
-});
 
 const SOURCE = "clients/typescript/src";
 const never = () => expect.unreachable();

@@ -1,6 +1,6 @@
 /** The whole life of an upgrade, with sidecar processes of each release and of the current code. */
 import { join } from "node:path";
-import { afterAll, afterEach, describe, expect, it, onTestFinished } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished } from "vitest";
 import { LATEST_FORMAT } from "../../src/domain/store-format.ts";
 import { onceward } from "../cli/process.ts";
 import { openClient } from "../support/grpc.ts";
@@ -56,7 +56,6 @@ async function failedStart(tree: string, settings: Readonly<Record<string, strin
 
 for (const release of RELEASES) {
   const tree = treeOf(release);
-  afterAll(() => tree?.remove());
   const released = tree?.path ?? ROOT;
 
   describe.skipIf(tree === undefined)(`${release.version} from git's history`, () => {

@@ -83,7 +83,7 @@ export function describeSqsCases(context: () => { sqs: Sqs; onceward: Onceward }
         expect([await consumer.drain(), reasons]).toEqual([[], ["FAILED", "FAILED"]]);
       };
       const key = ({ Body = "" }: Message) => (Body === "a" ? Body : JSON.parse(Body).Message);
-      await Promise.all([check({}), check({ key })]).finally(tree.remove);
+      await Promise.all([check({}), check({ key })]);
     });
   });
 

@@ -15,7 +15,6 @@ const folder = freshFolder();
 afterAll(async () => {
   await killAll();
   folder.remove();
-  tree?.remove();
 });
 
 const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });

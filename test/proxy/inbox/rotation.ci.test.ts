@@ -5,7 +5,7 @@ import { verify as verifyGitHub } from "@octokit/webhooks-methods";
 import { isValidSlackRequest } from "@slack/bolt";
 import { Webhook } from "standardwebhooks";
 import Stripe from "stripe";
-import { afterAll, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import { RELEASES } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { startProcess } from "../../support/sidecar.ts";
@@ -81,7 +81,6 @@ const expectAccepted = (accepted: string[], expected: string[]) =>
 
 const release = RELEASES.find(({ commit }) => commit.startsWith("295178a"));
 const tree = release && treeOf(release);
-afterAll(() => tree?.remove());
 
 onBothStores("rotating a secret", (store) => {
   it("delivers the waiting events of every scheme with the new secret", async (context) => {

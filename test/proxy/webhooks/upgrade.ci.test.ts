@@ -1,5 +1,5 @@
 /** Events that a released sidecar recorded, redelivered to this build on the same store. */
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { RELEASES } from "../../contract/releases.ts";
 import { treeOf } from "../../contract/tree.ts";
 import { RedisServer } from "../../support/redis-server.ts";
@@ -11,7 +11,6 @@ import { DEEP, FORM, fromGitHub, fromStandard, fromStripe, gitHubTarget, issueAt
 
 const release = RELEASES.find(({ commit }) => commit.startsWith("b3cb2b8"));
 const tree = release && treeOf(release);
-afterAll(() => tree?.remove());
 
 const ORDERED = { scheme: "stripe", stream: "json:/order", sequence: "json:/n", wait: "0s" };
 const ISSUES = { scheme: "github", stream: "json:/issue/id", sequence: "json:/issue/updated_at" };
@@ -103,7 +102,6 @@ it("deduplicates the hmac events that 0.2.0 recorded without their type", async 
   skip(source === undefined, "needs the git history");
   const folder = freshFolder();
   onTestFinished(() => {
-    source?.remove();
     folder.remove();
   });
   const entry = { scheme: "hmac", ...HMAC_SENDER };

@@ -1,6 +1,7 @@
 /** Java's runInTx, and a group that moves between it, single records, Python and the last release. */
 import { expect, it } from "vitest";
 import { treeOf } from "../../contract/tree.ts";
+import { freshFolder } from "../../support/sidecar.ts";
 import { trace } from "../../support/traced.ts";
 import { eventually, kill, type Program } from "../lab.ts";
 import type { Broker, Outgoing } from "./broker.ts";
@@ -44,8 +45,10 @@ export function batchCases(context: Context): void {
 }
 
 export function switchingCase(brokerOf: () => Broker): void {
-  it("repeats no effect between 0.1.0, Java and Python, in batches or not", async ({ skip }) => {
+  it("repeats no effect between 0.1.0, Java and Python, in batches or not", async ({ skip, onTestFinished }) => {
     const tree = treeOf({ commit: "295178a" }) ?? skip("the clone has no history");
+    const classes = freshFolder();
+    onTestFinished(classes.remove);
     const broker = brokerOf();
     const { lane, rows, startWith, topicOf, stop } = await setUp(broker, "switching", await JAVA_BATCHED());
     const expected: string[] = [];
@@ -70,7 +73,7 @@ export function switchingCase(brokerOf: () => Broker): void {
     };
     try {
       const failing = { value: body("fatal"), headers: { "Idempotency-Key": "failing" } };
-      await consume("released", await releasedJava(tree.path), failing);
+      await consume("released", await releasedJava(tree.path, classes.path), failing);
       const [released = {}] = await broker.read(topicOf("dead"));
       await consume("batched", await JAVA_BATCHED(), released);
       await consume("python-batched", await PYTHON_BATCHED());
@@ -87,7 +90,6 @@ export function switchingCase(brokerOf: () => Broker): void {
       }
     } finally {
       await stop();
-      tree.remove();
     }
   });
 }

@@ -40,14 +40,14 @@ export async function PYTHON_BATCHED(): Promise<Program> {
   return { ...(await ADAPTERS.python()), env: { ...CLIENT, BATCHED: "1" } };
 }
 
-/** Compiles the Java client and `PlainConsumers` of a release's tree, in that tree. */
-export async function releasedJava(tree: string): Promise<Program> {
+/** Compiles the Java client and `PlainConsumers` of a release's tree into the folder `classes`. */
+export async function releasedJava(tree: string, classes: string): Promise<Program> {
   await buildJava();
   const folders = ["clients/java/onceward-client/src/main/java", "test/queues/kafka/java/src/main/java"];
   const jars = globSync(join(import.meta.dirname, "java/target/lib/*.jar")).filter(
     (jar) => !/onceward-client/.test(jar),
   );
-  const [classes, name] = [join(tree, "classes"), "io.github.onceward.test.kafka.PlainConsumers"];
+  const name = "io.github.onceward.test.kafka.PlainConsumers";
   const source = `${folders[1]}/${name.replaceAll(".", "/")}.java`;
   const options = ["-proc:none", "-cp", jars.join(":"), "-sourcepath", folders.join(":"), "-d", classes];
   await executeIn(tree, {}, "java", ...QUICK_JVM, "com.sun.tools.javac.Main", ...options, source);

@@ -40,7 +40,6 @@ export function pythonCases(brokerOf: () => Broker): void {
       ];
       expect(await execute({ cwd: import.meta.dirname, env }, python, ...args)).toMatch(/^\d+ passed/m);
     } finally {
-      tree?.remove();
       await lab.stop();
     }
   });

@@ -51,7 +51,7 @@ export async function openSite(options: SiteOptions, cleanup: AsyncDisposableSta
   const directory = join(folder, "operator");
   const file = (name: string) => join(directory, name);
   writeFiles(directory);
-  const bins = { released: releasedBin(folder, cleanup), current: dirname(installed.onceward) };
+  const bins = { released: releasedBin(folder), current: dirname(installed.onceward) };
   const [ledger, stores] = [await openLedger(cleanup), await startStores(cleanup)];
   const members: Member[] = [];
   cleanup.defer(async () => void (await Promise.all(members.map((member) => member.kill()))));
@@ -165,10 +165,9 @@ targets:
 }
 
 /** Returns a folder whose `onceward` runs the release from git's history. */
-function releasedBin(folder: string, cleanup: AsyncDisposableStack): string {
+function releasedBin(folder: string): string {
   const tree = treeOf({ commit: RELEASED_COMMIT });
   if (tree === undefined) throw new Error(`commit ${RELEASED_COMMIT} is missing: run git fetch --unshallow`);
-  cleanup.defer(tree.remove);
   const bin = join(folder, "released");
   const command = `NODE_COMPILE_CACHE='${bin}/cache' exec '${process.execPath}' '${tree.path}/src/main.ts' "$@"`;
   mkdirSync(bin);
