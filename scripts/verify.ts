@@ -53,6 +53,8 @@ const TYPES: Step = { name: "types of the messages, generated", command: "node",
 
 const RELEASED: Step = { name: "earlier releases, unpacked", command: "node", args: ["test/contract/tree.ts"] };
 
+const JAVA: Step = { name: "Java, built", command: "node", args: ["test/clients/java/java.ts"] };
+
 const STATIC: readonly Step[] = [
   {
     name: "format and lint",
@@ -147,6 +149,11 @@ function prepare(steps: readonly Step[]): boolean {
   return allHold([TYPES, ...steps, RELEASED, PROGRAM]);
 }
 
+/** If this fails, each Java test tries again and fails with the reason. */
+function buildJava(): void {
+  if (allHold([JAVA])) process.env.TESTED_JAVA = "built";
+}
+
 function test(tier: Omit<TestRun, "filters"> & Partial<TestRun>): void {
   runs.push(runTests({ filters, ...tier }));
 }
@@ -193,6 +200,7 @@ async function verifyAll(): Promise<void> {
   if (!prepare(EVERYTHING)) return;
   test(USUAL);
   allHold(STATIC);
+  buildJava();
   test(CI);
   await testOnOldestNode();
   failOnSkips();
@@ -200,6 +208,7 @@ async function verifyAll(): Promise<void> {
 
 function verifyLong(): void {
   if (!prepare(LANGUAGES_AND_SERVERS)) return;
+  buildJava();
   test(LONG);
   failOnSkips();
 }

@@ -20,28 +20,29 @@ text/plain released [*]
 const libraries = () => globSync(join(TARGET, "lib/*.jar")).filter((jar) => !/onceward-(client|servlet)-/.test(jar));
 const currentJars = () => globSync(join(ROOT, MODULES, "target/*.jar"));
 
-let built: Promise<void> | undefined;
+const tools = freshFolder();
+beforeAll(async () => {
+  if (!HAS_JAVA) return;
+  await build();
+  const pom = join(import.meta.dirname, "java/pom.xml");
+  await maven({}, "--file", pom, COPY_DEPENDENCIES, `-DoutputDirectory=${tools.path}`);
+}, JAVA_MS_MAX);
+afterAll(tools.remove);
 
 for (const release of RELEASES) {
   const tree = treeOf(release);
   const sources = tree?.path ?? "";
   const folder = freshFolder();
-  afterAll(() => {
-    folder.remove();
-  });
+  afterAll(folder.remove);
   if (tree !== undefined && !existsSync(join(sources, "clients/java"))) continue; // released without a Java client
   const skip = !HAS_JAVA || tree === undefined;
   const java = (env: Record<string, string>, ...args: string[]) =>
     execute(folder.path, env, "java", ...QUICK_JVM, ...args);
-  const optionalJars = join(folder.path, "japicmp/{spring,opentelemetry,kafka,micrometer,jsr305}-*.jar");
+  const optionalJars = join(tools.path, "{spring,opentelemetry,kafka,micrometer,jsr305}-*.jar");
   const classPath = () => [...libraries(), ...globSync(optionalJars)].join(":");
 
   describe(`the Java client of ${release.version}`, { skip, timeout: JAVA_MS_MAX }, () => {
     beforeAll(async () => {
-      built ??= build();
-      await built;
-      const pom = join(import.meta.dirname, "java/pom.xml");
-      await maven({}, "--file", pom, COPY_DEPENDENCIES, `-DoutputDirectory=${folder.path}/japicmp`);
       const files = globSync(join(sources, MODULES, "src/**/*.java"));
       await java({}, "com.sun.tools.javac.Main", "--release", "17", "-cp", classPath(), "-d", "classes", ...files);
       await execute(folder.path, {}, "jar", "cf", "released.jar", "-C", "classes", ".");
@@ -52,7 +53,7 @@ for (const release of RELEASES) {
         const jars = ["--old", "released.jar", "--new", currentJars().join(";")];
         const checks = ["--error-on-binary-incompatibility", "--error-on-source-incompatibility"];
         const paths = ["--old-classpath", classPath(), "--new-classpath", classPath()];
-        const report = await java({}, "-cp", "japicmp/*", "japicmp.JApiCmp", ...jars, ...checks, ...paths);
+        const report = await java({}, "-cp", `${tools.path}/*`, "japicmp.JApiCmp", ...jars, ...checks, ...paths);
         expect(report).toContain("io.github.onceward.servlet.IdempotencyKeyFilter");
         expect(report).not.toContain("REMOVED");
       });

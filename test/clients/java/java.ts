@@ -9,7 +9,7 @@ import type { Drive } from "../../../clients/conformance/src/play.ts";
 export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 /** What a build makes, and tests leave. */
 export const TARGET = join(ROOT, "test/clients/java/target");
-/** One build at a time, whichever test comes first. */
+/** In a direct `vitest run`, each file builds for itself, one at a time. */
 const LOCK = join(ROOT, "clients/java/pom.xml");
 
 /** Longest a build may take, ms: it may have to fetch and compile everything on a machine that is busy. */
@@ -41,23 +41,23 @@ export function execute(
   });
 }
 
-/** Runs Maven on all modules. */
+const MODULES = join(ROOT, "clients/java");
+const MAVEN = { MAVEN_OPTS: QUICK_JVM.join(" ") };
+const QUIET = ["--batch-mode", "--quiet"];
+
+/** Runs Maven on all modules. It must not change what {@link build} has made, because other tests are using that. */
 export function maven(env: Readonly<Record<string, string>>, ...args: readonly string[]): Promise<string> {
-  return execute(
-    join(ROOT, "clients/java"),
-    { MAVEN_OPTS: QUICK_JVM.join(" "), ...env },
-    "flock",
-    LOCK,
-    "mvn",
-    "--batch-mode",
-    "--quiet",
-    ...args,
-  );
+  return execute(MODULES, { ...MAVEN, ...env }, "mvn", ...QUIET, ...args);
 }
 
-/** Builds the client and the programs that test it. */
-export async function build(): Promise<void> {
-  await maven({}, "package");
+/**
+ * Builds the client and the programs that test it, with the modules of these profiles. Does nothing under
+ * scripts/verify.ts, which builds everything before the tests start.
+ */
+export async function build(...profiles: readonly ("spring" | "kafka")[]): Promise<void> {
+  if (process.env.TESTED_JAVA === "built") return;
+  const options = [...QUIET, "-Dmaven.test.skip", ...profiles.map((name) => `-P${name}`)];
+  await execute(MODULES, MAVEN, "flock", LOCK, "mvn", ...options, "package");
 }
 
 /** All Java runtimes of the machine, the one that is used otherwise first. */
@@ -95,3 +95,5 @@ export function startDriver(java: string): { readonly drive: Drive; readonly chi
     },
   };
 }
+
+if (import.meta.main) await build("spring", "kafka");

@@ -1,12 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { startInbox } from "./inbox.ts";
-import { HAS_JAVA, JAVA_MS_MAX, maven } from "./java.ts";
+import { build, HAS_JAVA, JAVA_MS_MAX, maven } from "./java.ts";
 import { startSecuredSidecars } from "./secured.ts";
 import { startServers } from "./servers.ts";
 
 let servers: readonly { readonly env: Record<string, string>; stop(): Promise<void> }[] = [];
 beforeAll(async () => {
-  if (HAS_JAVA) servers = await Promise.all([startSecuredSidecars(), startInbox(), startServers()]);
+  if (!HAS_JAVA) return;
+  await build("spring", "kafka");
+  servers = await Promise.all([startSecuredSidecars(), startInbox(), startServers()]);
 }, JAVA_MS_MAX);
 afterAll(async () => {
   for (const server of servers) await server.stop();
@@ -15,7 +17,8 @@ afterAll(async () => {
 describe.skipIf(!HAS_JAVA)("Java's client beside a sidecar (skipped where a JDK or Maven is not installed)", () => {
   it("passes its tests, and javac and the format have nothing to find", { timeout: JAVA_MS_MAX }, async () => {
     const env = Object.assign({}, ...servers.map((server) => server.env));
-    const printed = await maven(env, "verify", "-Pspring", "-DskipTests=false");
+    const onlyTests = ["-Dmaven.main.skip", "-Dmaven.resources.skip", "-DskipTests=false"];
+    const printed = await maven(env, "test", "spotless:check", "-Pspring,kafka", ...onlyTests);
     expect(printed).not.toContain("WARNING");
   });
 });

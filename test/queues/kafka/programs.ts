@@ -3,7 +3,7 @@ import { globSync } from "node:fs";
 import { join } from "node:path";
 import { CACHE } from "../../../scripts/support/cache.ts";
 import { execute } from "../../clients/go/go.ts";
-import { execute as executeIn, maven, QUICK_JVM, ROOT } from "../../clients/java/java.ts";
+import { build, execute as executeIn, QUICK_JVM, ROOT } from "../../clients/java/java.ts";
 import { CLIENT, pythonWithTools } from "../../clients/python/python.ts";
 import type { Program } from "../lab.ts";
 
@@ -14,7 +14,7 @@ export const JAVA_CLASS_PATH = ["classes", "lib/*"]
 let built: Promise<unknown> | undefined;
 
 export function buildJava(): Promise<unknown> {
-  built ??= maven({}, "verify", "-Pkafka", "--projects", ":onceward-kafka-tests", "--also-make");
+  built ??= build("kafka");
   return built;
 }
 

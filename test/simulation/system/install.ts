@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "nod
 import { join } from "node:path";
 import { ROOT } from "../../../scripts/support/run.ts";
 import { execute } from "../../clients/go/go.ts";
-import { maven, QUICK_JVM, TARGET } from "../../clients/java/java.ts";
+import { build, QUICK_JVM, TARGET } from "../../clients/java/java.ts";
 import { pythonWithTools } from "../../clients/python/python.ts";
 import { cloneTo } from "../../package/checkout.ts";
 import { OWN_NODE, succeed } from "../../package/stranger.ts";
@@ -54,7 +54,7 @@ async function buildGo(project: string): Promise<Program> {
 }
 
 async function buildJava(project: string): Promise<Program> {
-  await maven({}, "package", "--projects", ":onceward-tests", "--also-make");
+  await build();
   for (const name of ["classes", "lib"]) cpSync(join(TARGET, name), join(project, name), { recursive: true });
   const classPath = ["classes", "lib/*"].map((name) => join(project, name)).join(":");
   return { command: ["java", ...QUICK_JVM, "-Xmx192m", "-cp", classPath, "io.github.onceward.test.LedgerWorker"] };
