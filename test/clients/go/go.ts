@@ -27,7 +27,8 @@ export function execute({ folder, env }: Place, file: string, ...args: readonly 
   const path = [TOOLS, process.env.PATH ?? ""].join(delimiter);
   const options = {
     cwd: join(folder.startsWith("/") ? "" : ROOT, folder),
-    env: { ...process.env, GOWORK: "off", ...env, PATH: path },
+    // With -trimpath, every checkout and every module cache share the same compiled packages.
+    env: { ...process.env, GOWORK: "off", GOFLAGS: "-trimpath", ...env, PATH: path },
     timeout: GO_MS_MAX,
     maxBuffer: OUTPUT_BYTES_MAX,
   };

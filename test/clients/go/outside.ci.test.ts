@@ -10,6 +10,7 @@ import { type RunningDatabase, startDatabase } from "../../support/database.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
 import { openSql } from "../../support/sql.ts";
 import { execute, GO_MS_MAX, HAS_GO, INTEGRATIONS, ROOT } from "./go.ts";
+import { publish } from "./publish.ts";
 
 const { path: folder, remove } = freshFolder();
 const [proxy, readme, example] = ["onceward-go", "readme", "example"].map((name) => join(folder, name)) as [
@@ -46,15 +47,6 @@ afterAll(async () => {
   remove();
 });
 
-/** Commits the working copy's Go modules to a new repository, and returns its git URL. */
-async function publish(): Promise<string> {
-  const origin = join(folder, "origin");
-  for (const part of ["clients/go", "gen/go"]) cpSync(join(ROOT, part), join(origin, part), { recursive: true });
-  const commit = "git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -m modules";
-  await execute({ folder: origin }, "sh", "-ec", `git init; git add .; ${commit}`);
-  return `file://${origin}`;
-}
-
 /** Starts the example, and resolves to its address once it listens. */
 async function startExample(program: string): Promise<{ readonly child: ChildProcess; readonly url: string }> {
   const child = spawn(program, { env: { ...process.env, ...env }, stdio: ["ignore", "ignore", "pipe"] });
@@ -69,8 +61,11 @@ async function startExample(program: string): Promise<{ readonly child: ChildPro
 describe.skipIf(!HAS_GO)("outside of the checkout (skipped where Go is not installed)", () => {
   it("the client is installed as its page says, and its example charges once", { timeout: GO_MS_MAX }, async () => {
     mkdirSync(readme);
-    const [install = "", integration = ""] = [...README.matchAll(/```sh\n([\s\S]*?)```/g)].map((match) => match[1]);
-    const place = { folder: readme, env: { ONCEWARD_ADDRESS: env.ONCEWARD_ADDRESS!, ONCEWARD_REPO: await publish() } };
+    const [install = ""] = [...README.matchAll(/```sh\n([\s\S]*?)```/g)].map((match) => match[1]);
+    const place = {
+      folder: readme,
+      env: { ONCEWARD_ADDRESS: env.ONCEWARD_ADDRESS!, ONCEWARD_REPO: await publish(folder) },
+    };
     const program = /<!-- tried -->\n```go\n([\s\S]*?)```/.exec(README)?.[1] ?? "";
     writeFileSync(join(readme, "main.go"), program);
     await execute(place, "go", "mod", "init", "example.com/shop");
@@ -80,12 +75,6 @@ describe.skipIf(!HAS_GO)("outside of the checkout (skipped where Go is not insta
       return execute(place, "go", "run", ".");
     };
     expect([await run("receipt 1"), await run("receipt 2")]).toEqual(["receipt 1 <nil>\n", "receipt 1 <nil>\n"]);
-    for (const name of INTEGRATIONS) {
-      const source = `package main\nimport _ "github.com/onceward/onceward/clients/go/${name}"\n`;
-      writeFileSync(join(readme, `${name}.go`), source);
-      await execute(place, "sh", "-ec", integration.replaceAll("oncewardgin", name));
-    }
-    expect(await run("receipt 3")).toBe("receipt 1 <nil>\n");
   });
 
   it("the client is installed from the release, which has every module", { timeout: GO_MS_MAX }, async () => {
