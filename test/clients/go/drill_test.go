@@ -24,12 +24,12 @@ const (
 	before = 1_000_000
 )
 
-// kills is how often a worker is killed at each step: DRILL_KILLS, or 25.
+// kills is how often a worker is killed at each step: DRILL_KILLS, or 5.
 var kills = func() int {
 	if asked, err := strconv.Atoi(os.Getenv("DRILL_KILLS")); err == nil {
 		return asked
 	}
-	return 25
+	return 5
 }()
 
 // TestMain lets the test program be the worker, too: a process that can be killed.

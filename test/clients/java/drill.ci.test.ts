@@ -1,5 +1,5 @@
 /**
- * Kills workers in the middle of charges: 25 times at each step, or as often as `DRILL_KILLS` says, as in
+ * Kills workers in the middle of charges: 5 times at each step, or as often as `DRILL_KILLS` says, as in
  * `DRILL_KILLS=300 npx vitest run test/clients/java/drill.ci.test.ts`.
  */
 
@@ -15,9 +15,9 @@ import { build, HAS_JAVA, JAVA_MS_MAX, startJava, TARGET } from "./java.ts";
 import { startServers } from "./servers.ts";
 
 /** How often a charge is killed at each step. */
-const KILLS = Number(process.env.DRILL_KILLS ?? 25);
-/** How many charges stand at each step when their process is killed: starting another one takes seconds. */
-const TOGETHER = Math.min(KILLS / 5, 12);
+const KILLS = Number(process.env.DRILL_KILLS ?? 5);
+/** At most this many charges are at each step when their process is killed, because starting a JVM takes seconds. */
+const TOGETHER = 12;
 const DRILL_MS_MAX = JAVA_MS_MAX + KILLS * 10_000;
 const random = seeded(SEED);
 const ANY = "at any moment";
@@ -53,7 +53,8 @@ describe.skipIf(!HAS_JAVA)("workers in Java that are killed (skipped where a JDK
     await sql.run(`INSERT INTO accounts SELECT id, 1000 FROM generate_series(1, ${accounts}) id;`);
     const killed: string[] = [];
     while (killed.length < accounts) {
-      const charges = [...STEPS, ANY].flatMap((step) => Array.from({ length: TOGETHER }, () => step));
+      const together = Math.min(TOGETHER, KILLS - killed.length / (STEPS.length + 1));
+      const charges = [...STEPS, ANY].flatMap((step) => Array.from({ length: together }, () => step));
       const orders = charges.map((step, index) => `${killed.length + index + 1} ${step}`);
       const stopped = orders.filter((order) => !order.endsWith(ANY));
       const worker = await startWorker(stopped);

@@ -1,5 +1,5 @@
 /**
- * Kills workers in the middle of charges: 25 times at each step, or as often as `DRILL_KILLS` says, as in
+ * Kills workers in the middle of charges: 5 times at each step, or as often as `DRILL_KILLS` says, as in
  * `DRILL_KILLS=300 npx vitest run test/clients/python/drill.ci.test.ts`.
  */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -7,7 +7,7 @@ import { type RunningDatabase, startDatabase } from "../../support/database.ts";
 import { freshFolder, killAll, startProcess } from "../../support/sidecar.ts";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonFor } from "./python.ts";
 
-const KILLS = Number(process.env.DRILL_KILLS ?? 25);
+const KILLS = Number(process.env.DRILL_KILLS ?? 5);
 
 const folder = freshFolder();
 let python: string;

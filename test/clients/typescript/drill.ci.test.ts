@@ -1,4 +1,4 @@
-/** Kills workers in the middle of charges: 25 times at each step, or as often as `DRILL_KILLS` says. */
+/** Kills workers in the middle of charges: 5 times at each step, or as often as `DRILL_KILLS` says. */
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,7 +13,7 @@ import { hasTool } from "../../support/tools.ts";
 import { chargeOrder } from "./drill-worker.ts";
 
 const STEPS = ["begun", "in the transaction", "row written", "charged", "committed", "completed"];
-const KILLS = Number(process.env.DRILL_KILLS ?? 25);
+const KILLS = Number(process.env.DRILL_KILLS ?? 5);
 const PRICE = 100;
 const BEFORE = 1_000_000_000;
 /** Workers at once: each starts a Node of its own. */

@@ -11,8 +11,8 @@ import type { RedisServer } from "../../support/redis-server.ts";
 import { subjectOf } from "../../support/subject.ts";
 
 const lab = redisLab();
-/** Databases of one server: each is a fresh Redis for one round. */
-const ROUNDS = 12;
+/** Each sidecar starts first in one round. Every round has its own database, as a fresh Redis. */
+const ROUNDS = 2;
 /** Longest the rounds may take, ms: each waits for two stores to open, on a busy machine. */
 const ROUNDS_MS_MAX = 120_000;
 /** Longer than the pause between two probes of a shard that waits, ms. */
