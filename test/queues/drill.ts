@@ -14,8 +14,6 @@ const SLOW_SECONDS = 8;
 /** Must exceed the time in which the broker redelivers after a kill, so that the new consumer meets IN_PROGRESS. */
 const LEASE = "6s";
 export const DRILL_MS_MAX = 480_000;
-/** `npm run test:kills` runs every adapter and recipe; the ordinary test run has one per broker. */
-export const IS_FULL_DRILL = process.env.DRILL_KILLS !== undefined;
 
 export interface DrillMessage {
   /** Send it as the header or attribute `idempotency-key`. */

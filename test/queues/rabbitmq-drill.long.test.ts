@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DRILL_MS_MAX, IS_FULL_DRILL, PASSED, runKillDrill } from "./drill.ts";
+import { DRILL_MS_MAX, PASSED, runKillDrill } from "./drill.ts";
 import { PROGRAMS } from "./programs.ts";
 import { type Rabbitmq, startRabbitmq } from "./rabbitmq-server.ts";
 
@@ -15,7 +15,7 @@ const DRILLS = [
 ] as const;
 
 describe("the kill drill on RabbitMQ", { timeout: DRILL_MS_MAX }, () => {
-  it.each(IS_FULL_DRILL ? DRILLS : DRILLS.slice(0, 1))("is passed by %s", async (_name, program) => {
+  it.each(DRILLS)("is passed by %s", async (_name, program) => {
     expect(await runKillDrill(await rabbitmq.createQueue(), await program())).toEqual(PASSED);
   });
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DRILL_MS_MAX, IS_FULL_DRILL, PASSED, runKillDrill } from "./drill.ts";
+import { DRILL_MS_MAX, PASSED, runKillDrill } from "./drill.ts";
 import { PROGRAMS } from "./programs.ts";
 import { type Sqs, startSqs } from "./sqs-server.ts";
 
@@ -17,7 +17,7 @@ const DRILLS = [
 ] as const;
 
 describe("the kill drill on SQS", { timeout: DRILL_MS_MAX }, () => {
-  it.each(IS_FULL_DRILL ? DRILLS : DRILLS.slice(0, 1))("is passed by %s", async (_name, program, fifo) => {
+  it.each(DRILLS)("is passed by %s", async (_name, program, fifo) => {
     expect(await runKillDrill(await sqs.createQueue({ fifo }), await program())).toEqual(PASSED);
   });
 });

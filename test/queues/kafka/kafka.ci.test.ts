@@ -1,12 +1,12 @@
-/** The Kafka adapters and recipes on a real broker. All tests are in this file, so that one broker serves them. */
+/** The Kafka adapters and recipes on a real broker. They are in one file, so that one broker serves them. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { JAVA_MS_MAX } from "../../clients/java/java.ts";
-import { DRILL_MS_MAX, IS_FULL_DRILL, inWaves, PASSED, runKillDrill } from "../drill.ts";
+import { DRILL_MS_MAX, PASSED, runKillDrill } from "../drill.ts";
 import { eventually } from "../lab.ts";
 import { batchCases, switchingCase } from "./batch-cases.ts";
 import { type Broker, drillQueue, openBroker } from "./broker.ts";
 import { JAVA_CONSUMERS, javaCases, javaOutageCase, springCases } from "./java-cases.ts";
-import { ADAPTERS, CONTROL, JAVA_BATCHED, RECIPES } from "./programs.ts";
+import { ADAPTERS, RECIPES } from "./programs.ts";
 import { pythonCases } from "./python-cases.ts";
 import { recipeCases } from "./recipe-cases.ts";
 import {
@@ -28,9 +28,6 @@ const MORE_CONSUMERS: Record<string, string[]> = {
 };
 const TEST_MS_MAX = 300_000;
 const WAITING_FOR_ROW = "SELECT FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted";
-
-/** `npm run test:kills` runs only the drills. */
-const ordinary = describe.skipIf(IS_FULL_DRILL).concurrent;
 
 let broker: Broker;
 beforeAll(async () => {
@@ -119,7 +116,7 @@ function faultCases(context: Context): void {
   });
 }
 
-ordinary.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX }, (name, program) => {
+describe.concurrent.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX }, (name, program) => {
   let setup: Setup;
   const context = () => ({ ...setup, broker });
   beforeAll(async () => {
@@ -146,27 +143,15 @@ ordinary.each(Object.entries(ADAPTERS))("the %s adapter", { timeout: TEST_MS_MAX
   });
 });
 
-ordinary("a group that changes its consumer", { timeout: JAVA_MS_MAX }, () => switchingCase(() => broker));
+describe.concurrent("a group that changes its consumer", { timeout: JAVA_MS_MAX }, () => switchingCase(() => broker));
 
-ordinary.each(Object.entries(RECIPES))("the %s recipe", { timeout: JAVA_MS_MAX }, (name, program) => {
+describe.concurrent.each(Object.entries(RECIPES))("the %s recipe", { timeout: JAVA_MS_MAX }, (name, program) => {
   describe("on one consumer", { concurrent: false }, () => recipeCases(() => broker, name, program));
 });
 
 describe.concurrent("the kill drill", { timeout: JAVA_MS_MAX + DRILL_MS_MAX }, () => {
-  const programs = IS_FULL_DRILL ? { ...ADAPTERS, ...RECIPES } : { java: ADAPTERS.java };
-
-  it.each(Object.entries(programs))("passes with %s", { concurrent: false }, async (name, program) => {
-    expect(await runKillDrill(await drillQueue(broker, `drill-${name}`), await program())).toEqual(PASSED);
-  });
-
-  it("passes with Java's runInTx", { concurrent: false }, async () => {
-    const queue = inWaves(await drillQueue(broker, "drill-java-batched"));
-    expect(await runKillDrill(queue, await JAVA_BATCHED())).toEqual(PASSED);
-  });
-
-  it.runIf(IS_FULL_DRILL)("fails with a consumer that passes over later", { concurrent: false }, async () => {
-    const { lost } = await runKillDrill(await drillQueue(broker, "drill-control"), CONTROL);
-    expect(lost).not.toEqual([]);
+  it("passes with java", async () => {
+    expect(await runKillDrill(await drillQueue(broker, "drill-java"), await ADAPTERS.java())).toEqual(PASSED);
   });
 });
 

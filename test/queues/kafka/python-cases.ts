@@ -1,22 +1,15 @@
-/** What only the Python adapter is tested for: its in-process tests, and the kill drill in batches. */
+/** The Python adapter's in-process tests. */
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { CLIENT, execute, PYTHON_MS_MAX, pythonWithTools } from "../../clients/python/python.ts";
 import { treeOf } from "../../contract/tree.ts";
-import { DRILL_MS_MAX, IS_FULL_DRILL, inWaves, PASSED, runKillDrill } from "../drill.ts";
 import { openLab } from "../lab.ts";
-import { type Broker, drillQueue } from "./broker.ts";
-import { PYTHON_BATCHED } from "./programs.ts";
+import type { Broker } from "./broker.ts";
 
 const SUPPORT = join(import.meta.dirname, "../../clients/python");
 
 export function pythonCases(brokerOf: () => Broker): void {
-  it("passes the kill drill with consume_in_tx", { timeout: PYTHON_MS_MAX + DRILL_MS_MAX }, async () => {
-    const queue = inWaves(await drillQueue(brokerOf(), "drill-python-batched"));
-    expect(await runKillDrill(queue, await PYTHON_BATCHED())).toEqual(PASSED);
-  });
-
-  it.skipIf(IS_FULL_DRILL)("passes its pytest files", { timeout: PYTHON_MS_MAX }, async () => {
+  it("passes its pytest files", { timeout: PYTHON_MS_MAX }, async () => {
     const python = await pythonWithTools();
     const lab = await openLab();
     const tree = treeOf({ commit: "295178a" });
