@@ -3,6 +3,7 @@ import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { MAIN } from "../support/program.ts";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** What every page says a sidecar listens on, for gRPC and for JSON; the test's own listens elsewhere. */
@@ -62,6 +63,15 @@ export function statementsOf(sql: string): readonly string[] {
     .map((text) => `${text};`);
 }
 
+/** Puts the tested program behind `npx onceward` and `npm start`, which are slow to start. test/package runs them. */
+export function withTestedProgram(command: string): string {
+  const node = `"${process.execPath}"`;
+  return command
+    .replaceAll("npx onceward", `${node} "${MAIN}"`)
+    .replaceAll("npm start", `${node} "${MAIN}" serve`)
+    .replaceAll("npx node", node);
+}
+
 /** Runs a program from the project's folder; what it prints on both its outputs. */
 export function run(
   file: string,
@@ -70,7 +80,7 @@ export function run(
 ): Promise<string> {
   const options = { cwd: ROOT, env: { ...process.env, ...env } };
   return new Promise((resolve, reject) => {
-    execFile(file, args, options, (error, stdout, stderr) => {
+    execFile(file, args.map(withTestedProgram), options, (error, stdout, stderr) => {
       // The commands whose answer is a no exit with 1: what counts is what they print.
       if (error !== null && error.code !== 1)
         reject(new Error(`${file} ${args.join(" ")}: ${stderr}`, { cause: error }));

@@ -4,7 +4,7 @@ import { PROBLEMS } from "../../src/proxy/http/problem.ts";
 import { openService } from "../support/guarded.ts";
 import { reservePort } from "../support/ports.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
-import { linesOf, page, ROOT, run } from "./followed.ts";
+import { linesOf, page, ROOT, run, withTestedProgram } from "./followed.ts";
 
 const text = page("docs/guard.md");
 const running: ChildProcess[] = [];
@@ -28,7 +28,7 @@ it("a stranger comes from nothing to a replayed answer in five commands", async 
   let printed = "";
   for (const line of [service, sidecar]) {
     const options = { cwd: ROOT, env: { ...process.env, ...env }, detached: true };
-    const child = spawn("bash", ["-c", here(line).replace(/ &$/, "")], options);
+    const child = spawn("bash", ["-c", withTestedProgram(here(line)).replace(/ &$/, "")], options);
     child.stdout.on("data", (piece) => {
       printed += piece;
     });

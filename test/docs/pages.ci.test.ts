@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { pythonWith } from "../../scripts/support/python.ts";
 import { sleep } from "../../src/base/wait.ts";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { type RunningSidecar, startProcess } from "../support/sidecar.ts";
@@ -90,9 +91,9 @@ describe("the fence in SQL", () => {
 });
 
 describe("an example in Python", () => {
-  const python = () => join(directory, "venv", "bin", "python");
+  let python = "";
   const given = () => ({ ONCEWARD_ADDRESS: sidecar.ready.listen, DATABASE: join(directory, "python.db") });
-  const example = (name: string) => run(python(), [`examples/python/${name}`], given());
+  const example = (name: string) => run(python, [`examples/python/${name}`], given());
   const inDatabase = <Answer>(ask: (database: DatabaseSync) => Answer): Answer => {
     const database = new DatabaseSync(join(directory, "python.db"));
     try {
@@ -102,13 +103,7 @@ describe("an example in Python", () => {
     }
   };
   beforeAll(async () => {
-    try {
-      await run("python3", ["-m", "venv", join(directory, "venv")]);
-      await run(python(), ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", ...PYTHON_PACKAGES]);
-    } catch (cause) {
-      throw new Error("the examples in Python need python3 with venv, and a package index", { cause });
-    }
-    await run(python(), ["-c", "import grpc_tools.protoc"]);
+    python = await pythonWith(PYTHON_PACKAGES);
   }, INSTALL_MS);
 
   it("charges once, though it is killed before it can say so", async () => {
@@ -121,7 +116,7 @@ describe("an example in Python", () => {
       ONCEWARD_LEASE: "200ms",
     });
     const charge = (...args: readonly string[]) =>
-      run(python(), args, { ...given(), ONCEWARD_ADDRESS: short.ready.listen });
+      run(python, args, { ...given(), ONCEWARD_ADDRESS: short.ready.listen });
     await expect(charge("-c", killed)).rejects.toMatchObject({ cause: { signal: "SIGKILL" } });
     await sleep(250);
     expect(await charge("examples/python/charge.py")).toMatch(/^STARTED/);
@@ -136,7 +131,7 @@ describe("an example in Python", () => {
 
   it("charges once with the client, as docs/calling.md shows", { timeout: 120_000 }, async () => {
     const env = { ...given(), PYTHONPATH: join(ROOT, "clients/python/src") };
-    const charge = () => run(python(), ["-B", "-c", exampleOf(page("docs/calling.md"), "python")], env);
+    const charge = () => run(python, ["-B", "-c", exampleOf(page("docs/calling.md"), "python")], env);
     expect([await charge(), await charge()]).toEqual(["charging\nreceipt for order-15\n", "receipt for order-15\n"]);
   });
 
@@ -168,7 +163,7 @@ describe("an example in Python", () => {
     mkdirSync(folder);
     symlinkSync(join(ROOT, "proto"), join(folder, "proto"));
     for (const name of ["charge.py", "consume.py", "report.py"]) {
-      const args = ["-C", folder, python(), join(ROOT, "examples/python", name)];
+      const args = ["-C", folder, python, join(ROOT, "examples/python", name)];
       await run("env", args, { ONCEWARD_ADDRESS: sidecar.ready.listen });
     }
     expect(readdirSync(folder)).toEqual(["proto"]);

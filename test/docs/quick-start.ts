@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, vi } from "vitest";
 import { reservePort } from "../support/ports.ts";
 import { freshFolder } from "../support/sidecar.ts";
-import { ROOT, run } from "./followed.ts";
+import { ROOT, run, withTestedProgram } from "./followed.ts";
 
 /** Longest that a server of the page takes to start on a busy machine, ms. */
 const BOUND = { timeout: 60_000, interval: 100 };
@@ -41,7 +41,7 @@ export async function followQuickStart(text: string, name: string): Promise<numb
 function start(command: string, env: Readonly<Record<string, string>>): void {
   // The command gets a process group of its own, because npm starts further processes.
   const options = { cwd: ROOT, env: { ...process.env, ...env }, detached: true, stdio: "ignore" } as const;
-  const child = spawn("bash", ["-c", command], options);
+  const child = spawn("bash", ["-c", withTestedProgram(command)], options);
   onTestFinished(async () => {
     if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
     process.kill(-child.pid, "SIGKILL");
