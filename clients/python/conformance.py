@@ -1,10 +1,12 @@
 """The driver by which clients/conformance plays its scenarios: `conformance.py aio` or `conformance.py threads`.
 
-It reads calls on its standard input and prints what came of each.
+It reads calls on its standard input and prints what came of each. With `lines` as a second argument, it plays one
+scenario per line, each an object with `address` and `calls`.
 """
 
 import asyncio
 import json
+import os
 import sys
 import time
 from collections.abc import Awaitable, Callable
@@ -236,6 +238,15 @@ def play_threads(calls: list[Told]) -> list[Told]:
         return list(threads.map(lambda asked: next(THREADS[kind](client, call) for kind, call in asked.items()), calls))
 
 
+def play(calls: list[Told]) -> None:
+    """Prints the results of the client that the first argument names."""
+    print(json.dumps(asyncio.run(play_aio(calls)) if sys.argv[1:2] == ["aio"] else play_threads(calls)), flush=True)
+
+
 if __name__ == "__main__":
-    asked: list[Told] = json.load(sys.stdin)
-    print(json.dumps(asyncio.run(play_aio(asked)) if sys.argv[1:] == ["aio"] else play_threads(asked)))
+    if sys.argv[2:] == ["lines"]:
+        for scenario in map(json.loads, sys.stdin):
+            os.environ["ONCEWARD_ADDRESS"] = scenario["address"]
+            play(scenario["calls"])
+    else:
+        play(json.load(sys.stdin))

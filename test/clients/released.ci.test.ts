@@ -1,14 +1,15 @@
 /** Services and their sidecars are not updated at once: today's clients beside every released sidecar. */
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ask, type Driver } from "../../clients/conformance/src/play.ts";
+import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { RELEASES } from "../contract/releases.ts";
 import { ROOT, treeOf } from "../contract/tree.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
 import { execute, GO_MS_MAX, HAS_GO } from "./go/go.ts";
 import { build, HAS_JAVA, startDriver } from "./java/java.ts";
-import { CLIENT, pythonFor } from "./python/python.ts";
+import { startDriver as startPythonDriver } from "./python/python.ts";
+import { drive } from "./typescript/driver.ts";
 import { openRelay } from "./typescript/relay.ts";
 
 const folder = freshFolder();
@@ -21,9 +22,10 @@ afterAll(async () => {
 /** What the drivers are, by language; those whose tools are not installed are missing. */
 const drivers = new Map<string, Driver>();
 beforeAll(async () => {
-  drivers.set("TypeScript", [process.execPath, fileURLToPath(new URL("typescript/driver.ts", import.meta.url))]);
-  const python = ["env", ...Object.entries(CLIENT).map((variable) => variable.join("=")), await pythonFor()];
-  drivers.set("Python", [...python, join(ROOT, "clients/python/conformance.py"), "aio"]);
+  drivers.set("TypeScript", (address, calls) => drive(openOnceward({ address }), calls));
+  const python = await startPythonDriver("aio");
+  closing.push(python.stop);
+  drivers.set("Python", python.drive);
   if (HAS_GO) {
     const go = join(folder.path, "driver");
     await execute({ folder: "clients/go" }, "go", "build", "-o", go, "./internal/conformance");
@@ -31,9 +33,9 @@ beforeAll(async () => {
   }
   if (HAS_JAVA) {
     await build();
-    const { drive, child } = startDriver("java");
-    closing.push(() => child.kill());
-    drivers.set("Java", drive);
+    const java = startDriver("java");
+    closing.push(java.stop);
+    drivers.set("Java", java.drive);
   }
 }, GO_MS_MAX);
 

@@ -1,10 +1,9 @@
 /** Runs Maven and Java on the project's Java modules. */
-import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
+import { execFile, spawn, spawnSync } from "node:child_process";
 import { globSync, realpathSync } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import type { Drive } from "../../../clients/conformance/src/play.ts";
+import { type LineDriver, lineDriver } from "../line-driver.ts";
 
 export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 /** What a build makes, and tests leave. */
@@ -83,17 +82,8 @@ export function startJava(
   });
 }
 
-/** A driver that serves one scenario after the other, since a JVM takes longer to start than a scenario. */
-export function startDriver(java: string): { readonly drive: Drive; readonly child: ChildProcess } {
-  const child = startJava({ java }, "Driver", "lines");
-  const answers = createInterface(child.stdout)[Symbol.asyncIterator]();
-  return {
-    child,
-    async drive(address, calls) {
-      child.stdin.write(`{"address":${JSON.stringify(address)},"calls":${calls}}\n`);
-      return (await answers.next()).value ?? "the driver has ended";
-    },
-  };
+export function startDriver(java: string): LineDriver {
+  return lineDriver(startJava({ java }, "Driver", "lines"));
 }
 
 if (import.meta.main) await build("spring", "kafka");

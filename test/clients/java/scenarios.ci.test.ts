@@ -14,9 +14,7 @@ describe.skipIf(!HAS_JAVA).each(HAS_JAVA ? runtimes() : ["java"])(
     beforeAll(() => {
       driver = startDriver(java);
     });
-    afterAll(() => {
-      driver.child.kill();
-    });
+    afterAll(() => driver.stop());
 
     it.each(readScenarios([...KINDS, "lease"]))("$name", async (scenario) => {
       expect(await play(scenario, driver.drive)).toEqual([]);

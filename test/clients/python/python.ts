@@ -1,9 +1,10 @@
 /** The Python that tests of the Python client run on. */
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pythonWith } from "../../../scripts/support/python.ts";
 import { ROOT } from "../../../scripts/support/run.ts";
+import { type LineDriver, lineDriver } from "../line-driver.ts";
 
 /** Longest a command may take, ms: it may have to install gRPC first on a machine that is busy. */
 export const PYTHON_MS_MAX = 600_000;
@@ -23,6 +24,12 @@ export function pythonFor(...others: readonly string[]): Promise<string> {
 /** A Python that also has the packages of requirements.txt. */
 export function pythonWithTools(): Promise<string> {
   return pythonFor(...(readFileSync(join(import.meta.dirname, "requirements.txt"), "utf8").match(/^\w\S+/gm) ?? []));
+}
+
+export async function startDriver(client: "aio" | "threads"): Promise<LineDriver> {
+  const args = [join(ROOT, "clients/python/conformance.py"), client, "lines"];
+  const env = { ...process.env, ...CLIENT };
+  return lineDriver(spawn(await pythonWithTools(), args, { env }));
 }
 
 interface Place {

@@ -83,7 +83,7 @@ async function make(client: Onceward, call: Call): Promise<object> {
   if (once !== undefined) return callOnce(client, once);
   if (call.handle !== undefined) return callHandle(client, call.handle);
   if (call.workflow !== undefined) return callWorkflow(client, call.workflow);
-  // What few calls need is loaded for them alone: a driver starts for each scenario.
+  // Loaded only when needed, so that the driver starts faster as a process.
   if (call.http !== undefined) return (await import("./driver-http.ts")).callHttp(client, call.http);
   if (call.grpc !== undefined) return (await import("./driver-grpc.ts")).callGrpc(client, call.grpc);
   throw new Error(`no call that is known: ${Object.keys(call)}`);
