@@ -59,10 +59,12 @@ export async function build(...profiles: readonly ("spring" | "kafka")[]): Promi
   await execute(MODULES, MAVEN, "flock", LOCK, "mvn", ...options, "package");
 }
 
-/** All Java runtimes of the machine, the one that is used otherwise first. */
+/** All Java runtimes of the machine, the newest first. */
 export function runtimes(): readonly string[] {
   const own = spawnSync("sh", ["-c", "command -v java"], { encoding: "utf8" }).stdout.trim();
-  return [...new Set([own, ...globSync("/usr/lib/jvm/*/bin/java")].map((file) => realpathSync(file)))];
+  const all = new Set([own, ...globSync("/usr/lib/jvm/*/bin/java")].map((file) => realpathSync(file)));
+  const major = (java: string) => Number(/ (\d+)/.exec(spawnSync(java, ["--version"]).stdout.toString())?.[1] ?? 0);
+  return [...all].filter((java) => major(java) >= 17).sort((a, b) => major(b) - major(a));
 }
 
 /** All virtual threads share one of the system: one that holds on to it while it waits would stop them all. */

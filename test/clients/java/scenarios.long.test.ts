@@ -1,0 +1,3 @@
+import { scenarioCases } from "./scenario-cases.ts";
+
+scenarioCases((runtimes) => runtimes);
