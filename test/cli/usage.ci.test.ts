@@ -1,10 +1,12 @@
 import { spawnSync } from "node:child_process";
 import { createServer } from "node:net";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { stripVTControlCharacters } from "node:util";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
 import { COMMANDS } from "../../src/cli/commands.ts";
+import { runCommandLine } from "../../src/cli/run.ts";
 import { MAIN } from "../support/program.ts";
-import { type Beside, onceward, startBeside } from "./process.ts";
+import { type Beside, type Ended, onceward, startBeside } from "./process.ts";
 
 /** Answers nothing: whatever is asked of it runs into its deadline. */
 async function listenSilently() {
@@ -13,6 +15,18 @@ async function listenSilently() {
   const at = server.address();
   const port = typeof at === "object" && at !== null ? at.port : 0;
   return { address: `127.0.0.1:${port}`, stop: () => new Promise((resolve) => server.close(resolve)) };
+}
+
+/** Runs a command line that ends before it calls a sidecar. That needs no process of its own. */
+async function inProcess(args: readonly string[]): Promise<Ended> {
+  using stdout = vi.spyOn(process.stdout, "write").mockReturnValue(true);
+  using stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  using _listeners = vi.spyOn(process.stdout, "on").mockReturnThis();
+  await runCommandLine(args);
+  const code = Number(process.exitCode ?? 0);
+  process.exitCode = undefined;
+  const text = ({ mock }: typeof stdout) => stripVTControlCharacters(mock.calls.map(([chunk]) => chunk).join(""));
+  return { code, stdout: text(stdout), stderr: text(stderr) };
 }
 
 const HELPED = COMMANDS.map(({ name }) => name);
@@ -76,7 +90,7 @@ describe("the command line", () => {
   });
 
   it.each(HELPED)("has a help with an example for %s", async (name) => {
-    const { code, stdout, stderr } = await onceward([name, "--help"]);
+    const { code, stdout, stderr } = await inProcess([name, "--help"]);
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(stdout).toMatch(new RegExp(`^Usage: onceward ${name} `));
     expect(stdout).toMatch(new RegExp(`Example:\\n {2}\\$ .*onceward ${name}`));
@@ -88,7 +102,8 @@ describe("the command line", () => {
   });
 
   it.each(REFUSED)("refuses: onceward %s", async (args, why) => {
-    const { code, stdout, stderr } = await onceward(args.split(" "), { env: { ONCEWARD_ADDRESS: "127.0.0.1:1" } });
+    vi.stubEnv("ONCEWARD_ADDRESS", `unix:${import.meta.dirname}/missing.sock`);
+    const { code, stdout, stderr } = await inProcess(args.split(" "));
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(/^onceward: /);
     expect(stderr).toMatch(why);
