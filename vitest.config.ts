@@ -1,5 +1,5 @@
 import { availableParallelism } from "node:os";
-import { defineConfig } from "vitest/config";
+import { defineConfig, type TestProjectConfiguration } from "vitest/config";
 import { CountReporter } from "./test/support/count-reporter.ts";
 import { SlowFirst } from "./test/support/slow-first.ts";
 
@@ -21,6 +21,11 @@ const QUICK = [
 /** `npm test` runs these if PostgreSQL is installed. */
 const POSTGRES = "test/postgres/**/*.test.ts";
 
+/** A part of `npm test`. Its files share workers, because loading the sources takes longer than most of their tests. */
+function usual(name: string, include: string[], exclude: string[] = []): TestProjectConfiguration {
+  return { extends: true, test: { name, include, exclude: [...exclude, CI, LONG], isolate: false } };
+}
+
 export default defineConfig({
   test: {
     // These limits only end a test that hangs. On a busy two-core machine, a second of work can take ten.
@@ -28,7 +33,7 @@ export default defineConfig({
     hookTimeout: 600_000,
     teardownTimeout: 10_000,
     expect: { poll: { timeout: 60_000 } },
-    setupFiles: ["test/support/end-children.ts"],
+    setupFiles: ["test/support/setup.ts"],
     // Workers are processes, so a crash in a native addon ends only one. There is one more than there are cores,
     // because a test of a store mostly waits.
     pool: "forks",
@@ -36,12 +41,9 @@ export default defineConfig({
     sequence: { sequencer: SlowFirst },
     reporters: ["default", new CountReporter()],
     projects: [
-      { extends: true, test: { name: "quick", include: QUICK, exclude: [CI, LONG] } },
-      {
-        extends: true,
-        test: { name: "servers", include: ["test/**/*.test.ts"], exclude: [...QUICK, POSTGRES, CI, LONG] },
-      },
-      { extends: true, test: { name: "postgres", include: [POSTGRES], exclude: [CI, LONG] } },
+      usual("quick", QUICK),
+      usual("servers", ["test/**/*.test.ts"], [...QUICK, POSTGRES]),
+      usual("postgres", [POSTGRES]),
       { extends: true, test: { name: "ci", include: [CI] } },
       { extends: true, test: { name: "long", include: [LONG] } },
     ],
