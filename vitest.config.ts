@@ -30,7 +30,7 @@ export default defineConfig({
   test: {
     // These limits only end a test that hangs. On a busy two-core machine, a second of work can take ten.
     testTimeout: 90_000,
-    hookTimeout: 600_000,
+    hookTimeout: 120_000,
     teardownTimeout: 10_000,
     expect: { poll: { timeout: 60_000 } },
     setupFiles: ["test/support/setup.ts"],

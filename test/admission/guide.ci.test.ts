@@ -15,7 +15,7 @@ import { killAll } from "../support/sidecar.ts";
 import { Cluster, SOON } from "./support/cluster.ts";
 import { LocalNode } from "./support/node.ts";
 
-vi.setConfig({ testTimeout: 300_000 });
+vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 
 const GUIDE = page("docs/kubernetes.md");
 const IMAGE = "registry.example/onceward";

@@ -27,7 +27,7 @@ import { anyChanges, type Change, withChanges } from "./support/any-values.ts";
 import { Cluster, SOON } from "./support/cluster.ts";
 import { LocalNode } from "./support/node.ts";
 
-vi.setConfig({ testTimeout: 300_000 });
+vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 
 const MODES = ["webhook", "policy"] as const;
 type Mode = (typeof MODES)[number];

@@ -6,7 +6,7 @@ import { ROOT } from "../../scripts/support/run.ts";
 import { page } from "../docs/followed.ts";
 import { apply } from "../injector/apply.ts";
 import { pod } from "../injector/pods.ts";
-import { execute, OWN_NODE, succeed } from "../package/stranger.ts";
+import { execute, OWN_NODE, PROGRAM_MS_MAX, succeed } from "../package/stranger.ts";
 import { freshFolder, killAll } from "../support/sidecar.ts";
 import { Charts, HELMS, only } from "./support/helm.ts";
 import { call, InjectorFiles, renderedFrom, review, startInjector } from "./support/injector.ts";
@@ -20,7 +20,7 @@ const SIDECAR = { image: { repository: "registry.example/onceward" }, store: { u
 const IMAGE = `${SIDECAR.image.repository}:${version}`;
 const charts = new Charts();
 
-beforeAll(() => succeed(here, "npm", ...RELEASE, "charts", "--out=out"));
+beforeAll(() => succeed(here, "npm", ...RELEASE, "charts", "--out=out"), PROGRAM_MS_MAX);
 afterAll(async () => {
   await killAll();
   charts.remove();

@@ -45,7 +45,7 @@ afterAll(async () => {
   await database?.stop();
   await killAll();
   remove();
-});
+}, GO_MS_MAX);
 
 /** Starts the example, and resolves to its address once it listens. */
 async function startExample(program: string): Promise<{ readonly child: ChildProcess; readonly url: string }> {
