@@ -38,7 +38,7 @@ for (const release of RELEASES) {
   const skip = !HAS_JAVA || tree === undefined;
   const java = (env: Record<string, string>, ...args: string[]) =>
     execute(folder.path, env, "java", ...QUICK_JVM, ...args);
-  const optionalJars = join(tools.path, "{spring,opentelemetry,kafka,micrometer,jsr305}-*.jar");
+  const optionalJars = join(tools.path, "{spring,opentelemetry,kafka,micrometer,jsr305,reactor,reactive}-*.jar");
   const classPath = () => [...libraries(), ...globSync(optionalJars)].join(":");
 
   describe(`the Java client of ${release.version}`, { skip, timeout: JAVA_MS_MAX }, () => {

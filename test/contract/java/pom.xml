@@ -43,5 +43,10 @@
       <artifactId>kafka-clients</artifactId>
       <version>4.1.2</version>
     </dependency>
+    <dependency>
+      <groupId>io.projectreactor</groupId>
+      <artifactId>reactor-core</artifactId>
+      <version>3.7.19</version>
+    </dependency>
   </dependencies>
 </project>
