@@ -262,6 +262,15 @@ def test_a_flask_view_reads_the_same_body_with_and_without_a_key(client, key, gu
 
 
 @pytest.mark.parametrize("guard", ["decorator", "middleware"])
+def test_flask_compares_a_file_that_is_sent_as_a_form(client, key, guard):
+    http = flask_app(client, guard, lambda: READERS["stream"](flask.request)).test_client()
+    files = [b"\xff\xd8 one", b"\xff\xd8 one", b"\xff\xd8 two"]
+    responses = [http.post(data=file, content_type=FORM, headers={"idempotency-key": key}) for file in files]
+    assert [response.status_code for response in responses] == [200, 200, 422]
+    assert responses[0].data == responses[1].data == files[0]
+
+
+@pytest.mark.parametrize("guard", ["decorator", "middleware"])
 def test_flask_on_a_server_that_terminates_the_input(client, key, guard):
     """Like gunicorn, which decodes chunks and does not report a body that ends early."""
     http = flask_app(client, guard, lambda: READERS["stream"](flask.request)).test_client()

@@ -125,7 +125,9 @@ def _keyed(key: str, reserve: Reserve) -> KeyedRequest:
     if is_unread and len(body) < length and not request.content_encoding:
         raise incomplete()  # Werkzeug leaves this check to a server that terminates the input, and gunicorn has none.
     reserve(max(len(body) - length, 0))
-    if request.mimetype in FORMS:
+    # curl sends any file as a urlencoded form by default, and Werkzeug reads an invalid form as an empty one.
+    is_raw = request.mimetype == FORMS[0] and body and not request.form
+    if request.mimetype in FORMS and not is_raw:
         fields = (field for field in request.form.lists() if field[0] != "csrf_token")
         content_type, body = request.mimetype, form_body(fields, request.files.lists(), lambda file: file.filename)
     # `stream` is a cached property. Set it only now, because parsing a form replaces the stream with an exhausted one.
