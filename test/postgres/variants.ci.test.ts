@@ -1,10 +1,10 @@
 import { describe } from "vitest";
 import { differentialCases } from "../conformance/differential.cases.ts";
 import { conformance } from "../conformance/suite.ts";
-import { openPostgres } from "../support/postgres-harness.ts";
+import { openAlternating, openPostgres } from "../support/postgres-harness.ts";
 
-conformance("PostgreSQL, serializable and behind PgBouncer,", () =>
-  openPostgres({ isPooled: true, settings: ["default_transaction_isolation = serializable"] }),
+conformance("PostgreSQL, serializable, behind PgBouncer and with two sidecars,", () =>
+  openAlternating({ isPooled: true, settings: ["default_transaction_isolation = serializable"] }),
 );
 
 describe("PostgreSQL, while it is swept,", () =>

@@ -2,11 +2,11 @@ import type { Client } from "pg";
 import { systemClock } from "../../src/base/clock.ts";
 import { durationMs, type EpochUs, epochUs } from "../../src/base/units.ts";
 import { parsePostgresUrl } from "../../src/config/postgres/url.ts";
-import { locationOf, streamLocationOf } from "../../src/domain/address.ts";
+import { locationOf, type RecordAddress, streamLocationOf } from "../../src/domain/address.ts";
 import { sourceIdOf } from "../../src/domain/inbox/entry.ts";
 import { withLoss } from "../../src/domain/loss.ts";
 import { packStream } from "../../src/store/format/stream.ts";
-import type { IdempotencyStore } from "../../src/store/port.ts";
+import type { IdempotencyStore, StoreCallOptions } from "../../src/store/port.ts";
 import { DatabaseClock } from "../../src/store/postgres/clock.ts";
 import { openPostgresStore, type PostgresOptions } from "../../src/store/postgres/open.ts";
 import { idBytes, newRevision } from "../../src/store/postgres/rows.ts";
@@ -113,6 +113,32 @@ export async function openPostgres({
       await Promise.all([pooler?.remove(), server.remove()]);
     },
   };
+}
+
+/** Like {@link openPostgres}, but two sidecars take turns at each record, so that they write on an outdated view. */
+export async function openAlternating(parts: HarnessParts): Promise<PostgresHarness> {
+  const harness = await openPostgres(parts);
+  const other = await harness.another();
+  const alternating: readonly (string | symbol)[] = ["begin", "renew", "checkpoint", "release", "complete"];
+  const forOther = new Set<string>();
+  const store = new Proxy(harness.store, {
+    get(first, name) {
+      const on = (target: IdempotencyStore) => {
+        const member = Reflect.get(target, name);
+        return typeof member === "function" ? member.bind(target) : member;
+      };
+      if (!alternating.includes(name)) return on(first);
+      return async (at: RecordAddress, command: unknown, options?: StoreCallOptions) => {
+        const { id } = locationOf(at);
+        // Waiters and the count of duplicates belong to one sidecar, so such calls keep their turn.
+        const outcome = await on(forOther.has(id) && !options?.notifyWhenEnded ? other : first)(at, command, options);
+        const isDuplicate = name === "begin" && outcome.kind !== "started";
+        if (!isDuplicate && !forOther.delete(id)) forOther.add(id);
+        return outcome;
+      };
+    },
+  });
+  return { ...harness, store };
 }
 
 export async function openPostgresInbox(parts: HarnessParts = {}): Promise<InboxHarness & PostgresHarness> {
