@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -102,25 +103,31 @@ func TestBalancesAreExactWhereverWorkersAreKilled(t *testing.T) {
 		}
 	}
 	defer db.Exec(`DROP TABLE drill`)
-	orders := make(chan [2]string)
+	type kill struct {
+		order, step string
+		delay       time.Duration
+	}
+	random := rand.New(rand.NewPCG(need(strconv.ParseUint(cmp.Or(os.Getenv("SEED"), "1"), 10, 64)), 0))
+	orders := make(chan kill)
 	var workers sync.WaitGroup
 	for range 4 {
 		workers.Add(1)
 		go func() {
 			defer workers.Done()
-			for order := range orders {
-				if err := runWorker(t, source, order[0], order[1]); err == nil && order[1] != "at any moment" {
-					t.Errorf("%s: the worker was not killed", order[0])
+			for one := range orders {
+				if err := runWorker(t, source, one.order, one.step, one.delay); err == nil && one.step != "at any moment" {
+					t.Errorf("%s: the worker was not killed", one.order)
 				}
-				if err := runWorker(t, source, order[0], ""); err != nil {
-					t.Errorf("%s: the next worker failed: %v", order[0], err)
+				if err := runWorker(t, source, one.order, "", 0); err != nil {
+					t.Errorf("%s: the next worker failed: %v", one.order, err)
 				}
 			}
 		}()
 	}
 	for number := range kills {
 		for _, step := range steps {
-			orders <- [2]string{fmt.Sprint(time.Now().UnixNano(), " ", step, " ", number), step}
+			delay := time.Duration(random.IntN(100_000)) * time.Microsecond
+			orders <- kill{fmt.Sprint(time.Now().UnixNano(), " ", step, " ", number), step, delay}
 		}
 	}
 	close(orders)
@@ -134,7 +141,7 @@ func TestBalancesAreExactWhereverWorkersAreKilled(t *testing.T) {
 	}
 }
 
-func runWorker(t *testing.T, source, order, step string) error {
+func runWorker(t *testing.T, source, order, step string, delay time.Duration) error {
 	worker := exec.CommandContext(t.Context(), os.Args[0])
 	worker.Env = append(os.Environ(), "DRILL_ORDER="+order, "DRILL_STEP="+step, "DRILL_DATABASE="+source)
 	worker.Stdout = t.Output()
@@ -142,7 +149,7 @@ func runWorker(t *testing.T, source, order, step string) error {
 		return err
 	}
 	if step == "at any moment" {
-		time.Sleep(rand.N(100 * time.Millisecond))
+		time.Sleep(delay)
 		_ = worker.Process.Kill()
 	}
 	return worker.Wait()

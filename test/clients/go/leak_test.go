@@ -7,12 +7,14 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/onceward/onceward/clients/go"
 	"github.com/onceward/onceward/clients/go/oncewardtest"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
 )
 
 // goroutines counts those of the client.
@@ -56,7 +58,7 @@ func TestNothingIsLeftOfCallersThatHaveGone(t *testing.T) {
 	eventually(t, "the end of every goroutine", func() bool { return goroutines() <= before })
 }
 
-// A sidecar that takes connections and says nothing holds up nobody for longer than the context says.
+// A sidecar that takes connections and says nothing fails each call with its context, and leaks nothing.
 func TestASilentSidecarHoldsUpNobody(t *testing.T) {
 	before := goroutines()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -69,7 +71,50 @@ func TestASilentSidecarHoldsUpNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	client := onceward.New(conn)
-	for what, call := range map[string]func(context.Context) error{
+	for what, call := range callsOf(client) {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		if err := call(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("%s: got %v", what, err)
+		}
+		cancel()
+	}
+	client.Close()
+	conn.Close()
+	eventually(t, "the end of every goroutine", func() bool { return goroutines() <= before })
+}
+
+// silentConn responds to nothing.
+type silentConn struct{}
+
+func (silentConn) Invoke(ctx context.Context, _ string, _, _ any, _ ...grpc.CallOption) error {
+	<-ctx.Done()
+	return status.FromContextError(ctx.Err()).Err()
+}
+
+func (c silentConn) NewStream(
+	ctx context.Context, _ *grpc.StreamDesc, method string, _ ...grpc.CallOption,
+) (grpc.ClientStream, error) {
+	return nil, c.Invoke(ctx, method, nil, nil)
+}
+
+func TestACallReturnsAtItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client := onceward.New(silentConn{})
+		for what, call := range callsOf(client) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			started := time.Now()
+			if err := call(ctx); !errors.Is(err, context.DeadlineExceeded) || time.Since(started) != time.Second {
+				t.Errorf("%s: got %v after %v", what, err, time.Since(started))
+			}
+			cancel()
+		}
+		time.Sleep(time.Hour) // The clock is virtual. It would stop while Close waits for the background calls.
+		client.Close()
+	})
+}
+
+func callsOf(client *onceward.Client) map[string]func(context.Context) error {
+	return map[string]func(context.Context) error{
 		"Once": func(ctx context.Context) error {
 			_, err := onceward.Once(ctx, client, "charge", "k",
 				func(context.Context, *onceward.Attempt) (int, error) { return 1, nil })
@@ -81,18 +126,5 @@ func TestASilentSidecarHoldsUpNobody(t *testing.T) {
 		"WithLease": func(ctx context.Context) error {
 			return client.WithLease(ctx, "k", time.Second, func(context.Context, onceward.Lease) error { return nil })
 		},
-	} {
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		started := time.Now()
-		if err := call(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("%s: got %v", what, err)
-		}
-		if took := time.Since(started); took > 4*time.Second {
-			t.Errorf("%s took %v", what, took)
-		}
-		cancel()
 	}
-	client.Close()
-	conn.Close()
-	eventually(t, "the end of every goroutine", func() bool { return goroutines() <= before })
 }

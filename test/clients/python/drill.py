@@ -49,7 +49,7 @@ def work(order: str, killed_at: str, log: int) -> None:
     at("completed")
 
 
-def run_worker(order: str, killed_at: str) -> tuple[int, str]:
+def run_worker(order: str, killed_at: str, delay: float = 0) -> tuple[int, str]:
     """Starts a worker, and returns how it ended, 0 = well, below 0 = by that signal, and the last step it passed."""
     reader, log = os.pipe()
     child = os.fork()
@@ -62,17 +62,18 @@ def run_worker(order: str, killed_at: str) -> tuple[int, str]:
         os._exit(0)
     os.close(log)
     if killed_at == "at any moment":
-        time.sleep(random.random() * ANY_MOMENT)
+        time.sleep(delay)
         os.kill(child, signal.SIGKILL)
     ended = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
     with os.fdopen(reader) as steps:
         return ended, (["asking", *steps.read().split("\n")[:-1]])[-1]
 
 
-def drill(step: str) -> str:
+def drill(kill: tuple[str, float]) -> str:
     """Kills a worker at a step, and lets another one end its work. Returns the step at which it was killed."""
+    step, delay = kill
     order = f"{uuid4()} {step}"
-    first, passed = run_worker(order, step)
+    first, passed = run_worker(order, step, delay)
     assert first == -signal.SIGKILL or step == "at any moment", (
         f"{order}: the worker was not killed, but ended: {first}"
     )
@@ -87,8 +88,10 @@ def main(kills: int) -> None:
         database.execute("CREATE TABLE drill (balance BIGINT NOT NULL)")
         database.execute("INSERT INTO drill VALUES (%s)", [BEFORE])
         database.execute(onceward.SCHEMA)
+    seeded = random.Random(int(os.environ.get("SEED", "1")))
+    plan = [(step, seeded.random() * ANY_MOMENT) for step in STEPS * kills]
     with multiprocessing.get_context("fork").Pool(8) as pool:
-        for line in pool.imap_unordered(drill, STEPS * kills):
+        for line in pool.imap_unordered(drill, plan):
             print(line, flush=True)
     with psycopg.connect(PLACE) as database:
         row = database.execute("SELECT balance FROM drill").fetchone()

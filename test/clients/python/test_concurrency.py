@@ -28,8 +28,14 @@ async def test_a_caller_who_leaves(aclient: onceward.AsyncClient, key: str) -> N
 
 async def test_a_caller_who_has_less_time_than_the_lease(aclient: onceward.AsyncClient, key: str) -> None:
     """The error says what to change."""
-    first = asyncio.ensure_future(aclient.once("charge", key, asyncio.sleep, 30))
-    await asyncio.sleep(0.2)
+    running = asyncio.Event()
+
+    async def effect() -> None:
+        running.set()
+        await asyncio.Event().wait()
+
+    first = asyncio.ensure_future(aclient.once("charge", key, effect))
+    await running.wait()
     with pytest.raises(onceward.NotRun, match="increase wait, or set a shorter lease_time"):
         await aclient.once("charge", key, asyncio.sleep, 0, wait=0.1)
     with pytest.raises(asyncio.TimeoutError) as late:
