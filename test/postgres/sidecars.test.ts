@@ -61,6 +61,23 @@ describe("three sidecars", () => {
     expect(ran).toEqual(numbers(20).map((n) => n + 1));
   });
 
+  it("give a stream rising tokens after the database's clock has stepped back", async () => {
+    const namespace = freshNamespace();
+    const tokens: bigint[] = [];
+    const runOn = async (sidecar: number) => {
+      const sequence = BigInt(tokens.length + 1);
+      const subject = onEach({ namespace, stream: "s", key: `k${sequence}` })[sidecar] as Subject;
+      const { token } = (await subject.start({ ordering: place("strict_next", sequence) })).record;
+      await subject.finish(token);
+      tokens.push(token);
+    };
+    for (const sidecar of [0, 1, 2]) await harness.advance(HOUR).then(() => runOn(sidecar));
+    await harness.advance(-DAY);
+    for (const sidecar of [0, 1, 2, 2, 0, 1]) await runOn(sidecar);
+    await harness.advance(DAY + HOUR);
+    expect(tokens.filter((token, n) => token <= (tokens[n - 1] ?? 0n))).toEqual([]);
+  });
+
   it("store each event once, and claim it once", async () => {
     const namespace = freshNamespace();
     const queues = await Promise.all(

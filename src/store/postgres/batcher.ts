@@ -6,11 +6,12 @@
 import { setImmediate } from "node:timers/promises";
 import { monotonicMs } from "../../base/clock.ts";
 import type { OncewardError } from "../../base/errors.ts";
-import type { EpochUs, FencingToken } from "../../base/units.ts";
+import { type EpochUs, type FencingToken, fencingToken } from "../../base/units.ts";
 import type { Connection, Query } from "./connection.ts";
 import { Draft } from "./draft.ts";
 import { isAborted, isRolledBack, storeClosed, timedOut, unavailable } from "./errors.ts";
 import type { IndexRow } from "./index-rows.ts";
+import { readWriters } from "./meta.ts";
 import { RowCache } from "./row-cache.ts";
 import { newRevision, type Row } from "./rows.ts";
 import type { Session } from "./session.ts";
@@ -18,6 +19,8 @@ import { type GroupWrite, type SwapResponse, swap } from "./swap.ts";
 
 const BATCH_CALLS_MAX = 256;
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+/** How far tokens and the clock's estimate may be ahead of a clock that has not stepped back, µs. */
+const AHEAD_US_MAX = 2000;
 
 export interface Call {
   /** The id of its stream, or else of its record. Calls of one group are applied in their order. */
@@ -67,6 +70,9 @@ export class Batcher {
   readonly #groups = new Map<string, Group>();
   #probe: "none" | "read" | "heartbeat" = "none";
   #between: ((query: Query) => Promise<void>) | undefined;
+  /** The time of the last batch's decisions, µs. */
+  #decidedUs = 0;
+  #isClockBehind = false;
   #isClosed = false;
   #running: Promise<void> | undefined;
 
@@ -131,8 +137,10 @@ export class Batcher {
     const rev = newRevision();
     let plans: readonly Plan[] | undefined;
     try {
-      const response = await this.#session.run((fence) => {
+      const response = await this.#session.run(async (fence) => {
+        if (this.#mayMintTooLow) await this.#readLastToken();
         const decidedUs = this.#session.deps.time.nowUs();
+        this.#decidedUs = decidedUs;
         const { planned, lastToken } = this.#plan(decidedUs);
         plans = planned;
         const reads = planned.flatMap(({ needsCommit, ids }) => (needsCommit ? [] : ids));
@@ -149,6 +157,18 @@ export class Batcher {
     } catch (cause) {
       await this.#fail(plans, unavailable(cause, this.#session.deps.login.url));
     }
+  }
+
+  /** Only the clock orders the tokens of different sidecars. After it steps back, they must read each other's. */
+  get #mayMintTooLow(): boolean {
+    const { lastToken, deps } = this.#session;
+    return this.#isClockBehind || Math.max(this.#decidedUs, Number(lastToken)) > deps.time.nowUs() + AHEAD_US_MAX;
+  }
+
+  async #readLastToken(): Promise<void> {
+    const { token } = await readWriters(this.#connection.query);
+    this.#raiseToken([{ lastToken: fencingToken(BigInt(token)) }]);
+    this.#isClockBehind = this.#session.lastToken > this.#session.deps.time.nowUs();
   }
 
   #plan(nowUs: EpochUs): { planned: Plan[]; lastToken: FencingToken } {
@@ -239,7 +259,7 @@ export class Batcher {
     return this.#session.run((fence) => swap({ session: this.#session, connection: this.#connection, fence }, request));
   }
 
-  #raiseToken(steps: readonly Step[]): void {
+  #raiseToken(steps: readonly Pick<Step, "lastToken">[]): void {
     for (const { lastToken } of steps) {
       if (lastToken !== undefined && lastToken > this.#session.lastToken) this.#session.lastToken = lastToken;
     }
