@@ -80,17 +80,17 @@ describe("onceward copy from a Redis in use", { timeout: 180_000 }, () => {
     await server.client(1).flushdb();
     await expect.poll(next.readiness, POLL).not.toContain("is receiving a copy");
     expect(await next.readiness()).toMatch(/^503 .*was emptied while it received a copy/s);
-    expect(await whyNoBegin(next)).toBe("STORE_UNAVAILABLE");
+    expect(await whyNoBegin(next)).toBe("SHARD_TABLE_CHANGED");
 
     await copy(from, to, "--finish");
     await next.ready();
     expect(await countReplays(next, 3)).toBe(3);
-    expect(await whyNoBegin(old)).toBe("STORE_UNAVAILABLE");
+    expect(await whyNoBegin(old)).toBe("SHARD_TABLE_CHANGED");
     await expect.poll(old.readiness, POLL).toContain(`moved to ${to}`);
     await server.client().flushdb();
     await expect.poll(old.readiness, POLL).not.toContain(`moved to ${to}`);
     expect(await old.readiness()).toMatch(/^503 .*was then deleted/s);
-    expect(await whyNoBegin(old)).toBe("STORE_UNAVAILABLE");
+    expect(await whyNoBegin(old)).toBe("SHARD_TABLE_CHANGED");
     expect(await server.client().dbsize()).toBe(0);
   });
 
