@@ -33,6 +33,11 @@ export function stableMs({ effectMs }: Baseline): number {
   return Math.max(STABLE_MS, 2 * effectMs);
 }
 
+/** How long the service was idle before the traced request. */
+export function idleMs(baseline: Baseline): number {
+  return stableMs(baseline) + POLL_MS;
+}
+
 export async function awaitBackgroundWork(harness: Harness, { isAsynchronous, effectMs }: Baseline): Promise<void> {
   if (isAsynchronous) await harness.pause(2 * effectMs);
 }

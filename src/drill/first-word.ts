@@ -19,25 +19,42 @@ export class FirstWords {
   readonly #prepared = new Map<string, string | undefined>();
 
   of(request: Buffer): string | undefined {
+    if (continuesMysqlExchange(request)) return undefined;
     const start = request.toString("latin1", 0, START_BYTES);
-    const word = mysqlWord(request, start) ?? this.#postgresWord(start) ?? (REDIS.exec(start) ?? TEXT.exec(start))?.[1];
+    const word =
+      mysqlWord(request, start) ?? this.#postgresWord(request, start) ?? (REDIS.exec(start) ?? TEXT.exec(start))?.[1];
     return word?.toUpperCase();
   }
 
   /** A message is a type, four bytes of length, and strings that end in a zero byte. */
-  #postgresWord(start: string): string | undefined {
+  #postgresWord(request: Buffer, start: string): string | undefined {
     const [first = "", second = ""] = start.slice(5).split("\0", 2);
     switch (start.slice(0, 2)) {
       case "Q\0":
         return sqlWord(first);
       case "P\0":
-        return this.#prepared.set(first, sqlWord(second)).get(first);
+        this.#prepared.set(first, sqlWord(second));
+        return onlyPrepares(request) ? "PREPARE" : this.#prepared.get(first);
       case "B\0":
         return this.#prepared.get(second);
       default:
         return undefined;
     }
   }
+}
+
+/** A driver may prepare a statement in a step of its own, once per connection. Sync or Flush then precedes Execute. */
+function onlyPrepares(request: Buffer): boolean {
+  for (let at = 0; at + 5 <= request.length; at += 1 + request.readUInt32BE(at + 1)) {
+    const type = request.toString("latin1", at, at + 1);
+    if ("ESH".includes(type)) return type !== "E";
+  }
+  return false;
+}
+
+/** A packet with a sequence number above 0, such as a password. Its length can look like a PostgreSQL message type. */
+function continuesMysqlExchange(request: Buffer): boolean {
+  return request.length > 4 && request.readUIntLE(0, 3) === request.length - 4 && request[3] !== 0;
 }
 
 /** A command is three bytes of length, a zero, a type and the statement. Newer clients put `00 01` before that. */

@@ -70,6 +70,8 @@ export interface DrillPlan {
 export interface Step {
   readonly dependency: string;
   readonly reply: number;
+  /** How many replies had arrived when its request was sent. Below `reply - 1`, it ran in parallel with other steps. */
+  readonly follows: number;
   /** The command of the request that it replies to, such as `COMMIT`, if that can be read. */
   readonly word: string | undefined;
   /** It is the first reply on its connection. */

@@ -68,10 +68,12 @@ export class Relays {
     };
     const words = new FirstWords();
     let word: string | undefined;
+    let follows = 0;
     let opensConnection = true;
     const nextStep = (): Step => ({
       dependency: name,
       reply: (this.#replies.get(name) ?? 0) + 1,
+      follows,
       word,
       opensConnection,
     });
@@ -79,6 +81,7 @@ export class Relays {
       transform: (chunk: Buffer, _encoding, done) => {
         if (!isReplyDue) {
           word = words.of(chunk);
+          follows = this.#replies.get(name) ?? 0;
           if (this.#listener?.(nextStep(), "request") === "withhold") return cut();
         }
         isReplyDue = true;

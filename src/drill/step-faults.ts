@@ -1,5 +1,5 @@
 /** Kills the service, or cuts its connection, on both sides of each step of the traced request. */
-import { awaitBackgroundWork, type Baseline, stepsMs } from "./baseline.ts";
+import { awaitBackgroundWork, type Baseline, idleMs, stepsMs } from "./baseline.ts";
 import type { Harness } from "./harness.ts";
 import { HarnessError, STEPS_MAX, type Step } from "./plan.ts";
 import type { Message } from "./relay.ts";
@@ -54,7 +54,8 @@ async function failStep(harness: Harness, baseline: Baseline, fault: Fault): Pro
     // Without a deviation, the step is simply missing, as a heartbeat is.
     if (!isInjected && !isLast && (hasDeviated || tries === 1)) {
       if (hasDeviated) await harness.warmUpWorkers();
-      if (baseline.isAsynchronous) await harness.pause(stepsMs(baseline));
+      // As before the trace, because a pool may check a connection only after it has been idle.
+      await harness.pause(Math.max(idleMs(baseline), stepsMs(baseline)));
       continue;
     }
     trial.isReached = isInjected && !hasDeviated;
@@ -65,20 +66,23 @@ async function failStep(harness: Harness, baseline: Baseline, fault: Fault): Pro
   }
 }
 
-/** Sends the trial's request, and compares its steps with the traced ones up to the fault. */
+/** Sends the request. Up to the fault it must take the traced steps, in any order because some run in parallel. */
 async function inject(harness: Harness, baseline: Baseline, trial: Trial, fault: Fault & { isForced: boolean }) {
   const { target, withheld, isForced } = fault;
-  const traced = baseline.steps.filter(({ dependency }) => dependency === target.dependency);
+  let awaited = baseline.steps.filter((step) => step.dependency === target.dependency && step.follows < target.reply);
   const injected = new AbortController();
   let hasDeviated = false;
   harness.relays.watch((step, message) => {
-    if (step.dependency !== target.dependency || step.reply > target.reply) return "forward";
-    const expected = traced[step.reply - 1];
-    const isSame = step.word === expected?.word && step.opensConnection === expected?.opensConnection;
-    const isDue = step.reply === target.reply && message === withheld;
-    const injects = isDue && (isForced || (isSame && !hasDeviated));
+    if (step.dependency !== target.dependency || (!hasDeviated && !awaited.includes(target))) return "forward";
+    const traced = awaited.find((one) => one.word === step.word && one.opensConnection === step.opensConnection);
+    const isEarly = traced === target && awaited.some(({ reply }) => reply <= target.follows);
+    const deviates = hasDeviated || traced === undefined || isEarly;
+    const injects = message === withheld && (deviates ? isForced && step.reply >= target.reply : traced === target);
     // A request that gets no reply, such as a logout, is no step.
-    if (!isSame && (message === "reply" || injects)) hasDeviated = true;
+    if (message === "reply" || injects) {
+      hasDeviated = deviates;
+      awaited = awaited.filter((one) => one !== traced);
+    }
     if (!injects) return "forward";
     harness.relays.watch();
     if (fault.scenario === "crash") harness.kill();

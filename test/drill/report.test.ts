@@ -5,7 +5,7 @@ import { FirstWords } from "../../src/drill/first-word.ts";
 import type { Verdict } from "../../src/drill/plan.ts";
 
 describe("the last line", () => {
-  const STEP = { dependency: "db", reply: 1, word: "COMMIT", opensConnection: false };
+  const STEP = { dependency: "db", reply: 1, follows: 0, word: "COMMIT", opensConnection: false };
   const RELAYED = { start: "true", dependency: ["db=127.0.0.1:1"] };
   const HELD = "Still held: 2 keys, 1 of them after the effect; if the hold expires, a retry may repeat that effect.";
   const PASSED = "PASSED: nothing was duplicated, lost or wrong in 1 case.";
@@ -71,10 +71,18 @@ describe("a step's name", () => {
     expect(wordsOf(bind, parse, bind)).toEqual([undefined, "DELETE", "DELETE"]);
   });
 
+  it("is PREPARE if the statement is prepared but not run", () => {
+    const [parse, bind] = [postgres("P", "s1\0DELETE FROM t\0\0\0"), postgres("B", "\0s1\0\0\0\0\0\0\0")];
+    const [execute, sync, flush] = [postgres("E", "\0\0\0\0\0"), postgres("S", ""), postgres("H", "")];
+    const requests = [parse + sync, bind + execute + sync, parse + flush, parse + bind + execute + sync];
+    expect(wordsOf(...requests)).toEqual(["PREPARE", "DELETE", "PREPARE", "DELETE"]);
+  });
+
   it.each([
     ["a PostgreSQL password", postgres("p", "secret\0")],
     ["a PostgreSQL login", "\0\0\0\x15\0\x03\0\0user\0secret\0\0"],
     ["a MySQL password", mysql(3, "secret\0")],
+    ["a MySQL password whose length is the letter Q", mysql(3, "secret".padEnd(81, "-"))],
     ["the parameters of a MySQL statement", mysql(0, "\x17\x01\0\0\0secret")],
     ["an SMTP password", "c2VjcmV0\r\n"],
     ["an HTTP body", "secret text"],

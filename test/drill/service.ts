@@ -7,6 +7,7 @@ const client = PATTERN === "once" ? await import("../../clients/typescript/src/i
 const onceward = client?.openOnceward();
 const seen = new Map<string, Promise<unknown>>();
 let requests = 0;
+let usedAt = 0;
 
 serve(async (key, { order, cents }) => {
   const pay = async () => (await pool.query(INSERT_PAYMENT, [order, cents])).rowCount;
@@ -30,6 +31,17 @@ serve(async (key, { order, cents }) => {
       // After the trace, the first step is never the traced one.
       if (++requests > 12) await pool.query("SELECT 1");
       return payUnique();
+    case "idle ping":
+      if (performance.now() - usedAt > 250) await pool.query("SELECT 1");
+      await payUnique();
+      usedAt = performance.now();
+      return;
+    case "parallel": {
+      // After the trace, the replies arrive in the other order.
+      const [first, second] = ++requests > 12 ? [0.03, 0] : [0, 0.03];
+      await Promise.all([pool.query(`SELECT pg_sleep(${first})`), pool.query(`VALUES (pg_sleep(${second}))`)]);
+      return payUnique();
+    }
     case "background":
       // Errors are not handled, so a cut connection ends the process.
       return void setTimeout(50)

@@ -214,6 +214,21 @@ describe.concurrent("onceward drill", { timeout: DRILL_MS_MAX }, () => {
     );
   });
 
+  it.each([
+    ["a pool's check of an idle connection", "idle ping", 2],
+    ["parallel queries that finish in another order", "parallel", 3],
+  ])("reaches the step after %s", async (_name, pattern, last) => {
+    const { cases } = await drillService(
+      "node",
+      pattern,
+      "--count",
+      countIn("unique_payments"),
+      "--only",
+      "lost-reply",
+    );
+    expect(cases.filter(({ step }) => step === last).map(({ verdict }) => verdict)).toEqual(["once", "once"]);
+  });
+
   it("reports once with its defaults as held", async () => {
     const { code, scenarios } = await drillService("node", "once", "--only", "retry,concurrent,crash,lost-reply");
     expect([code, scenarios("held"), scenarios("duplicated")]).toEqual([0, ["crash", "lost-reply"], []]);
