@@ -50,7 +50,7 @@ for (const release of RELEASES) {
     let address: string;
     beforeAll(async () => {
       // An effect that takes longer than the lease has to renew it.
-      const settings = { ONCEWARD_STORE: `embedded:${folder.path}/${release.version}`, ONCEWARD_LEASE: "1s" };
+      const settings = { ONCEWARD_STORE: `embedded:${folder.path}/${release.version}`, ONCEWARD_LEASE: "2s" };
       const command = [process.execPath, join(tree?.path ?? ROOT, "src/main.ts"), "serve"] as const;
       address = (await startProcess(settings, command)).ready.listen;
     });
@@ -64,7 +64,7 @@ for (const release of RELEASES) {
       const charged = await ask(
         drivers.get(language)!,
         relay.address,
-        calls({ takes_ms: 1500, returns: "receipt" }, 2),
+        calls({ takes_ms: 2500, returns: "receipt" }, 2),
       );
       expect(JSON.parse(charged)).toEqual(expect.arrayContaining([DONE, REPLAYED]));
       expect(relay.asked.filter(({ rpc }) => rpc.startsWith("Complete")).length).toBeGreaterThan(1);
