@@ -1,6 +1,6 @@
 /** The TypeScript client of each release against the current one: its API, and the data that it stored. */
 
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, globSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -100,11 +100,13 @@ describe.each(AVAILABLE)("after an upgrade from the TypeScript client of $versio
   it("its exports remain, and its own tests, examples and CLI still compile", () => {
     const { path, remove } = freshFolder();
     onTestFinished(remove);
-    for (const part of ["src", "test", "clients/conformance", "examples", "scripts", "package.json"]) {
+    for (const part of ["src", "proto", "test", "clients/conformance", "examples", "scripts", "package.json"]) {
       cpSync(join(tree!.path, part), join(path, part), { recursive: true });
     }
     cpSync(join(ROOT, SOURCE), join(path, SOURCE), { recursive: true });
     symlinkSync(join(ROOT, "node_modules"), join(path, "node_modules"));
+    // The types of the messages are not committed.
+    execFileSync(process.execPath, ["scripts/generate-types.ts"], { cwd: path });
     const { exports } = JSON.parse(readFileSync(join(tree!.path, SOURCE, "../package.json"), "utf8"));
     const entries = Object.keys(exports).map((name) => (name === "." ? "index.ts" : `${name.slice(2)}.ts`));
     // Each entry point must still export every name, types included.
