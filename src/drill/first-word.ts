@@ -8,7 +8,8 @@ const START_BYTES = 1024;
 
 const SQL = /^(?:[\s(]|\/\*(?:(?!\*\/).)*\*\/|--[^\n]*\n)*([a-z]{2,20})\b/is;
 const REDIS = /^\*\d+\r\n\$\d+\r\n([a-z]{2,30})\r\n/i;
-/** HTTP, SMTP and the like. */
+const HTTP = /^([A-Z]{3,10}) \S+ HTTP\/1\./;
+/** SMTP and the like. */
 const TEXT = /^([A-Z]{3,10}) /;
 const MYSQL_QUERY = 0x03;
 const MYSQL_PREPARE = 0x16;
@@ -17,10 +18,14 @@ const MYSQL_PREPARE = 0x16;
 export class FirstWords {
   /** By the names of PostgreSQL's prepared statements, which later requests send instead of their text. */
   readonly #prepared = new Map<string, string | undefined>();
+  /** A body follows a `100 Continue` like a request of its own, and may start with any word. */
+  #isHttp = false;
 
   of(request: Buffer): string | undefined {
     if (continuesMysqlExchange(request)) return undefined;
     const start = request.toString("latin1", 0, START_BYTES);
+    this.#isHttp ||= HTTP.test(start);
+    if (this.#isHttp) return HTTP.exec(start)?.[1];
     const word =
       mysqlWord(request, start) ?? this.#postgresWord(request, start) ?? (REDIS.exec(start) ?? TEXT.exec(start))?.[1];
     return word?.toUpperCase();

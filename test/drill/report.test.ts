@@ -46,6 +46,20 @@ describe("the last line", () => {
   });
 });
 
+it("the last line names a dependency whose commands could not be read", async () => {
+  const options = { request: "POST", count: "true", start: "true", settle: 1, timeout: 1, startTimeout: 1 };
+  const plan = await readPlan("http://127.0.0.1:1/", options);
+  const step = { reply: 1, follows: 0, opensConnection: false };
+  const steps = [
+    { ...step, dependency: "db", word: undefined },
+    { ...step, dependency: "redis", word: undefined },
+    { ...step, dependency: "redis", word: "SET" },
+  ];
+  expect(conclude(plan, { cases: [], steps, notes: [] }).text).toMatch(
+    /\. The steps of db were matched only by number\.$/,
+  );
+});
+
 describe("a step's name", () => {
   const postgres = (type: string, text: string) => `${type}\0\0\0${String.fromCharCode(text.length + 4)}${text}`;
   const mysql = (sequence: number, text: string) => `${String.fromCharCode(text.length, 0, 0, sequence)}${text}`;
@@ -64,6 +78,11 @@ describe("a step's name", () => {
     ["POST", "POST /secret HTTP/1.1\r\n"],
   ])("is %s", (word, request) => {
     expect(wordsOf(request)).toEqual([word]);
+  });
+
+  it("is not the start of an HTTP body", () => {
+    const head = "POST / HTTP/1.1\r\nExpect: 100-continue\r\n\r\n";
+    expect(wordsOf(head, "SECRET text", head)).toEqual(["POST", undefined, "POST"]);
   });
 
   it("is that of the prepared statement that it runs", () => {

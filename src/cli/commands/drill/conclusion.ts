@@ -33,10 +33,14 @@ function describeHeld(held: readonly DrillCase[]): string[] {
 function untested({ scenarios }: DrillPlan, { cases, steps }: DrillResult): string[] {
   const missed = cases.filter(({ verdict }) => verdict === "not-reached").length;
   const hasCrashes = scenarios.includes("crash");
+  const unread = [...Map.groupBy(steps, ({ dependency }) => dependency)]
+    .filter(([, own]) => own.every(({ word }) => word === undefined))
+    .map(([name]) => name);
   const remarks = [
     !hasCrashes && "No crash was tested.",
     hasCrashes && steps.length === 0 && "The crashes were only timed, so they may have missed a step.",
     hasCrashes && steps.length > STEPS_MAX && `Only the first ${STEPS_MAX} steps were tested.`,
+    unread.length > 0 && `The steps of ${unread.join(" and ")} were matched only by number.`,
     missed > 0 && `Not reached: ${missed}.`,
   ];
   return remarks.filter((remark) => remark !== false);
