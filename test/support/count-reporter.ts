@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import type { Reporter, TestModule, Vitest } from "vitest/node";
 
-export interface FileResult {
+interface FileResult {
   /** Relative to the project's folder. */
   readonly file: string;
   /** Includes loading the file and its hooks. */
