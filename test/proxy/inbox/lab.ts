@@ -118,7 +118,14 @@ export async function prepareSidecar(context: Cleanup, store: string | undefined
   };
   write(given);
   const listener = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: upstream.address };
-  const environment = { ...SENDER_SECRETS, ...TARGET_SECRETS, ...listener, ...given.env, ONCEWARD_CONFIG: path };
+  const environment = {
+    ...LONG_TIMEOUTS,
+    ...SENDER_SECRETS,
+    ...TARGET_SECRETS,
+    ...listener,
+    ...given.env,
+    ONCEWARD_CONFIG: path,
+  };
   return { folder: folder.path, upstream, namespace, environment, write };
 }
 
@@ -128,7 +135,7 @@ export async function post(address: string, { headers, body }: Sent, path = PATH
 }
 
 async function startInProcess(environment: Readonly<Record<string, string>>, logged: Section[], options: LabOptions) {
-  const { settings } = loadSettings({ ...LONG_TIMEOUTS, ...environment }, parseYaml);
+  const { settings } = loadSettings(environment, parseYaml);
   const logger = openLogger({ level: "info", out: { write: (line) => void logged.push(JSON.parse(line)) } });
   const [store, stopping] = [await (options.openStore ?? openStore)(settings, logger), new AbortController()];
   const leases = await openLeases(settings, { store, logger });
