@@ -77,6 +77,24 @@ export interface RequestBuilder {
   readonly writer: ProtobufWriter;
 }
 
+/** A copy that the caller cannot change while its call waits or runs. */
+export function copyAddress(address: Address): Address {
+  return copyOf(address, ADDRESS_MEMBERS);
+}
+
+/** Like {@link copyAddress}. */
+export function copyOrdering(ordering: Ordering): Ordering {
+  return copyOf(ordering, ORDERING_MEMBERS);
+}
+
+/** Includes inherited fields. What is invalid stays invalid, for the checks to report. */
+function copyOf<T>(value: T, fields: ReadonlySet<string>): T {
+  if (typeof value !== "object" || value === null) return value;
+  const copy = { ...value };
+  for (const field of fields) Reflect.set(copy, field, Reflect.get(value, field));
+  return copy;
+}
+
 /** `attemptId`: of a call that names none. */
 export function encodeBegin(
   { checks, writer }: RequestBuilder,

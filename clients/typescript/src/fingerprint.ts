@@ -27,7 +27,9 @@ const GETTER_DEPTH_MAX = 8;
  * full. @throws {TypeError} where languages would not agree, such as about a fraction.
  */
 export function fingerprintsOf(value: unknown): Fingerprints {
-  if (value instanceof Uint8Array || typeof value === "string") return { current: { payload: value } };
+  if (typeof value === "string") return { current: { payload: value } };
+  // A copy, because the caller may reuse its buffer while the call waits.
+  if (value instanceof Uint8Array) return { current: { payload: Buffer.from(value) } };
   const pass: Pass = { readsGetters: true, depth: 0 };
   const current = { payload: canonical(value, "$", pass) };
   const released = pass.hasGetters ? { payload: canonical(value, "$", { readsGetters: false, depth: 0 }) } : undefined;

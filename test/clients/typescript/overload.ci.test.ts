@@ -1,6 +1,7 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { BeginLimit } from "../../../clients/typescript/src/begin-limit.ts";
-import { NotRun, openOnceward } from "../../../clients/typescript/src/index.ts";
+import { BEGIN_WINDOW, BeginWindow } from "../../../clients/typescript/src/begin-window.ts";
+import { NotRun, type Onceward, openOnceward } from "../../../clients/typescript/src/index.ts";
 import { run } from "../../../clients/typescript/src/run.ts";
 import { gated } from "../../support/interposed.ts";
 import { openReference } from "../../support/reference-store.ts";
@@ -20,104 +21,149 @@ async function stalledSidecar() {
   return { client, gate };
 }
 
-describe("a client during an overload", { timeout: 120_000 }, () => {
-  it("rejects new calls unsent, and finishes those that it has accepted", async () => {
+/** Takes all slots of the client's window. */
+function fill(client: Onceward): Promise<unknown> {
+  return Promise.allSettled(Array.from({ length: 1000 }, (_, n) => client.begin({ key: `filler-${n}` })));
+}
+
+describe("a client with 1,000 unanswered Begins", { timeout: 120_000 }, () => {
+  it("fails a call unsent once it has waited too long, on every path", async () => {
     const { client, gate } = await stalledSidecar();
-    const ran: string[] = [];
-    const rejected = new Map<string, unknown>();
-    const calls: Promise<unknown>[] = [];
-    await vi.waitUntil(() => {
-      for (let n = 0; n < 500; n++) {
-        const key = `key-${calls.length}`;
-        calls.push(client.once("pay", key, () => ran.push(key)).catch((error) => rejected.set(key, error)));
-      }
-      return rejected.size > 0;
-    }, POLL);
+    const filled = fill(client);
+    const options = { timeoutMs: 50 };
+    const address = { operation: "pay", key: "late" };
+    const effect = vi.fn();
+    const unsent = { code: "RESOURCE_EXHAUSTED", reason: "CLIENT_OVERLOADED", outcomeUnknown: false };
+    const error = await client.once("pay", "late", effect, options).catch((error: unknown) => error);
+    expect(error).toBeInstanceOf(NotRun);
+    expect(error).toMatchObject({ outcome: "noAnswer", retryAfterMs: 1000, cause: unsent });
+    expect(String(error)).toContain("overloaded");
+    expect(await client.handle("pay", "late", effect, options)).toMatchObject({ action: "later", delayMs: 1000 });
+    await expect(client.run(address, options, effect)).rejects.toMatchObject(unsent);
+    await expect(client.begin(address, options)).rejects.toMatchObject(unsent);
     gate.open();
-    await Promise.all(calls);
-    expect(ran.length).toBeGreaterThanOrEqual(500);
-    expect(ran.length + rejected.size).toBe(calls.length);
-    for (const [key, error] of rejected) {
-      expect(error).toBeInstanceOf(NotRun);
-      expect(error).toMatchObject({ outcome: "noAnswer", retryAfterMs: 1000, cause: { reason: "CLIENT_OVERLOADED" } });
-      expect((await client.get({ operation: "pay", key })).kind).toBe("notFound");
-    }
-    expect(await client.once("pay", "later", () => "done")).toBe("done");
+    await filled;
+    expect(effect).not.toHaveBeenCalled();
+    expect((await client.get(address)).kind).toBe("notFound");
   });
 
-  it("still sends Renew and Complete when it has too many pending calls", async () => {
+  it("captures the arguments and the async context of a waiting call", async () => {
+    const { client, gate } = await stalledSidecar();
+    const filled = fill(client);
+    const context = new AsyncLocalStorage<string>();
+    const ordering = { mode: "monotonic" as const, sequence: 1n };
+    const options = { stream: "first", fingerprint: { cents: 1 }, ordering, timeoutMs: 0 };
+    const bytes = Buffer.from("first");
+    const address = { key: "first" };
+    const calls = Promise.all([
+      context.run("own", () => client.once("pay", "json", () => context.getStore(), options)),
+      client.once("pay", "bytes", () => "ran", { fingerprint: bytes }),
+      client.run(address, {}, () => undefined),
+    ]);
+    options.stream = "other";
+    options.fingerprint.cents = 2;
+    ordering.sequence = 2n;
+    bytes.write("other");
+    address.key = "other";
+    gate.open();
+    await filled;
+    expect(await calls).toMatchObject(["own", "ran", { completion: { kind: "stored" } }]);
+    const first = { stream: "first", fingerprint: { cents: 1 }, ordering: { ...ordering, sequence: 1n } };
+    expect(await client.once("pay", "json", () => "again", first)).toBe("own");
+    expect(await client.once("pay", "bytes", () => "again", { fingerprint: "first" })).toBe("ran");
+    expect(await client.get({ key: "first" })).toMatchObject({ record: { state: "succeeded" } });
+  });
+
+  it("ends a wait on abort and on close, and does not let an invalid call wait", async () => {
     const { client } = await stalledSidecar();
-    for (let n = 0; n < 50_000; n++) client.begin({ key: `key-${n}` }).catch(() => {});
-    await expect(client.begin({ key: "new" })).rejects.toMatchObject({ reason: "CLIENT_OVERLOADED" });
-    expect((await client.renew({ key: "running" }, { token: 1n })).kind).toBe("notFound");
-    expect((await client.complete({ key: "running" }, { kind: "retryable", token: 1n })).kind).toBe("notFound");
-  });
-
-  it("accepts a burst right after a slow one", () => {
-    const limit = new BeginLimit(5000);
-    for (let burst = 0; burst < 2; burst++) {
-      for (let n = 0; n < 1000; n++) expect(limit.enter()).toBeUndefined();
-      for (let n = 0; n < 1000; n++) {
-        limit.responded(3000, 5000);
-        limit.leave();
-      }
+    const filled = fill(client);
+    const effect = vi.fn();
+    const reasonsOf = (signal?: AbortSignal) =>
+      Promise.all([
+        client.once("pay", "a", effect, { signal }).catch((error) => error.cause.reason),
+        client.begin({ key: "a" }, { signal }).catch((error) => error.reason),
+      ]);
+    const controller = new AbortController();
+    const aborted = reasonsOf(controller.signal);
+    const closed = reasonsOf();
+    controller.abort();
+    expect(await aborted).toEqual(["CLIENT_ABORTED", "CLIENT_ABORTED"]);
+    expect(await reasonsOf(controller.signal)).toEqual(["CLIENT_ABORTED", "CLIENT_ABORTED"]);
+    for (const invalid of [{ timeoutMs: -1 }, { signal: {} as AbortSignal }, { fingerprint: 0.5 }]) {
+      await expect(client.once("pay", "a", effect, invalid)).rejects.toMatchObject({ outcome: "refused" });
     }
+    client.close();
+    expect(await closed).toEqual(["CLIENT_CLOSED", "CLIENT_CLOSED"]);
+    await filled;
+    expect(effect).not.toHaveBeenCalled();
   });
 
-  it.each([0, 2000])("rejects sooner only if the backlog grows (%i more calls)", (more) => {
-    const now = vi.spyOn(performance, "now").mockReturnValue(1000);
-    onTestFinished(() => now.mockRestore());
-    const limit = new BeginLimit(5000);
-    for (let n = 0; n < 2000; n++) limit.enter();
-    limit.responded(200, 5000);
-    for (let n = 0; n < more; n++) limit.enter();
-    now.mockReturnValue(2100);
-    limit.responded(600, 5000);
-    expect(limit.enter() !== undefined).toBe(more > 0);
-  });
-
-  it.each([
-    { unanswered: 10_000, shares: [0.24], rejects: false },
-    { unanswered: 499, shares: [0.9], rejects: false },
-    { unanswered: 500, shares: [0.26], rejects: true },
-    { unanswered: 500, shares: [0.26, 0.02], rejects: false },
-  ])("with $unanswered Begins and responses after $shares of the timeout, rejects: $rejects", (given) => {
-    const now = vi.spyOn(performance, "now").mockReturnValue(1);
-    onTestFinished(() => now.mockRestore());
-    const limit = new BeginLimit(5000);
-    for (let n = 0; n < given.unanswered; n++) limit.enter();
-    for (const share of given.shares) limit.responded(share * 5000, 5000);
-    expect(limit.enter() !== undefined).toBe(given.rejects);
+  it("sends Renew, Complete, Release and a nested Begin immediately", async () => {
+    const { client, gate } = await stalledSidecar();
+    gate.open();
+    const window = Reflect.get(client, BEGIN_WINDOW) as BeginWindow;
+    const outer = client.once("checkout", "order-1", () => {
+      for (let n = 0; n < 1000; n++) window.enter();
+      return client.once("charge", "order-1", () => "charged");
+    });
+    expect(await outer).toBe("charged");
+    expect(window.mustWait()).toBe(true);
+    expect((await client.renew({ key: "running" }, { token: 1n })).kind).toBe("notFound");
+    expect((await client.release({ key: "running" }, { token: 1n })).kind).toBe("notFound");
   });
 });
 
-describe("a client whose event loop is saturated", { timeout: 120_000 }, () => {
-  it.each([
-    { load: "a backlog that grows over long turns", turnMs: 400, turns: [1000, 1000, 1000, 1000], rejects: true },
-    { load: "a backlog that outgrows a burst", turnMs: 125, turns: [4000, 4000, 4000], rejects: true },
-    { load: "a burst in one turn", turnMs: 2000, turns: [30_000, 10, 10], rejects: false },
-    { load: "a burst over a few turns", turnMs: 300, turns: [2500, 2500, 2500, 2500], rejects: false },
-    { load: "a short outage of the sidecar", turnMs: 125, turns: Array(24).fill(200), rejects: false },
-  ])("with $load and no response, rejects: $rejects", ({ turnMs, turns, rejects }) => {
-    let now = 1;
-    vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
-    const clock = vi.spyOn(performance, "now").mockImplementation(() => now);
-    onTestFinished(() => {
-      vi.useRealTimers();
-      clock.mockRestore();
-    });
-    const limit = new BeginLimit(5000);
-    for (const calls of turns) {
-      expect(Array.from({ length: calls }, () => limit.enter()).filter(Boolean)).toEqual([]);
-      now += turnMs;
-      vi.advanceTimersToNextTimer();
+describe("the window", () => {
+  function fullWindow() {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const window = new BeginWindow(5000);
+    for (let n = 0; n < 1000; n++) window.enter();
+    const events: string[] = [];
+    const add = (name: string) => {
+      const start = async () => {
+        window.enter();
+        events.push(`${name} sent after ${window.waitedMs}`);
+      };
+      const errorOf = (error: Error) => {
+        events.push(`${name} failed`);
+        return error;
+      };
+      window.wait({}, start, errorOf).catch(() => {});
+    };
+    return { window, events, add };
+  }
+
+  it("sends in order, but the newest first for one second after the oldest has failed", () => {
+    const { window, events, add } = fullWindow();
+    for (const name of ["a", "b"]) add(name);
+    vi.advanceTimersByTime(3999);
+    for (const name of ["c", "d", "e"]) add(name);
+    for (const ms of [0, 1000, 1]) {
+      vi.advanceTimersByTime(ms);
+      window.leave();
     }
-    expect(limit.check() !== undefined).toBe(rejects);
-    for (const calls of turns) for (let n = 0; n < calls; n++) limit.leave();
-    vi.advanceTimersToNextTimer();
-    expect(vi.getTimerCount()).toBe(0);
+    expect(events).toEqual(["a sent after 3999", "b failed", "e sent after 1000", "c sent after 1001"]);
   });
 
+  it("does not send a call whose timer is late", () => {
+    const { window, events, add } = fullWindow();
+    add("a");
+    vi.spyOn(performance, "now").mockReturnValueOnce(performance.now() + 4000);
+    window.leave();
+    expect(events).toEqual(["a failed"]);
+    expect(window.mustWait()).toBe(false);
+  });
+
+  it("fails the oldest of more than 50,000 waiting calls", () => {
+    const { window, events, add } = fullWindow();
+    for (let n = 0; n <= 50_000; n++) add(String(n));
+    window.leave();
+    expect(events).toEqual(["0 failed", "50000 sent after 0"]);
+  });
+});
+
+describe("a client whose Completes are slow", { timeout: 120_000 }, () => {
   it("renews every running effect, but only some of those that wait for their Complete", async () => {
     const { client, gate } = await stalledSidecar();
     gate.open();

@@ -1,0 +1,127 @@
+/** Limits a client's unanswered Begins. All four clients have this rule: see "Overload" in docs/calling.md. */
+import { AsyncResource } from "node:async_hooks";
+import type { CallOptions } from "./arguments.ts";
+import { OncewardError } from "./errors.ts";
+import { isWithinEffect } from "./inner-runs.ts";
+
+/** Further calls wait while this many Begins are unanswered. */
+const UNANSWERED_MAX = 1000;
+/** If more calls wait, the oldest fails. */
+const WAITING_MAX = 50_000;
+/** A call fails unsent after this share of its timeout, because a Begin that times out may hold its key. */
+const WAIT_SHARE = 4 / 5;
+/** For this long after the oldest call has failed, the newest go first. */
+const NEWEST_FIRST_MS = 1000;
+export const RETRY_AFTER_MS = 1000;
+
+/** One error for all calls, because a stack trace for each would add to the load. */
+const NOT_SENT = new OncewardError(
+  "RESOURCE_EXHAUSTED",
+  "the sidecar or this process is stalled or overloaded, so the call was not sent",
+  { reason: "CLIENT_OVERLOADED", retryAfterMs: RETRY_AFTER_MS, outcomeUnknown: false },
+);
+
+/** The property of a client that holds its window. */
+export const BEGIN_WINDOW = Symbol.for("onceward.beginWindow");
+
+export function beginWindowOf(client: object): BeginWindow | undefined {
+  return (client as { [BEGIN_WINDOW]?: BeginWindow })[BEGIN_WINDOW];
+}
+
+interface Waiter {
+  /** When the call fails unsent, by `performance.now`. */
+  readonly until: number;
+  /** Leaves the queue, and starts the call unless there is an error. */
+  end(error?: OncewardError): void;
+  older: Waiter | undefined;
+  newer: Waiter | undefined;
+}
+
+/**
+ * Calls wait in order until the oldest fails. The next ones would then be sent just before their timeout, so the newest
+ * go first. The others still wait before they fail, which slows a worker pool down.
+ */
+export class BeginWindow {
+  /** While a call is being started, how long it has waited. That counts toward its timeout. */
+  waitedMs = 0;
+  readonly #timeoutMs: number;
+  #oldest: Waiter | undefined;
+  #newest: Waiter | undefined;
+  #waiting = 0;
+  #unanswered = 0;
+  #newestFirstUntil = 0;
+
+  constructor(timeoutMs: number) {
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** A nested call does not wait, because its failure would leave the outcome of the enclosing effect unknown. */
+  mustWait(): boolean {
+    return this.#unanswered >= UNANSWERED_MAX && !isWithinEffect();
+  }
+
+  /**
+   * Calls `start` when there is room, which includes the closing of the client, or when the signal aborts. It must make
+   * its Begin synchronously. The options must be valid, and the signal not yet aborted.
+   */
+  wait<T>(
+    { timeoutMs, signal }: CallOptions,
+    start: () => Promise<T>,
+    errorOf: (error: OncewardError) => Error = (error) => error,
+  ): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const since = performance.now();
+      const waitMs = Math.floor(WAIT_SHARE * (timeoutMs || this.#timeoutMs));
+      const context = new AsyncResource("onceward.begin");
+      const onAbort = () => end();
+      const end = (error?: OncewardError) => {
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", onAbort);
+        this.#remove(waiter);
+        if (error !== undefined) return reject(errorOf(error));
+        this.waitedMs = Math.floor(performance.now() - since);
+        resolve(context.runInAsyncScope(start));
+        this.waitedMs = 0;
+      };
+      signal?.addEventListener("abort", onAbort);
+      const waiter: Waiter = { until: since + waitMs, end, older: this.#newest, newer: undefined };
+      const timer = setTimeout(this.#fail, waitMs, waiter);
+      if (this.#newest === undefined) this.#oldest = waiter;
+      else this.#newest.newer = waiter;
+      this.#newest = waiter;
+      if (++this.#waiting > WAITING_MAX) this.#fail(this.#oldest ?? waiter);
+    });
+  }
+
+  /** Counts a Begin until {@link leave}. */
+  enter(): void {
+    this.#unanswered++;
+  }
+
+  leave(): void {
+    this.#unanswered--;
+    while (this.#oldest !== undefined && this.#newest !== undefined && this.#unanswered < UNANSWERED_MAX) {
+      const now = performance.now();
+      const next = now < this.#newestFirstUntil ? this.#newest : this.#oldest;
+      // After a long turn of the event loop, a response can be read before an expired timer fires.
+      if (now < next.until) next.end();
+      else this.#fail(next);
+    }
+  }
+
+  readonly #fail = (waiter: Waiter): void => {
+    if (waiter === this.#oldest) this.#newestFirstUntil = performance.now() + NEWEST_FIRST_MS;
+    waiter.end(NOT_SENT);
+  };
+
+  #remove(waiter: Waiter): void {
+    const { older, newer } = waiter;
+    if (older === undefined) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.#newest = older;
+    else newer.older = older;
+    waiter.older = undefined;
+    waiter.newer = undefined;
+    this.#waiting--;
+  }
+}
