@@ -73,10 +73,13 @@ func (c *Client) beginOnce(ctx context.Context, begin *oncewardv1.BeginRequest) 
 	if ctx.Err() != nil {
 		return nil, &NotRun{Outcome: NoAnswer, Err: context.Cause(ctx)}
 	}
-	// Rejecting a nested call would leave the outcome of the enclosing effect unknown.
-	isLimited := begin.WaitMs == 0 && ctx.Value(attemptKey{}) == nil
-	if isLimited && !c.calls.begins.enter() {
-		return nil, &NotRun{Outcome: NoAnswer, RetryAfter: overloadRetryAfter, Err: errOverloaded}
+	deadline := time.Now().Add(callTimeout + milliseconds(begin.WaitMs))
+	// A Begin that waits for another attempt takes no slot, because it would hold it for that whole wait.
+	takesSlot := begin.WaitMs == 0
+	if takesSlot {
+		if err := c.calls.begins.enter(ctx, ctx.Value(attemptKey{}) != nil); err != nil {
+			return nil, err
+		}
 	}
 	type answer struct {
 		response *oncewardv1.BeginResponse
@@ -85,8 +88,8 @@ func (c *Client) beginOnce(ctx context.Context, begin *oncewardv1.BeginRequest) 
 	answered := make(chan answer, 1)
 	background := context.WithoutCancel(ctx)
 	go func() {
-		response, err := c.askBegin(background, begin)
-		if isLimited {
+		response, err := c.askBegin(background, begin, deadline)
+		if takesSlot {
 			c.calls.begins.leave()
 		}
 		answered <- answer{response, err}
@@ -113,8 +116,10 @@ func (c *Client) beginOnce(ctx context.Context, begin *oncewardv1.BeginRequest) 
 	}
 }
 
-func (c *Client) askBegin(ctx context.Context, begin *oncewardv1.BeginRequest) (*oncewardv1.BeginResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout+milliseconds(begin.WaitMs))
+func (c *Client) askBegin(
+	ctx context.Context, begin *oncewardv1.BeginRequest, deadline time.Time,
+) (*oncewardv1.BeginResponse, error) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	request := &oncewardv1.SessionRequest{Call: &oncewardv1.SessionRequest_Begin{Begin: begin}}
 	response, err := c.calls.ask(ctx, request, 0)
@@ -129,7 +134,7 @@ func (c *Client) giveUp(ctx context.Context, begin *oncewardv1.BeginRequest) {
 	begin = proto.CloneOf(begin)
 	begin.WaitMs = 0
 	c.backlog.persist(func() error {
-		response, err := c.askBegin(ctx, begin)
+		response, err := c.askBegin(ctx, begin, time.Now().Add(callTimeout))
 		c.release(ctx, begin.Address, unusedToken(response))
 		return err
 	})

@@ -41,6 +41,7 @@ func New(conn grpc.ClientConnInterface, defaults ...Option) *Client {
 // counts as unknown. Results on their way are stored before, and attempts whose callers have left are given up, for 5 s at
 // most.
 func (c *Client) Close() error {
+	c.calls.begins.close()
 	ctx, cleaned := context.WithTimeout(context.Background(), callTimeout)
 	go func() {
 		defer cleaned()

@@ -31,7 +31,7 @@ type transport struct {
 	// credentials is nil on a connection that the application made.
 	credentials *access.Credentials
 	warnings    shared.Warnings
-	begins      beginLimit
+	begins      beginWindow
 
 	mu      sync.Mutex
 	current *stream
@@ -64,14 +64,7 @@ func (t *transport) ask(
 	if request.GetComplete() != nil { // The effect has run, and a rotated token may not have arrived on both sides yet.
 		retryable = isTransient
 	}
-	send := func() (*oncewardv1.SessionResponse, error) {
-		sentAt := time.Now()
-		response, err := t.send(ctx, request, try)
-		if begin := request.GetBegin(); begin != nil && begin.WaitMs == 0 {
-			t.begins.observe(sentAt, err)
-		}
-		return response, err
-	}
+	send := func() (*oncewardv1.SessionResponse, error) { return t.send(ctx, request, try) }
 	response, err := withRetries(ctx, retryable, send)
 	if isDenied(err) { // A middleware turns it into a 503, which would hide the cause.
 		t.warnings.Warn("", "the sidecar denied access: "+status.Convert(err).Message())

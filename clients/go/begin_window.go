@@ -1,0 +1,134 @@
+package onceward
+
+import (
+	"container/list"
+	"context"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+const (
+	// Further calls wait while unansweredMax Begins are unanswered.
+	unansweredMax = 1000
+	// If more than waitingMax calls wait, the oldest fails.
+	waitingMax = 50_000
+	// A call fails unsent after waitShare of its timeout, because a Begin that times out may hold its key.
+	waitShare = 4.0 / 5
+	// For newestFirst after the oldest call has failed, the newest go first.
+	newestFirst = time.Second
+	retryAfter  = time.Second
+)
+
+var errOverloaded = status.Error(codes.ResourceExhausted,
+	"the sidecar or this process is stalled or overloaded, so the call was not sent")
+
+// beginWindow limits a client's unanswered Begins. All four clients have this rule: see "Overload" in docs/calling.md.
+//
+// Calls wait in order until the oldest fails. The next ones would then be sent just before their timeout, so the newest
+// go first. The others still wait before they fail, which slows a worker pool down. The zero value is ready to use.
+type beginWindow struct {
+	mu               sync.Mutex
+	unanswered       int
+	waiting          list.List
+	newestFirstUntil time.Time
+	closed           bool
+}
+
+type waiter struct {
+	until time.Time
+	// element is nil once the wait has ended.
+	element *list.Element
+	// ended gets nil with a slot, or the reason why the call is not sent.
+	ended chan error
+}
+
+// enter takes a slot, which the caller must return with leave. A nested call does not wait, because its failure would
+// leave the outcome of the enclosing effect unknown. The error is a *NotRun.
+func (w *beginWindow) enter(ctx context.Context, isNested bool) error {
+	call := w.join(isNested)
+	if call == nil {
+		return nil
+	}
+	timer := time.AfterFunc(time.Until(call.until), func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.fail(call)
+	})
+	defer timer.Stop()
+	select {
+	case err := <-call.ended:
+		return err
+	case <-ctx.Done():
+		cancelled := &NotRun{Outcome: NoAnswer, Err: context.Cause(ctx)}
+		w.mu.Lock()
+		w.end(call, cancelled)
+		w.mu.Unlock()
+		if <-call.ended == nil { // It got a slot at the same moment.
+			w.leave()
+		}
+		return cancelled
+	}
+}
+
+// join returns nil if the call has a slot without waiting.
+func (w *beginWindow) join(isNested bool) *waiter {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.unanswered < unansweredMax || isNested || w.closed {
+		w.unanswered++
+		return nil
+	}
+	call := &waiter{until: time.Now().Add(time.Duration(waitShare * float64(callTimeout))), ended: make(chan error, 1)}
+	call.element = w.waiting.PushBack(call)
+	if w.waiting.Len() > waitingMax {
+		w.fail(w.waiting.Front().Value.(*waiter))
+	}
+	return call
+}
+
+func (w *beginWindow) leave() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for w.unanswered--; w.unanswered < unansweredMax && w.waiting.Len() > 0; {
+		now, next := time.Now(), w.waiting.Front()
+		if now.Before(w.newestFirstUntil) {
+			next = w.waiting.Back()
+		}
+		if call := next.Value.(*waiter); now.Before(call.until) {
+			w.unanswered++
+			w.end(call, nil)
+		} else { // Its timer is late.
+			w.fail(call)
+		}
+	}
+}
+
+// close fails the waiting calls. Later calls do not wait.
+func (w *beginWindow) close() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.closed = true
+	outcome, err := failureOf(errClosed)
+	for w.waiting.Len() > 0 {
+		w.end(w.waiting.Front().Value.(*waiter), &NotRun{Outcome: outcome, Err: err})
+	}
+}
+
+// fail and end require the lock. They do nothing if the wait has already ended.
+func (w *beginWindow) fail(call *waiter) {
+	if call.element != nil && call.element == w.waiting.Front() {
+		w.newestFirstUntil = time.Now().Add(newestFirst)
+	}
+	w.end(call, &NotRun{Outcome: NoAnswer, RetryAfter: retryAfter, Err: errOverloaded})
+}
+
+func (w *beginWindow) end(call *waiter, err error) {
+	if call.element != nil {
+		w.waiting.Remove(call.element)
+		call.element = nil
+		call.ended <- err
+	}
+}
