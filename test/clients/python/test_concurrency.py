@@ -9,7 +9,6 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import onceward
-from onceward import testing
 
 
 async def test_a_caller_who_leaves(aclient: onceward.AsyncClient, key: str) -> None:
@@ -96,22 +95,3 @@ assert charge(sys.argv[1]) == "receipt"
 def test_a_fork_before_the_first_call(key: str) -> None:
     """Each process has a connection of its own."""
     subprocess.run([sys.executable, "-c", PRELOADED, key], check=True, timeout=60)
-
-
-async def test_a_nested_call_is_not_rejected_during_an_overload() -> None:
-    """A rejection would leave the outcome of the enclosing effect unknown."""
-
-    async def charge() -> str:
-        return "charged"
-
-    async def checkout() -> str:
-        limit = client._sidecar().begins
-        for _ in range(500):
-            limit.__enter__()
-        limit.note_overload()
-        with pytest.raises(onceward.NotRun):
-            limit.check()
-        return await client.once("charge", "order-1", charge)
-
-    async with testing.async_client() as client:
-        assert await client.once("checkout", "order-1", checkout) == "charged"

@@ -1,111 +1,131 @@
-"""New calls are rejected, unsent, while the sidecar is behind."""
+"""Calls wait while 1,000 Begins are unanswered. The shared scenarios in test/clients/stalls.ts add real stalls."""
 
 import asyncio
 from concurrent.futures import Future
-from contextlib import nullcontext
-from types import SimpleNamespace
 
-import grpc
 import pytest
-from google.protobuf.any_pb2 import Any
-from google.rpc.error_details_pb2 import ErrorInfo, RetryInfo
 
 from onceward import NotRun, testing
-from onceward._transport import begin_limit
+from onceward._transport import begin_window, sidecar
 from onceward._transport.mailbox import Call, Mailbox
-from onceward._transport.status import CallError
+from onceward._transport.runtime import run_blocking
 from onceward.v1.idempotency_pb2 import BeginRequest, SessionRequest
 
-
-def packed(detail):
-    message = Any()
-    message.Pack(detail)
-    return message
-
-
-class Busy(testing.Memory):
-    """Rejects the Begins of the key `busy`, and holds those of other keys until it has recovered."""
-
-    def __init__(self):
-        super().__init__()
-        self.recovered, self.rejected = asyncio.Event(), asyncio.Event()
-        self.seen = set()
-
-    async def ask(self, request, timeout, traceparent):
-        key = request.begin.address.key
-        self.seen.add(key)
-        if key == "busy" and not self.recovered.is_set():
-            self.rejected.set()
-            details = [packed(ErrorInfo(reason="OVERLOADED")), packed(RetryInfo())]
-            raise CallError(grpc.StatusCode.RESOURCE_EXHAUSTED, "busy", details)
-        await self.recovered.wait()
-        return await super().ask(request, timeout, traceparent)
+HOUR = 3600.0
+NOT_SENT = "overloaded, so the call was not sent"
 
 
 async def effect():
     return "done"
 
 
-async def test_new_calls_are_rejected_unsent_during_an_overload(monkeypatch):
-    monkeypatch.setattr(begin_limit, "monotonic", lambda: 1.0)
-    sidecar, client = Busy(), testing.async_client()
-    client._connect = lambda endpoint: sidecar
-    async with client:
-        burst = [asyncio.create_task(client.once("pay", key, effect)) for key in [*map(str, range(600)), "busy"]]
-        await sidecar.rejected.wait()
-        with pytest.raises(NotRun, match="overloaded, so the call was not sent") as rejection:
-            await client.once("pay", "new", effect)
-        assert (rejection.value.outcome, rejection.value.retry_after) == ("NO_ANSWER", 1.0)
-        assert "new" not in sidecar.seen
-        sidecar.recovered.set()
-        assert set(await asyncio.gather(*burst[:600])) == {"done"}
-        assert await client.once("pay", "new", effect) == "done"
-        await asyncio.gather(burst[600], return_exceptions=True)
+async def fill(client):
+    """Takes all slots of the client's window."""
+    window = client._sidecar().begins
+    for _ in range(1000):
+        await window.enter(HOUR)
+    return window
 
 
-@pytest.mark.parametrize(
-    ("unanswered", "responses", "rejects"),
-    [(10_000, [1.2], False), (499, [4], False), (500, [1.3], True), (500, [1.3, 0.1], False)],
-)
-def test_slow_responses_start_an_overload(unanswered, responses, rejects, monkeypatch):
-    monkeypatch.setattr(begin_limit, "monotonic", lambda: 1.0)
-    limit = begin_limit.BeginLimit()
-    for _ in range(unanswered):
-        limit.__enter__()
-    for took in responses:
-        limit.responded(took)
-    if rejects:
-        with pytest.raises(NotRun), limit:
-            pass
-    else:
-        assert limit.__enter__() is None
+async def waiting(work):
+    task = asyncio.create_task(work)
+    await asyncio.sleep(0)
+    assert not task.done()
+    return task
 
 
-@pytest.mark.parametrize(
-    ("turn", "turns", "rejects"),
-    [
-        pytest.param(0.4, [1000] * 4, True, id="a backlog that grows over long turns"),
-        pytest.param(0.125, [4000] * 3, True, id="a backlog that outgrows a burst"),
-        pytest.param(2, [30_000, 10, 10], False, id="a burst in one turn"),
-        pytest.param(0.3, [2500] * 4, False, id="a burst over a few turns"),
-        pytest.param(0.125, [500] + [200] * 24, False, id="a short outage of the sidecar"),
-    ],
-)
-def test_a_saturated_loop_starts_an_overload_without_a_response(turn, turns, rejects, monkeypatch):
-    now, timers = 1.0, []
-    monkeypatch.setattr(begin_limit, "monotonic", lambda: now)
-    limit = begin_limit.BeginLimit(SimpleNamespace(call_later=lambda _, callback: timers.append(callback)))
-    for calls in turns:
-        for _ in range(calls):
-            limit.__enter__()
-        now += turn
-        timers.pop()()
-    with pytest.raises(NotRun) if rejects else nullcontext():
-        limit.check()
-    for _ in range(sum(turns)):
-        limit.__exit__()
-    timers.pop()()
-    assert timers == []
+@pytest.fixture
+async def client():
+    async with testing.async_client() as client:
+        yield client
+
+
+async def test_a_call_fails_unsent_once_it_has_waited_too_long(client, monkeypatch):
+    monkeypatch.setattr(sidecar, "_FIRST_TIMEOUT", 0.01)
+    await fill(client)
+    with pytest.raises(NotRun, match=NOT_SENT) as failure:
+        await client.once("pay", "late", effect)
+    assert (failure.value.outcome, failure.value.retry_after) == ("NO_ANSWER", 1.0)
+    assert not await client.exists("pay", "late")
+
+
+def test_a_blocking_call_fails_unsent_once_it_has_waited_too_long(monkeypatch):
+    monkeypatch.setattr(sidecar, "_FIRST_TIMEOUT", 0.01)
+    with testing.client() as client:
+        window = run_blocking(fill(client))
+        with pytest.raises(NotRun, match=NOT_SENT):
+            client.once("pay", "late", lambda: "first")
+        window.leave()
+        assert client.once("pay", "late", lambda: "second") == "second"
+
+
+async def test_a_waiting_call_has_captured_its_fingerprint(client):
+    window, order = await fill(client), {"cents": 1}
+    call = await waiting(client.once("pay", "a", effect, fingerprint=order))
+    order["cents"] = 2
+    window.leave()
+    assert await call == "done"
+    assert await client.once("pay", "a", effect, fingerprint={"cents": 1}) == "done"
+
+
+async def test_the_newest_go_first_for_one_second_after_the_oldest_has_failed(client, monkeypatch):
+    now = 1.0
+    monkeypatch.setattr(begin_window, "monotonic", lambda: now)
+    window = await fill(client)
+    first, expired, older, newer, newest = [await waiting(window.enter(t)) for t in (HOUR, 500, HOUR, HOUR, HOUR)]
+    now += 400
+    window.leave()
+    assert await first == HOUR - 400
+    window.leave()
+    with pytest.raises(NotRun, match=NOT_SENT):
+        await expired
+    assert await newest == HOUR - 400
+    now += 1
+    window.leave()
+    assert await older == HOUR - 401
+    assert not newer.done()
+    newer.cancel()
+
+
+async def test_the_oldest_of_too_many_waiting_calls_fails(client, monkeypatch):
+    monkeypatch.setattr(begin_window, "WAITING_MAX", 1)
+    window = await fill(client)
+    oldest, newest = await waiting(window.enter(HOUR)), await waiting(window.enter(HOUR))
+    with pytest.raises(NotRun, match=NOT_SENT):
+        await oldest
+    window.leave()
+    assert await newest < HOUR
+
+
+@pytest.mark.parametrize("gets_slot", [False, True])
+async def test_a_cancelled_call_leaks_no_slot(client, gets_slot):
+    window = await fill(client)
+    call = await waiting(client.once("pay", "a", effect))
+    call.cancel()
+    if gets_slot:
+        window.leave()
+    with pytest.raises(asyncio.CancelledError):
+        await call
+    if not gets_slot:
+        window.leave()
+    assert not await client.exists("pay", "a")
+    assert await window.enter(HOUR) == HOUR
+
+
+async def test_close_fails_waiting_calls(client):
+    await fill(client)
+    call = await waiting(client.once("pay", "a", effect))
+    await client.close()
+    with pytest.raises(NotRun, match="the client was closed"):
+        await call
+
+
+async def test_a_nested_call_and_complete_do_not_wait(client):
+    async def checkout():
+        await fill(client)
+        return await client.once("charge", "order-1", effect)
+
+    assert await client.once("checkout", "order-1", checkout) == "done"
 
 
 def test_a_timeout_does_not_scan_the_whole_backlog():

@@ -10,7 +10,6 @@ from collections.abc import Awaitable, Callable, Coroutine
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
-from ._attempt import CURRENT
 from ._decorator import decorator
 from ._enqueue import Enqueued, EventOptions, enqueue
 from ._exists import exists
@@ -82,7 +81,7 @@ class AsyncClient(_Configured):
         if sidecar is None:
             for old in [old for old in self._sidecars if old.is_closed()]:
                 self._sidecars.pop(old, None)
-            sidecar = self._sidecars[loop] = Sidecar(AioRuntime(self._connect(self._endpoint)), loop)
+            sidecar = self._sidecars[loop] = Sidecar(AioRuntime(self._connect(self._endpoint)))
         return sidecar
 
     @overload
@@ -117,10 +116,7 @@ class AsyncClient(_Configured):
         return self._run(operation, key, effect, *args, **options)
 
     async def _run(self, operation: str, key: Key, effect: Callable[..., Any], *args: Any, **options: Any) -> Any:
-        sidecar = self._sidecar()
-        if CURRENT.get() is None:  # Rejects before the options are processed. A nested call is never rejected.
-            sidecar.begins.check()
-        return await run_once(sidecar, settings_of(operation, key, self._defaults, options), effect, args)
+        return await run_once(self._sidecar(), settings_of(operation, key, self._defaults, options), effect, args)
 
     async def handle(
         self,
@@ -175,7 +171,7 @@ class AsyncClient(_Configured):
         """Ends the client. Let every effect end first: what has run and is not stored counts as unknown."""
         sidecar = self._sidecars.pop(asyncio.get_running_loop(), None)
         if sidecar is not None:
-            await sidecar.recovery.close()
+            await sidecar.close()
 
     async def __aenter__(self) -> Self:
         return self
@@ -293,7 +289,7 @@ class Client(_Configured):
         """Ends the client. Let every effect end first: what has run and is not stored counts as unknown."""
         sidecar = self._sidecars.pop(os.getpid(), None)
         if sidecar is not None:
-            run_blocking(sidecar.recovery.close())
+            run_blocking(sidecar.close())
 
     def __enter__(self) -> Self:
         return self

@@ -91,9 +91,7 @@ def _replayed(response: BeginResponse, has_waited: bool) -> Record:
 
 async def _begin(sidecar: Sidecar, settings: Settings) -> BeginResponse:
     """Asks whether the effect may run, without waiting first, since that is cheap and mostly the end of it."""
-    # Rejecting a nested call would leave the outcome of the enclosing effect unknown.
-    with sidecar.begins if CURRENT.get() is None else nullcontext():
-        response = await _begin_once(sidecar, settings, settings.begin)
+    response = await _begin_once(sidecar, settings, settings.begin)
     end = monotonic() + settings.wait
     while response.outcome == BeginResponse.IN_PROGRESS and (left := end - monotonic()) > 0:
         waiting = BeginRequest()
@@ -115,13 +113,13 @@ async def _begin(sidecar: Sidecar, settings: Settings) -> BeginResponse:
 
 async def _begin_once(sidecar: Sidecar, settings: Settings, begin: BeginRequest) -> BeginResponse:
     """Makes one Begin, with retries. An attempt whose caller has left in the meantime is released."""
-    runtime, left = sidecar.runtime, partial(sidecar.give_back, begin)
+    runtime, is_nested = sidecar.runtime, CURRENT.get() is not None
     try:
-        response = await runtime.unless_left(sidecar.begin(begin, settings.traceparent), left)
+        response = await sidecar.begin(begin, settings.traceparent, is_nested)
         if response.own_attempt:  # The first response was lost, and the retries took longer than the lease.
             await runtime.to_its_end(sidecar.release(begin, response.record.fencing_token, settings.traceparent))
             begin.attempt_id = settings.begin.attempt_id = secrets.token_hex(16)
-            response = await runtime.unless_left(sidecar.begin(begin, settings.traceparent), left)
+            response = await sidecar.begin(begin, settings.traceparent, is_nested)
     except CallError as error:
         settings.begin.attempt_id = secrets.token_hex(16)  # The background releases any attempt with the old id.
         raise NotRun(error.outcome, error.retry_delay, error.reason(runtime.connection.address)) from None

@@ -10,7 +10,7 @@ from types import TracebackType
 from typing import Any
 
 from .._errors import LeaseLost
-from .runtime import CLOSE_TIMEOUT, Connection, Handle, Stop, T, Work, checked_result
+from .runtime import CLOSE_TIMEOUT, Connection, Handle, Latch, Stop, T, Work, checked_result
 
 
 class AioRuntime:
@@ -30,6 +30,9 @@ class AioRuntime:
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
+
+    def latch(self) -> Latch:
+        return _Latch(self._loop)
 
     async def perform(self, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         value = effect(*args)
@@ -94,6 +97,22 @@ class AioRuntime:
         while self._tasks and (left := end - self._loop.time()) > 0:  # A task may start another one.
             await asyncio.wait(self._tasks, timeout=left)
         await self.connection.close()
+
+
+class _Latch:
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._opened: asyncio.Future[None] = loop.create_future()
+
+    def open(self) -> None:
+        if not self._opened.done():
+            self._opened.set_result(None)
+
+    async def wait(self, seconds: float) -> None:
+        timer = self._opened.get_loop().call_later(seconds, self.open)
+        try:
+            await self._opened
+        finally:
+            timer.cancel()
 
 
 class _Stoppable:

@@ -47,12 +47,24 @@ class Handle(Protocol):
     def cancel(self) -> object: ...
 
 
+class Latch(Protocol):
+    """Lets one caller wait until another opens it."""
+
+    def open(self) -> None: ...
+
+    async def wait(self, seconds: float) -> None:
+        """Returns when it is open, or after that time."""
+        ...
+
+
 class Runtime(Protocol):
     """How a client waits, and how it does several things at once."""
 
     connection: Connection
 
     async def sleep(self, seconds: float) -> None: ...
+
+    def latch(self) -> Latch: ...
 
     async def perform(self, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         """Runs an effect."""

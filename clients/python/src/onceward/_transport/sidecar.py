@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import logging
-from asyncio import AbstractEventLoop
 from collections.abc import Awaitable, Callable
+from functools import partial
 from random import random
 from time import monotonic
 from typing import TYPE_CHECKING, Any
@@ -12,7 +12,7 @@ from weakref import WeakValueDictionary
 
 from .._errors import Outcome
 from ..v1.idempotency_pb2 import BeginRequest, BeginResponse, ReleaseRequest, SessionRequest, SessionResponse
-from .begin_limit import BeginLimit
+from .begin_window import BeginWindow
 from .recovery import Recovery, own_token
 from .runtime import Runtime, T, Work
 from .status import CallError
@@ -33,10 +33,10 @@ _DENIED_LOG_PAUSE = 60.0
 class Sidecar:
     """The sidecar as the rest of the client sees it."""
 
-    def __init__(self, runtime: Runtime, loop: AbstractEventLoop | None = None) -> None:
+    def __init__(self, runtime: Runtime) -> None:
         self.runtime = runtime
         self.recovery = Recovery(runtime)
-        self.begins = BeginLimit(loop)
+        self.begins = BeginWindow(runtime)
         self._has_answered = False
         self._quiet_until = 0.0
         self.pending: WeakValueDictionary[bytes, Pending] = WeakValueDictionary()
@@ -61,15 +61,11 @@ class Sidecar:
         ceiling = _PAUSE_FIRST
         before: CallError | None = None
         was_sent = False
-        is_begin = isinstance(request, SessionRequest) and request.HasField("begin") and not request.begin.wait_ms
         while True:
-            sent_at = monotonic()
-            left = end - sent_at
+            left = end - monotonic()
             try:
                 response = await send(request, min(left, one_try or left), traceparent)
             except CallError as error:
-                if is_begin and error.info is not None and error.info.reason == "OVERLOADED":
-                    self.begins.note_overload()
                 if not self._may_retry(request, error):
                     raise
                 was_sent = was_sent or not error.is_unsent
@@ -82,8 +78,6 @@ class Sidecar:
                 before = error
             else:
                 self._has_answered = self.recovery.has_response = True
-                if is_begin:
-                    self.begins.responded(monotonic() - sent_at)
                 return response
             await self.runtime.sleep(pause)
             ceiling = min(2 * ceiling, _PAUSE_MAX)
@@ -103,16 +97,33 @@ class Sidecar:
         """How long to retry a call that may be the client's first, in seconds."""
         return CALL_TIMEOUT if self._has_answered else _FIRST_TIMEOUT
 
-    async def begin(self, begin: BeginRequest, traceparent: str) -> BeginResponse:
-        """Asks whether an effect may run."""
+    async def begin(self, begin: BeginRequest, traceparent: str, is_nested: bool) -> BeginResponse:
+        """Asks whether an effect may run. An attempt whose caller has left in the meantime is released."""
+        # A Begin that waits for another attempt takes no slot, because it would hold it for that whole wait.
+        takes_slot = not begin.wait_ms
         within = self.call_timeout + begin.wait_ms / 1000
-        return (await self.ask(SessionRequest(begin=begin), traceparent, within)).begin
+        if takes_slot:
+            within = await self.begins.enter(within, is_nested)
+
+        async def send() -> BeginResponse:
+            try:
+                return (await self.ask(SessionRequest(begin=begin), traceparent, within)).begin
+            finally:
+                if takes_slot:
+                    self.begins.leave()
+
+        return await self.runtime.unless_left(send(), partial(self._give_back, begin))
+
+    async def close(self) -> None:
+        """Fails the waiting calls, and waits for results that are being stored."""
+        self.begins.close()
+        await self.recovery.close()
 
     async def release(self, begin: BeginRequest, token: int, traceparent: str) -> None:
         """Releases an attempt that the Begin started."""
         await self.ask(SessionRequest(release=ReleaseRequest(address=begin.address, fencing_token=token)), traceparent)
 
-    async def give_back(self, begin: BeginRequest, response: BeginResponse | None) -> None:
+    async def _give_back(self, begin: BeginRequest, response: BeginResponse | None) -> None:
         """Releases, in the background, what a Begin started for a caller that has left. None: the response is lost."""
         if response is None:
             self.recovery.add(SessionRequest(begin=begin))

@@ -12,7 +12,7 @@ from concurrent.futures import Future
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
-from .runtime import CLOSE_TIMEOUT, Connection, Handle, Stop, T, Work, checked_result, run_blocking
+from .runtime import CLOSE_TIMEOUT, Connection, Handle, Latch, Stop, T, Work, checked_result, run_blocking
 from .status import CallError
 
 
@@ -27,6 +27,9 @@ class ThreadRuntime:
 
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)  # noqa: ASYNC251  # Nothing else runs in this thread.
+
+    def latch(self) -> Latch:
+        return _Latch()
 
     async def perform(self, effect: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         value = effect(*args)
@@ -94,6 +97,17 @@ class ThreadRuntime:
             self._idle.wait_for(lambda: self._busy == 0, CLOSE_TIMEOUT)
         self._timer.close()
         await self.connection.close()
+
+
+class _Latch:
+    def __init__(self) -> None:
+        self._opened = threading.Event()
+
+    def open(self) -> None:
+        self._opened.set()
+
+    async def wait(self, seconds: float) -> None:
+        self._opened.wait(seconds)
 
 
 class _Done(Awaitable[T]):

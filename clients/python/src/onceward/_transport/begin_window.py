@@ -1,0 +1,104 @@
+"""Limits a client's unanswered Begins. All four clients have this rule: see "Overload" in docs/calling.md."""
+
+from __future__ import annotations
+
+import threading
+from collections import OrderedDict
+from dataclasses import dataclass
+from time import monotonic
+
+from .._errors import NotRun, Outcome
+from .runtime import Latch, Runtime
+
+UNANSWERED_MAX = 1000
+"""Further calls wait while this many Begins are unanswered."""
+WAITING_MAX = 50_000
+"""If more calls wait, the oldest fails."""
+WAIT_SHARE = 4 / 5
+"""A call fails unsent after this share of its timeout, because a Begin that times out may hold its key."""
+NEWEST_FIRST = 1.0
+"""For this many seconds after the oldest call has failed, the newest go first."""
+RETRY_AFTER = 1.0
+
+
+@dataclass(eq=False, slots=True)
+class _Waiter:
+    until: float
+    ended: Latch
+    has_slot: bool = False
+
+
+class BeginWindow:
+    """Calls wait in order until the oldest fails. The next ones would then be sent just before their timeout, so the
+    newest go first. The others still wait before they fail, which slows a worker pool down.
+    """
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._lock = threading.RLock()  # A finalizer can make a call in any thread, at any time.
+        self._unanswered = 0
+        self._waiting: OrderedDict[_Waiter, None] = OrderedDict()
+        self._newest_first_until = 0.0
+        self._is_closed = False
+
+    async def enter(self, timeout: float, is_nested: bool = False) -> float:
+        """Takes a slot, which the caller must return with `leave`. Returns the rest of the timeout, or raises `NotRun`.
+
+        A nested call does not wait, because its failure would leave the outcome of the enclosing effect unknown.
+        """
+        with self._lock:
+            if self._unanswered < UNANSWERED_MAX or is_nested or self._is_closed:
+                self._unanswered += 1
+                return timeout
+            since, wait = monotonic(), WAIT_SHARE * timeout
+            waiter = _Waiter(since + wait, self._runtime.latch())
+            self._waiting[waiter] = None
+            if len(self._waiting) > WAITING_MAX:
+                self._fail(next(iter(self._waiting)))
+        try:
+            await waiter.ended.wait(wait)
+        except BaseException:  # Such as a cancellation or KeyboardInterrupt.
+            with self._lock:
+                self._waiting.pop(waiter, None)
+            if waiter.has_slot:
+                self.leave()
+            raise
+        with self._lock:
+            if waiter in self._waiting:
+                self._fail(waiter)
+        if waiter.has_slot:
+            return timeout - min(monotonic() - since, wait)
+        if self._is_closed:
+            raise NotRun(Outcome.NO_ANSWER, reason="the client was closed, so the call was not sent")
+        reason = "the sidecar or this process is stalled or overloaded, so the call was not sent"
+        raise NotRun(Outcome.NO_ANSWER, RETRY_AFTER, reason)
+
+    def leave(self) -> None:
+        """Returns a slot."""
+        with self._lock:
+            self._unanswered -= 1
+            while self._waiting and self._unanswered < UNANSWERED_MAX:
+                now = monotonic()
+                waiter = next(reversed(self._waiting) if now < self._newest_first_until else iter(self._waiting))
+                if now < waiter.until:
+                    self._unanswered += 1
+                    waiter.has_slot = True
+                    self._end(waiter)
+                else:  # Its timer is late.
+                    self._fail(waiter)
+
+    def close(self) -> None:
+        """Fails the waiting calls. Later calls do not wait."""
+        with self._lock:
+            self._is_closed = True
+            for waiter in list(self._waiting):
+                self._end(waiter)
+
+    def _fail(self, waiter: _Waiter) -> None:
+        if waiter is next(iter(self._waiting)):
+            self._newest_first_until = monotonic() + NEWEST_FIRST
+        self._end(waiter)
+
+    def _end(self, waiter: _Waiter) -> None:
+        del self._waiting[waiter]
+        waiter.ended.open()
