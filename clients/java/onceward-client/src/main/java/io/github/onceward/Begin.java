@@ -90,11 +90,7 @@ final class Begin {
    */
   private BeginResponse ask(BeginRequest asked) throws Caller.LeftException {
     caller.check();
-    // Rejecting a nested call would leave the outcome of the enclosing effect unknown.
-    CompletableFuture<BeginResponse> answer =
-        asked.getWaitMs() == 0 && Attempt.current() == null
-            ? calls.beginUnlessOverloaded(asked, traceparent)
-            : calls.begin(asked, traceparent);
+    CompletableFuture<BeginResponse> answer = calls.begin(caller, asked, traceparent);
     try {
       return caller.await(answer);
     } catch (ExecutionException e) {

@@ -34,6 +34,7 @@ final class Calls {
   final Transport transport;
   final ScheduledExecutorService timer;
   final Backlog backlog;
+  private final BeginWindow begins = new BeginWindow();
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean isClosed = new AtomicBoolean();
 
@@ -58,6 +59,7 @@ final class Calls {
 
   /** Waits for what is on its way, {@link #CALL_TIMEOUT} at most. */
   void close() {
+    begins.close();
     beforeClose(backlog.flush());
     CompletableFuture<Void> finished =
         CompletableFuture.allOf(unfinished.toArray(CompletableFuture<?>[]::new));
@@ -79,28 +81,32 @@ final class Calls {
   }
 
   /** Asks for an attempt until there is an answer, whether or not the caller is still there. */
-  CompletableFuture<BeginResponse> begin(BeginRequest request, String traceparent) {
-    Duration total = CALL_TIMEOUT.plusMillis(request.getWaitMs());
+  private CompletableFuture<BeginResponse> send(
+      BeginRequest request, String traceparent, Duration total) {
     SessionRequest call = SessionRequest.newBuilder().setBegin(request).build();
     return transport.ask(call, traceparent, total, total).thenApply(SessionResponse::getBegin);
   }
 
   /**
-   * Like {@link #begin}, for a new caller.
+   * Like {@link #send}, after waiting for a slot.
    *
-   * @throws OncewardNotRunException during an overload
+   * @throws OncewardNotRunException if the call is not sent
    */
-  CompletableFuture<BeginResponse> beginUnlessOverloaded(BeginRequest request, String traceparent) {
-    BeginLimit limit = transport.begins;
-    limit.enter();
+  CompletableFuture<BeginResponse> begin(Caller caller, BeginRequest request, String traceparent)
+      throws Caller.LeftException {
+    // A Begin that waits for another attempt would hold its slot for that whole wait.
+    if (request.getWaitMs() > 0) {
+      return send(request, traceparent, CALL_TIMEOUT.plusMillis(request.getWaitMs()));
+    }
+    Duration left = begins.enter(caller, CALL_TIMEOUT, Attempt.current() != null);
     CompletableFuture<BeginResponse> answer;
     try {
-      answer = begin(request, traceparent);
+      answer = send(request, traceparent, left);
     } catch (RuntimeException e) {
-      limit.leave();
+      begins.leave();
       throw e;
     }
-    answer.whenComplete((response, error) -> limit.leave());
+    answer.whenComplete((response, error) -> begins.leave());
     return answer;
   }
 
@@ -109,7 +115,7 @@ final class Calls {
     BeginRequest immediate = request.toBuilder().clearWaitMs().build();
     persist(
         () ->
-            begin(immediate, traceparent)
+            send(immediate, traceparent, CALL_TIMEOUT)
                 .thenCompose(response -> release(request.getAddress(), response)));
   }
 

@@ -31,7 +31,6 @@ final class Transport {
    */
   private static final long STREAM_AGE_SECONDS = 30;
 
-  final BeginLimit begins = new BeginLimit();
   private final Channel channel;
   private final ScheduledExecutorService timer;
   private final ReentrantLock lock = new ReentrantLock();
@@ -88,7 +87,6 @@ final class Transport {
     private final CompletableFuture<SessionResponse> answer = new CompletableFuture<>();
     private long ceiling = PAUSE_FIRST_NANOS;
     private volatile Throwable before;
-    private volatile long sentAt;
 
     Asking(SessionRequest request, String traceparent, long until, long tryNanos) {
       this.request = request;
@@ -99,15 +97,11 @@ final class Transport {
 
     @Override
     public void run() {
-      sentAt = System.nanoTime();
-      long left = Math.max(until - sentAt, 1);
+      long left = Math.max(until - System.nanoTime(), 1);
       send(request, traceparent, Math.min(left, tryNanos)).whenComplete(this::ended);
     }
 
     private void ended(SessionResponse response, Throwable error) {
-      if (request.hasBegin() && request.getBegin().getWaitMs() == 0) {
-        begins.observe(sentAt, error);
-      }
       if (error == null) {
         answer.complete(response);
         return;

@@ -1,0 +1,105 @@
+package io.github.onceward;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.github.onceward.BeginWindow.Waiter;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(120)
+class BeginWindowTest {
+  private static final Duration LONG = Duration.ofHours(1);
+
+  private final BeginWindow window = new BeginWindow();
+  private final FutureTask<Duration> call =
+      new FutureTask<>(() -> window.enter(new Caller(), LONG, false));
+
+  @BeforeEach
+  void takeAllSlots() {
+    for (int slot = 0; slot < 1000; slot++) {
+      assertNull(window.join(LONG, false));
+    }
+  }
+
+  private Thread startWaitingCall() {
+    Thread thread = new Thread(call);
+    thread.start();
+    while (thread.getState() != Thread.State.WAITING) {
+      Thread.yield();
+    }
+    return thread;
+  }
+
+  private Throwable failureOfCall() {
+    return assertThrows(ExecutionException.class, call::get).getCause();
+  }
+
+  @Test
+  void theNewestGoFirstOnlyAfterTheOldestHasFailed() {
+    List<Waiter> calls =
+        Stream.of(LONG, Duration.ZERO, LONG, LONG).map(time -> window.join(time, false)).toList();
+    window.leave();
+    window.leave();
+    assertEquals(
+        Arrays.asList(true, false, null, true),
+        calls.stream().map(waiter -> waiter.ended().getNow(null)).toList());
+  }
+
+  @Test
+  void theOldestOfTooManyWaitingCallsFails() {
+    List<Waiter> calls = Stream.generate(() -> window.join(LONG, false)).limit(50_001).toList();
+    assertEquals(false, calls.get(0).ended().getNow(null));
+    assertFalse(calls.get(1).ended().isDone());
+  }
+
+  @Test
+  void aCallFailsOnceItHasWaitedTooLong() {
+    OncewardNotRunException failure =
+        assertThrows(
+            OncewardNotRunException.class,
+            () -> window.enter(new Caller(), Duration.ofMillis(10), false));
+    assertEquals(Outcome.NO_ANSWER, failure.outcome());
+    assertEquals(Duration.ofSeconds(1), failure.retryAfter());
+    assertTrue(failure.getMessage().contains("overloaded, so the call was not sent"));
+  }
+
+  @Test
+  void theWaitCountsTowardTheTimeout() throws Exception {
+    startWaitingCall();
+    window.leave();
+    assertTrue(call.get().compareTo(LONG) < 0);
+  }
+
+  @Test
+  void aNestedCallDoesNotWait() throws Exception {
+    assertEquals(LONG, window.enter(new Caller(), LONG, true));
+  }
+
+  @Test
+  void anInterruptedCallLeaksNoSlot() throws Exception {
+    startWaitingCall().interrupt();
+    assertEquals(InterruptedException.class, failureOfCall().getCause().getClass());
+    window.leave();
+    assertNull(window.join(LONG, false));
+    assertNotNull(window.join(LONG, false));
+  }
+
+  @Test
+  void closeFailsWaitingCalls() {
+    startWaitingCall();
+    window.close();
+    assertTrue(failureOfCall().getMessage().contains("the client is closed"));
+  }
+}
