@@ -124,7 +124,7 @@ async def handle_aio(client: onceward.AsyncClient, call: Told) -> Told:
 async def workflow_aio(client: onceward.AsyncClient, call: Told) -> Told:
     """Runs one workflow."""
     runs: list[bool] = []
-    flow = client.workflow(call["name"], call["key"])
+    flow = client.workflow(call["name"], call["key"], repeatable=call.get("repeatable", False))
     try:
         told: Told = {"returns": [await flow.step(s["name"], effect_aio(s["effect"], runs)) for s in call["steps"]]}
     except Exception as error:
@@ -184,7 +184,7 @@ def handle_threads(client: onceward.Client, call: Told) -> Told:
 def workflow_threads(client: onceward.Client, call: Told) -> Told:
     """Runs one workflow."""
     runs: list[bool] = []
-    flow = client.workflow(call["name"], call["key"])
+    flow = client.workflow(call["name"], call["key"], repeatable=call.get("repeatable", False))
     try:
         told: Told = {"returns": [flow.step(s["name"], effect_threads(s["effect"], runs)) for s in call["steps"]]}
     except Exception as error:
@@ -234,6 +234,7 @@ async def play_aio(calls: list[Told]) -> list[Told]:
 
 def play_threads(calls: list[Told]) -> list[Told]:
     """Makes each call in a thread of its own."""
+    sys.setswitchinterval(0.1)  # Each of thousands of threads wakes up this often to ask for the GIL.
     with onceward.Client() as client, ThreadPoolExecutor(len(calls)) as threads:
         return list(threads.map(lambda asked: next(THREADS[kind](client, call) for kind, call in asked.items()), calls))
 

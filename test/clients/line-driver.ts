@@ -5,6 +5,7 @@ import type { Drive } from "../../clients/conformance/src/play.ts";
 
 export interface LineDriver {
   readonly drive: Drive;
+  signal(name: NodeJS.Signals): void;
   stop(): void;
 }
 
@@ -20,6 +21,7 @@ export function lineDriver(child: ChildProcessByStdio<Writable, Readable, Readab
       child.stdin.write(`{"address":${JSON.stringify(address)},"calls":${calls}}\n`);
       return (await results.next()).value ?? `the driver has exited: ${stderr}`;
     },
+    signal: (name) => void child.kill(name),
     stop: () => void child.kill(),
   };
 }

@@ -2,6 +2,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.ts";
 import type { LineDriver } from "../line-driver.ts";
+import { stallCases } from "../stalls.ts";
 import { build, HAS_JAVA, JAVA_MS_MAX, runtimes, startDriver } from "./java.ts";
 
 /** @param select chooses from the machine's Java runtimes, which are listed with the newest first */
@@ -17,5 +18,7 @@ export function scenarioCases(select: (all: readonly string[]) => readonly strin
     it.each(readScenarios([...KINDS, "lease"]))("$name", async (scenario) => {
       expect(await play(scenario, driver.drive)).toEqual([]);
     });
+
+    stallCases(() => driver);
   });
 }

@@ -2,6 +2,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.ts";
 import type { LineDriver } from "../line-driver.ts";
+import { stallCases } from "../stalls.ts";
 import { PYTHON_MS_MAX, startDriver } from "./python.ts";
 
 describe.each([
@@ -17,4 +18,6 @@ describe.each([
   it.each(readScenarios([...KINDS, "lease"], "python"))("$name", async (scenario) => {
     expect(await play(scenario, driver.drive)).toEqual([]);
   });
+
+  stallCases(() => driver);
 });

@@ -26,6 +26,7 @@ interface AskedMessage extends Pick<AskedOnce, "operation" | "key" | "effect" | 
 interface AskedWorkflow {
   readonly name: string;
   readonly key: string;
+  readonly repeatable?: boolean;
   readonly steps: readonly { readonly name: string; readonly effect: AskedEffect }[];
 }
 
@@ -55,9 +56,9 @@ async function callHandle(client: Onceward, asked: AskedMessage): Promise<object
   return { action, outcome, delay_ms: delayMs, effect_runs: course.runs };
 }
 
-async function callWorkflow(client: Onceward, { name, key, steps }: AskedWorkflow): Promise<object> {
+async function callWorkflow(client: Onceward, { name, key, repeatable, steps }: AskedWorkflow): Promise<object> {
   const course = { runs: 0 };
-  const flow = client.workflow(name, key);
+  const flow = client.workflow(name, key, { repeatable });
   const all = async () => {
     const returned: unknown[] = [];
     for (const step of steps) {

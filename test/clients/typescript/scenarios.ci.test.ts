@@ -2,8 +2,11 @@ import { expect, it } from "vitest";
 import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.ts";
 import { openOnceward } from "../../../clients/typescript/src/index.ts";
+import { commandDriver, stallCases } from "../stalls.ts";
 import { drive } from "./driver.ts";
 
 it.each(readScenarios(KINDS, "typescript"))("$name", async (scenario) => {
   expect(await play(scenario, (address, calls) => drive(openOnceward({ address }), calls))).toEqual([]);
 });
+
+stallCases(() => commandDriver(process.execPath, `${import.meta.dirname}/driver.ts`));

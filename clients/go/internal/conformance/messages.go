@@ -36,15 +36,20 @@ func (c *messageCall) run(client *onceward.Client) result {
 }
 
 type workflowCall struct {
-	Name, Key string
-	Steps     []struct {
+	Name, Key  string
+	Repeatable bool
+	Steps      []struct {
 		Name   string
 		Effect effect
 	}
 }
 
 func (c *workflowCall) run(client *onceward.Client) result {
-	flow := client.Workflow(c.Name, c.Key)
+	var options []onceward.Option
+	if c.Repeatable {
+		options = append(options, onceward.Repeatable())
+	}
+	flow := client.Workflow(c.Name, c.Key, options...)
 	returned, runs := []string{}, 0
 	for _, step := range c.Steps {
 		value, err := onceward.Step(context.Background(), flow, step.Name, step.Effect.run)

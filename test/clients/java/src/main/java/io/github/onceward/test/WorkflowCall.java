@@ -14,6 +14,9 @@ final class WorkflowCall {
 
   static void make(Onceward client, JsonObject call, JsonObject result) {
     Workflow flow = client.workflow(textOf(call, "name"), textOf(call, "key"));
+    if (call.has("repeatable")) {
+      flow.repeatable();
+    }
     JsonArray returned = new JsonArray();
     try {
       for (JsonElement element : call.getAsJsonArray("steps")) {
