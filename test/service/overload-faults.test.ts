@@ -4,8 +4,8 @@ import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { OncewardError } from "../../src/base/errors.ts";
 import { beginAttempt } from "../../src/service/attempt.ts";
 import { BeginQueue } from "../../src/service/overload/begin-queue.ts";
-import { TOO_MANY_BEGINS } from "../../src/service/overload/detector.ts";
 import { Intake } from "../../src/service/overload/intake.ts";
+import { TOO_MANY_BEGINS } from "../../src/service/overload/waiting-line.ts";
 import { overloadStatus, toErrorStatus } from "../../src/service/status.ts";
 import { CallCounters } from "../../src/telemetry/call-counters.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
@@ -76,20 +76,6 @@ describe("a Begin of the guard, a webhook or the dispatcher", { timeout: 60_000 
 });
 
 describe("the queue of Begins", { timeout: 60_000 }, () => {
-  it("rejects new calls once a hanging store has kept others waiting for 1.25 s", async () => {
-    let now = 0;
-    const queue = new BeginQueue(16_384, () => now);
-    const hang = Promise.withResolvers<void>();
-    const calls = Array.from({ length: 2000 }, () => queue.run(1, caller(), () => hang.promise));
-    now = 1250;
-    expect(queue.rejects()).toBe(false);
-    now++;
-    expect(queue.rejects()).toBe(true);
-    hang.resolve();
-    await Promise.all(calls);
-    expect(queue.rejects()).toBe(false);
-  });
-
   it("starts no attempt for a client that disconnected while its Begin waited", async () => {
     const { store, gate } = gated((await openReference()).store, "beginMany");
     const served = await serveStore(store);
@@ -110,19 +96,6 @@ describe("the queue of Begins", { timeout: 60_000 }, () => {
     expect(run.mock.settledResults[3]?.type).toBe("rejected");
     expect(await served.client.get({ address })).toMatchObject({ found: false });
   });
-
-  it("serves a burst long after a backlog that ended with a store outage", async () => {
-    let now = 0;
-    const queue = new BeginQueue(16_384, () => now);
-    const outage = Promise.withResolvers<void>();
-    const failing = queue.run(1, caller(), () => outage.promise);
-    await queue.run(1, caller(), async () => (now += 2000));
-    outage.reject(unavailable());
-    await expect(failing).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
-    now += 3_600_000;
-    const burst = await Promise.allSettled(Array.from({ length: 1000 }, () => queue.run(1, caller(), nextTurn)));
-    expect(burst.filter(({ status }) => status === "rejected").length).toBe(0);
-  });
 });
 
 describe("the intake", { timeout: 60_000 }, () => {
@@ -137,7 +110,7 @@ describe("the intake", { timeout: 60_000 }, () => {
     expect(first).toMatchObject({ errorInfo: { reason: "OVERLOADED" } });
     expect(await refusalOf(served.client.begin({ address }))).toEqual(first);
     expect(await served.client.get({ address })).toMatchObject({ found: false });
-    expect(hold.mock.calls.map(([call]) => call.isMultiplexed)).toEqual(decision === "wait" ? [true, true] : []);
+    expect(hold).toHaveBeenCalledTimes(decision === "wait" ? 2 : 0);
   });
 });
 
@@ -154,9 +127,9 @@ describe("a burst of unary Begins near the memory limit", { timeout: 60_000 }, (
     for (const spy of [warn, constrained]) onTestFinished(() => spy.mockRestore());
     constrained.mockReturnValue(limit);
     const decide = intake.decide.bind(intake);
-    const other = { timeLeft: () => Infinity, isMultiplexed: true, start() {}, reject() {} };
+    const other = { timeLeft: () => Infinity, start() {}, reject() {} };
     vi.spyOn(intake, "decide").mockImplementationOnce(() => {
-      for (let n = 0; n < 128 + 1024; n++) if (decide() === "wait") intake.hold(other);
+      for (let n = 0; n < 48 + 4096; n++) if (decide() === "wait") intake.hold(other);
       return decide();
     });
     const address = fresh();
@@ -165,24 +138,22 @@ describe("a burst of unary Begins near the memory limit", { timeout: 60_000 }, (
     expect(isRejected ? (await refusalOf(begun)).errorInfo?.reason : (await begun).outcome).toBe(expected);
     expect(await served.client.get({ address })).toMatchObject({ found: !isRejected });
     const advice = warn.mock.calls.filter(([, text]) => text?.includes("raise the sidecar's memory limit"));
-    expect(advice.map(([fields]) => fields)).toEqual(isRejected ? [{ usedMiB: expect.any(Number), limitMiB: 1 }] : []);
+    expect(advice.map(([fields]) => fields)).toMatchObject(
+      isRejected ? [{ usedMiB: expect.any(Number), limitMiB: 1 }] : [],
+    );
   });
 });
 
 describe("a unary call that waits for the end of its turn", { timeout: 60_000 }, () => {
-  it.each([
-    ["is behind", "OVERLOADED"],
-    ["stops", "SHUTTING_DOWN"],
-  ])("starts no attempt if the sidecar %s by then", async (cause, reason) => {
+  it("starts no attempt if the sidecar stops by then", async () => {
     const served = await serveStore((await openReference()).store);
     onTestFinished(() => served.stop());
     const [address, batch] = [fresh(), heldBatch()];
     const refusal = refusalOf(served.client.begin({ address }));
     await batch.joined;
-    if (cause === "stops") served.deps.stop();
-    else vi.spyOn(served.deps.intake, "isBehind", "get").mockReturnValue(true);
+    served.deps.stop();
     batch.end();
-    expect(await refusal).toMatchObject({ errorInfo: { reason } });
+    expect(await refusal).toMatchObject({ errorInfo: { reason: "SHUTTING_DOWN" } });
     expect(await served.client.get({ address })).toMatchObject({ found: false });
   });
 

@@ -1,20 +1,29 @@
 /** A backlog must not get the process killed, because all running attempts would then lose their results. */
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
 import type { Logger } from "../../telemetry/logger.ts";
 import { throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 
 /** The rest of the limit is for running requests, and for the kernel's socket buffers. */
 const USABLE_SHARE = 5 / 6;
+/** This is lower, because V8's heap limit includes the young generation, which cannot hold a backlog. */
+const USABLE_HEAP_SHARE = 3 / 5;
 const MIB = 1024 * 1024;
 
-/** Returns a function that reports whether the process is close to its memory limit, and logs a warning if so. */
+/** Returns a function that reports whether the process is close to its memory or heap limit, and logs a warning if so. */
 export function memoryCheck(logger: Logger): () => boolean {
   const warn = throttledWarnings(logger);
   return () => {
-    const [used, limit] = [anonymousBytes(), Math.min(process.constrainedMemory() || Infinity, totalmem())];
-    if (used <= USABLE_SHARE * limit) return false;
-    const fields = { usedMiB: Math.round(used / MIB), limitMiB: Math.round(limit / MIB) };
+    const used = anonymousBytes();
+    const limit = Math.min(process.constrainedMemory() || Infinity, totalmem());
+    const heap = getHeapStatistics();
+    if (used <= USABLE_SHARE * limit && heap.used_heap_size <= USABLE_HEAP_SHARE * heap.heap_size_limit) return false;
+    const fields = {
+      usedMiB: Math.round(used / MIB),
+      limitMiB: Math.round(limit / MIB),
+      heapMiB: Math.round(heap.used_heap_size / MIB),
+    };
     warn("memory", fields, "rejecting part of a burst because memory is short; raise the sidecar's memory limit");
     return true;
   };

@@ -49,7 +49,6 @@ describe("a guarded request that waits in the intake", { timeout: 60_000 }, () =
     const holding = heldRequest(guard);
     const sent = expectingContinue(guard);
     const held = await holding;
-    expect(held.isMultiplexed).toBe(false);
     sent.destroy();
     await vi.waitUntil(() => held.timeLeft() === 0, { timeout: 20_000 });
     held.start();

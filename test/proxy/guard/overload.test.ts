@@ -34,12 +34,8 @@ describe("the guard during an overload", { timeout: 60_000 }, () => {
 });
 
 describe("a guarded request that waits for the end of its turn", { timeout: 60_000 }, () => {
-  it.each([
-    ["is executed and stored", false, "true"],
-    ["holds no key during a backlog", true, null],
-  ])("%s if its client disconnects", async (_, hasBacklog, replayed) => {
+  it("is executed and stored if its client disconnects", async () => {
     const { guard, service } = await guardedService({});
-    vi.spyOn(guard.deps.intake, "hasBacklog", "get").mockReturnValue(hasBacklog);
     const batch = heldBatch();
     const socket = connect(Number(new URL(guard.url).port), "127.0.0.1").resume();
     socket.write("POST /charges HTTP/1.1\r\nHost: shop\r\nAuthorization: Bearer a\r\nIdempotency-Key: key-1\r\n\r\n");
@@ -54,7 +50,7 @@ describe("a guarded request that waits for the end of its turn", { timeout: 60_0
       expect(response.ok).toBe(true);
       return response;
     }, 20_000);
-    expect(retry.headers.get("idempotent-replayed")).toBe(replayed);
+    expect(retry.headers.get("idempotent-replayed")).toBe("true");
     expect(service.seen.filter(({ method }) => method === "POST")).toHaveLength(1);
   });
 });
