@@ -26,8 +26,8 @@ const WARM_UP_PAIRS = 10_000;
 /** A shared machine changes its speed every few seconds. */
 const PEAK_MS = { full: 8000, quick: 2000 };
 const OVERLOAD_MS = { full: 20_000, quick: 7000 };
-/** Half of the peak rate follows the overload for this long. */
-const NORMAL_MS = 4000;
+/** Half of the peak rate follows the overload for this long, which must exceed the time allowed for recovery. */
+const NORMAL_MS = 7000;
 const BURST = 10_000;
 /** The burst may count as an overload, which has ended by then. */
 const PAUSE_MS = 1100;
@@ -140,6 +140,9 @@ async function startSubject(subject: Subject, { profileDirectory, memoryLimitMiB
   const settings = { store: await startStore(subject, deps), program: BUNDLE, flags, env, profileDirectory };
   const sidecar = await startSidecar(workspace, "sidecar", settings);
   cleanup.defer(sidecar.end);
+  sidecar.process.once("exit", (_, signal) => {
+    if (signal === "SIGABRT") deps.progress.note(`the sidecar crashed:\n${sidecar.stderr()}`);
+  });
   await untilServed("sidecar", sidecar.ops);
   return sidecar;
 }

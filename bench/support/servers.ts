@@ -76,7 +76,15 @@ export async function startSidecar(workspace: Workspace, name: string, options: 
   const args = [...flags, ...profile, program, "serve"];
   const started = await workspace.start(name, process.execPath, args, { env, role: "server" });
   const { listen, ops, http } = await lineOf(started, addressesOf);
-  return { pid: started.pid, address: listen, ops, http, end: started.end, process: started.process };
+  return {
+    pid: started.pid,
+    address: listen,
+    ops,
+    http,
+    end: started.end,
+    process: started.process,
+    stderr: started.stderr,
+  };
 }
 
 /**
