@@ -14,3 +14,8 @@ export function shellWord(text: string): string | undefined {
   const escaped = (character: string) => `'$'${Array.from(new TextEncoder().encode(character), octal).join("")}''`;
   return `'${withoutUnprintable(quoted, escaped)}'`;
 }
+
+/** A command of ours that an operator can paste into a shell. */
+export function commandLine(...words: readonly string[]): string {
+  return ["onceward", ...words.map((word) => shellWord(word) ?? "''")].join(" ");
+}

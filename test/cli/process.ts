@@ -25,8 +25,20 @@ interface Given {
 const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: tmpdir(), TZ: "Etc/GMT-2", CI: "1", ...COMPILE_CACHE };
 
 /** Runs one command to its end. */
-export function onceward(args: readonly string[], { env = {}, stdin = "" }: Given = {}): Promise<Ended> {
-  const child = spawn(process.execPath, [MAIN, ...args], { env: { ...ENVIRONMENT, ...env } });
+export function onceward(args: readonly string[], given: Given = {}): Promise<Ended> {
+  return execute(process.execPath, [MAIN, ...args], given);
+}
+
+/** Pastes the first command in a text that starts with these words into a shell, as an operator would. */
+export function follow(text: string, words: string, address: string, folder = tmpdir()): Promise<Ended> {
+  const line = new RegExp(`onceward ${words}\\b[^\`"\\n]*`).exec(text)?.[0];
+  if (line === undefined) throw new Error(`there is no command "onceward ${words}" in: ${text}`);
+  const script = `onceward() { '${process.execPath}' '${MAIN}' "$@"; }; cd '${folder}' && ${line}`;
+  return execute("sh", ["-c", script], { env: { ONCEWARD_ADDRESS: address } });
+}
+
+function execute(program: string, args: readonly string[], { env = {}, stdin = "" }: Given): Promise<Ended> {
+  const child = spawn(program, args, { env: { ...ENVIRONMENT, ...env } });
   const out: Buffer[] = [];
   const err: Buffer[] = [];
   child.stdout.on("data", (chunk) => out.push(chunk));

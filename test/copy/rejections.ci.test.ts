@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { ClassicLevel } from "classic-level";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { onceward } from "../cli/process.ts";
 import { documentedAcl } from "../support/redis-acl.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import {
@@ -13,6 +14,7 @@ import {
   rejection,
   runCopy,
   runEffects,
+  whyNoBegin,
 } from "./lab.ts";
 
 const directoryOf = (store: string) => store.slice("embedded:".length);
@@ -60,6 +62,18 @@ describe("onceward copy", { timeout: 180_000 }, () => {
     expect(await rejection(server.url(), backupFile())).toContain(`has been moved to ${directory}`);
     await copy(directory, server.url(1));
     expect(await rejection(directory, backupFile())).toContain("back up that store instead");
+    expect(await rejection(server.url(1), directory)).toContain(`has been moved to ${server.url(1)}: merge into`);
+  });
+
+  it("reports every lane of a moved cluster as moved", async () => {
+    const [cluster, to] = [await RedisCluster.start(), embedded()];
+    onTestFinished(() => cluster.remove());
+    const sidecar = await readySidecar(cluster.url());
+    await copy(cluster.url(), to, "--finish");
+    await whyNoBegin(sidecar);
+    const { stdout } = await onceward(["info", "--address", sidecar.address]);
+    expect(stdout).toContain("has been moved");
+    expect(stdout).not.toContain("shard table");
   });
 
   it("names the scheme of a cluster node", async () => {

@@ -1,6 +1,7 @@
 /** Stops `onceward copy` part of the way through. */
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
+import { pipeline } from "node:stream";
 import { expect, onTestFinished } from "vitest";
 import { MAIN } from "../support/program.ts";
 import { spawnSidecar } from "../support/sidecar.ts";
@@ -27,6 +28,25 @@ export async function throttle(socket: string, limit: number) {
   await once(server, "listening");
   onTestFinished(() => void server.close());
   return valve;
+}
+
+/** Forwards to a Redis, but holds the first request that contains `text` until `release` is called. */
+export async function holdAt(socket: string, text: string) {
+  const path = `${folder()}/redis.sock`;
+  const [held, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  async function* hold(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      if (chunk.includes(text)) {
+        held.resolve();
+        await released.promise;
+      }
+      yield chunk;
+    }
+  }
+  const server = createServer((client) => pipeline(client, hold, connect(socket), client, () => {})).listen(path);
+  await once(server, "listening");
+  onTestFinished(() => void server.close());
+  return { url: `redis+unix://${path}`, held: held.promise, release: () => released.resolve() };
 }
 
 export async function stalledCopy(from: string, to: string, valve: { bytes: number; limit: number }) {

@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from "vitest";
 import { copy, countReplays, folder, POLL, readySidecar, redis, runEffects } from "../copy/lab.ts";
+import { openReceiver } from "../proxy/inbox/lab.ts";
 import { MAIN } from "../support/program.ts";
 import { RedisCluster } from "../support/redis-cluster.ts";
 import { page, run } from "./followed.ts";
@@ -10,17 +11,24 @@ const ACTIONS_TO_REPEAT = new Set(RECOVERY.match(/(?<=^ +\| [^|]*`)\w[\w ]*?(?=`
 
 it.each([false, true])("recovers from a loss as the page says (strict: %s)", { timeout: 180_000 }, async (isStrict) => {
   const [directory, server] = [folder(), await redis({ tcp: true, args: ["--save", "3600 1"] })];
-  const first = await readySidecar(server.url());
+  const receiver = await openReceiver({ onTestFinished });
+  receiver.respond = () => 503;
+  const inbox = {
+    topics: [{ name: "orders", namespace: "payments", targets: ["audit"] }],
+    targets: { audit: { url: receiver.url, sign: "none" } },
+  };
+  const first = await readySidecar(server.url(), {}, inbox);
   await runEffects(first, 30);
+  await first.client.enqueue("orders", "o1", "waiting", { namespace: "payments" });
   await copy(server.url(), `file:${directory}/latest.backup`);
-  const sidecar = isStrict ? await readySidecar(server.url(), { ONCEWARD_STRICT: "true" }) : first;
+  const sidecar = isStrict ? await readySidecar(server.url(), { ONCEWARD_STRICT: "true" }, inbox) : first;
   if (isStrict) await first.stop();
   await server.restart();
   if (isStrict) await expect.poll(sidecar.readiness, POLL).toContain("accept-loss");
   else await expect.poll(() => runEffects(sidecar, 2).then(() => countReplays(sidecar, 2)), POLL).toBe(2);
 
   const steps = [...RECOVERY.matchAll(/tried: (strict )?loss -->\n *```sh\n *npx onceward (.*)\n(?: *# (.*))?/g)];
-  expect(steps).toHaveLength(4);
+  expect(steps).toHaveLength(5);
   for (const [, onlyIfStrict, args = "", prints = ""] of steps) {
     if (onlyIfStrict && !isStrict) continue;
     const here = args.replace("cache:6379", `127.0.0.1:${server.port}`);
@@ -34,7 +42,7 @@ it.each([false, true])("recovers from a loss as the page says (strict: %s)", { t
     const printed = await run("bash", ["-c", `cd "$DIRECTORY" && "$NODE" "$MAIN" ${here}`], env);
     expect(printed, args).toContain(prints);
     if (args.includes("--merge")) expect(printed).toMatch(isStrict ? /ran again +0\n/ : /ran again +2\n/);
-    if (args.endsWith("--merge")) {
+    if (args.endsWith("--pause")) {
       expect(new Set(/^erase, .*/m.exec(printed)?.[0].split(", "))).toEqual(ACTIONS_TO_REPEAT);
     }
   }

@@ -3,9 +3,11 @@ import { EXIT_CODE, type ExitCode } from "../../base/exit-code.ts";
 import { trimInput } from "../../config/input-schema.ts";
 import { ConfigError, readSettings } from "../../config/load.ts";
 import { parseStore } from "../../config/store-setting.ts";
+import { SourceStillDelivers } from "../../store/copy/merge/queues.ts";
 import { CopyError, CopyInterrupted } from "../../store/copy/port.ts";
 import { StoreOpenError } from "../../store/port.ts";
 import { type CopyFlags, type CopySide, runCopy, sideName } from "../copy/run.ts";
+import { stepsForServedSource } from "../copy/text.ts";
 import { CommandFailed, usageError, withExitCode } from "../exit.ts";
 import { printable } from "../format.ts";
 import { DEFAULT_ADDRESS, parseAddress, withExample } from "../options.ts";
@@ -30,6 +32,7 @@ export function copyCommand(): Command {
       new Option("--finish", "stop the source's sidecars, copy the rest and open the target").conflicts("abort"),
     )
     .addOption(new Option("--merge", "add what the target lacks, while its sidecars serve").conflicts("abort"))
+    .option("--pause", "with --merge, pause each queue that gets waiting events, until you resume it")
     .option("--abort", "cancel an unfinished copy and reopen the source")
     .option("--accept-lost-streams", "copy finished records of format 1 although those with a stream are lost")
     .option("--actor <name>", "operator name for the audit log of a sidecar", whoAmI())
@@ -38,7 +41,7 @@ export function copyCommand(): Command {
     command,
     "onceward copy redis://cache:6379 file:onceward.backup",
     "onceward copy sidecar:127.0.0.1:7600 file:onceward.backup",
-    "onceward copy file:onceward.backup redis://cache:6379 --merge",
+    "onceward copy file:onceward.backup redis://cache:6379 --merge --pause",
     "onceward copy redis://cache:6379 redis-cluster://node-1:6379 --finish",
   ).action(withExitCode(copy));
 }
@@ -53,6 +56,7 @@ async function copy(fromText: string, toText: string | undefined, flags: CopyFla
     throw usageError("a backup takes one step and leaves the source unchanged: remove --finish or --abort");
   }
   if (to?.kind === "file" && flags.merge) throw usageError("--merge needs a store as <to>, not a file");
+  if (flags.pause && !flags.merge) throw usageError("--pause needs --merge");
   if (from.kind === "sidecar" && (to?.kind !== "file" || flags.check)) {
     throw usageError("a sidecar as <from> can only be backed up: write file:<path> as <to>, without --check");
   }
@@ -65,7 +69,8 @@ async function copy(fromText: string, toText: string | undefined, flags: CopyFla
     if (error instanceof StoreOpenError) throw new CommandFailed(EXIT_CODE.config, [printable(error.message)], error);
     if (!(error instanceof CopyError)) throw error;
     const exitCode = error instanceof CopyInterrupted ? EXIT_CODE.unavailable : EXIT_CODE.no;
-    throw new CommandFailed(exitCode, [printable(error.message)], error);
+    const steps = error instanceof SourceStillDelivers ? stepsForServedSource(error.queues) : [];
+    throw new CommandFailed(exitCode, [printable(error.message), ...steps], error);
   }
 }
 

@@ -21,6 +21,7 @@ import { silentLogger } from "../../telemetry/logger.ts";
 import { printError } from "../exit.ts";
 import { printable } from "../format.ts";
 import { printAnswer } from "../output.ts";
+import { onSignals } from "../process/signals.ts";
 import { openProgressLine } from "../progress.ts";
 import { backUpSidecar, withSidecarTarget } from "./sidecar.ts";
 import { type CopyResult, describeProgress, describeResult } from "./text.ts";
@@ -33,6 +34,7 @@ export interface CopyFlags {
   readonly finish?: true;
   readonly abort?: true;
   readonly merge?: true;
+  readonly pause?: true;
   readonly acceptLostStreams?: true;
   readonly json?: true;
   readonly actor: string;
@@ -76,13 +78,16 @@ export async function runCopy({ from, to, flags, settings }: CopyRequest): Promi
   };
   const added = noCounts();
   let paused: Pause | undefined;
+  const signals = new PauseSignals(onNotice);
   const attempt = async (noteProgress: () => void): Promise<CopyResult> => {
+    signals.throwIfReceived();
     const options: CopyOptions = {
       finish: flags.finish === true,
       acceptLostStreams: flags.acceptLostStreams === true,
       format: settings.store_format === 1 ? 1 : 2,
       onNotice,
       onProgress(progress) {
+        signals.throwIfReceived();
         noteProgress();
         line.show(() => describeProgress(progress));
       },
@@ -97,7 +102,7 @@ export async function runCopy({ from, to, flags, settings }: CopyRequest): Promi
     const source = await openSource(from, deps, isOnlyRead);
     try {
       const run = { source, deps, options };
-      const merging = { check: flags.check === true, added };
+      const merging = { check: flags.check === true, pause: flags.pause === true, added };
       if (to?.kind === "sidecar") {
         const side = { ...to, actor: flags.actor };
         return await withSidecarTarget(side, merging.check, (target) => merge(run, target, merging));
@@ -108,6 +113,7 @@ export async function runCopy({ from, to, flags, settings }: CopyRequest): Promi
       if (to.kind === "file") return await backUp(run, resolve(to.path));
       const onPause = (mayReopen: boolean) => {
         paused = { from, to, mayReopen };
+        signals.listen();
       };
       return await (flags.abort ? abort(run, to) : copy({ ...run, options: { ...options, onPause } }, to));
     } finally {
@@ -116,19 +122,61 @@ export async function runCopy({ from, to, flags, settings }: CopyRequest): Promi
   };
   const result = await withRetries(attempt, (reason) => onNotice(`${reason}; retrying`))
     .catch(async (error: unknown) => {
-      throw paused === undefined ? error : await endPause(error, paused, deps);
+      if (paused === undefined) throw error;
+      const explained = await endPause(error, paused, deps);
+      signals.exitIfReceived(explained.message);
+      throw explained;
     })
-    .finally(line.clear);
+    .finally(() => {
+      signals.close();
+      line.clear();
+    });
   const sides = { from: sideName(from), ...(to && { to: sideName(to) }) };
   printAnswer({ ...sides, ...result }, flags, () => describeResult(result, sides));
 }
 
+/**
+ * Turns a signal in the pause into an error between two steps of the copy, so that no write overtakes the reopening of
+ * the source. A second signal ends the process immediately.
+ */
+class PauseSignals {
+  readonly #print: (text: string) => void;
+  #received: NodeJS.Signals | undefined;
+  #stopListening: (() => void) | undefined;
+
+  constructor(print: (text: string) => void) {
+    this.#print = print;
+  }
+
+  listen(): void {
+    this.#stopListening ??= onSignals((name) => {
+      this.#received = name;
+      this.close();
+      this.#print("ending the pause. After another signal, neither side serves until you run this command again");
+    });
+  }
+
+  throwIfReceived(): void {
+    if (this.#received !== undefined) throw new CopyError(`interrupted by ${this.#received}`);
+  }
+
+  /** The process ends by its signal, which a calling shell needs to see. */
+  exitIfReceived(message: string): void {
+    if (this.#received === undefined) return;
+    this.#print(message);
+    process.kill(process.pid, this.#received);
+  }
+
+  close(): void {
+    this.#stopListening?.();
+  }
+}
+
 /** Reopens the source after an error in the pause, unless the target has opened. The error then says which serves. */
 async function endPause(error: unknown, { from, to, mayReopen }: Pause, deps: SideDeps) {
-  if (!(error instanceof CopyError)) return error;
   const explained = (state: string) => {
-    const Kind = error instanceof CopyInterrupted ? CopyInterrupted : CopyError;
-    return new Kind(`${error.message}. ${state}`, { cause: error });
+    const Kind = error instanceof CopyInterrupted ? CopyInterrupted : error instanceof CopyError ? CopyError : Error;
+    return new Kind(`${error instanceof Error ? error.message : error}. ${state}`, { cause: error });
   };
   if (error instanceof CopyTakenOver) {
     return explained('Unless another "onceward copy" finishes, neither side serves until you run this command again');
@@ -201,7 +249,7 @@ async function copy({ source, deps, options }: Run, to: StoreSetting): Promise<C
 async function merge(
   { source, options }: Run,
   target: MergeTarget,
-  more: Pick<MergeOptions, "check" | "added">,
+  more: Pick<MergeOptions, "check" | "pause" | "added">,
 ): Promise<CopyResult> {
   try {
     const { read, ...report } = await mergeStore(source, target, { ...options, ...more });

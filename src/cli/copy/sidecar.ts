@@ -87,6 +87,10 @@ export function withSidecarTarget<Result>(
       const result = await act({
         ...{ name: `sidecar:${side.address}`, needsSlots: false, format: started.storeFormat === 1 ? 1 : 2 },
         ...remoteSteps(send),
+        async isPaused({ namespace, source, target }) {
+          const { queues } = await call("InboxService/ListQueues", { namespace });
+          return queues.some((queue) => queue.source === source && queue.target === target && queue.paused);
+        },
         now: async () => epochMs(nowMs),
         close: async () => {},
       });

@@ -4,9 +4,11 @@ import type { Estimate } from "../../store/copy/check.ts";
 import type { CopyOutcome, Progress } from "../../store/copy/copy.ts";
 import type { Counts } from "../../store/copy/items.ts";
 import type { MergeReport, RanAgain } from "../../store/copy/merge/merge.ts";
+import type { MergedQueue } from "../../store/copy/merge/queues.ts";
 import { timeText } from "../../store/copy/plan.ts";
 import { formatBytes, formatDuration, printable } from "../format.ts";
 import { formatFields, type OutputField, table } from "../output.ts";
+import { commandLine } from "../shell-word.ts";
 
 export type CopyResult =
   | CopyOutcome
@@ -96,6 +98,8 @@ function describeMerge(result: MergeResult, { from, to }: { readonly from: strin
     lines.push(
       "",
       table(["DOWNSTREAM KEY STARTS WITH", "IN THE SOURCE", "IN THE TARGET", "KEY"], ranAgain.map(cellsOf)),
+      "",
+      '"onceward get" shows the downstream key of a key, and "onceward reconcile" lists double charges by key.',
     );
   }
   if (ranAgain.some(({ inTarget }) => inTarget.state !== "succeeded" && inTarget.state !== "failed")) {
@@ -104,7 +108,40 @@ function describeMerge(result: MergeResult, { from, to }: { readonly from: strin
   if (sum(added) > 0) {
     lines.push("", `Repeat each of these commands that was run since ${until}:`, LOST_ACTIONS, REPEAT_WARNING);
   }
-  return lines.join("\n");
+  return [...lines, ...describeQueues(result.queues, isCheck)].join("\n");
+}
+
+const SENDING = {
+  none: "immediately",
+  source: "after a resume: it is paused in the source",
+  target: "after a resume: it is paused in the target",
+  merge: "after a resume: --pause pauses it",
+};
+
+function describeQueues(queues: readonly MergedQueue[], isCheck: boolean): string[] {
+  if (queues.length === 0) return [];
+  const rows = queues.map(({ namespace, source, target, waiting, pausedBy }) => [
+    ...[namespace, source, target].map(printable),
+    String(waiting),
+    SENDING[pausedBy ?? "none"],
+  ]);
+  const lines = ["", table(["NAMESPACE", "SOURCE", "TARGET", "WAITING EVENTS", "SENT"], rows)];
+  const paused = queues.filter(({ pausedBy }) => pausedBy !== undefined);
+  if (isCheck) return paused.length === queues.length ? lines : [...lines, "", "To hold them back, pass --pause."];
+  if (paused.length === 0) return lines;
+  const commands = paused.map((queue) => queueCommand("resume", queue, "merged"));
+  return [...lines, "", "When the events may be sent, run on a sidecar of the target:", ...commands];
+}
+
+export function stepsForServedSource(queues: readonly MergedQueue[]): string[] {
+  return [
+    "add --finish, which stops the source first. Or run this on a sidecar of the source, and merge again:",
+    ...queues.map((queue) => queueCommand("pause", queue, "moving")),
+  ];
+}
+
+function queueCommand(action: "pause" | "resume", { namespace, source, target }: MergedQueue, reason: string): string {
+  return commandLine("inbox", action, source, "--target", target, "--namespace", namespace, "--reason", reason);
 }
 
 function cellsOf({ id, address, inSource, inTarget }: RanAgain): string[] {

@@ -23,10 +23,12 @@ export function planCopy(source: Source, target: Pick<CopyTarget, "name">, state
   if (state.kind === "in_use" || (isOtherCopyOpen && state.mark.from === "")) {
     // A restore that is repeated much later must not look as if it had replaced the data.
     if (mark !== undefined && state.kind === "in_use" && state.copyId === id) return { kind: "finished" };
-    throw new CopyError(
-      `${target.name} is not empty: pass --merge to add what it lacks while its sidecars serve, or use a new ` +
-        "database or directory",
-    );
+    const orNew = "or use a new database or directory";
+    if (state.kind === "in_use" && state.movedTo !== undefined) {
+      throw new CopyError(`${target.name} has been moved to ${state.movedTo}: merge into that store, ${orNew}`);
+    }
+    const flags = source.isLive ? "--merge (with --finish, which stops the source, to move it)" : "--merge";
+    throw new CopyError(`${target.name} is not empty: pass ${flags} to add what it lacks, ${orNew}`);
   }
   if (source.isLive && source.format < 2) {
     throw new CopyError(

@@ -1,6 +1,6 @@
 /** The two sides of `onceward copy`. */
 import type { EpochMs } from "../../base/units.ts";
-import type { InboxSource } from "../../domain/inbox/entry.ts";
+import type { InboxQueue, InboxSource } from "../../domain/inbox/entry.ts";
 import type { EventHead } from "../../domain/inbox/event.ts";
 import type { Loss } from "../../domain/loss.ts";
 import type { StoreFormat } from "../../domain/store-format.ts";
@@ -66,6 +66,8 @@ export interface CopySource extends Origin {
   readonly hasAllChanges: boolean;
   /** True if it has no room to record changes. */
   readonly isFull?: boolean;
+  /** Whether sidecars use it now; undefined if it cannot tell. Only a live store has it. Call it before any read. */
+  isServed?(): Promise<boolean | undefined>;
   /**
    * The data has every write before this time, ms. It comes from the data and not from a clock, because the source
    * may be a snapshot, or a replica that lags. Call it before anything is read.
@@ -118,8 +120,8 @@ export interface TargetRoom {
 
 export type TargetState =
   | { readonly kind: "empty" }
-  /** `copyId` is that of the finished copy that it came from, if any. */
-  | { readonly kind: "in_use"; readonly copyId: string | undefined }
+  /** `copyId` is that of the finished copy that it came from, and `movedTo` the store that has replaced it, if any. */
+  | { readonly kind: "in_use"; readonly copyId: string | undefined; readonly movedTo?: string | undefined }
   /** `isIntact` is false if a server may have lost some of the data. `isOpening` is true if a shard is open already. */
   | { readonly kind: "importing"; readonly mark: TargetMark; readonly isIntact: boolean; readonly isOpening: boolean };
 
@@ -181,6 +183,7 @@ export interface MergeTarget extends Pick<CopyTarget, "name" | "needsSlots" | "c
   addRows(rows: readonly RowItem[]): Promise<void>;
   /** True if the source has an event with that id, in any state. */
   hasEvents(events: readonly WholeEvent[]): Promise<boolean[]>;
+  isPaused(queue: InboxQueue): Promise<boolean>;
   /**
    * Adds each event atomically, in this order, with its source's next arrival number and without checking the limits.
    * False if an event with that id exists.

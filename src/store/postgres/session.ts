@@ -1,4 +1,5 @@
 /** This sidecar's standing with the database: whether it may serve, and its last acknowledged commit. */
+
 import { randomInt } from "node:crypto";
 import { type Clock, monotonicMs } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
@@ -6,6 +7,7 @@ import { type DurationMs, epochUs, type FencingToken, fencingToken } from "../..
 import { within } from "../../base/wait.ts";
 import type { Loss } from "../../domain/loss.ts";
 import type { Logger } from "../../telemetry/logger.ts";
+import { CONFIRM, MERGE_FIRST, movedReason } from "../advice.ts";
 import type { DatabaseClock } from "./clock.ts";
 import { Connection, type Query } from "./connection.ts";
 import { CHECK_IN_US, decideLosses } from "./decide-losses.ts";
@@ -60,7 +62,6 @@ export interface Fenced<Result> {
 
 /** Several sidecars may change `meta` one after the other, and each change rolls a transaction back. */
 const TRIES_MAX = 5;
-const CONFIRM = "run onceward accept-loss";
 
 export class Session {
   readonly deps: SessionDeps;
@@ -273,7 +274,7 @@ export class Session {
 function copyObstacle({ exporting, importing }: Meta): Obstacle | undefined {
   const moved = exporting?.isMoved ? exporting : undefined;
   const reason =
-    (moved && `its data has been moved to ${moved.to}: set ONCEWARD_STORE to that store`) ??
+    (moved && movedReason(moved.to)) ??
     (importing && `onceward copy is filling it from ${importing.mark.from}: finish that copy`);
   if (reason === undefined) return undefined;
   const details = { shard: SHARD, retryAfterMs: RETRY_AFTER_MS };
@@ -292,7 +293,11 @@ function strictObstacle({ isNew, unaccepted, recovery }: Meta, { findings }: Ser
   };
   const unsafe = findings.find(({ code }) => code === NO_PERSISTENCE);
   if (unsafe !== undefined) return refuse(unsafe.message);
-  if (unaccepted !== undefined) return refuse(`${unaccepted}; to accept the loss, ${CONFIRM}`, true);
-  if (isNew) return refuse(`it is empty. If it is new, or you accept the loss, ${CONFIRM}`, true);
+  if (unaccepted !== undefined) return refuse(`${unaccepted}; ${MERGE_FIRST}; to accept the loss, ${CONFIRM}`, true);
+  if (isNew)
+    return refuse(
+      `it is empty. If it had data, ${MERGE_FIRST}. If it is new, or you accept the loss, ${CONFIRM}`,
+      true,
+    );
   return recovery && refuse("it was recovered: waiting for the other sidecars to check for lost commits");
 }

@@ -39,7 +39,8 @@ export async function loseRedis(rehearsal: Rehearsal): Promise<Counts> {
   }
   const store = { "redis://cache:6379": site.urls.redis };
   await site.operator.run("checkMerge", store);
-  await noteRanAgain(rehearsal, await site.operator.run("merge", store));
+  const merged = await site.operator.run("merge", store);
+  await noteRanAgain(rehearsal, merged);
   if (isStrict) await acceptLoss(rehearsal);
   await rehearsal.checkEachSidecar("readGapWindow");
   let windows: GapWindow[] = [];
@@ -49,6 +50,7 @@ export async function loseRedis(rehearsal: Rehearsal): Promise<Counts> {
   };
   await rehearsal.until("the gap window to have a start", haveStarts, SLOW_POLL_MS);
   const stored = await rehearsal.events();
+  await resumeMergedQueue(rehearsal, merged);
   const resent = rehearsal
     .acknowledged("webhook")
     .filter(({ sentAt, acknowledgedAt = 0 }) => isInGap(windows, { from: sentAt, to: acknowledgedAt }));
@@ -59,6 +61,14 @@ export async function loseRedis(rehearsal: Rehearsal): Promise<Counts> {
     "resent events": resent.length,
     ...(isStrict ? {} : { "payments that ran again": rehearsal.ranAgain.size }),
   };
+}
+
+/** The backup has the events that were held when the procedure began, so the merge has paused their queue. */
+async function resumeMergedQueue({ site, decisions }: Rehearsal, output: string): Promise<void> {
+  if (!output.includes("onceward inbox resume")) throw new Error(`the merge paused no queue:\n${output}`);
+  const values = { "--target audit": "--target upstream", "--namespace payments": `--namespace ${PROXY_NAMESPACE}` };
+  await site.operator.run("resumeMerged", values);
+  decisions.push({ action: "resume", reason: "merged", count: 1 });
 }
 
 /** Finds the payments whose downstream keys the merge printed. */

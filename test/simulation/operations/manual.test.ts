@@ -22,7 +22,7 @@ describe("the manual", () => {
 describe("a block", () => {
   it("gives each command with its values and its expected output", () => {
     expect(commandsOf("merge", { "redis://cache:6379": "$&" })).toEqual([
-      { line: "onceward copy file:latest.backup $& --merge", prints: "MERGED" },
+      { line: "onceward copy file:latest.backup $& --merge --pause", prints: "MERGED" },
     ]);
   });
 

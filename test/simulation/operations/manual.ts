@@ -51,6 +51,7 @@ export const BLOCKS = {
   merge: { page: BACKUP, mark: "loss", nth: 1, values: [CACHE] },
   acceptLoss: { page: BACKUP, mark: "strict loss" },
   readGapWindow: { page: BACKUP, mark: "loss", nth: 2 },
+  resumeMerged: { page: BACKUP, mark: "loss", nth: 3, values: ["--target audit", NAMESPACE] },
   copy: { page: BACKUP, mark: "copy", values: [OLD_HOST, NEW_HOST] },
   finishCopy: { page: BACKUP, mark: "finish", values: [OLD_HOST, NEW_HOST] },
   findOutage: { page: "inbox", mark: "outage", values: ["--target audit"] },

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { durationMs } from "../../../src/base/units.ts";
+import { MERGE_FIRST } from "../../../src/store/advice.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { ACCEPT_LOSS_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { shardsOn } from "../../support/redis-harness.ts";
@@ -11,7 +12,7 @@ const lab = redisLab();
 const AOF = { args: AOF_ALWAYS };
 const STRICT = { strict: true };
 const CONFIRM = `run onceward accept-loss, or SET ${ACCEPT_LOSS_KEY} yes on it`;
-const EMPTY = `strict: it is empty. If it is new, or you accept the loss, ${CONFIRM}`;
+const EMPTY = `strict: it is empty. If it had data, ${MERGE_FIRST}. If it is new, or you accept the loss, ${CONFIRM}`;
 
 const on = (store: IdempotencyStore) => subjectOf(live(store));
 

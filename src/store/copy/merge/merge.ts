@@ -10,6 +10,7 @@ import { CopyError, CopyInterrupted, type CopySource, type MergeTarget, type Swa
 import { bytesToStore } from "../records.ts";
 import { decideMerge, mergeLosses, type TwoRuns } from "./decide.ts";
 import { EventAssembler } from "./events.ts";
+import { type MergedQueue, MergedQueues, SourceStillDelivers } from "./queues.ts";
 
 /** Most effects that are listed as run twice, which bounds the memory. All are counted. */
 const LISTED_MAX = 100_000;
@@ -21,6 +22,8 @@ export interface MergeOptions extends Pick<CopyOptions, "acceptLostStreams" | "o
   readonly check: boolean;
   /** Stops a source store first, and marks it as moved. */
   readonly finish: boolean;
+  /** Pauses each queue that gets waiting events. */
+  readonly pause?: boolean;
   /** Counts what is added. The caller keeps it when it retries. */
   readonly added: Counts;
 }
@@ -49,6 +52,7 @@ export interface MergeReport {
   readonly added: Counts;
   readonly ranAgain: RanAgain[];
   ranAgainCount: number;
+  readonly queues: readonly MergedQueue[];
   /** The source's last write, ms. */
   readonly lastWriteAt: number;
 }
@@ -59,6 +63,7 @@ export async function mergeStore(source: CopySource, target: MergeTarget, option
   if (source.format > (target.format ?? source.format)) {
     throw new CopyError(`${target.name} has format 1, and ${source.name} has format 2: run "onceward upgrade" first`);
   }
+  const isServed = options.finish || source.mark?.isMoved || !source.isServed ? false : await source.isServed();
   const lastWriteAt = await source.lastWriteAt();
   const survey = await source.survey((seen) => onProgress({ step: "survey", seen }));
   if (!options.acceptLostStreams) requireSlots(survey, target);
@@ -66,26 +71,45 @@ export async function mergeStore(source: CopySource, target: MergeTarget, option
   for (const warning of warnings) onNotice(warning);
   const pass = async (isCheck: boolean, counts: Counts) => {
     const report = { read: noCounts(), added: counts, ranAgain: [], ranAgainCount: 0, lastWriteAt };
-    const merge = new Merge(target, { report, check: isCheck, format: target.format ?? source.format });
+    const queues = new MergedQueues(target, options.pause === true);
+    const requireOneSender = () => {
+      const sending = queues.all.filter(({ pausedBy }) => pausedBy === undefined);
+      if (isServed && sending.length > 0) throw new SourceStillDelivers(source.name, sending);
+    };
+    const format = target.format ?? source.format;
+    // A check collects all queues first. A merge must not add an event that has arrived since its check.
+    const merge = new Merge(target, { report, check: isCheck, format, queues, beforeAddingEvents: requireOneSender });
     const orphans = await addAll(source, merge, () => {
       onProgress(
         isCheck ? { step: "survey", seen: report.read.records } : { step: "records", counts: report.read, survey },
       );
     });
+    requireOneSender();
     if (merge.missingBytes > freeBytes) throw new CopyError(tooSmall(target, { freeBytes, bytes: merge.missingBytes }));
-    return { report, orphans, paused: merge.paused };
+    return { report: { ...report, queues: queues.all }, orphans };
+  };
+  const warnOfSecondSender = ({ queues }: MergeReport) => {
+    if (isServed === false || queues.every(({ pausedBy }) => pausedBy === "source")) return;
+    onNotice(
+      `sidecars ${isServed ? "still serve" : "may still serve"} ${source.name}. An event that both stores send is ` +
+        "delivered twice: keep the target's queues paused (--pause) until --merge --finish has stopped the source",
+    );
   };
   if (check) Object.assign(added, noCounts());
   else {
     // Only what the target lacks needs room. That takes a pass to find out, which a target with room for all is spared.
-    if (freeBytes < Infinity && (await estimate(source, survey)).redisBytes > freeBytes) await pass(true, noCounts());
+    const mayNotFit = freeBytes < Infinity && (await estimate(source, survey)).redisBytes > freeBytes;
+    if (mayNotFit || (isServed !== false && survey.events > 0))
+      warnOfSecondSender((await pass(true, noCounts())).report);
     if (options.finish) await stopSource(source, target, onNotice);
     await target.raiseToken((await source.closing()).token);
   }
-  const { report, orphans, paused } = await pass(check, added);
+  const { report, orphans } = await pass(check, added);
   if (orphans > 0) onNotice(`skipped ${orphans} deliveries whose events the source has lost`);
-  for (const queue of paused) onNotice(`${queue} is paused in the source, and therefore also after the merge`);
-  if (check) return report;
+  if (check) {
+    warnOfSecondSender(report);
+    return report;
+  }
 
   const { token, losses } = await source.closing();
   await target.raiseToken(token);
@@ -158,14 +182,14 @@ async function requireOtherStore(source: CopySource, target: MergeTarget): Promi
 }
 
 interface MergeState {
-  readonly report: MergeReport;
+  readonly report: Omit<MergeReport, "queues">;
   readonly check: boolean;
+  readonly queues: MergedQueues;
+  readonly beforeAddingEvents: () => void;
   readonly format: StoreFormat;
 }
 
 class Merge {
-  /** The paused queues that got an event. */
-  readonly paused = new Set<string>();
   /** The memory in Redis for what a check would add. */
   missingBytes = 0;
   readonly #target: MergeTarget;
@@ -194,19 +218,15 @@ class Merge {
   }
 
   async addEvents(events: readonly WholeEvent[]): Promise<void> {
-    const { report, check } = this.#state;
+    const { report, check, queues, beforeAddingEvents } = this.#state;
     if (events.length === 0) return;
     const isStored = await this.#target.hasEvents(events);
-    const missing = events.filter((_, n) => !isStored[n]);
+    const missing = await queues.prepare(events.filter((_, n) => !isStored[n]));
     if (check) for (const event of missing) this.missingBytes += redisBytesOf(event);
+    else beforeAddingEvents();
     const isAdded = check ? undefined : await this.#target.addEvents(missing);
     report.read.events += events.length;
-    for (const { namespace, source, entries } of missing.filter((_, n) => isAdded?.[n] !== false)) {
-      report.added.events += 1;
-      for (const { target, isPaused } of entries) {
-        if (isPaused) this.paused.add(`the queue of ${source} for ${target} in the namespace ${namespace}`);
-      }
-    }
+    report.added.events += missing.filter((_, n) => isAdded?.[n] !== false).length;
   }
 
   /** Returns the items whose stored value has changed since it was read. */

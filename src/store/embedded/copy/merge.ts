@@ -1,6 +1,7 @@
 /** An open embedded store as the target of a merge. It writes through the store's group commit, so calls can go on. */
 import type { Clock } from "../../../base/clock.ts";
 import type { EpochMs } from "../../../base/units.ts";
+import type { InboxQueue } from "../../../domain/inbox/entry.ts";
 import type { Loss } from "../../../domain/loss.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";
 import { type KeyedItem, NO_BYTES, type RowItem } from "../../copy/items.ts";
@@ -68,6 +69,12 @@ export class EmbeddedMergeTarget implements MergeTarget {
   async hasEvents(events: readonly WholeEvent[]): Promise<boolean[]> {
     const inbox = await this.#deps.inbox.find();
     return Promise.all(events.map(async (event) => Boolean(await inbox?.head(event, event.head.position.eventId))));
+  }
+
+  async isPaused({ namespace, source, target }: InboxQueue): Promise<boolean> {
+    const sources = (await (await this.#deps.inbox.find())?.sources(namespace)) ?? [];
+    const queues = sources.find((one) => one.source === source)?.queues ?? [];
+    return queues.some((queue) => queue.target === target && queue.paused);
   }
 
   async addEvents(events: readonly WholeEvent[]): Promise<boolean[]> {

@@ -54,7 +54,7 @@ export class EmbeddedTarget implements CopyTarget {
     ];
     const isUsed = data.length > 0 || mark !== undefined || database.read(keys.TOKEN_KEY) !== undefined;
     if (!isUsed && !hasInbox) return { kind: "empty" };
-    return { kind: "in_use", copyId: database.read(keys.COPIED_KEY)?.toString() };
+    return { kind: "in_use", copyId: database.read(keys.COPIED_KEY)?.toString(), movedTo: mark?.to };
   }
 
   async claim(mark: TargetMark): Promise<void> {

@@ -1,6 +1,6 @@
 import { uniqueId } from "../../../base/random.ts";
 import { type EpochMs, epochMs } from "../../../base/units.ts";
-import { entryOf, sourceIdOf } from "../../../domain/inbox/entry.ts";
+import { entryOf, type InboxQueue, sourceIdOf } from "../../../domain/inbox/entry.ts";
 import type { Loss } from "../../../domain/loss.ts";
 import { LATEST_FORMAT } from "../../../domain/store-format.ts";
 import type { KeyedItem, RowItem } from "../../copy/items.ts";
@@ -16,6 +16,7 @@ import type { Login } from "../login.ts";
 import { type Found, inUse, type Meta, publishMeta, readWriters, saveMeta, startRun } from "../meta.ts";
 import { idBytes, idText } from "../rows.ts";
 import { CopyDatabase } from "./database.ts";
+import { sourceRecords } from "./read.ts";
 import { KEYED, keyedValues, replaceBy, storeToken, writeRows } from "./write.ts";
 
 /** Sidecars may wait for the rows of one transaction. */
@@ -113,6 +114,11 @@ class PostgresMergeTarget implements MergeTarget {
       const heads = await readHeads(this.#database.query, sourceId, this.#hasSchema ? ids : []);
       return ids.map((id) => heads.has(id));
     });
+  }
+
+  async isPaused(queue: InboxQueue): Promise<boolean> {
+    const sources = this.#hasSchema ? await sourceRecords(this.#database.query) : [];
+    return sources.some((one) => sourceIdOf(one) === sourceIdOf(queue) && one.paused?.includes(queue.target));
   }
 
   addEvents(events: readonly WholeEvent[]): Promise<boolean[]> {

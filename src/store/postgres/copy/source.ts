@@ -80,6 +80,17 @@ class PostgresSource implements CopySource {
     this.#export = exporting;
   }
 
+  /** A restored dump has the writers of a served store too, so it also takes a connection with onceward's name. */
+  async isServed(): Promise<boolean | undefined> {
+    const { query } = this.#database;
+    const others = await query<{ ours: boolean }>(`
+      SELECT application_name IN ('onceward', current_setting('application_name')) AS ours FROM pg_stat_activity
+      WHERE datname = current_database() AND usesysid IS NOT NULL AND pid <> pg_backend_pid()`);
+    if (others.length === 0) return false;
+    const { writers } = await readWriters(query);
+    return (others.some(({ ours }) => ours) && writers.some(({ closed }) => !closed)) || undefined;
+  }
+
   async lastWriteAt(): Promise<number> {
     const { writers } = await readWriters(this.#database.query);
     return Math.floor(writers.reduce((last, { at }) => Math.max(last, at), 0) / 1000);

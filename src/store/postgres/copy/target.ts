@@ -41,8 +41,9 @@ export class PostgresTarget implements CopyTarget {
   async inspect(): Promise<TargetState> {
     const found = await this.#database.read();
     if (found === undefined) return { kind: "empty" };
-    const { importing, isNew, copyId } = found.meta;
+    const { importing, exporting, isNew, copyId } = found.meta;
     if (importing) return { kind: "importing", mark: importing.mark, isIntact: found.isSameRun, isOpening: false };
+    if (exporting?.isMoved) return { kind: "in_use", copyId, movedTo: exporting.to };
     // An interrupted merge leaves records in a new store.
     const isEmpty = isNew && (await this.#database.query("SELECT FROM onceward.records LIMIT 1")).length === 0;
     return isEmpty ? { kind: "empty" } : { kind: "in_use", copyId };

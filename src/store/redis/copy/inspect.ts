@@ -1,8 +1,13 @@
 /** Checks of the servers of a copy. */
+import { sleep } from "../../../base/wait.ts";
 import { CopyError, CopyInterrupted } from "../../copy/port.ts";
 import { ADVISORY_FINDINGS, type Finding } from "../shards/server-info.ts";
 import { refusalCode, type Server } from "./server.ts";
 import { type Command, type CopyShard, evenIfFull, writeIf } from "./side.ts";
+
+/** A sidecar with an inbox runs a script at least once in this many samples. */
+const CLIENT_SAMPLES = 10;
+const CLIENT_SAMPLE_MS = 150;
 
 /** @throws {CopyError} if the Redis user lacks a command that writing needs. */
 export function requireWritable({ server, keys }: CopyShard): Promise<void> {
@@ -58,6 +63,24 @@ export async function freeBytesOf(server: Server, reserveOf = (_limit: number) =
   const limit = Number(info("maxmemory"));
   const used = Number(info("used_memory")) - Number(info("mem_not_counted_for_evict"));
   return limit > 0 ? Math.max(0, limit - reserveOf(limit) - used) : Infinity;
+}
+
+/**
+ * True if another connection to this database runs scripts, as a sidecar does, and false if there is no other
+ * connection. Otherwise undefined, also if the user may not list the connections.
+ */
+export async function hasScriptClients(server: Server): Promise<boolean | undefined> {
+  for (let sample = 0; sample < CLIENT_SAMPLES; sample++, await sleep(CLIENT_SAMPLE_MS)) {
+    const [id, list] = await Promise.all(["id", "list"].map((name) => server.sendIfAllowed("client", name)));
+    const lines = String(list ?? "").split("\n");
+    const own = lines.find((line) => line.startsWith(`id=${id} `));
+    const database = own?.match(/ db=\d+ /)?.[0];
+    if (database === undefined) return undefined;
+    const others = lines.filter((line) => line !== own && line.includes(database));
+    if (others.length === 0) return false;
+    if (others.some((line) => line.includes(" cmd=evalsha"))) return true;
+  }
+  return undefined;
 }
 
 /** True if the server rejects writes for lack of memory. */

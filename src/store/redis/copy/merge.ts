@@ -1,6 +1,7 @@
 /** A Redis store as the target of a merge. Its sidecars keep serving, so every write first compares. */
 import { type EpochMs, epochMs, epochUs, type Slot } from "../../../base/units.ts";
 import { slotOf } from "../../../domain/address.ts";
+import type { InboxQueue } from "../../../domain/inbox/entry.ts";
 import { type Loss, withLoss } from "../../../domain/loss.ts";
 import type { StoreFormat } from "../../../domain/store-format.ts";
 import { redisBytesOf } from "../../copy/check.ts";
@@ -178,6 +179,11 @@ class RedisMergeTarget implements MergeTarget {
       const heads = own.map((event) => new SourceKeys(event, keys).head(event.head.position.eventId));
       return Promise.all(heads.map(async (head) => (await server.send("exists", head)) === 1));
     });
+  }
+
+  async isPaused(queue: InboxQueue): Promise<boolean> {
+    const { server, keys } = this.#side.shardOf(inboxSlot(queue.namespace));
+    return (await server.send("exists", new SourceKeys(queue, keys).pause(queue.target))) === 1;
   }
 
   /** The first call loads the script, after which the others are sent together and run in order. */

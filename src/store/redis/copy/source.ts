@@ -12,10 +12,10 @@ import {
 import { readLosses } from "../../losses.ts";
 import { type CopyMark, copyIdentity, MOVED_STAMP, parseCopyMark } from "../shards/copy-mark.ts";
 import { stampOfFormat } from "../shards/format/stamps.ts";
-import { readLastWrites } from "../shards/last-writes.ts";
+import { activeWriters, readLastWrites } from "../shards/last-writes.ts";
 import { parseShardMarker } from "../shards/marker.ts";
 import { identifyShard } from "../shards/probe.ts";
-import { isFull } from "./inspect.ts";
+import { hasScriptClients, isFull } from "./inspect.ts";
 import { range } from "./read.ts";
 import { waitForReplicas } from "./replicas.ts";
 import { KeyFinder } from "./scan.ts";
@@ -116,6 +116,14 @@ class RedisSource implements CopySource {
     const { id = "", to = "" }: CopyMark = parseCopyMark(text ?? "") ?? {};
     this.mark = text === undefined ? undefined : { id, to, isMoved: moved !== undefined };
     this.hasAllChanges = shards.every(({ mark }) => mark === text);
+  }
+
+  /** A snapshot of a served store has its writers too, and another program can run scripts, so it takes both. */
+  async isServed(): Promise<boolean | undefined> {
+    const hasClients = await Promise.all([...this.#side.byServer.keys()].map(hasScriptClients));
+    if (!hasClients.includes(true)) return hasClients.includes(undefined) ? undefined : false;
+    const numbers = await Promise.all(this.#shards.map(({ server, keys }) => server.send("get", keys.tokens)));
+    return numbers.some((one) => Buffer.isBuffer(one) && activeWriters(one).length > 0) || undefined;
   }
 
   /** A server applies writes in order, so it has all before its latest one. Another server may be further behind. */

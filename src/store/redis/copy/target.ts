@@ -15,7 +15,7 @@ import {
 } from "../../copy/port.ts";
 import { writeLosses } from "../../losses.ts";
 import { TOKEN_BYTES } from "../scripts/keys.ts";
-import { IMPORTING_STAMP, parseCopyMark } from "../shards/copy-mark.ts";
+import { IMPORTING_STAMP, MOVED_STAMP, parseCopyMark } from "../shards/copy-mark.ts";
 import { stampOfFormat } from "../shards/format/stamps.ts";
 import { newShardMarker, parseShardMarker } from "../shards/marker.ts";
 import { commandsOf, removalCommands, slotsOf } from "./commands.ts";
@@ -117,7 +117,9 @@ class RedisTarget implements CopyTarget {
     const [id] = blank.size > 0 ? copyIds : [];
     const lostMark = { from: "", format: openFormat, position: "", counts: noCounts(), isAborted: true };
     const mark = marks[0]?.[1] ?? (id === undefined ? undefined : { ...lostMark, id });
-    if (mark === undefined && copyIds.length > 0) return { kind: "in_use", copyId: copyIds[0] };
+    const moved = found.find(({ header }) => header.subarray(0, MOVED_STAMP.length).equals(MOVED_STAMP));
+    const movedTo = moved && (parseCopyMark(moved.mark)?.to ?? "another store");
+    if (mark === undefined && copyIds.length > 0) return { kind: "in_use", copyId: copyIds[0], movedTo };
     if (copyIds.some((id) => id !== mark?.id) || (await this.#hasData(blank))) {
       return { kind: "in_use", copyId: undefined };
     }

@@ -2,6 +2,7 @@
  * What `onceward copy` writes into a shard. It keeps sidecars out by replacing the stamp in the header, which every
  * script checks, and explains that in a mark.
  */
+import { movedReason } from "../../advice.ts";
 import type { ShardIdentity } from "./marker.ts";
 import type { Finding } from "./server-info.ts";
 
@@ -45,7 +46,7 @@ export function copyIdentity(header: Buffer | undefined, markText: string): Copy
 }
 
 export function movedIdentity(to = "another store"): CopyIdentity {
-  return { kind: "foreign", copy: "moved", what: `its data has been moved to ${to}: set ONCEWARD_STORE to that store` };
+  return { kind: "foreign", copy: "moved", what: movedReason(to) };
 }
 
 const EMPTIED = {

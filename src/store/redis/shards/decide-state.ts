@@ -23,9 +23,11 @@
  * One loss cannot be noticed: a shard that was emptied while no sidecar was running looks like a new one. So a strict
  * sidecar takes no empty shard over without an operator's word, which a new store needs once.
  */
+
 import { assertNever } from "../../../base/assert.ts";
 import { utcText } from "../../../base/clock.ts";
 import { type EpochMs, epochMs } from "../../../base/units.ts";
+import { CONFIRM, MERGE_FIRST } from "../../advice.ts";
 import { ACCEPT_LOSS_KEY } from "../scripts/keys.ts";
 import type { DataLoss, ShardIdentity } from "./marker.ts";
 import { isTableComplete, type ShardProbe } from "./probe.ts";
@@ -79,8 +81,6 @@ export type ShardDecision =
 /** A sidecar that wrote no longer than this before the last write that is there may have written after it too, ms. */
 const ACTIVE_MS = { log: 60_000, snapshots: 3_600_000 };
 
-const CONFIRM = "run onceward accept-loss";
-
 /** True if a shard that is refused for this reason only waits for an operator's confirmation. */
 export function awaitsConfirmation(reason: string): boolean {
   return reason.includes(CONFIRM);
@@ -111,11 +111,9 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
     return { kind: "refuse", reason: `strict: ${blocking.map(({ message }) => message).join("; ")}` };
   }
   if ((identity.kind !== "ours" || !identity.tableWon) && others.some(({ kind }) => kind === "foreign")) {
-    return {
-      kind: "wait",
-      reason: "another shard is stamped for a different shard table, so this shard is neither stamped nor served",
-      soon: false,
-    };
+    const copied = others.find((other) => other.kind === "foreign" && other.copy !== undefined);
+    const why = copied?.kind === "foreign" ? `is closed (${copied.what})` : "is stamped for a different shard table";
+    return { kind: "wait", reason: `another shard ${why}, so this shard is neither stamped nor served`, soon: false };
   }
   const loss = withEvictions(lossOf(evidence), evidence);
   if (strict && loss?.proven !== true && identity.kind === "ours" && !evidence.isSettled)
@@ -123,7 +121,7 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
   if (loss === undefined) return decideWithoutLoss(evidence);
   const accepted = probe.acceptLoss || (identity.kind === "ours" && identity.accepted && loss.stampedAnew);
   if (strict && !accepted) {
-    const reason = `strict: ${loss.what}; to accept the loss, ${howToConfirm(evidence)}`;
+    const reason = `strict: ${loss.what}; ${MERGE_FIRST}; to accept the loss, ${howToConfirm(evidence)}`;
     return loss.onlyWeKnow ? { kind: "block", reason, loss: dataLossOf(loss) } : { kind: "refuse", reason };
   }
   const dataLoss = dataLossOf(loss);
@@ -148,7 +146,7 @@ function decideWithoutLoss(evidence: ShardEvidence): ShardDecision {
         return { kind: "wait", reason: "it is empty while other shards have data; checking again", soon: true };
       }
       if (strict && !probe.acceptLoss) {
-        const reason = `strict: it is empty. If it is new, or you accept the loss, ${howToConfirm(evidence)}`;
+        const reason = `strict: it is empty. If it had data, ${MERGE_FIRST}. If it is new, or you accept the loss, ${howToConfirm(evidence)}`;
         return { kind: "refuse", reason };
       }
       if (others.every((other) => other.kind === "empty" || isOurs(other))) {

@@ -118,10 +118,11 @@ export class ShardSet implements ShardPeers {
 
   #statuses(): readonly ShardStatus[] {
     const { conflict } = this;
+    const reason = conflict && tableChanged(conflict.name, conflict.monitor.identity).message;
     return this.all.map((shard) => {
       const status = shard.status();
-      if (conflict === undefined || status.state !== "serving") return status;
-      return { ...status, state: "refused", reason: `shard ${conflict.name} is stamped for a different shard table` };
+      if (reason === undefined || status.state !== "serving") return status;
+      return { ...status, state: "refused", reason };
     });
   }
 

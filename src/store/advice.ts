@@ -1,0 +1,11 @@
+/** What a store that is not served tells its operator to do. Redis and PostgreSQL use the same words. */
+
+export const CONFIRM = "run onceward accept-loss";
+
+/** Comes before {@link CONFIRM}: once the loss is accepted, retries run the effects that a backup would block. */
+export const MERGE_FIRST = 'first merge a backup with "onceward copy file:BACKUP STORE --merge --pause"';
+
+export function movedReason(to: string): string {
+  const unfinished = 'If it does not serve yet, run "onceward copy" again with --finish or --abort';
+  return `its data has been moved to ${to}: set ONCEWARD_STORE to that store. ${unfinished}`;
+}
