@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -89,7 +90,7 @@ func newAttempt(client *Client, s *settings, given *oncewardv1.Attempt) *Attempt
 		lease:         milliseconds(given.LeaseMs),
 		lose:          func(error) {},
 	}
-	if saved := given.Checkpoint; saved != nil {
+	if saved := given.Checkpoint; saved != nil && !strings.HasPrefix(saved.Name, causePrefix) {
 		a.Reached = &Checkpoint{Name: saved.Name, Data: saved.Data}
 		a.step = saved.Step
 	}
@@ -196,6 +197,36 @@ func (a *Attempt) Checkpoint(ctx context.Context, name string, data []byte) erro
 		a.lose(ErrLeaseLost)
 		return fmt.Errorf("%w: %v", ErrLeaseLost, outcome)
 	}
+}
+
+const (
+	// causePrefix marks a checkpoint that is no recovery point, in every language.
+	causePrefix       = "onceward:cause "
+	checkpointNameMax = 256
+)
+
+// SaveCause tells operators why the outcome is unknown. A middleware calls it before it gives up the attempt. It is best
+// effort, and saves nothing if the effect has a checkpoint. The cause must not contain a secret.
+func (a *Attempt) SaveCause(ctx context.Context, cause string) {
+	a.mu.Lock()
+	hasCheckpoint := a.step > 0
+	a.mu.Unlock()
+	if hasCheckpoint || a.Unguarded {
+		return
+	}
+	name := strings.Map(func(character rune) rune {
+		if character < ' ' || character > '~' {
+			return '?'
+		}
+		return character
+	}, causePrefix+cause)
+	checkpoint := &oncewardv1.CheckpointRequest{
+		Address: a.address, FencingToken: a.Token, Name: name[:min(len(name), checkpointNameMax)],
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+	defer cancel()
+	call := &oncewardv1.SessionRequest{Call: &oncewardv1.SessionRequest_Checkpoint{Checkpoint: checkpoint}}
+	_, _ = a.client.calls.send(ctx, call, 0)
 }
 
 const (

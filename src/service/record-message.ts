@@ -8,6 +8,7 @@ import type { Record as RecordMessage } from "../api/gen/onceward/v1/Record.ts";
 import type { Result as ResultMessage } from "../api/gen/onceward/v1/Result.ts";
 import { type EpochMs, type FencingToken, timeLeft } from "../base/units.ts";
 import type { BeginOutcome } from "../domain/begin.ts";
+import { CAUSE_PREFIX } from "../domain/cause.ts";
 import { attemptTraceparent } from "../domain/history.ts";
 import { withoutResponse } from "../domain/inbox/response.ts";
 import {
@@ -107,7 +108,8 @@ export function attemptMessage(outcome: BeginOutcome & { kind: "started" }): Att
     takeover,
     resumed,
     maybeExecuted: record.maybeExecuted,
-    checkpoint: checkpointMessage(record.checkpoint),
+    // Released clients would pass a cause to the effect as its recovery point.
+    checkpoint: record.checkpoint?.name.startsWith(CAUSE_PREFIX) ? null : checkpointMessage(record.checkpoint),
   };
 }
 

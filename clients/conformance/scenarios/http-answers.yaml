@@ -101,7 +101,9 @@
         - { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
       result: { status: 429, handler_runs: 1 }
     - call: { http: { key: hold, handler: { status: 503 } } }
-      sidecar: [{ expect: { begin: {} }, answer: *started }]
+      sidecar:
+        - { expect: { begin: {} }, answer: *started }
+        - { expect: { checkpoint: {} }, answer: &saved { outcome: SAVED, lease_ms: 30000 } }
       result: { status: 503, handler_runs: 1 }
     - call: { http: { key: store, ambiguous: store, handler: { status: 503 } } }
       sidecar:
@@ -115,7 +117,7 @@
         - { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
       result: { status: 503, handler_runs: 1 }
     - call: { http: { key: hold-error, handler: { fails: a mistake } } }
-      sidecar: [{ expect: { begin: {} }, answer: *started }]
+      sidecar: [{ expect: { begin: {} }, answer: *started }, { expect: { checkpoint: {} }, answer: *saved }]
       result: { handler_runs: 1 }
     - call: { http: { key: store-error, ambiguous: store, handler: { fails: a mistake } } }
       sidecar:
@@ -128,6 +130,46 @@
         - { expect: { begin: {} }, answer: *started }
         - { expect: { complete: { kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
       result: { handler_runs: 1 }
+
+- name: a held request stores its route and cause, but neither its query nor an exception's message
+  cases:
+    - call: { http: { key: status, path: /charges?token=secret, handler: { status: 503 } } }
+      sidecar:
+        - { expect: { begin: { address: { operation: POST, key: "2bd806c97f0e00af1a1fc3328fa763a9:status" } } }, answer: *started }
+        - expect: { checkpoint: { fencing_token: 7, name: "onceward:cause POST /charges: status 503", data: "", step: 0 } }
+          answer: *saved
+      result: { status: 503, handler_runs: 1 }
+    - call: { http: { key: exception, path: /charges?token=secret, handler: { fails: the card is 4242 } } }
+      sidecar:
+        - { expect: { begin: {} }, answer: *started }
+        - expect: # Each language has its own type. Go's driver panics with a string.
+            checkpoint:
+              name: !pattern 'onceward:cause POST /charges: (status 500, |panic, )?([\w.$]*(Error|Exception)|string)'
+              data: ""
+          answer: *saved
+      result: { handler_runs: 1 }
+    - call: { http: { key: second-cause, handler: { status: 502 } } }
+      sidecar:
+        - expect: { begin: {} }
+          answer:
+            outcome: STARTED
+            attempt: { number: 2, fencing_token: 8, lease_ms: 30000, checkpoint: { name: "onceward:cause POST /charges: status 503" } }
+        - { expect: { checkpoint: { name: "onceward:cause POST /charges: status 502" } }, answer: *saved }
+      result: { status: 502, handler_runs: 1 }
+    - call: { http: { key: rejected, handler: { status: 503 } } } # The response does not depend on it.
+      sidecar:
+        - { expect: { begin: {} }, answer: *started }
+        - { expect: { checkpoint: {} }, answer: { status: PERMISSION_DENIED } }
+      result: { status: 503, handler_runs: 1 }
+
+- name: the cause of a held request does not replace a checkpoint of the handler
+  call: { http: { key: k, handler: { status: 503 } } }
+  sidecar:
+    - expect: { begin: {} }
+      answer:
+        outcome: STARTED
+        attempt: { number: 2, fencing_token: 8, lease_ms: 30000, takeover: true, checkpoint: { name: charged, step: 1 } }
+  result: { status: 503, handler_runs: 1 }
 
 - name: a handler that runs while the store cannot answer is not stored
   call: { http: { key: k, handler: { status: 201 } } }

@@ -9,6 +9,9 @@ export type Bound = Map<string, string>;
  * are not named may be anything; an empty text, 0 and false expect that nothing was said.
  */
 export function differenceOf(expected: unknown, actual: unknown, bound: Bound, path = ""): string | undefined {
+  if (expected instanceof RegExp) {
+    return expected.test(textOf(actual)) ? undefined : `${path} is "${textOf(actual)}", which is not ${expected}`;
+  }
   if (typeof expected === "object" && expected !== null && !(expected instanceof Uint8Array)) {
     for (const [name, member] of Object.entries(expected)) {
       const given = (actual as Record<string, unknown> | null | undefined)?.[name];

@@ -15,6 +15,9 @@ import (
 // atOnce is the backoff after a response that invites a retry. The response itself says when to retry, if at all.
 const atOnce = time.Millisecond
 
+// pathMax leaves room for the failure in the name of a checkpoint.
+const pathMax = 128
+
 // run calls the handler, and decides the outcome by its status and its error.
 func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.Result, error) {
 	r.ran = true
@@ -30,6 +33,7 @@ func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.
 		g.warnings.Warn(request.Method, "the handler wrote no response inside the middleware, so the outcome is unknown: "+
 			"use oncewardecho or oncewardgin, and register middlewares that render errors after it; "+
 			"in Fiber, wrap the handler instead of using adaptor.HTTPMiddleware")
+		saveCause(request, "no response"+typeSuffix(err))
 		return onceward.Result{}, errors.New("the handler wrote no response")
 	}
 	r.WriteHeader(http.StatusOK)
@@ -41,6 +45,7 @@ func (g *guard) run(r *recorder, request *http.Request, next Handler) (onceward.
 		r.status == http.StatusTooManyRequests, ambiguous && g.ambiguous == Retry:
 		return onceward.Result{}, onceward.RetryableAfter(failed, atOnce)
 	case ambiguous && g.ambiguous == Hold:
+		saveCause(request, fmt.Sprint("status ", r.status, typeSuffix(err)))
 		return onceward.Result{}, failed
 	}
 	return r.result(), nil
@@ -57,8 +62,33 @@ func (g *guard) call(r *recorder, request *http.Request, next Handler) error {
 				}
 			}
 		}()
+	} else {
+		defer func() {
+			if value := recover(); value != nil {
+				saveCause(request, "panic"+typeSuffix(value))
+				panic(value)
+			}
+		}()
 	}
 	return next(r, request, true)
+}
+
+// saveCause stores the route and the failure. It leaves out the query, which may hold a secret.
+func saveCause(request *http.Request, failure string) {
+	path, _, _ := strings.Cut(request.URL.EscapedPath(), ";")
+	cause := fmt.Sprintf("%s %.*s: %s", request.Method, pathMax, path, failure)
+	onceward.AttemptFrom(request.Context()).SaveCause(request.Context(), cause)
+}
+
+// typeSuffix names the type of an error or a panic's value, but never its message. It skips fmt.Errorf's wrappers.
+func typeSuffix(value any) string {
+	if value == nil {
+		return ""
+	}
+	if wrapper, wraps := value.(interface{ Unwrap() error }); wraps && fmt.Sprintf("%T", value) == "*fmt.wrapError" {
+		return typeSuffix(wrapper.Unwrap())
+	}
+	return fmt.Sprintf(", %T", value)
 }
 
 // isFrameworkWriter reports whether w is or wraps the writer of echo, gin or Fiber. They can respond after the

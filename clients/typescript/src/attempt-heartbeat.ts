@@ -5,6 +5,8 @@ import type { Attempt, CheckpointOutcome, RenewOutcome } from "./outcomes.ts";
 
 /** The shortest lease, ms. A sidecar that does not know `endLease` extends nothing with it. */
 const LEASE_MS_MIN = 100;
+/** An error response waits for its cause to be saved. */
+const CAUSE_TIMEOUT_MS = 2000;
 /**
  * While a client has this many renewals in flight, an attempt that only waits for its Complete skips its own. Each
  * costs more CPU than a whole effect, so thousands would delay those Completes and the renewals of running effects.
@@ -71,6 +73,14 @@ export class AttemptHeartbeat {
     const outcome = await this.#track(saving);
     this.#heartbeat.heed(renewalOf(outcome), sentAt);
     return outcome;
+  }
+
+  /** Best effort. A record has one checkpoint, and that of the effect matters more. */
+  async saveCause(name: string): Promise<void> {
+    const { client, address, attempt } = this.#held;
+    if (this.#step > 0n || attempt.unguarded || this.#heartbeat.signal.aborted) return;
+    const saving = client.checkpoint(address, { token: attempt.token, name, timeoutMs: CAUSE_TIMEOUT_MS });
+    await this.#track(saving).catch(() => {});
   }
 
   #track<T>(call: Promise<T>): Promise<T> {

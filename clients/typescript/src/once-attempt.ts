@@ -1,6 +1,7 @@
 /** What an effect of `once` is given. */
 import { createHash } from "node:crypto";
 import type { Address, CheckpointOptions } from "./arguments.ts";
+import { CAUSE_PREFIX } from "./cause.ts";
 import { LeaseLost } from "./heartbeat.ts";
 import type { Checkpoint } from "./outcomes.ts";
 import type { EffectContext } from "./run.ts";
@@ -36,7 +37,7 @@ export function onceAttempt(address: Address, context: EffectContext, scope: Tra
     token,
     maybeExecuted: attempt.maybeExecuted || attempt.takeover,
     unguarded: attempt.unguarded,
-    reached: attempt.checkpoint,
+    reached: attempt.checkpoint?.name.startsWith(CAUSE_PREFIX) ? undefined : attempt.checkpoint,
     signal,
     get downstreamKey() {
       return keyOf(address);

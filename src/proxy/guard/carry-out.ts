@@ -3,6 +3,7 @@ import type { IncomingMessage, InformationEvent, ServerResponse } from "node:htt
 import type { TurnBatch } from "../../base/turn-batch.ts";
 import { runAfter, within } from "../../base/wait.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
+import { causeName } from "../../domain/cause.ts";
 import type { GuardedAttempt } from "../../service/attempt.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import type { HttpAnswers } from "../../telemetry/http-answers.ts";
@@ -48,7 +49,7 @@ export async function carryOut(tools: ServiceTools, exchange: Exchange, work: Wo
   try {
     await answerOnce(tools, exchange, work);
   } catch (error) {
-    await work.attempt.hold("the guard failed");
+    await hold(exchange, work, "the guard failed");
     throw error;
   }
 }
@@ -75,7 +76,10 @@ async function answerOnce(tools: ServiceTools, exchange: Exchange, work: Work): 
     return unknownEnd(exchange, work, `the ${status} response was incomplete`);
   }
   await tools.completes.join();
-  const recorded = await within(record(work, isStream ? { ...relayed, body: undefined } : relayed), RECORDING_MS_MAX);
+  const recorded = await within(
+    record(exchange, work, isStream ? { ...relayed, body: undefined } : relayed),
+    RECORDING_MS_MAX,
+  );
   if (recorded === true) answers.count(isStream ? "streamed" : "carried_out");
   else answers.count("not_recorded");
   relay.finish();
@@ -125,15 +129,21 @@ function endingOf(route: HttpRoute, status: number): HttpRoute["ambiguous"] {
 }
 
 /** Records an answer that has come to its end; false = it could not be done. */
-async function record({ route, attempt }: Work, { status, headers, body, length }: RelayedAnswer): Promise<boolean> {
+async function record(exchange: Exchange, work: Work, answer: RelayedAnswer): Promise<boolean> {
+  const { route, attempt } = work;
+  const { status, headers, body, length } = answer;
   const why = `the upstream returned ${status}`;
   const ending = endingOf(route, status);
   if (ending === "store") {
     return attempt.succeed(toHttpResult({ status, headers, body }), { bodySize: body === undefined ? length : 0 });
   }
   if (ending === "retry") return attempt.letRetry(why);
-  await attempt.hold(why);
+  await hold(exchange, work, why);
   return true;
+}
+
+function hold({ request }: Exchange, { attempt }: Work, why: string): Promise<void> {
+  return attempt.hold(causeName(request.method ?? "", request.url ?? "", why));
 }
 
 async function withoutAnswer(exchange: Exchange, work: Work, { sent, error }: ServiceSilence): Promise<void> {
@@ -148,8 +158,9 @@ async function withoutAnswer(exchange: Exchange, work: Work, { sent, error }: Se
 }
 
 /** Nobody knows what has happened, and there is no answer to keep but our own. */
-async function unknownEnd({ request }: Exchange, { route, attempt }: Work, why: string): Promise<void> {
-  if (route.ambiguous === "hold") await attempt.hold(why);
+async function unknownEnd(exchange: Exchange, work: Work, why: string): Promise<void> {
+  const { route, attempt } = work;
+  if (route.ambiguous === "hold") await hold(exchange, work, why);
   else if (route.ambiguous === "retry") await attempt.letRetry(why);
-  else await attempt.succeed(brokenOffResult(request, route));
+  else await attempt.succeed(brokenOffResult(exchange.request, route));
 }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
+import re
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -46,6 +47,10 @@ _SHORTEST_LEASE_MS = 100
 
 FINAL_OUTCOMES = (Outcome.MISMATCH, Outcome.FAILED, Outcome.RESULT_GONE, Outcome.STALE)
 """A later call would get the same outcome."""
+
+_CAUSE_PREFIX = "onceward:cause "
+"""Marks a checkpoint that tells operators why an outcome is unknown. It is no recovery point."""
+_CHECKPOINT_NAME_MAX = 256
 
 CURRENT: ContextVar[Attempt | None] = ContextVar("onceward.attempt", default=None)
 
@@ -130,9 +135,8 @@ class Attempt:
         """
         self.unguarded = given.unguarded
         """The sidecar's store cannot answer, and the namespace runs effects all the same."""
-        self.reached = (
-            Checkpoint(given.checkpoint.name, given.checkpoint.data) if given.HasField("checkpoint") else None
-        )
+        has_reached = given.HasField("checkpoint") and not given.checkpoint.name.startswith(_CAUSE_PREFIX)
+        self.reached = Checkpoint(given.checkpoint.name, given.checkpoint.data) if has_reached else None
         """Where an earlier attempt had got to, None where it had saved nothing."""
         self.lost = False
         """The attempt is somebody else's: stop. An effect of AsyncClient is cancelled, a blocking one has to ask."""
@@ -149,6 +153,8 @@ class Attempt:
         self._transactions = Transactions(
             settings.begin.address.operation, self._repeatable, self._codec, settings.fingerprint
         )
+        self._cause_of: Callable[[Exception], str] | None = None
+        """Describes an unknown outcome for operators. A middleware sets it."""
         self._awaitables: list[_Asked[Any]] = []
         self._blocked_on: set[object] = set()
         """The inner calls that were rejected temporarily. An error response may be due to them, and is not stored."""
@@ -251,6 +257,15 @@ class Attempt:
         if response.checkpoint.outcome not in (CheckpointResponse.SAVED, CheckpointResponse.STALE):
             self.lost = True
             raise LeaseLost("the checkpoint was not saved: another attempt took over")
+
+    async def _save_cause(self, error: Exception) -> None:
+        """Best effort. A record has one checkpoint, and that of the effect matters more."""
+        if self._cause_of is None or self._step or self.unguarded or self.lost:
+            return
+        name = re.sub("[^ -~]", "?", _CAUSE_PREFIX + self._cause_of(error))[:_CHECKPOINT_NAME_MAX]
+        request = CheckpointRequest(address=self._settings.begin.address, fencing_token=self.token, name=name)
+        with contextlib.suppress(CallError):
+            await self._sidecar.ask(SessionRequest(checkpoint=request), self._settings.traceparent, _END_LEASE_TIMEOUT)
 
     def keep_alive(self, stop: Stop) -> None:
         """Renews the lease until `end`. `stop` is called where the attempt is lost."""

@@ -44,6 +44,7 @@ async def store_error(attempt: Attempt, error: Exception) -> None:
     """
     said = ending_of(error)
     if said is None:
+        await attempt._save_cause(error)
         await attempt._end_lease()
         return
     request = CompleteRequest(kind=CompleteRequest.RETRYABLE, error=_valid(str(said)))

@@ -1,6 +1,7 @@
 /** Runs the handler of a request once for each key, and gives later requests its answer. */
 import { createHash } from "node:crypto";
 import type { ResultInput } from "../arguments.ts";
+import { causeName } from "../cause.ts";
 import { Fatal, Retryable } from "../effect-errors.ts";
 import { messageOf } from "../errors.ts";
 import { hasInnerError, isOfAnyRun } from "../inner-runs.ts";
@@ -136,8 +137,9 @@ async function runOnce<Request>(
   if (signal.aborted) leave();
   const rollbacks: Rollbacks = new Map();
   const onRollback = (error: unknown, canRetry: boolean) => void rollbacks.set(error, canRetry);
-  let isThrown = false;
-  const hooks = { isFailure, hasResponded, onMismatch, onRollback, wasThrown: () => isThrown };
+  let last: Handled | undefined;
+  const causeOf = (error: unknown) => causeName(head.method, head.target, last ? failureOf(last) : typeOf(error));
+  const hooks = { isFailure, hasResponded, onMismatch, onRollback, causeOf, wasThrown: () => last?.isThrown === true };
   const effect = async (attempt: OnceAttempt): Promise<ResultInput> => {
     hasRun = true;
     const handled = await exchange.handle(attempt).catch((error: unknown): Handled => {
@@ -146,7 +148,7 @@ async function runOnce<Request>(
       if (ambiguous === "hold" || isOwn(error)) throw error;
       return { answer: BROKEN_OFF };
     });
-    isThrown = handled.isThrown === true;
+    last = handled;
     checkRollback(handled, rollbacks);
     return judged(handled, ambiguous);
   };
@@ -174,6 +176,15 @@ async function runOnce<Request>(
   } finally {
     signal.removeEventListener("abort", leave);
   }
+}
+
+function failureOf({ answer, error }: Handled): string {
+  return `status ${answer.status}${error === undefined ? "" : `, ${typeOf(error)}`}`;
+}
+
+function typeOf(error: unknown): string {
+  if (!(error instanceof Error)) return typeof error;
+  return error.name === "Error" ? error.constructor.name || "Error" : error.name;
 }
 
 function isFailure({ metadata }: ResultInput): boolean {

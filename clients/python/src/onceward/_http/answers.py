@@ -152,7 +152,7 @@ def _leave_out_longest(metadata: dict[str, str]) -> None:
 
 
 class Held(Exception):
-    """The application has answered that it failed: nobody knows what has happened."""
+    """The outcome is unknown. The message is stored for operators, so it never has the application's text."""
 
 
 def of_result(stored: Result) -> Answer:

@@ -76,7 +76,7 @@ class Call:
             return result_of(None, error, "hold" if task.cancelled() else ambiguous)
         if error is not None and until_return and self._answer.status < 500:
             self._is_held = False  # The commit may have failed. Even a Retryable may be a background task's.
-            raise Held("the application failed after its response")
+            raise Held("the application failed after its response") from error
         return result_of(self._answer, self.error, ambiguous)
 
     async def _release(self) -> None:

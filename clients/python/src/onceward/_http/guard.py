@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any, NamedTuple
 from urllib.parse import unquote, urljoin, urlsplit
 
@@ -17,11 +19,12 @@ from .._results.values import Result
 from .._transport.sidecar import Sidecar
 from .._transport.status import CallError
 from ..v1.idempotency_pb2 import GetRequest, SessionRequest
-from .answers import RETRY_STATUSES, Ambiguous, Answer, of_result, refusal, to_result
+from .answers import RETRY_STATUSES, Ambiguous, Answer, Held, of_result, refusal, to_result
 
 GUARDED = "onceward.guarded"
 """Set in the WSGI environ or ASGI scope, so that a second middleware lets the request pass."""
 _HOPS_MAX = 5
+_PATH_MAX = 128
 
 
 class KeyedRequest(NamedTuple):
@@ -51,6 +54,7 @@ async def admit(client: Client | AsyncClient, request: KeyedRequest, options: Ma
                     if not isinstance(started, Attempt):
                         return of_result(codec.decode(started))
                     started._transactions.is_request = True
+                    started._cause_of = partial(_cause_of, request)
                     return started
             except NotRun as error:
                 if error.outcome is not Outcome.MISMATCH:
@@ -61,6 +65,15 @@ async def admit(client: Client | AsyncClient, request: KeyedRequest, options: Ma
     except NotRun as error:
         return refusal(error)
     return refusal(NotRun(Outcome.MISMATCH))
+
+
+def _cause_of(request: KeyedRequest, error: Exception) -> str:
+    """The route and the failure, without what may hold a secret: the query, and the exception's message."""
+    path = re.sub(r"(?is)^[a-z]+://[^/]*|[?#;].*", "", request.target)[:_PATH_MAX]
+    failure = type(error).__name__
+    if isinstance(error, Held):
+        failure = f"{error}, {type(error.__cause__).__name__}" if error.__cause__ else str(error)
+    return f"{request.method} {path}: {failure}"
 
 
 async def _stored_redirect(sidecar: Sidecar, settings: Settings) -> str | None:
@@ -110,6 +123,9 @@ def result_of(answer: Answer | None, error: BaseException | None, ambiguous: Amb
         current._transactions.allow_rollback()
     if is_blocked or (isinstance(error, NotRun) and error.outcome not in FINAL_OUTCOMES and status < 500):
         # The 409 of an inner once must not become this request's permanent response.
-        failure = Answer(status if status in RETRY_STATUSES and is_blocked else 500)
-        return to_result(failure, "retry" if ambiguous == "retry" else "hold")
-    return to_result(answer or Answer(500), ambiguous)
+        answer = Answer(status if status in RETRY_STATUSES and is_blocked else 500)
+        ambiguous = "retry" if ambiguous == "retry" else "hold"
+    try:
+        return to_result(answer or Answer(500), ambiguous)
+    except Held:
+        raise Held(f"status {status}") from error

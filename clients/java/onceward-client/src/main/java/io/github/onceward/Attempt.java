@@ -25,6 +25,11 @@ import javax.sql.DataSource;
 public final class Attempt {
   static final Context.Key<Attempt> CURRENT = Context.key("onceward.attempt");
 
+  /** Marks a checkpoint that is no recovery point, in every language. */
+  private static final String CAUSE_PREFIX = "onceward:cause ";
+
+  private static final int CHECKPOINT_NAME_MAX = 256;
+
   private final Calls calls;
   private final RecordAddress address;
   private final com.onceward.v1.Attempt given;
@@ -86,7 +91,7 @@ public final class Attempt {
   /** Where an earlier attempt had got to; null where it had saved nothing. */
   public Checkpoint reached() {
     com.onceward.v1.Checkpoint saved = given.getCheckpoint();
-    return given.hasCheckpoint()
+    return given.hasCheckpoint() && !saved.getName().startsWith(CAUSE_PREFIX)
         ? new Checkpoint(saved.getName(), saved.getData().toByteArray())
         : null;
   }
@@ -124,15 +129,31 @@ public final class Attempt {
    *     #isLost}
    */
   public void checkpoint(String name, byte[] data) {
-    if (isUnguarded()) {
+    if (!isUnguarded()) {
+      save(name, data, step.incrementAndGet());
+    }
+  }
+
+  /**
+   * Tells operators why the outcome is unknown. A middleware calls it before it gives up the
+   * attempt. It is best effort, and saves nothing if the effect has a checkpoint. The cause must
+   * not contain a secret.
+   */
+  public void saveCause(String cause) {
+    if (step.get() > 0 || isUnguarded() || isLost()) {
       return;
     }
+    String name = (CAUSE_PREFIX + cause).replaceAll("[^ -~]", "?");
+    try {
+      save(name.substring(0, Math.min(name.length(), CHECKPOINT_NAME_MAX)), null, 0);
+    } catch (OncewardException ignored) {
+      // The outcome is unknown with or without its cause.
+    }
+  }
+
+  private void save(String name, byte[] data, long number) {
     CheckpointRequest.Builder checkpoint = CheckpointRequest.newBuilder();
-    checkpoint
-        .setAddress(address)
-        .setFencingToken(token())
-        .setName(name)
-        .setStep(step.incrementAndGet());
+    checkpoint.setAddress(address).setFencingToken(token()).setName(name).setStep(number);
     checkpoint.setData(data == null ? ByteString.EMPTY : ByteString.copyFrom(data));
     SessionRequest call = SessionRequest.newBuilder().setCheckpoint(checkpoint).build();
     CheckpointResponse response;

@@ -34,6 +34,12 @@ final class ServletCall {
   private static final String ACCESS_DENIED =
       "org.springframework.security.access.AccessDeniedException";
 
+  /** Leaves room for the failure in the name of a checkpoint. */
+  private static final int PATH_MAX = 128;
+
+  /** The method and the path, without the query and path parameters, which may hold a secret. */
+  private final String route;
+
   private final AsyncRequest request;
   private final RecordedResponse response;
   private final FilterChain chain;
@@ -46,6 +52,8 @@ final class ServletCall {
       HttpServletResponse response,
       FilterChain chain,
       Ambiguous ambiguous) {
+    String path = request.getRequestURI().replaceFirst(";.*", "");
+    this.route = request.getMethod() + " " + path.substring(0, Math.min(path.length(), PATH_MAX));
     this.response = new RecordedResponse(response);
     this.request = new AsyncRequest(request, this.response);
     this.chain = chain;
@@ -81,6 +89,7 @@ final class ServletCall {
           Throwable error = (Throwable) request.getAttribute(RequestDispatcher.ERROR_EXCEPTION);
           if (thrown != null || request.isInterrupted()) {
             attempt.ambiguousFromHere();
+            saveCause(attempt, "no response", thrown == null ? error : thrown);
             throw new HeldException("the asynchronous request ended before its work");
           }
           // Spring also sets that attribute for exceptions that it has handled.
@@ -120,9 +129,16 @@ final class ServletCall {
       throw new RetryableException(failed, error, AT_ONCE);
     }
     if (isAmbiguous && ambiguous == Ambiguous.HOLD) {
+      saveCause(attempt, "status " + status, error == null ? handled : error);
       throw new HeldException(failed);
     }
     return error == null ? StoredAnswer.of(response) : StoredAnswer.ofStatus(status);
+  }
+
+  /** Stores the exception's type, but never its message. */
+  private void saveCause(Attempt attempt, String failure, Object error) {
+    String type = error instanceof Throwable e ? ", " + unwrap(e).getClass().getName() : "";
+    attempt.saveCause(route + ": " + failure + type);
   }
 
   private static Throwable unwrap(Throwable error) {
