@@ -1,4 +1,5 @@
 import { stringify } from "yaml";
+import { IN_NAMESPACE, NAMESPACE } from "../source/expressions.ts";
 import { RULES, YAML } from "../source/rules.ts";
 import type { RuleCase } from "./rule-case.ts";
 import { RULE_CASES } from "./rule-cases.ts";
@@ -46,7 +47,10 @@ function test({ rule: name, story, series, at, fires }: RuleCase) {
         alertname: name,
         exp_alerts: fires.map(({ labels, summary }) => ({
           exp_labels: { severity: rule.severity, ...labels },
-          exp_annotations: { summary, description: rule.remedy },
+          exp_annotations: {
+            summary,
+            description: rule.remedy.replaceAll(IN_NAMESPACE, `--namespace ${labels[NAMESPACE]}`),
+          },
         })),
       },
     ],

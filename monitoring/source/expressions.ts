@@ -8,6 +8,9 @@ import { WEBHOOK_REFUSALS } from "../../src/telemetry/webhook-counters.ts";
 
 export const NAMESPACE = prometheusLabel("onceward.namespace");
 
+/** The option with which a command in an alert's text selects the alert's namespace. */
+export const IN_NAMESPACE = `--namespace {{ $labels.${NAMESPACE} }}`;
+
 /** Alerts keep the Kubernetes namespace. Where Prometheus does not add that label, it has no effect. */
 export const WORKLOAD = "namespace";
 /** The labels of an alert about one sidecar, and that sidecar's name in the summary. */

@@ -46,8 +46,8 @@ export const HTTP: readonly Rule[] = [
     severity: "warning",
     summary: `Clients of ${SIDECAR_NAME} get 409 because the outcome of their first request is unknown`,
     remedy:
-      "The upstream returned 5xx or was killed. List the keys with `onceward list --state unknown`, check the " +
-      "upstream's data, then run `onceward resolve`.",
+      "The upstream returned 5xx or was killed. `onceward find KEY --all-namespaces` takes a client's " +
+      "Idempotency-Key, and prints the cause and the commands that resolve it. Check the upstream's data first.",
   },
   {
     name: "OncewardHttpNotRecorded",

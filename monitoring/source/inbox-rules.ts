@@ -61,8 +61,8 @@ export const INBOX: readonly Rule[] = [
     severity: "warning",
     summary: `Events of ${SOURCE} have no attempts left for ${TARGET}${CAUSE}`,
     remedy:
-      "See their errors with `onceward inbox list --state dead`. Fix the target and run `onceward inbox redrive`, or " +
-      "run `onceward inbox discard`. Dead letters expire with `unfinished_retention`.",
+      "In their namespace, `inbox list --state dead` shows their errors. Fix the target and redrive them, or discard " +
+      "them. Dead letters expire with `unfinished_retention`. Runbook: docs/inbox.md#recovering-from-a-target-outage",
   },
   {
     name: "OncewardInboxExpired",
@@ -85,9 +85,9 @@ export const INBOX: readonly Rule[] = [
     severity: "warning",
     summary: `Deliveries of ${SOURCE} to ${TARGET} are more than 15 minutes behind${CAUSE}`,
     remedy:
-      "If the queue has a last error, fix the target and run `onceward inbox redrive --state waiting`. If it is " +
-      "paused, run `onceward inbox resume`. If it is not in the settings, restore its names. Otherwise raise the " +
-      "target's `concurrency` or `rate`.",
+      "If the queue has a last error, fix the target and redrive its waiting events. If it is paused, resume it. " +
+      "If it is not in the settings, restore its names. Otherwise raise the target's `concurrency` or `rate`. " +
+      "Runbook: docs/inbox.md#stuck-queues",
   },
   {
     name: "OncewardInboxBreakerOpen",
@@ -110,7 +110,7 @@ export const INBOX: readonly Rule[] = [
     severity: "warning",
     summary: `Events of ${SOURCE} for ${TARGET} have been waiting for earlier events for 15 minutes${CAUSE}`,
     remedy:
-      "`onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the " +
-      "`onceward sequence skip` command that it prints.",
+      "In their namespace, `inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the " +
+      "`sequence skip` command that it prints.",
   },
 ];

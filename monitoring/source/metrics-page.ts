@@ -178,8 +178,8 @@ function questionRow([question, expression]: (typeof QUESTIONS)[number]): string
 }
 
 function alertRow({ name, severity, summary, remedy }: Rule): string {
-  const when = summary.replaceAll(SIDECAR_NAME, "<pod>").replaceAll(/\{\{ \$(?:labels\.)?(\w+) \}\}/g, "<$1>");
-  return `| \`${name}\` | ${severity} | ${when} | ${remedy} |`;
+  const texts = `${summary} | ${remedy}`.replaceAll(SIDECAR_NAME, "<pod>");
+  return `| \`${name}\` | ${severity} | ${texts.replaceAll(/\{\{ \$(?:labels\.)?(\w+) \}\}/g, "<$1>")} |`;
 }
 
 /** In a table a bar ends the cell, inside code too. */

@@ -4,6 +4,7 @@ import { ACCESS } from "./access-rules.ts";
 import {
   calls,
   duplicatesPerStart,
+  IN_NAMESPACE,
   increase,
   NAMESPACE,
   notable,
@@ -37,6 +38,11 @@ function looking(range: string): Scope {
 
 const byNamespace = `by (${WORKLOAD}, ${NAMESPACE})`;
 
+const RESOLVE_UNKNOWN =
+  `\`onceward find KEY ${IN_NAMESPACE}\` takes a listed key or a client's Idempotency-Key, and prints the cause and ` +
+  "the commands that resolve it. Check the target system first. Runbook for many records: " +
+  "docs/reconcile.md#reconcile-with-a-providers-export";
+
 const EFFECTS: readonly Rule[] = [
   {
     name: "OncewardUnknownBurn",
@@ -46,9 +52,7 @@ const EFFECTS: readonly Rule[] = [
     lasts: "5m",
     severity: "critical",
     summary: "More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome",
-    remedy:
-      "Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records " +
-      "with `onceward list --state unknown`, then run `onceward resolve`.",
+    remedy: `Workers crash, are killed or outlast their leases. Check for restarts and short leases. ${RESOLVE_UNKNOWN}`,
   },
   {
     name: "OncewardUnknownRecords",
@@ -58,7 +62,7 @@ const EFFECTS: readonly Rule[] = [
     lasts: "15m",
     severity: "warning",
     summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened",
-    remedy: "No client has retried them for 15 minutes. Check the target system, then run `onceward resolve`.",
+    remedy: `The namespace has had unknown outcomes for 15 minutes. Under HOLD, no retry resolves them. ${RESOLVE_UNKNOWN}`,
   },
   {
     name: "OncewardOldestUnfinished",
@@ -70,7 +74,7 @@ const EFFECTS: readonly Rule[] = [
     lasts: "5m",
     severity: "warning",
     summary: "An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour",
-    remedy: "`onceward list` shows the oldest first. A retryable record stays unfinished until a client retries.",
+    remedy: "The oldest are listed first. A retryable record stays unfinished until a client retries.",
   },
   {
     name: "OncewardZombieCompletions",
@@ -92,7 +96,7 @@ const EFFECTS: readonly Rule[] = [
     lasts: "5m",
     severity: "warning",
     summary: "Clients in {{ $labels.onceward_namespace }} send {{ $value }} duplicates per started effect",
-    remedy: "A client retries without backoff. `onceward stats` shows the most retried operations and records.",
+    remedy: "A client retries without backoff. The command shows the most retried operations and records.",
   },
   {
     name: "OncewardRecordRetried",
@@ -102,7 +106,7 @@ const EFFECTS: readonly Rule[] = [
     lasts: "0m",
     severity: "warning",
     summary: "One key in {{ $labels.onceward_namespace }} was retried {{ $value }} times within ten minutes",
-    remedy: "A caller is in a loop, or uses one key for many effects. `onceward stats` shows the key.",
+    remedy: "A caller is in a loop, or uses one key for many effects. The command shows the key.",
   },
   {
     name: "OncewardSequenceGaps",
@@ -112,7 +116,8 @@ const EFFECTS: readonly Rule[] = [
     lasts: "15m",
     severity: "info",
     summary: "Events in {{ $labels.onceward_namespace }} keep arriving out of order",
-    remedy: "An earlier event is missing or failed. Find it with `onceward sequence get`; `sequence skip` skips it.",
+    remedy:
+      "An earlier event is missing or failed. Send it again, or skip it. Runbook: docs/ordering.md#unblocking-a-stream",
   },
   {
     name: "OncewardWebhooksRefused",

@@ -1,22 +1,25 @@
+import { IN_NAMESPACE } from "./expressions.ts";
 import type { Rule } from "./rule.ts";
 
 type Runbook = readonly [page: string, command: string];
 
 const HEALTH: Runbook = ["Health", "info"];
-const UNKNOWN: Runbook = ["Records > By cause", "list --group --state unknown"];
+/** For alerts whose metrics have no namespace. */
+const NAMESPACES: Runbook = ["Overview", "namespaces"];
 const RETRIES: Runbook = ["Retries", "stats --retries"];
+/** The inbox's metrics have no namespace either. This command names each namespace that has an inbox. */
 const INBOX: Runbook = ["Inbox", "inbox status"];
 
-/** Where an operator starts with each alert: a page of the console, and the command that shows the same. */
+/** Where an operator starts with each alert: a page of the console, and a command that runs as it is printed. */
 export const RUNBOOKS: Readonly<Record<string, Runbook>> = {
-  OncewardUnknownBurn: UNKNOWN,
-  OncewardUnknownRecords: ["Records > Reconcile", "reconcile"],
-  OncewardOldestUnfinished: ["Records", "list --older-than 1h"],
-  OncewardZombieCompletions: ["Records > Find a key", "find"],
+  OncewardUnknownBurn: ["Records > By cause", `list --group --state unknown ${IN_NAMESPACE}`],
+  OncewardUnknownRecords: ["Records", `list --state unknown ${IN_NAMESPACE}`],
+  OncewardOldestUnfinished: ["Records", `list --older-than 1h ${IN_NAMESPACE}`],
+  OncewardZombieCompletions: ["Overview", "stats"],
   OncewardRetryStorm: RETRIES,
   OncewardRecordRetried: ["Retries", "stats"],
-  OncewardSequenceGaps: ["Streams", "sequence list"],
-  OncewardWebhooksRefused: ["Records > Find a key", "find"],
+  OncewardSequenceGaps: ["Streams", `sequence list ${IN_NAMESPACE}`],
+  OncewardWebhooksRefused: HEALTH,
   OncewardWebhooksUnrecorded: HEALTH,
   OncewardShardDown: HEALTH,
   OncewardLeaseNodeDown: HEALTH,
@@ -36,17 +39,17 @@ export const RUNBOOKS: Readonly<Record<string, Runbook>> = {
   OncewardUnsafeFailover: HEALTH,
   OncewardHttpUnavailable: HEALTH,
   OncewardHttpConnectionsRejected: HEALTH,
-  OncewardHttpOutcomeUnknown: UNKNOWN,
-  OncewardHttpNotRecorded: UNKNOWN,
-  OncewardHttpInProgress: ["Records", "list --state in-progress"],
+  OncewardHttpOutcomeUnknown: NAMESPACES,
+  OncewardHttpNotRecorded: NAMESPACES,
+  OncewardHttpInProgress: NAMESPACES,
   OncewardHttpNoRequests: ["Overview", "stats"],
   OncewardInboxRejecting: INBOX,
   OncewardInboxFilling: INBOX,
-  OncewardInboxDeadLetters: ["Inbox", "inbox redrive"],
-  OncewardInboxExpired: ["Inbox", "inbox list --state dead"],
+  OncewardInboxDeadLetters: INBOX,
+  OncewardInboxExpired: INBOX,
   OncewardInboxLagging: INBOX,
   OncewardInboxBreakerOpen: INBOX,
-  OncewardInboxParked: ["Inbox", "inbox gaps"],
+  OncewardInboxParked: INBOX,
   OncewardCredentialsRejected: ["Health", "whoami"],
   OncewardCertificateExpiring: HEALTH,
   OncewardCertificateExpired: HEALTH,

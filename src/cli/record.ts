@@ -2,6 +2,7 @@
 
 import type { Messages } from "../../clients/typescript/src/index.ts";
 import { showDuration } from "../config/values.ts";
+import { CAUSE_PREFIX } from "../domain/cause.ts";
 import { cutToWidth } from "./columns.ts";
 import { localTime, printable, relative, timestampToMs } from "./format.ts";
 import { type OutputField, paint, type Tone } from "./output.ts";
@@ -42,7 +43,7 @@ export function addressFields(address: Messages["RecordAddress"] | undefined): O
  * @param hidden what to say if the sidecar left out the result and checkpoint data
  */
 export function recordFields(record: Messages["Record"], now: number, hidden?: string): OutputField[] {
-  const isRedacted = hidden !== undefined && (record.result ?? record.checkpoint) !== undefined;
+  const isRedacted = hidden !== undefined && (record.result !== undefined || hasRecoveryPoint(record));
   const at = (label: string, instant: string | undefined): OutputField =>
     instant === undefined
       ? undefined
@@ -70,6 +71,10 @@ export function recordFields(record: Messages["Record"], now: number, hidden?: s
   ];
 }
 
+function hasRecoveryPoint({ checkpoint }: Messages["Record"]): boolean {
+  return checkpoint !== undefined && !checkpoint.name.startsWith(CAUSE_PREFIX);
+}
+
 function endedAttemptField(attempt: Messages["EndedAttempt"]): OutputField {
   const { number, ending, startedAt = "", endedAt = "", owner, fencingToken, error, traceparent } = attempt;
   const [from, to] = [timestampToMs(startedAt), timestampToMs(endedAt)];
@@ -92,6 +97,7 @@ export function checkpointFields(checkpoint: Messages["Checkpoint"] | undefined,
   const { name, step, savedAt, data } = checkpoint;
   const numbered = step === "0" ? "" : `, step ${step}`;
   const saved = savedAt === undefined ? "" : `, saved ${relative(timestampToMs(savedAt), now)}`;
+  if (name.startsWith(CAUSE_PREFIX)) return [["cause", printable(name.slice(CAUSE_PREFIX.length)) + saved]];
   return [["checkpoint", printable(name) + numbered + saved], bodyField("data", data)];
 }
 

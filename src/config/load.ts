@@ -37,6 +37,8 @@ export class ConfigError extends Error {
 /** The settings, and where they came from. */
 export interface Loaded {
   readonly settings: Settings;
+  /** The settings file that was read; empty if there is none. */
+  readonly path: string;
   /** The text and the source of each setting, for `onceward config`. */
   readonly sources: Readonly<
     Record<string, { readonly text: string; readonly source: "default" | "file" | "environment" }>
@@ -111,7 +113,7 @@ export function loadSettings(environment: Environment, parseYaml?: ParseYaml): L
   }
   hints.push(...proxyWarnings(settings, sources.http_namespace?.source !== "default"));
   const proxyInFile = { http: file.http, webhooks: file.webhooks, topics: file.topics, targets: file.targets };
-  return { settings, sources, proxyInFile, unknown, hints };
+  return { settings, path, sources, proxyInFile, unknown, hints };
 }
 
 export function variableName(name: string): string {

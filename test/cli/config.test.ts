@@ -57,8 +57,13 @@ describe("onceward config", () => {
   });
 
   it("says that a good configuration is good", async () => {
-    const { code, stdout } = await onceward(["config", "--check"], { env: { ONCEWARD_CONFIG: file } });
-    expect({ code, stdout }).toEqual({ code: 0, stdout: "" });
+    const ended = await onceward(["config", "--check"], { env: { ONCEWARD_CONFIG: file } });
+    expect(ended).toEqual({ code: 0, stdout: "", stderr: expect.stringContaining(`is valid: read ${file}\n`) });
+  });
+
+  it("says that it read no file if none is named", async () => {
+    const stderr = expect.stringContaining("no file was read, because ONCEWARD_CONFIG is not set");
+    expect(await onceward(["config", "--check"])).toEqual({ code: 0, stdout: "", stderr });
   });
 
   it.each(["config", "config --check", "config --json", "serve"])(

@@ -45,7 +45,10 @@ describe("the compose example", () => {
 
   it("has settings that the sidecar accepts unchanged", async () => {
     const check = spawnSidecar(services["guard-a"].environment, [process.execPath, MAIN, "config", "--check"]);
-    expect([(await check.exited).code, check.stderr()]).toEqual([0, "onceward: the configuration is valid\n"]);
+    expect([(await check.exited).code, check.stderr()]).toEqual([
+      0,
+      expect.stringMatching(/^onceward: the configuration is valid.*\n$/),
+    ]);
   });
 
   it("charges once per key through either guard, and after Redis is killed", async () => {

@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome
-          description: "Console: Records > By cause. Command: `onceward list --group --state unknown`. Workers crash, are killed or outlast their leases. Check for restarts and short leases. List the records with `onceward list --state unknown`, then run `onceward resolve`."
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. Workers crash, are killed or outlast their leases. Check for restarts and short leases. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first. Runbook for many records: docs/reconcile.md#reconcile-with-a-providers-export"
       - alert: OncewardUnknownRecords
         expr: max by (namespace, onceward_namespace, onceward_state) (onceward_unfinished_records{onceward_state=~"unknown"}) > 0
         for: 15m
@@ -17,7 +17,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened"
-          description: "Console: Records > Reconcile. Command: `onceward reconcile`. No client has retried them for 15 minutes. Check the target system, then run `onceward resolve`."
+          description: "Console: Records. Command: `onceward list --state unknown --namespace {{ $labels.onceward_namespace }}`. The namespace has had unknown outcomes for 15 minutes. Under HOLD, no retry resolves them. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first. Runbook for many records: docs/reconcile.md#reconcile-with-a-providers-export"
       - alert: OncewardOldestUnfinished
         expr: max by (namespace, onceward_namespace) (onceward_unfinished_records_oldest_age_seconds{onceward_state=~"unknown|retryable|dead_lettered"}) > 3600
         for: 5m
@@ -25,7 +25,7 @@ groups:
           severity: warning
         annotations:
           summary: An effect of {{ $labels.onceward_namespace }} has been unfinished for more than an hour
-          description: "Console: Records. Command: `onceward list --older-than 1h`. `onceward list` shows the oldest first. A retryable record stays unfinished until a client retries."
+          description: "Console: Records. Command: `onceward list --older-than 1h --namespace {{ $labels.onceward_namespace }}`. The oldest are listed first. A retryable record stays unfinished until a client retries."
       - alert: OncewardZombieCompletions
         expr: sum by (namespace, onceward_namespace) (increase(onceward_calls_total{onceward_call=~"Complete",onceward_outcome=~"fenced|superseded"}[15m])) > 0
         for: 0m
@@ -33,7 +33,7 @@ groups:
           severity: warning
         annotations:
           summary: Attempts of {{ $labels.onceward_namespace }} completed after another had taken over
-          description: "Console: Records > Find a key. Command: `onceward find`. These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt."
+          description: "Console: Overview. Command: `onceward stats`. These effects may have run twice, unless an effect row in the same transaction protects them. Lengthen or renew the lease. Use HOLD if a duplicate is worse than a delay. Their traces link to the first attempt."
       - alert: OncewardRetryStorm
         expr: sum by (namespace, onceward_namespace) (rate(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"replay|in_progress|mismatch|unresolved|backing_off"}[5m])) / clamp_min(sum by (namespace, onceward_namespace) (rate(onceward_starts_total[5m])), 1 / 3600) > 10
         for: 5m
@@ -41,7 +41,7 @@ groups:
           severity: warning
         annotations:
           summary: Clients in {{ $labels.onceward_namespace }} send {{ $value }} duplicates per started effect
-          description: "Console: Retries. Command: `onceward stats --retries`. A client retries without backoff. `onceward stats` shows the most retried operations and records."
+          description: "Console: Retries. Command: `onceward stats --retries`. A client retries without backoff. The command shows the most retried operations and records."
       - alert: OncewardRecordRetried
         expr: max by (namespace, onceward_namespace) (onceward_top_duplicates) > 100
         for: 0m
@@ -49,7 +49,7 @@ groups:
           severity: warning
         annotations:
           summary: One key in {{ $labels.onceward_namespace }} was retried {{ $value }} times within ten minutes
-          description: "Console: Retries. Command: `onceward stats`. A caller is in a loop, or uses one key for many effects. `onceward stats` shows the key."
+          description: "Console: Retries. Command: `onceward stats`. A caller is in a loop, or uses one key for many effects. The command shows the key."
       - alert: OncewardSequenceGaps
         expr: sum by (namespace, onceward_namespace) (rate(onceward_calls_total{onceward_call=~"Begin",onceward_outcome=~"gap"}[15m])) > 0.1
         for: 15m
@@ -57,7 +57,7 @@ groups:
           severity: info
         annotations:
           summary: Events in {{ $labels.onceward_namespace }} keep arriving out of order
-          description: "Console: Streams. Command: `onceward sequence list`. An earlier event is missing or failed. Find it with `onceward sequence get`; `sequence skip` skips it."
+          description: "Console: Streams. Command: `onceward sequence list --namespace {{ $labels.onceward_namespace }}`. An earlier event is missing or failed. Send it again, or skip it. Runbook: docs/ordering.md#unblocking-a-stream"
       - alert: OncewardWebhooksRefused
         expr: (sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"unsigned|malformed|wrong_signature|too_old|too_new|id_missing|id_reused|unordered|too_long"}[15m])) + clamp_min(2 * sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"challenged"}[15m])) - sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total[15m])), 0) or sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"unsigned|malformed|wrong_signature|too_old|too_new|id_missing|id_reused|unordered|too_long"}[15m]))) / clamp_min(sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total[15m])), 10) > 0.1
         for: 5m
@@ -65,7 +65,7 @@ groups:
           severity: warning
         annotations:
           summary: More than 10% of webhooks to {{ $labels.onceward_webhook_path }} are rejected
-          description: "Console: Records > Find a key. Command: `onceward find`. Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days."
+          description: "Console: Health. Command: `onceward info`. Usual causes are a rotated secret, clock skew or unauthorized senders. The log gives the fix for each rejection, and webhooks.md explains secret rotation. Senders stop retrying after hours or days."
       - alert: OncewardWebhooksUnrecorded
         expr: sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_without_id_total[6h])) / clamp_min(sum by (namespace, onceward_webhook_path) (increase(onceward_webhooks_total{onceward_webhook_result=~"taken|queued|failed|duplicate|stale|postponed|unrecorded"}[6h])), 5) > 0.5
         for: 5m
@@ -233,7 +233,7 @@ groups:
           severity: warning
         annotations:
           summary: Clients of {{ or $labels.pod $labels.instance }} get 409 because the outcome of their first request is unknown
-          description: "Console: Records > By cause. Command: `onceward list --group --state unknown`. The upstream returned 5xx or was killed. List the keys with `onceward list --state unknown`, check the upstream's data, then run `onceward resolve`."
+          description: "Console: Overview. Command: `onceward namespaces`. The upstream returned 5xx or was killed. `onceward find KEY --all-namespaces` takes a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the upstream's data first."
       - alert: OncewardHttpNotRecorded
         expr: sum by (namespace, pod, instance) (increase(onceward_http_requests_total{onceward_http_answer=~"not_recorded"}[15m])) > 0
         for: 0m
@@ -241,7 +241,7 @@ groups:
           severity: warning
         annotations:
           summary: Responses at {{ or $labels.pod $labels.instance }} were sent before they could be recorded
-          description: "Console: Records > By cause. Command: `onceward list --group --state unknown`. Their keys are held, and a retry gets 409. Check why the store did not respond."
+          description: "Console: Overview. Command: `onceward namespaces`. Their keys are held, and a retry gets 409. Check why the store did not respond."
       - alert: OncewardHttpInProgress
         expr: sum by (namespace, pod, instance) (rate(onceward_http_requests_total{onceward_http_answer=~"in_progress"}[15m])) / clamp_min(sum by (namespace, pod, instance) (rate(onceward_http_requests_total{onceward_http_answer=~"carried_out"}[15m])), 1) > 0.05
         for: 15m
@@ -249,7 +249,7 @@ groups:
           severity: info
         annotations:
           summary: Clients of {{ or $labels.pod $labels.instance }} retry requests that are still in progress
-          description: "Console: Records. Command: `onceward list --state in-progress`. The upstream is slower than the clients' timeout. Raise that timeout or the route's `wait`."
+          description: "Console: Overview. Command: `onceward namespaces`. The upstream is slower than the clients' timeout. Raise that timeout or the route's `wait`."
       - alert: OncewardHttpNoRequests
         expr: max by (namespace, pod, instance) (onceward_uptime_seconds and onceward_http_listening == 1 unless on (job, instance) (onceward_http_requests_total > 0 or onceward_webhooks_total > 0)) > 3600
         for: 0m
@@ -283,7 +283,7 @@ groups:
           severity: warning
         annotations:
           summary: Events of {{ $labels.onceward_inbox_source }} have no attempts left for {{ $labels.onceward_inbox_target }}{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
-          description: "Console: Inbox. Command: `onceward inbox redrive`. See their errors with `onceward inbox list --state dead`. Fix the target and run `onceward inbox redrive`, or run `onceward inbox discard`. Dead letters expire with `unfinished_retention`."
+          description: "Console: Inbox. Command: `onceward inbox status`. In their namespace, `inbox list --state dead` shows their errors. Fix the target and redrive them, or discard them. Dead letters expire with `unfinished_retention`. Runbook: docs/inbox.md#recovering-from-a-target-outage"
       - alert: OncewardInboxExpired
         expr: sum by (job, namespace, onceward_inbox_source, onceward_inbox_target) (increase(onceward_inbox_deliveries_total{onceward_inbox_result=~"expired"}[15m])) > 0
         for: 0m
@@ -291,7 +291,7 @@ groups:
           severity: critical
         annotations:
           summary: Dead letters of {{ $labels.onceward_inbox_source }} expired without reaching {{ $labels.onceward_inbox_target }}
-          description: "Console: Inbox. Command: `onceward inbox list --state dead`. The sidecar's error log names each event. Redrive the remaining dead letters before they expire too. Runbook: docs/operating.md#a-dead-letter-has-expired"
+          description: "Console: Inbox. Command: `onceward inbox status`. The sidecar's error log names each event. Redrive the remaining dead letters before they expire too. Runbook: docs/operating.md#a-dead-letter-has-expired"
       - alert: OncewardInboxLagging
         expr: max by (job, namespace, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_lag_seconds) > 900
         for: 2m
@@ -299,7 +299,7 @@ groups:
           severity: warning
         annotations:
           summary: Deliveries of {{ $labels.onceward_inbox_source }} to {{ $labels.onceward_inbox_target }} are more than 15 minutes behind{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
-          description: "Console: Inbox. Command: `onceward inbox status`. If the queue has a last error, fix the target and run `onceward inbox redrive --state waiting`. If it is paused, run `onceward inbox resume`. If it is not in the settings, restore its names. Otherwise raise the target's `concurrency` or `rate`."
+          description: "Console: Inbox. Command: `onceward inbox status`. If the queue has a last error, fix the target and redrive its waiting events. If it is paused, resume it. If it is not in the settings, restore its names. Otherwise raise the target's `concurrency` or `rate`. Runbook: docs/inbox.md#stuck-queues"
       - alert: OncewardInboxBreakerOpen
         expr: max by (job, namespace, pod, instance, onceward_inbox_source, onceward_inbox_target) (onceward_inbox_breaker_open) > 0
         for: 15m
@@ -315,7 +315,7 @@ groups:
           severity: warning
         annotations:
           summary: Events of {{ $labels.onceward_inbox_source }} for {{ $labels.onceward_inbox_target }} have been waiting for earlier events for 15 minutes{{ range printf "topk(1, onceward_inbox_held{job=%q,namespace=%q,onceward_inbox_source=%q,onceward_inbox_target=%q} > 0)" $labels.job $labels.namespace $labels.onceward_inbox_source $labels.onceward_inbox_target | query }} ({{ .Labels.onceward_inbox_cause }}){{ end }}
-          description: "Console: Inbox. Command: `onceward inbox gaps`. `onceward inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the `onceward sequence skip` command that it prints."
+          description: "Console: Inbox. Command: `onceward inbox status`. In their namespace, `inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the `sequence skip` command that it prints."
   - name: onceward access
     rules:
       - alert: OncewardCredentialsRejected

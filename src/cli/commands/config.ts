@@ -35,7 +35,8 @@ async function config(options: ConfigOptions) {
   }
   for (const { text } of loaded.hints) printError(printable(text));
   if (options.check && loaded.hints.some(({ failsCheck }) => failsCheck)) return EXIT_CODE.config;
-  if (options.check) printError("the configuration is valid");
+  const read = loaded.path === "" ? "no file was read, because ONCEWARD_CONFIG is not set" : `read ${loaded.path}`;
+  if (options.check) printError(`the configuration is valid: ${printable(read)}`);
   else if (options.json) printJson(jsonOf(loaded));
   else print(tableOf(loaded));
   return EXIT_CODE.done;

@@ -1,19 +1,21 @@
 import { Command, Option } from "commander";
-import type { Messages } from "../../../clients/typescript/src/index.ts";
+import type { Messages, RpcRequest } from "../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../base/clock.ts";
 import { EXIT_CODE } from "../../base/exit-code.ts";
 import { decodeText } from "../../base/file-text.ts";
 import { printError, usageError, withExitCode } from "../exit.ts";
 import { localTime, printable, relative, timestampToMs } from "../format.ts";
 import { parsePair, readInput } from "../input.ts";
+import { findStep, resolveSteps } from "../next-steps.ts";
 import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../options.ts";
 import { failure, headline } from "../outcome-text.ts";
 import { formatFields, printAnswer } from "../output.ts";
 import { recordFields, textField } from "../record.ts";
-import { withClient } from "../sidecar.ts";
+import { type CallSidecar, withClient } from "../sidecar.ts";
 
 interface FindOptions extends ConnectionOptions {
   readonly namespace: string;
+  readonly allNamespaces?: true;
   readonly operation?: string;
   readonly stream?: string;
   readonly scope?: string;
@@ -21,6 +23,8 @@ interface FindOptions extends ConnectionOptions {
   readonly scopePart?: Readonly<Record<string, string>>;
   readonly path?: string;
 }
+
+type Found = Messages["FindRecordsResponse"];
 
 const ABSENT = failure("no record was found, which does not prove that the effect did not run");
 const HIDDEN = "results and checkpoint data: read them with onceward result";
@@ -30,6 +34,7 @@ export function findCommand(): Command {
   const command = withNamespace(new Command("find"))
     .description("Finds the records and inbox events that have a key. Never changes anything.")
     .argument("<key>", "a record's key, an event's key or id, or an Idempotency-Key")
+    .addOption(new Option("--all-namespaces", "search every namespace that you may read").conflicts("namespace"))
     .option("-o, --operation <name>", "try only this operation")
     .option("-s, --stream <name>", "the stream; a finished record in a stream is found only with it")
     .option(
@@ -47,29 +52,54 @@ export function findCommand(): Command {
   return withExample(
     command,
     "onceward find order-17 --namespace payments",
-    "onceward find 8e03978e-40d5-43e8-bc93-6894a57f9324 --scope user-42",
+    "onceward find 8e03978e-40d5-43e8-bc93-6894a57f9324 --scope user-42 --all-namespaces",
   ).action(withExitCode(find));
 }
 
 async function find(key: string, options: FindOptions) {
   const { namespace, operation, stream, scopePart: scopeParts, path } = options;
   const request = { namespace, key, operation, stream, scope: await scopeOf(options), scopeParts, path };
-  const response = await withClient(options, (call) => call("AdminService/FindRecords", request), { typed: TYPED });
+  const search = (call: CallSidecar) =>
+    options.allNamespaces ? findEverywhere(call, request) : call("AdminService/FindRecords", request);
+  const response = await withClient(options, search, { typed: TYPED });
   const { records, events } = response;
-  const describe = (record: Messages["Record"]) => formatFields(recordFields(record, systemClock.now(), HIDDEN));
+  const describe = (record: Messages["Record"]) =>
+    formatFields([...recordFields(record, systemClock.now(), HIDDEN), ...resolveSteps(record)]);
   const text = () => [...records.map(describe), ...events.map(describeEvent)].join("\n\n");
-  printAnswer(response, options, () => text() || notFound(response, request));
+  printAnswer(
+    response,
+    options,
+    () => text() || notFound(response, { ...request, namespace: options.allNamespaces ? undefined : namespace }),
+  );
   if (response.searchIncomplete) printError("not all records and events were searched: pass --scope or --stream");
   if (response.operationsIncomplete) printError("the namespace has too many operations to try all: pass --operation");
   return records.length + events.length > 0 ? EXIT_CODE.done : EXIT_CODE.no;
 }
 
-function describeEvent(event: Messages["FoundEvent"]): string {
+/** An event does not name its namespace, so it is added. */
+async function findEverywhere(call: CallSidecar, request: RpcRequest<"AdminService/FindRecords">): Promise<Found> {
+  const all: Found[] = [];
+  for (const { namespace } of (await call("AdminService/ListNamespaces", { recount: true })).namespaces) {
+    const found = await call("AdminService/FindRecords", { ...request, namespace });
+    all.push({ ...found, events: found.events.map((event) => ({ ...event, namespace })) });
+  }
+  return {
+    records: all.flatMap(({ records }) => records),
+    events: all.flatMap(({ events }) => events),
+    operationsTried: [...new Set(all.flatMap(({ operationsTried }) => operationsTried))],
+    streamsTried: [...new Set(all.flatMap(({ streamsTried }) => streamsTried))],
+    operationsIncomplete: all.some(({ operationsIncomplete }) => operationsIncomplete),
+    searchIncomplete: all.some(({ searchIncomplete }) => searchIncomplete),
+  };
+}
+
+function describeEvent(event: Messages["FoundEvent"] & { readonly namespace?: string }): string {
   const { openDeliveries: open, erased } = event;
   const accepted = timestampToMs(event.acceptedAt ?? "");
   const pending = `${open} waiting, parked or dead: see onceward inbox list`;
   return formatFields([
     textField("inbox event", event.key),
+    textField("namespace", event.namespace),
     textField("source", event.source),
     textField("event id", event.eventId),
     textField("subscription", event.subscription),
@@ -89,8 +119,13 @@ async function scopeOf({ scope, scopeFile }: FindOptions): Promise<string | unde
 }
 
 function notFound(
-  { operationsTried, streamsTried }: Messages["FindRecordsResponse"],
-  { namespace, stream, scope }: Readonly<Record<"namespace" | "stream" | "scope", string | undefined>>,
+  { operationsTried, streamsTried }: Found,
+  {
+    key,
+    namespace,
+    stream,
+    scope,
+  }: Readonly<{ key: string } & Record<"namespace" | "stream" | "scope", string | undefined>>,
 ): string {
   const names = (all: readonly string[]) => all.map((name) => printable(name) || "(none)").join(", ");
   const hints = [
@@ -99,10 +134,11 @@ function notFound(
     "a record may have expired or been forgotten: see onceward audit --subject",
   ];
   const fields = formatFields([
-    ["namespace", printable(namespace ?? "")],
+    ["namespace", printable(namespace ?? "(all)")],
     ["operations tried", names(operationsTried)],
     ["streams tried", names(streamsTried)],
     ["hints", hints.join("\n")],
+    namespace === undefined ? undefined : findStep(key),
   ]);
   return `${headline("NOT_FOUND", ABSENT)}\n${fields}`;
 }

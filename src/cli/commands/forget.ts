@@ -6,6 +6,7 @@ import { actOnMatching, type BulkOptions, withAll } from "../bulk/action.ts";
 import { warnIfInbox } from "../bulk/inbox.ts";
 import { deletionOf, fingerprintDeletionOf } from "../effect-row.ts";
 import { withExitCode } from "../exit.ts";
+import { findStep } from "../next-steps.ts";
 import {
   type AddressOptions,
   addressOf,
@@ -74,7 +75,8 @@ async function forget(key: string, options: ForgetOptions, command: Command) {
   // A client that writes no hash would leave the old one beside its new row, and its retry would be a mismatch.
   const deleteFingerprintRow = fingerprintDeletionOf({ ...options, key });
   printAnswer({ ...response, deleteRow, deleteFingerprintRow }, options, () => {
-    const forgotten = `${headline(response.outcome, text)}\n${formatFields(addressFields(address))}`;
+    const fields = [...addressFields(address), response.outcome === "NOT_FOUND" ? findStep(key) : undefined];
+    const forgotten = `${headline(response.outcome, text)}\n${formatFields(fields)}`;
     const advice = "If your database has a row for this effect, delete it too, and the row with its request's hash:";
     return `${forgotten}\n\n${advice}\n${deleteRow}\n${deleteFingerprintRow}`;
   });

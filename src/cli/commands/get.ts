@@ -7,6 +7,7 @@ import type { DurationMs } from "../../base/units.ts";
 import { duration } from "../../config/values.ts";
 import { downstreamKeyOf } from "../../reconcile/downstream-key.ts";
 import { withExitCode } from "../exit.ts";
+import { findStep } from "../next-steps.ts";
 import {
   type AddressOptions,
   addressOf,
@@ -48,7 +49,7 @@ async function get(key: string, options: GetOptions) {
   const { response, isRedacted } = await withClient(options, read, { waitMs: options.wait });
   const { record } = response;
   const hidden = isRedacted ? "results and checkpoint data need the role caller" : undefined;
-  const downstreamKey = record && downstreamKeyToShow(record, options.part);
+  const downstreamKey = record && downstreamKeyOf(record.address ?? request.address, options.part);
   printAnswer({ ...response, downstreamKey }, options, () => {
     if (record !== undefined) {
       const hint = options.part === undefined ? "\nif the effect used a part, pass --part" : "";
@@ -58,15 +59,9 @@ async function get(key: string, options: GetOptions) {
         downstreamKey === undefined ? undefined : ["downstream key", downstreamKey + hint],
       ]);
     }
-    return `${headline("NOT_FOUND", ABSENT)}\n${formatFields(addressFields(request.address))}`;
+    return `${headline("NOT_FOUND", ABSENT)}\n${formatFields([...addressFields(request.address), findStep(key)])}`;
   });
   return isWanted(response, options) ? EXIT_CODE.done : EXIT_CODE.no;
-}
-
-/** The key to look for at the provider, if the effect may or may not have happened or a part was named. */
-function downstreamKeyToShow({ address, state }: Messages["Record"], part: string | undefined): string | undefined {
-  const isShown = part !== undefined || state === "UNKNOWN" || state === "DEAD_LETTERED";
-  return address && isShown ? downstreamKeyOf(address, part) : undefined;
 }
 
 function lacksContent({ record }: Messages["GetResponse"]): boolean {

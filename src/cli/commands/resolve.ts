@@ -6,6 +6,7 @@ import { actOnMatching, type BulkOptions, withAll } from "../bulk/action.ts";
 import { warnIfInbox } from "../bulk/inbox.ts";
 import { usageError, withExitCode } from "../exit.ts";
 import { type ResultOptions, resultOf, withResult } from "../input.ts";
+import { findStep } from "../next-steps.ts";
 import {
   type AddressOptions,
   addressOf,
@@ -61,7 +62,7 @@ export function resolveCommand(): Command {
   withAll(withConnection(command)).addHelpText("after", exitHelp(TEXTS));
   return withExample(
     command,
-    'onceward resolve order-17 -o charge --succeeded --reason "seen at the bank"',
+    'onceward resolve order-17 -o charge --succeeded --result \'{"receipt":"r-17"}\' --reason "seen at the bank"',
     'onceward resolve --all -o charge --state dead-lettered --retry --reason "the provider is back"',
   ).action(withExitCode(resolve));
 }
@@ -93,7 +94,8 @@ async function resolve(key: string, options: ResolveOptions, command: Command) {
     return resolved;
   });
   const text = explainOutcome(TEXTS, response.outcome);
-  printAnswer(response, options, () => `${headline(response.outcome, text)}\n${formatFields(addressFields(address))}`);
+  const fields = [...addressFields(address), response.outcome === "NOT_FOUND" ? findStep(key) : undefined];
+  printAnswer(response, options, () => `${headline(response.outcome, text)}\n${formatFields(fields)}`);
   return text.exit;
 }
 

@@ -2,11 +2,14 @@
 import { type Command, InvalidArgumentError } from "commander";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { systemClock } from "../../../base/clock.ts";
+import { EXIT_CODE } from "../../../base/exit-code.ts";
 import { PAGE_SIZE_MAX } from "../../../base/limits.ts";
 import { oneOf } from "../../../config/values.ts";
-import { usageError } from "../../exit.ts";
+import { CommandFailed, usageError } from "../../exit.ts";
 import { printable } from "../../format.ts";
+import { otherNamespaces } from "../../next-steps.ts";
 import { type ConnectionOptions, parseWith, withConnection, withNamespace } from "../../options.ts";
+import { commandLine } from "../../shell-word.ts";
 import type { CallSidecar } from "../../sidecar.ts";
 import { parseTime } from "./time.ts";
 
@@ -72,10 +75,22 @@ export async function findQueues(
     (queue) => queue.source === (source ?? queue.source) && queue.target === (target ?? queue.target),
   );
   if (found.length > 0) return found;
-  if (queues.length === 0) throw usageError(noInbox(namespace));
   const wanted = [source && `source ${source}`, target && `target ${target}`].filter(Boolean).join(" and ");
   const known = queues.map(nameOf).join(", ");
-  throw usageError(printable(`namespace ${namespace} has no queue with ${wanted}. Its queues are: ${known}`));
+  const missing = printable(`namespace ${namespace} has no queue with ${wanted}. Its queues are: ${known}`);
+  const lines = [queues.length === 0 ? noInbox(namespace) : missing, ...(await otherInboxes(call, namespace))];
+  throw new CommandFailed(EXIT_CODE.usage, lines);
+}
+
+/** One line for each other namespace with an inbox. The inbox's alerts cannot name it, because its metrics do not. */
+export async function otherInboxes(call: CallSidecar, own: string): Promise<string[]> {
+  const lines: string[] = [];
+  for (const { namespace } of await otherNamespaces(call, own)) {
+    const response = await call("InboxService/ListQueues", { namespace }).catch(() => undefined);
+    if (!response?.sources.length) continue;
+    lines.push(`namespace ${namespace} has an inbox: ${commandLine("inbox", "status", "--namespace", namespace)}`);
+  }
+  return lines;
 }
 
 export function noInbox(namespace: string): string {

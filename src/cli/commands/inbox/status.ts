@@ -8,7 +8,7 @@ import { formatBytes, printable, relative, timestampToMs } from "../../format.ts
 import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../../options.ts";
 import { paint, printAnswer, table } from "../../output.ts";
 import { withClient } from "../../sidecar.ts";
-import { noInbox } from "./selection.ts";
+import { noInbox, otherInboxes } from "./selection.ts";
 
 const QUEUE_HEAD = ["SOURCE", "TARGET", "WAITING", "PARKED", "DEAD", "LAG", "NOTE"];
 const SOURCE_HEAD = ["SOURCE", "BACKLOG", "ENTRIES", "KEPT", "OLDEST KEPT", "NOTE"];
@@ -20,11 +20,14 @@ export function statusCommand(): Command {
   return withExample(command, "onceward inbox status --namespace shop").action(withExitCode(status));
 }
 
-async function status(options: ConnectionOptions & { readonly namespace: string }) {
+async function status(options: ConnectionOptions & { readonly namespace: string }, command: Command) {
   const { namespace } = options;
   const response = await withClient(options, (call) => call("InboxService/ListQueues", { namespace }));
   const { queues, sources } = response;
   if (sources.length === 0) printError(noInbox(namespace));
+  if (!options.json && command.getOptionValueSource("namespace") === "default") {
+    for (const line of await withClient(options, (call) => otherInboxes(call, namespace))) printError(line);
+  }
   if (sources.length === 0 && !options.json) return EXIT_CODE.done;
   printAnswer(response, options, () =>
     [table(QUEUE_HEAD, queues.map(queueCells)), table(SOURCE_HEAD, sources.map(sourceCells))].join("\n\n"),

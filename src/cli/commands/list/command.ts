@@ -7,8 +7,10 @@ import { CommandFailed, printError, usageError, withExitCode } from "../../exit.
 import { printable } from "../../format.ts";
 import { shortText, when } from "../../lists/cells.ts";
 import { type Layout, printPages, type RowOptions, withCsv } from "../../lists/rows.ts";
+import { otherNamespaces } from "../../next-steps.ts";
 import { type ConnectionOptions, withConnection, withExample, withNamespace } from "../../options.ts";
 import { stateOf } from "../../record.ts";
+import { commandLine } from "../../shell-word.ts";
 import { type CallSidecar, withClient } from "../../sidecar.ts";
 import { printGroups } from "./groups.ts";
 
@@ -69,11 +71,19 @@ async function list(options: ListOptions) {
     throw usageError("--group lists the groups and --group-id the records of one: pass only one of them");
   }
   const printAll = options.group ? printGroups : printRecords;
-  const count = await withClient(options, (call) => printAll(call, options), { typed: FILTER_FLAGS }).catch(
-    failOnOldSidecar(EXIT_CODE.unavailable),
-  );
-  if (count === 0) printError(`no matching unfinished records in namespace ${printable(options.namespace)}`);
+  const print = async (call: CallSidecar) => {
+    if ((await printAll(call, options)) === 0) await explainEmpty(call, options);
+  };
+  await withClient(options, print, { typed: FILTER_FLAGS }).catch(failOnOldSidecar(EXIT_CODE.unavailable));
   return EXIT_CODE.done;
+}
+
+async function explainEmpty(call: CallSidecar, options: ListOptions): Promise<void> {
+  printError(`no matching unfinished records in namespace ${printable(options.namespace)}`);
+  for (const { namespace, unfinished } of await otherNamespaces(call, options.namespace)) {
+    if (unfinished.length === 0) continue;
+    printError(`namespace ${namespace} has unfinished records: ${commandLine("list", "--namespace", namespace)}`);
+  }
 }
 
 function printRecords(call: CallSidecar, options: ListOptions): Promise<number> {

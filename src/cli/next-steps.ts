@@ -1,0 +1,34 @@
+/** The commands that an operator runs next, after one that found nothing or found an unknown outcome. */
+import type { Messages } from "../../clients/typescript/src/index.ts";
+import type { OutputField } from "./output.ts";
+import { commandLine } from "./shell-word.ts";
+import type { CallSidecar } from "./sidecar.ts";
+
+/** A key that starts with a dash would be read as an option. */
+function lastWords(key: string): string[] {
+  return key.startsWith("-") ? ["--", key] : [key];
+}
+
+/** For a key without a record: it may be in another namespace or operation, or be a client's `Idempotency-Key`. */
+export function findStep(key: string): OutputField {
+  return ["to search", commandLine("find", "--all-namespaces", ...lastWords(key))];
+}
+
+export function resolveSteps({ address, state, fencingToken }: Messages["Record"]): OutputField[] {
+  if (address === undefined || state !== "UNKNOWN") return [];
+  const { namespace, operation, stream, key } = address;
+  const options = Object.entries({ namespace, operation, stream, token: fencingToken === "0" ? "" : fencingToken });
+  const given = options.flatMap(([name, value]) => (value === "" ? [] : [`--${name}`, value]));
+  const resolve = (...outcome: string[]) => commandLine("resolve", ...outcome, ...given, ...lastWords(key));
+  const result = ["--result-file", "result.json", "--content-type", "application/json"];
+  return [
+    ["if it happened", resolve("--succeeded", ...result, "--reason", "found at the target")],
+    ["if it did not", resolve("--retry", "--reason", "not found at the target")],
+  ];
+}
+
+/** Empty if the sidecar cannot list them, because a hint must not fail a command. */
+export async function otherNamespaces(call: CallSidecar, own: string): Promise<Messages["NamespaceSummary"][]> {
+  const response = await call("AdminService/ListNamespaces", { recount: true }).catch(() => undefined);
+  return response?.namespaces.filter(({ namespace }) => namespace !== own) ?? [];
+}
