@@ -110,7 +110,7 @@ export const INBOX: readonly Rule[] = [
     severity: "warning",
     summary: `Events of ${SOURCE} for ${TARGET} have been waiting for earlier events for 15 minutes${CAUSE}`,
     remedy:
-      "In their namespace, `inbox gaps` lists the missing sequence numbers. Redeliver those events from the sender, or run the " +
-      "`sequence skip` command that it prints.",
+      "In their namespace, `inbox gaps` lists the missing sequence numbers. Redeliver those events from the " +
+      "sender, or run the `sequence skip` command that it prints.",
   },
 ];

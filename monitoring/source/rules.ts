@@ -52,7 +52,7 @@ const EFFECTS: readonly Rule[] = [
     lasts: "5m",
     severity: "critical",
     summary: "More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome",
-    remedy: `Workers crash, are killed or outlast their leases. Check for restarts and short leases. ${RESOLVE_UNKNOWN}`,
+    remedy: `Workers crash or outlast their leases: check for restarts and short leases. ${RESOLVE_UNKNOWN}`,
   },
   {
     name: "OncewardUnknownRecords",
@@ -62,7 +62,7 @@ const EFFECTS: readonly Rule[] = [
     lasts: "15m",
     severity: "warning",
     summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened",
-    remedy: `The namespace has had unknown outcomes for 15 minutes. Under HOLD, no retry resolves them. ${RESOLVE_UNKNOWN}`,
+    remedy: `There have been unknown records for 15 minutes. Under HOLD, retries change nothing. ${RESOLVE_UNKNOWN}`,
   },
   {
     name: "OncewardOldestUnfinished",

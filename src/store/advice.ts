@@ -5,6 +5,8 @@ export const CONFIRM = "run onceward accept-loss";
 /** Comes before {@link CONFIRM}: once the loss is accepted, retries run the effects that a backup would block. */
 export const MERGE_FIRST = 'first merge a backup with "onceward copy file:BACKUP STORE --merge --pause"';
 
+export const EMPTY_STORE = `it is empty. If it had data, ${MERGE_FIRST}. If it is new, or you accept the loss`;
+
 export function movedReason(to: string): string {
   const unfinished = 'If it does not serve yet, run "onceward copy" again with --finish or --abort';
   return `its data has been moved to ${to}: set ONCEWARD_STORE to that store. ${unfinished}`;

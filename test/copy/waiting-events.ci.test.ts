@@ -32,6 +32,7 @@ const STORES = {
   PostgreSQL: async () => db.url(await db.newDatabase()),
 };
 const KINDS = ["Redis", "PostgreSQL"] as const;
+const SLOW = { timeout: 180_000 };
 const ENV = { ONCEWARD_POSTGRES_TIMEOUT: "30s" };
 const QUEUE = { namespace: "shop", source: "orders", target: "audit" };
 
@@ -59,8 +60,8 @@ async function storeWithEvent(url: string): Promise<Sidecar> {
   return sidecar;
 }
 
-describe.each(KINDS)("a merge on %s", { timeout: 180_000 }, (kind) => {
-  it("is rejected while the source would deliver the same events, and works after the steps that it names", async () => {
+describe.each(KINDS)("a merge on %s", SLOW, (kind) => {
+  it("is rejected while the source would deliver the same events, and works after the steps it names", async () => {
     const [from, to, { delivered, config }] = [await STORES[kind](), await STORES[kind](), await openTarget(200)];
     const [old, early] = [await storeWithEvent(from), await readySidecar(to, ENV, config)];
     await runEffects(early, 1, "early");
@@ -118,14 +119,14 @@ describe.each(KINDS)("a merge on %s", { timeout: 180_000 }, (kind) => {
   });
 });
 
-it("warns if it cannot tell whether the source is served", { timeout: 180_000 }, async () => {
+it("warns if it cannot tell whether the source is served", SLOW, async () => {
   const [source, to] = [await redis({ args: ["--rename-command", "client", ""] }), await STORES.Redis()];
   await storeWithEvent(source.url());
   const warning = expect.stringMatching(/may still serve.*--pause/);
   expect(await runCopy([source.url(), to, "--merge"])).toMatchObject({ code: 0, stderr: warning });
 });
 
-it("pauses the queues of an embedded store, running or stopped", { timeout: 180_000 }, async () => {
+it("pauses the queues of an embedded store, running or stopped", SLOW, async () => {
   const [from, to, file, { config }] = [await STORES.Redis(), embedded(), backupFile(), await openTarget(200)];
   const old = await storeWithEvent(from);
   await copy(from, file);
@@ -139,10 +140,23 @@ it("pauses the queues of an embedded store, running or stopped", { timeout: 180_
   expect(await copy(from, to, "--merge")).toMatchObject({ queues: [{ pausedBy: "target" }] });
 });
 
+it.each(["Redis", "PostgreSQL", "embedded"] as const)("restores with paused queues to %s", SLOW, async (kind) => {
+  const [from, file, { delivered, config }] = [await STORES.Redis(), backupFile(), await openTarget(200)];
+  const to = kind === "embedded" ? embedded() : await STORES[kind]();
+  await storeWithEvent(from);
+  await copy(from, file);
+  await copy(file, to, "--pause");
+  const sidecar = await readySidecar(to, ENV, config);
+  const { queues } = await sidecar.call("InboxService/ListQueues", { namespace: "shop" });
+  expect(queues).toMatchObject([{ target: "audit", paused: true, waiting: "1" }]);
+  await sidecar.call("InboxService/ResumeQueue", QUEUE);
+  await expect.poll(() => delivered, POLL).toEqual(["first"]);
+});
+
 it.for([
   ["SIGINT", "Redis"],
   ["SIGTERM", "PostgreSQL"],
-] as const)("%s in the pause reopens a source on %s", { timeout: 180_000 }, async ([signal, kind]) => {
+] as const)("%s in the pause reopens a source on %s", SLOW, async ([signal, kind]) => {
   const [from, target] = [await STORES[kind](), await redis()];
   const old = await storeWithEvent(from);
   await old.client.enqueue("orders", "second", "only in the pause", { namespace: "shop" });

@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: More than 1% of attempts in {{ $labels.onceward_namespace }} end with an unknown outcome
-          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. Workers crash, are killed or outlast their leases. Check for restarts and short leases. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first. Runbook for many records: docs/reconcile.md#reconcile-with-a-providers-export"
+          description: "Console: Records > By cause. Command: `onceward list --group --state unknown --namespace {{ $labels.onceward_namespace }}`. Workers crash or outlast their leases: check for restarts and short leases. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first. Runbook for many records: docs/reconcile.md#reconcile-with-a-providers-export"
       - alert: OncewardUnknownRecords
         expr: max by (namespace, onceward_namespace, onceward_state) (onceward_unfinished_records{onceward_state=~"unknown"}) > 0
         for: 15m
@@ -17,7 +17,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} effects of {{ $labels.onceward_namespace }} may or may not have happened"
-          description: "Console: Records. Command: `onceward list --state unknown --namespace {{ $labels.onceward_namespace }}`. The namespace has had unknown outcomes for 15 minutes. Under HOLD, no retry resolves them. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first. Runbook for many records: docs/reconcile.md#reconcile-with-a-providers-export"
+          description: "Console: Records. Command: `onceward list --state unknown --namespace {{ $labels.onceward_namespace }}`. There have been unknown records for 15 minutes. Under HOLD, retries change nothing. `onceward find KEY --namespace {{ $labels.onceward_namespace }}` takes a listed key or a client's Idempotency-Key, and prints the cause and the commands that resolve it. Check the target system first. Runbook for many records: docs/reconcile.md#reconcile-with-a-providers-export"
       - alert: OncewardOldestUnfinished
         expr: max by (namespace, onceward_namespace) (onceward_unfinished_records_oldest_age_seconds{onceward_state=~"unknown|retryable|dead_lettered"}) > 3600
         for: 5m

@@ -32,7 +32,7 @@ export function copyCommand(): Command {
       new Option("--finish", "stop the source's sidecars, copy the rest and open the target").conflicts("abort"),
     )
     .addOption(new Option("--merge", "add what the target lacks, while its sidecars serve").conflicts("abort"))
-    .option("--pause", "with --merge, pause each queue that gets waiting events, until you resume it")
+    .option("--pause", "pause the target's inbox queues that get waiting events, until you resume them")
     .option("--abort", "cancel an unfinished copy and reopen the source")
     .option("--accept-lost-streams", "copy finished records of format 1 although those with a stream are lost")
     .option("--actor <name>", "operator name for the audit log of a sidecar", whoAmI())
@@ -56,7 +56,7 @@ async function copy(fromText: string, toText: string | undefined, flags: CopyFla
     throw usageError("a backup takes one step and leaves the source unchanged: remove --finish or --abort");
   }
   if (to?.kind === "file" && flags.merge) throw usageError("--merge needs a store as <to>, not a file");
-  if (flags.pause && !flags.merge) throw usageError("--pause needs --merge");
+  if (to?.kind === "file" && flags.pause) throw usageError("--pause needs a store as <to>: pass it to the restore");
   if (from.kind === "sidecar" && (to?.kind !== "file" || flags.check)) {
     throw usageError("a sidecar as <from> can only be backed up: write file:<path> as <to>, without --check");
   }

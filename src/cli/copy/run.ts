@@ -83,6 +83,7 @@ export async function runCopy({ from, to, flags, settings }: CopyRequest): Promi
     signals.throwIfReceived();
     const options: CopyOptions = {
       finish: flags.finish === true,
+      pause: flags.pause === true,
       acceptLostStreams: flags.acceptLostStreams === true,
       format: settings.store_format === 1 ? 1 : 2,
       onNotice,
@@ -102,7 +103,7 @@ export async function runCopy({ from, to, flags, settings }: CopyRequest): Promi
     const source = await openSource(from, deps, isOnlyRead);
     try {
       const run = { source, deps, options };
-      const merging = { check: flags.check === true, pause: flags.pause === true, added };
+      const merging = { check: flags.check === true, added };
       if (to?.kind === "sidecar") {
         const side = { ...to, actor: flags.actor };
         return await withSidecarTarget(side, merging.check, (target) => merge(run, target, merging));
@@ -249,7 +250,7 @@ async function copy({ source, deps, options }: Run, to: StoreSetting): Promise<C
 async function merge(
   { source, options }: Run,
   target: MergeTarget,
-  more: Pick<MergeOptions, "check" | "pause" | "added">,
+  more: Pick<MergeOptions, "check" | "added">,
 ): Promise<CopyResult> {
   try {
     const { read, ...report } = await mergeStore(source, target, { ...options, ...more });

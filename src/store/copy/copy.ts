@@ -32,6 +32,8 @@ export interface CopyOptions {
   /** Opens the target even if the source is live. */
   readonly finish: boolean;
   readonly acceptLostStreams: boolean;
+  /** Pauses the queues that get waiting events. */
+  readonly pause?: boolean;
   /** The format of a new store. The target gets a higher one if its data or its kind needs it. */
   readonly format: StoreFormat;
   readonly onProgress: (progress: Progress) => void;
@@ -77,9 +79,10 @@ export async function copyStore(source: CopySource, target: CopyTarget, options:
   if (stopsFirst && isServing) await beginPause();
   if (stopsFirst || (isFresh && !source.mark?.isMoved))
     await source.start({ id, to: target.name, isMoved: stopsFirst });
+  const write = (items: readonly Item[]) => target.write(options.pause ? items.flatMap(withPausedQueues) : items);
   if (plan.kind !== "open") {
     for await (const { items, position } of inLargePages(source.readRecords(mark.position))) {
-      await target.write(items);
+      await write(items);
       countItems(counts, items);
       if (position !== undefined) await target.saveMark({ ...mark, position });
       onProgress({ step: "records", counts, survey });
@@ -89,13 +92,20 @@ export async function copyStore(source: CopySource, target: CopyTarget, options:
     if (isServing && !stopsFirst) await beginPause();
     await source.freeze();
     await copyChanges(source, target, options);
-    await writePages(source.readRest(), target, ({ items }) => {
+    await writePages(source.readRest(), { write }, ({ items }) => {
       countItems(counts, items);
       onProgress({ step: "rest", counts, survey });
     });
   }
   await target.open({ ...(await closingOf(source)), slotsKnownSince: source.slotsKnownSince });
   return { outcome: "FINISHED", ...counts, ...(pausedAt && { pauseMs: Math.ceil(monotonicMs() - pausedAt) }) };
+}
+
+/** The items of a source say only that some of its queues have a backlog, so all of them are paused. */
+function withPausedQueues(item: Item): Item[] {
+  if ((item.kind !== "source" && item.kind !== "pause") || item.backlogEntries === 0) return [item];
+  const pause = { ...item, kind: "pause", paused: item.targets } as const;
+  return item.kind === "source" ? [item, pause] : [pause];
 }
 
 export function fullSourceNotice({ name }: CopySource): string {
@@ -181,7 +191,11 @@ function copyChanges(source: CopySource, target: CopyTarget, { onProgress }: Cop
   });
 }
 
-async function writePages(pages: AsyncIterable<Page>, target: CopyTarget, onPage: (page: Page) => void): Promise<void> {
+async function writePages(
+  pages: AsyncIterable<Page>,
+  target: Pick<CopyTarget, "write">,
+  onPage: (page: Page) => void,
+): Promise<void> {
   for await (const page of pages) {
     await target.write(page.items);
     onPage(page);

@@ -7,7 +7,7 @@ import { type DurationMs, epochUs, type FencingToken, fencingToken } from "../..
 import { within } from "../../base/wait.ts";
 import type { Loss } from "../../domain/loss.ts";
 import type { Logger } from "../../telemetry/logger.ts";
-import { CONFIRM, MERGE_FIRST, movedReason } from "../advice.ts";
+import { CONFIRM, EMPTY_STORE, MERGE_FIRST, movedReason } from "../advice.ts";
 import type { DatabaseClock } from "./clock.ts";
 import { Connection, type Query } from "./connection.ts";
 import { CHECK_IN_US, decideLosses } from "./decide-losses.ts";
@@ -294,10 +294,6 @@ function strictObstacle({ isNew, unaccepted, recovery }: Meta, { findings }: Ser
   const unsafe = findings.find(({ code }) => code === NO_PERSISTENCE);
   if (unsafe !== undefined) return refuse(unsafe.message);
   if (unaccepted !== undefined) return refuse(`${unaccepted}; ${MERGE_FIRST}; to accept the loss, ${CONFIRM}`, true);
-  if (isNew)
-    return refuse(
-      `it is empty. If it had data, ${MERGE_FIRST}. If it is new, or you accept the loss, ${CONFIRM}`,
-      true,
-    );
+  if (isNew) return refuse(`${EMPTY_STORE}, ${CONFIRM}`, true);
   return recovery && refuse("it was recovered: waiting for the other sidecars to check for lost commits");
 }

@@ -17,13 +17,11 @@ const LISTED_MAX = 100_000;
 /** A key that sidecars change before each of this many writes is in constant use, and cannot be merged. */
 const ROUNDS_MAX = 100;
 
-export interface MergeOptions extends Pick<CopyOptions, "acceptLostStreams" | "onProgress" | "onNotice"> {
+export interface MergeOptions extends Pick<CopyOptions, "acceptLostStreams" | "pause" | "onProgress" | "onNotice"> {
   /** Writes nothing, and reports what would be added. */
   readonly check: boolean;
   /** Stops a source store first, and marks it as moved. */
   readonly finish: boolean;
-  /** Pauses each queue that gets waiting events. */
-  readonly pause?: boolean;
   /** Counts what is added. The caller keeps it when it retries. */
   readonly added: Counts;
 }

@@ -27,7 +27,7 @@
 import { assertNever } from "../../../base/assert.ts";
 import { utcText } from "../../../base/clock.ts";
 import { type EpochMs, epochMs } from "../../../base/units.ts";
-import { CONFIRM, MERGE_FIRST } from "../../advice.ts";
+import { CONFIRM, EMPTY_STORE, MERGE_FIRST } from "../../advice.ts";
 import { ACCEPT_LOSS_KEY } from "../scripts/keys.ts";
 import type { DataLoss, ShardIdentity } from "./marker.ts";
 import { isTableComplete, type ShardProbe } from "./probe.ts";
@@ -146,8 +146,7 @@ function decideWithoutLoss(evidence: ShardEvidence): ShardDecision {
         return { kind: "wait", reason: "it is empty while other shards have data; checking again", soon: true };
       }
       if (strict && !probe.acceptLoss) {
-        const reason = `strict: it is empty. If it had data, ${MERGE_FIRST}. If it is new, or you accept the loss, ${howToConfirm(evidence)}`;
-        return { kind: "refuse", reason };
+        return { kind: "refuse", reason: `strict: ${EMPTY_STORE}, ${howToConfirm(evidence)}` };
       }
       if (others.every((other) => other.kind === "empty" || isOurs(other))) {
         if (before.every(isOurs)) return { kind: "claim" };
