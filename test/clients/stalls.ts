@@ -11,6 +11,10 @@ import { freshFolder, serveStore, startProcess } from "../support/sidecar.ts";
 
 /** A stall is real time, because the clients' timeouts are. */
 const STALL_MS = 2000;
+/** With the clients' backoff for reconnects and retries, a longer one would leave a busy machine little time. */
+const RESTART_MS = 1000;
+/** How much later the rest of the backlog is served, so that some workers continue while the others still wait. */
+const BACKLOG_MS = 250;
 /** More than a client's 1,000 unanswered Begins, so that some workers wait. */
 const WORKERS = 1200;
 /** A worker is a workflow. Its first step meets the stall, and its second one the backlog. */
@@ -53,19 +57,22 @@ async function expectPoolToFinish(driver: DriverProcess, address: string, worker
 
 interface Stage {
   readonly driver: DriverProcess;
-  /** Lets the store serve its calls. */
+  /** Lets the store serve the first batch of Begins. */
   openGate(): void;
   stopSidecar(): Promise<void>;
   startSidecar(): Promise<void>;
 }
 
-/** Holds the store's calls from the first Begin until `disturb` opens the gate or ends. */
+/** Calls `disturb` at the first Begin. The store holds all Begins until that has ended. */
 async function play(driver: DriverProcess, workers: number, disturb: (stage: Stage) => Promise<unknown>) {
   const reached = Promise.withResolvers<void>();
   const gate = Promise.withResolvers<void>();
-  const store = interposed((await openReference()).store, () => {
+  const backlog = Promise.withResolvers<void>();
+  let batches = 0;
+  const store = interposed((await openReference()).store, async (call) => {
+    if (call !== "begin" && call !== "beginMany") return;
     reached.resolve();
-    return gate.promise;
+    await (++batches === 1 ? gate : backlog).promise;
   });
   const folder = freshFolder();
   const listen = `unix:${folder.path}/sidecar.sock`;
@@ -82,7 +89,12 @@ async function play(driver: DriverProcess, workers: number, disturb: (stage: Sta
       sidecar = await serveStore(store, { listen });
     },
   };
-  const disturbed = reached.promise.then(() => disturb(stage)).finally(gate.resolve);
+  const disturbed = reached.promise.then(async () => {
+    await disturb(stage);
+    gate.resolve();
+    await sleep(BACKLOG_MS);
+    backlog.resolve();
+  });
   await Promise.all([expectPoolToFinish(driver, listen, workers), disturbed]);
 }
 
@@ -106,9 +118,7 @@ export function stallCases(driver: () => DriverProcess): void {
 
     it("if the sidecar restarts", () =>
       play(driver(), WORKERS, async (stage) => {
-        const stopped = stage.stopSidecar();
-        stage.openGate();
-        await Promise.all([stopped, sleep(STALL_MS)]);
+        await Promise.all([stage.stopSidecar(), sleep(RESTART_MS)]);
         await stage.startSidecar();
       }));
 
