@@ -59,10 +59,6 @@ export class Evidence {
   readonly number: number;
   readonly forms: Forms;
   hasRow = false;
-  /** A note about a row that has the key outside the key column. */
-  elsewhere: string | undefined;
-  /** The same for a row that is no failure. It prevents a retry even if the record's own rows have all failed. */
-  openElsewhere: string | undefined;
   #happened: { readonly place: Place; readonly result: string } | undefined;
   /** Notes about the first row of each other meaning. */
   readonly #notes: { failed?: string; started?: string; undecided?: string } = {};
@@ -152,7 +148,7 @@ export class Evidence {
   #retryDoubt({ doubtsAbsence }: Context): string | undefined {
     const { undecided, started } = this.#notes;
     const open = this.#openTries > 0 ? `${started}, and no row has the outcome of every try` : undefined;
-    return undecided ?? open ?? doubtsAbsence ?? (this.hasRow ? this.openElsewhere : this.elsewhere);
+    return undecided ?? open ?? doubtsAbsence;
   }
 }
 

@@ -121,6 +121,11 @@ export class ExportRows {
     return meaning === "happened" && this.#unnamedRoles.every(isPlain);
   }
 
+  /** True if the row did not happen, and no cell without a condition may contradict that. */
+  hasFailed(row: ExportRow): boolean {
+    return row.meaning === "failed" && this.unexplainedCells(row).length === 0;
+  }
+
   #cell(cells: readonly string[], index: number): Cell {
     return { column: this.header[index]?.trim() ?? "", value: cells[index]?.trim() ?? "" };
   }

@@ -2,16 +2,17 @@
 import { utcText } from "../base/clock.ts";
 import { CsvError, type CsvRow, foldedName } from "../csv/read.ts";
 import type { Seen } from "./bulk.ts";
-import { ChangedKeys } from "./changed-keys.ts";
-import { type NamedValues, namedValues } from "./conditions.ts";
+import { ChangedKeys, type KeyHint, similarKeysOf } from "./changed-keys.ts";
+import { foldedValue, type NamedValues, namedValues } from "./conditions.ts";
 import { digitsLost, Evidence, type Place, type RetryOptions } from "./evidence.ts";
 import { type Cell, type Columns, type ExportRow, ExportRows } from "./export-rows.ts";
 import { type ExportFile, readFile } from "./files.ts";
+import { OtherColumns } from "./other-columns.ts";
 import { MARGIN_MS_DEFAULT } from "./period.ts";
 import { formsOf, KeyIndex, type KeyOptions } from "./record-keys.ts";
 import { type RepeatedKey, RepeatedKeys } from "./repeated-keys.ts";
 import { isErrorValue, isScientific } from "./spreadsheet.ts";
-import { isPlainSuccess, roleOf } from "./status-columns.ts";
+import { isPlainSuccess, type Role, roleOf, roleOfValues } from "./status-columns.ts";
 import { type ColumnValues, ValueCounts } from "./value-counts.ts";
 
 export interface ReconcileOptions extends Columns, KeyOptions, RetryOptions {
@@ -52,6 +53,12 @@ export interface Reconciliation {
   readonly columns: readonly ColumnValues[];
   /** Those of the columns that have a condition or may be a status. */
   readonly statuses: readonly ColumnValues[];
+  /** Those of the statuses that are known as such: by their name, their values or a condition. */
+  readonly knownStatuses: readonly ColumnValues[];
+  /** Those that may change the meaning of a row, but have no condition. Each has a warning. */
+  readonly unnamedStatuses: readonly ColumnValues[];
+  /** The distinct options with which rows would name records that are undecided. */
+  readonly keyHints: readonly KeyHint[];
   /** Records are undecided because of columns that are not known as statuses, so `allSucceeded` may be right. */
   readonly hasUnknownColumns: boolean;
   /** Unknown records whose effect happened. They are resolved as succeeded. */
@@ -100,8 +107,7 @@ export async function keyColumnsOf(
   await readFile(file, undefined, (header) => {
     columns = header.map((name) => ({ column: name.trim(), matches: 0 }));
     return ({ cells }) => {
-      for (const [at, column] of columns.entries())
-        if (index.get(index.keyIn(cells[at] ?? "")).length) column.matches++;
+      for (const [at, column] of columns.entries()) if (index.match(cells[at] ?? "").items.length) column.matches++;
     };
   });
   return columns.filter(({ column }) => column !== "");
@@ -113,6 +119,11 @@ function checkPeriod(savedAt: number, { retryMissing }: ReconcileOptions): void 
   throw new CsvError(`${saved}, so it cannot cover a later time. End the period before that, or export again`);
 }
 
+function examplesOf({ values }: ColumnValues): string {
+  const shown = values.slice(0, VALUES_SHOWN_MAX).map(({ value }) => `"${value}"`);
+  return shown.join(", ");
+}
+
 class Comparison {
   readonly #options: ReconcileOptions;
   readonly #hasSeveralFiles: boolean;
@@ -120,6 +131,7 @@ class Comparison {
   readonly #all: readonly Evidence[];
   readonly #index: KeyIndex<Evidence>;
   readonly #changedKeys: ChangedKeys;
+  readonly #otherColumns: OtherColumns;
   readonly #values: ValueCounts;
   readonly #repeated = new RepeatedKeys();
   readonly #files: ComparedFile[] = [];
@@ -135,7 +147,9 @@ class Comparison {
     this.#all = records.map((record, number) => new Evidence(record, number, formsOf(record.address, options.part)));
     this.#values = new ValueCounts(records.length);
     this.#index = new KeyIndex(this.#all, ({ forms }) => forms.exact, options);
-    this.#changedKeys = new ChangedKeys(this.#all);
+    const similar = similarKeysOf(this.#all);
+    this.#changedKeys = new ChangedKeys(this.#all, similar, options);
+    this.#otherColumns = new OtherColumns(this.#index, similar, options);
   }
 
   async read(file: ExportFile): Promise<void> {
@@ -145,6 +159,7 @@ class Comparison {
     const sha256 = await readFile(file, this.#options.keyColumn, (header) => {
       const rows = new ExportRows(header, this.#options, this.#named);
       const countValues = this.#values.counterFor(header);
+      this.#otherColumns.startFile(rows, this.#named);
       return (csvRow: CsvRow) => {
         const row = rows.read(csvRow);
         if (row === undefined) return;
@@ -161,26 +176,27 @@ class Comparison {
       };
     });
     this.#changedKeys.endFile();
+    this.#otherColumns.endFile();
     this.#files.push({ name, sha256, rows: count });
   }
 
   /** @returns the records that the row names */
   #add(row: ExportRow, rows: ExportRows, place: Place): readonly Evidence[] {
     const { failedWhere = [], retryMissing } = this.#options;
-    const key = this.#index.keyIn(row.key);
-    const matches = this.#index.get(key);
+    const { key, items: matches, text } = this.#index.match(row.key);
     // Whatever came after that row may have been a charge. A single cell is a footer, such as "Total".
     const mayRelease = (failedWhere.length > 0 || retryMissing !== undefined) && row.cells.length > 1;
     if (row.isCutOff && (matches.length > 0 || mayRelease)) {
       throw new CsvError(`the file ends in the middle of row ${place.row}: download it again`);
     }
-    if (matches.length === 0) this.#noteOtherColumns(row, rows, place);
+    this.#otherColumns.add({ cells: row.cells, place: place.text, owners: matches, hasFailed: rows.hasFailed(row) });
     if (key === "" || (matches.length === 0 && isErrorValue(key))) {
       if (rows.isSelected(row) && !row.isCutOff && this.#counts.withoutKey++ === 0) this.#firstWithoutKey = place.text;
       return [];
     }
     if (matches.length === 0 && isScientific(key)) throw digitsLost(place.row, "key", key);
     this.#changedKeys.add(key, place.text, matches);
+    if (text !== undefined) this.#changedKeys.addText(text, place.text, matches);
     for (const evidence of matches) {
       for (const cell of evidence.add({ place, row, rows, records: matches.length })) {
         if (!this.#unexplained.get(foldedName(cell.column))?.value)
@@ -195,30 +211,22 @@ class Comparison {
     return matches;
   }
 
-  /** The key column may be the wrong one, for all rows or for those of one integration. */
-  #noteOtherColumns({ cells, meaning }: ExportRow, { header }: ExportRows, place: Place): void {
-    for (const [at, cell] of cells.entries()) {
-      // A short number is more likely an amount.
-      for (const evidence of this.#index.get(cell.trim())) {
-        if (/^\d{1,6}$/.test(cell.trim())) continue;
-        const note = `${place.text} has this key in another column, "${header[at]?.trim()}"`;
-        evidence.elsewhere ??= note;
-        if (meaning !== "failed") evidence.openElsewhere ??= note;
-      }
-    }
-  }
-
   end(savedAt: number): Reconciliation {
     const options = this.#options;
     const doubts = this.#changedKeys.doubts();
     const counts = ({ column, value }: Cell) =>
       value !== "" || roleOf(column) !== undefined || this.#values.hasSuccess(column);
     const [found, failed, missing, undecided]: [Found[], Noted[], Missing[], Noted[]] = [[], [], [], []];
+    const keyHints = new Map<string, KeyHint>();
     let withFailure = 0;
     for (const evidence of this.#all) {
       const { record } = evidence;
-      const [doubtsAbsence, doubtsPresence] = [doubts.absence(evidence), doubts.presence(evidence)];
+      const absence = doubts.absence(evidence) ?? this.#otherColumns.doubt(evidence);
+      const [doubtsAbsence, doubtsPresence] = [absence?.note, doubts.presence(evidence)];
       const verdict = evidence.verdict({ ...options, savedAt, doubtsAbsence, doubtsPresence, counts });
+      if (verdict.kind === "undecided" && verdict.note === absence?.note && absence.hint) {
+        keyHints.set(JSON.stringify(absence.hint), absence.hint);
+      }
       if (verdict.kind === "found") {
         found.push({ record, file: verdict.place.file, row: verdict.place.row, result: verdict.result });
         withFailure += Number(verdict.hasFailure);
@@ -228,25 +236,41 @@ class Comparison {
     const columns = this.#values.list(this.#named, (column, value) => {
       return !options.where?.length && found.length > 0 && (options.allSucceeded || isPlainSuccess(column, value));
     });
+    const byValues = this.#columnsByValues(columns);
+    const knownStatuses = columns.filter(
+      (one) => this.#isNamed(one.column) || roleOf(one.column) !== undefined || byValues.includes(one),
+    );
     // Beside a known status column, the names and descriptions of a wide export would only be noise.
     const hasRole = columns.some(({ column }) => roleOf(column) !== undefined);
-    const statuses = columns.filter(({ column }) => {
-      const cell = hasRole ? undefined : this.#unexplained.get(foldedName(column));
-      return this.#isNamed(column) || roleOf(column) !== undefined || (cell !== undefined && counts(cell));
+    const statuses = columns.filter((one) => {
+      const cell = hasRole ? undefined : this.#unexplained.get(foldedName(one.column));
+      return knownStatuses.includes(one) || (cell !== undefined && counts(cell));
     });
     const result = {
       files: this.#files,
       rows: this.#files.reduce((sum, { rows }) => sum + rows, 0),
       selectedRows: this.#counts.selected,
       ...{ columns, statuses, found, failed, missing, undecided },
-      hasUnknownColumns:
-        [...this.#unexplained.values()].some((cell) => counts(cell)) &&
-        columns.every(({ column }) => roleOf(column) === undefined),
+      knownStatuses,
+      unnamedStatuses: byValues.filter(({ column }) => !this.#isNamed(column)),
+      keyHints: [...keyHints.values()],
+      hasUnknownColumns: !hasRole && [...this.#unexplained.values()].some((cell) => counts(cell)),
       repeated: this.#repeated.list(),
       repeatedRows: this.#repeated.rows,
     };
     this.#check(result);
     return { ...result, warnings: this.#warnings(result, withFailure) };
+  }
+
+  /** The columns whose values show a type. Also those that show a status, if only a type column is known by name. */
+  #columnsByValues(columns: readonly ColumnValues[]): ColumnValues[] {
+    const byName = new Set(columns.map(({ column }) => roleOf(column)));
+    const wanted: readonly (Role | undefined)[] =
+      byName.has("type") && !byName.has("status") ? ["type", "status"] : ["type"];
+    return columns.filter(({ column, values, hasMore }) => {
+      if (hasMore || foldedName(column) === foldedName(this.#options.keyColumn)) return false;
+      return wanted.includes(roleOfValues(values.map(({ value }) => foldedValue(value))));
+    });
   }
 
   #isNamed(column: string): boolean {
@@ -256,10 +280,7 @@ class Comparison {
   #check({ rows, statuses, missing, undecided }: Omit<Reconciliation, "warnings">): void {
     if (this.#options.where?.length && rows > 0 && this.#counts.named === 0) {
       const columns = statuses.filter(({ column }) => this.#isNamed(column));
-      const seen = columns.map(({ column, values }) => {
-        const shown = values.slice(0, VALUES_SHOWN_MAX).map(({ value }) => `"${value}"`);
-        return `column "${column}" has values such as ${shown.join(", ")}`;
-      });
+      const seen = columns.map((one) => `column "${one.column}" has values such as ${examplesOf(one)}`);
       throw new CsvError(`no row matches the conditions: ${seen.join("; ")}`);
     }
     const { trustKeyColumn, keyColumn } = this.#options;
@@ -277,8 +298,14 @@ class Comparison {
     }
   }
 
-  #warnings({ files, rows, failed, missing }: Omit<Reconciliation, "warnings">, withFailure: number): string[] {
+  #warnings(result: Omit<Reconciliation, "warnings">, withFailure: number): string[] {
+    const { files, rows, failed, missing, unnamedStatuses } = result;
     return [
+      ...unnamedStatuses.map(
+        (one) =>
+          `The column "${one.column}" has values such as ${examplesOf(one)}, but no condition names it. ` +
+          "Say which of them are this operation's effect, or a row of another kind may decide a record.",
+      ),
       rows === 0 && "The file has no rows below its header.",
       rows > 0 &&
         missing.length > 0 &&

@@ -2,12 +2,15 @@
 import type { Address } from "./bulk.ts";
 import { downstreamKeyOf } from "./downstream-key.ts";
 import { unwrapped } from "./spreadsheet.ts";
+import { wholeWords } from "./whole-words.ts";
 
 export interface KeyOptions {
   /** The part that the effect passed to `downstreamKeyOf`, if any. */
   readonly part?: string | undefined;
   /** The provider changes the letter case of keys. */
   readonly ignoreCase?: boolean | undefined;
+  /** The key column has the key as a whole word of a text. */
+  readonly keyInText?: boolean | undefined;
 }
 
 /** The key of a record from the guard or a middleware: the hash of the client's scope, and its `Idempotency-Key`. */
@@ -49,19 +52,25 @@ export class KeyIndex<Item> {
   readonly #items = new Map<string, Item[]>();
   /** Rules out most cells of a wide file without hashing them. */
   readonly #lengths = new Set<number>();
-  readonly #ignoreCase: boolean;
+  readonly #options: KeyOptions;
 
-  constructor(items: readonly Item[], keysOf: (item: Item) => readonly string[], { ignoreCase = false }: KeyOptions) {
-    this.#ignoreCase = ignoreCase;
+  constructor(items: readonly Item[], keysOf: (item: Item) => readonly string[], options: KeyOptions) {
+    this.#options = options;
     for (const item of items) {
       for (const key of keysOf(item)) append(this.#items, this.#folded(key), item);
     }
     for (const key of this.#items.keys()) this.#lengths.add(key.length);
   }
 
-  /** The key in a cell, without the spaces and quotes around it unless a record has them too. */
-  keyIn(cell: string): string {
-    return this.#folded(this.get(cell).length > 0 ? cell : unwrapped(cell));
+  /** Reads a key cell. Spaces and quotes around it are not part of the key unless a record has them too. */
+  match(cell: string): KeyMatch<Item> {
+    const key = this.#folded(this.get(cell).length > 0 ? cell : unwrapped(cell));
+    const items = this.get(key);
+    if (items.length > 0 || !this.#options.keyInText) return { key, items };
+    const keys = wholeWords(key, this.#lengths, (word) => this.#items.has(word));
+    // An empty JSON field is `{}` or `[]`.
+    const first = keys[0] ?? (/[\p{L}\p{N}]/u.test(key) ? key : "");
+    return { key: first, items: [...new Set(keys.flatMap((one) => this.get(one)))], text: key };
   }
 
   get(key: string): readonly Item[] {
@@ -69,6 +78,31 @@ export class KeyIndex<Item> {
   }
 
   #folded(key: string): string {
-    return this.#ignoreCase ? key.toLowerCase() : key;
+    return this.#options.ignoreCase ? key.toLowerCase() : key;
   }
+}
+
+interface KeyMatch<Item> {
+  /** The key that was found, or else the cell's text. Empty if the cell has no key. */
+  readonly key: string;
+  readonly items: readonly Item[];
+  /** The cell, if it was searched as a text. */
+  readonly text?: string;
+}
+
+const LOOSER: readonly KeyOptions[] = [
+  {},
+  { ignoreCase: true },
+  { keyInText: true },
+  { ignoreCase: true, keyInText: true },
+];
+
+/** The fewest options to add so that a key column with this cell would name the record; undefined if none does. */
+export function optionsToMatch(cell: string, { exact }: Forms, given: KeyOptions): KeyOptions | undefined {
+  return LOOSER.find((added) => new KeyIndex([exact], (keys) => keys, { ...given, ...added }).match(cell).items.length);
+}
+
+/** The command line options that stand for these. */
+export function flagsOf({ ignoreCase, keyInText }: KeyOptions): string[] {
+  return [keyInText && "--key-in-text", ignoreCase && "--ignore-case"].filter((flag) => typeof flag === "string");
 }

@@ -3,14 +3,15 @@
  * its punctuation, add a prefix or a suffix, keep only a part, or cut it at a length limit. Such a cell is never
  * matched with a record: it only prevents the conclusion that the provider does not have it.
  */
+import { KeyFilter } from "./key-filter.ts";
 import { append } from "./record-keys.ts";
 
 /** So many equal letters and digits are no coincidence, wherever they stand in a cell. */
 const DISTINCT_LENGTH = 16;
 /** No provider's limit on a reference is lower. */
 const LIMIT_MIN = 10;
-/** Of a longer cell only the start is searched. */
-const CELL_LENGTH_MAX = 1000;
+/** A word that changes between letters and digits more often is an id, in which any number occurs by chance. */
+const RUNS_MAX = 4;
 
 /**
  * `same`: only letter case, accents or punctuation differ. `longer`: the cell contains the key. `part`: the key
@@ -33,19 +34,40 @@ interface Entry<Item> extends Shape {
 type OnFound<Item> = (item: Item, how: Similarity) => void;
 
 function shapeOf(key: string): Shape {
-  const start = key.slice(0, CELL_LENGTH_MAX);
-  const plain = (/^[ -~]*$/.test(start) ? start : start.normalize("NFKD").replace(/\p{M}/gu, "")).toLowerCase();
-  const words = plain.match(/[\p{L}\p{N}]+/gu) ?? [];
+  const isAscii = /^[ -~]*$/.test(key);
+  const plain = (isAscii ? key : key.normalize("NFKD").replace(/\p{M}/gu, "")).toLowerCase();
+  // A change of script ends a word, because some scripts have no spaces. So does a line break in a JSON string.
+  const unescaped = plain.includes("\\") ? plain.replace(/\\[nrt]/g, " ") : plain;
+  const words = unescaped.match(isAscii ? /[a-z\d]+/g : /[a-z\d]+|(?:(?![a-z\d])[\p{L}\p{N}])+/gu) ?? [];
   const text = words.join("");
   // Inside a UUID or a hash, any number occurs by chance.
-  const isRandom = /^[\da-f]{32,}$/.test(text) && words.length <= 5 && /[a-f]/.test(text);
+  const isRandom = words.length <= 5 && /^[\da-f]{32,}$/.test(text) && /[a-f]/.test(text);
   if (isRandom) return { text, bounds: [0, text.length] };
   const bounds = [0];
+  let offset = 0;
   for (const word of words) {
-    const runs = word.match(/0+(?=\d)|\d+|\D+/g) ?? [];
-    for (const run of runs.length <= 4 ? runs : [word]) bounds.push((bounds.at(-1) ?? 0) + run.length);
+    const before = bounds.length;
+    addRuns(word, offset, bounds);
+    if (bounds.length - before >= RUNS_MAX) bounds.length = before;
+    offset += word.length;
+    bounds.push(offset);
   }
   return { text, bounds };
+}
+
+/** Adds the offsets inside a word at which letters, leading zeros or the other digits of a number start. */
+function addRuns(word: string, offset: number, bounds: number[]): void {
+  let last: "letters" | "zeros" | "digits" | undefined;
+  for (let at = 0; at < word.length; at++) {
+    const isLeadingZero: boolean = word[at] === "0" && last !== "digits" && isDigit(word, at + 1);
+    const kind = isLeadingZero ? "zeros" : isDigit(word, at) ? "digits" : "letters";
+    if (at > 0 && kind !== last) bounds.push(offset + at);
+    last = kind;
+  }
+}
+
+function isDigit(word: string, at: number): boolean {
+  return at < word.length && word.charCodeAt(at) <= 0x39;
 }
 
 const runsOf = ({ text, bounds }: Shape): string[] => bounds.slice(1).map((end, at) => text.slice(bounds[at], end));
@@ -69,6 +91,7 @@ const byEnd: Order = (a, b) => {
 };
 
 export class SimilarKeys<Item> {
+  readonly #filter = new KeyFilter();
   readonly #byText = new Map<string, Entry<Item>[]>();
   readonly #byRun = new Map<string, Entry<Item>[]>();
   readonly #shortLengths = new Set<number>();
@@ -85,6 +108,7 @@ export class SimilarKeys<Item> {
       if (text === "") continue;
       const entry = { text, bounds: bounds.slice(), item }; // the copy has no spare capacity
       entries.push(entry);
+      this.#filter.add(text, DISTINCT_LENGTH);
       append(this.#byText, text, entry);
       if (bounds.length > 2) for (const run of new Set(runsOf(entry))) append(this.#byRun, run, entry);
       (text.length < DISTINCT_LENGTH ? this.#shortLengths : this.#longLengths).add(text.length);
@@ -96,10 +120,13 @@ export class SimilarKeys<Item> {
 
   /** Calls `found` for each key that is similar to the cell, perhaps more than once. */
   find(cell: string, found: OnFound<Item>): void {
+    const mayContainKey = this.#mayContainKey(cell);
+    const mayBePart = this.#filter.mayBePartOfKey();
+    if (!mayContainKey && !mayBePart) return;
     const shape = shapeOf(cell);
     const { text } = shape;
-    if (text === "") return;
-    this.#findInside(shape, found);
+    if (mayContainKey) this.#findInside(shape, found);
+    if (!mayBePart) return;
     this.#findAround(shape, found);
     if (cell.length < LIMIT_MIN || text.length < LIMIT_MIN / 2) return;
     this.#findByStart(text, found);
@@ -109,14 +136,28 @@ export class SimilarKeys<Item> {
     }
   }
 
+  /** The same for only the keys that the cell contains. */
+  findInside(cell: string, found: OnFound<Item>): void {
+    if (this.#mayContainKey(cell)) this.#findInside(shapeOf(cell), found);
+  }
+
+  #mayContainKey(cell: string): boolean {
+    this.#filter.read(/[^ -~]|\\/.test(cell) ? shapeOf(cell).text : cell);
+    return this.#filter.mayContainKey();
+  }
+
   #findInside({ text, bounds }: Shape, found: OnFound<Item>): void {
     const report = (from: number, length: number) => {
       const how = length === text.length ? "same" : "longer";
       for (const { item } of this.#byText.get(text.slice(from, from + length)) ?? []) found(item, how);
     };
-    for (const length of this.#shortLengths) {
-      // `order-17` is not a longer form of `order-1`.
-      for (const from of bounds) if (bounds.includes(from + length)) report(from, length);
+    // `order-17` is not a longer form of `order-1`.
+    for (const [at, from] of bounds.entries()) {
+      for (let next = at + 1; next < bounds.length; next++) {
+        const length = (bounds[next] ?? 0) - from;
+        if (length >= DISTINCT_LENGTH) break;
+        if (this.#shortLengths.has(length)) report(from, length);
+      }
     }
     for (let from = 0; from + DISTINCT_LENGTH <= text.length; from++) {
       if (!this.#starts.has(hashAt(text, from))) continue;

@@ -21,9 +21,13 @@ const REGION = /^(state|[é\ufffd]tat|estado|stato)$/;
 
 const SUCCESS = /^(succeeded|success|successful|paid|captured|settled|completed?|ok)$/;
 const PAYMENT = /^(charge|sale|capture|purchase|((express checkout|website|general|mobile|subscription) )?payment)$/;
+/** These only get a column shown. They do not let a row count as happened. */
+const TRANSLATED_PAYMENT = /^(zahlung|paiement|pago|pagamento|betaling|płatność|платеж|thanh toán|支払い|支付|付款)$/;
 /** Under such a name even a number is a status. */
 const STATUS_NAME = /status|state|outcome|result|code|type/i;
 const NUMBER_NAME = /(^| )(id|key|ref|reference|number|no|charge|order|amount|total|gross|net|fee|price|cents)( |$)/;
+const AMOUNT_NAME = /(^| )(amount|total|gross|net|fees?|tax|price|cents|balance)( |$)/;
+const REFERENCE_NAME = /(^| )(id|key|ref|reference|number|no)( |$)/;
 const AMOUNT = /^[-+(]?\p{Sc}?\s?\d[\d.,'’\s]*([.,]\d\d|\d{4})\)?\s?\p{Sc}?$|^\p{Sc}\s?\d[\d.,]*$/u;
 const DATE =
   /^(?=.*\d)(\d{1,4}[-/. ](\d{1,2}|\p{L}{3})[-/. ]\d{2,4}|\p{L}{3} \d\d?, \d{4})?[ t,]*[\d:.+ -]*([ap]m)?\s?(z|utc)?$/u;
@@ -56,6 +60,29 @@ export function isNoStatus(column: string, value: string): boolean {
   if (CURRENCIES.has(value) || /^\S+@\S+$/.test(value) || (/\d[-/.:, ]+\w/.test(value) && DATE.test(value)))
     return true;
   if (STATUS_NAME.test(column)) return false;
-  const words = column.replace(/(?<=[a-z])(?=[A-Z])|[^a-zA-Z]+/g, " ").toLowerCase();
-  return AMOUNT.test(value) || ID.test(value) || (NUMBER_NAME.test(words) && /^\S*\d\S*$/.test(value));
+  return AMOUNT.test(value) || isId(value) || (NUMBER_NAME.test(wordsOf(column)) && /^\S*\d\S*$/.test(value));
+}
+
+/** @param value in lower case */
+export function isId(value: string): boolean {
+  return ID.test(value);
+}
+
+export function isAmountName(column: string): boolean {
+  return AMOUNT_NAME.test(wordsOf(column)) && !REFERENCE_NAME.test(wordsOf(column));
+}
+
+function wordsOf(column: string): string {
+  return column.replace(/(?<=[a-z])(?=[A-Z])|[^a-zA-Z]+/g, " ").toLowerCase();
+}
+
+/**
+ * Recognizes a column by a plain word in some rows and another value in others, whatever its name.
+ * @param values its distinct values, in lower case
+ */
+export function roleOfValues(values: readonly string[]): Role | undefined {
+  const isMixed = (isPlain: (value: string) => boolean) =>
+    values.some(isPlain) && values.some((value) => value !== "" && !isPlain(value));
+  if (isMixed((value) => PAYMENT.test(value) || TRANSLATED_PAYMENT.test(value))) return "type";
+  return isMixed((value) => SUCCESS.test(value)) ? "status" : undefined;
 }

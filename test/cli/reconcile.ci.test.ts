@@ -126,6 +126,79 @@ describe.each(["embedded", "redis"])("operator commands for many records, on %s"
     expect(await Promise.all([declined, retryable].map(stateAt))).toEqual(["UNKNOWN", "RETRYABLE"]);
   });
 
+  /** The options in the printed line that matches, as a shell would split them. */
+  function advised(output: string, pattern: RegExp): string[] {
+    expect(output).toMatch(pattern);
+    const options = pattern.exec(output)?.[1] ?? "";
+    return Array.from(options.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word);
+  }
+  const APPLY = ["--apply", "--reason=r"];
+
+  it("does not release a record whose key is in another column, and its advice decides it", async () => {
+    const addresses = ["ord-1001", "ord-1002", "ord-1003", "ord-1004", "104234"].map((key) => at("other", key));
+    await crash(...addresses);
+    const csv = `id,Status,Description,key
+ch_1,Paid,Order ord-1001,ord-1001
+ch_2,Failed,Order ord-1002,ord-1002
+ch_3,Paid,Order ord-1002,
+ch_4,Paid,Payout ord-1003,NOTPROVIDED
+ch_5,Pending,Order ord-1004,
+ch_6,Paid,104234,WC-77120
+`;
+    const period = ["--retry-missing", `2020-01-01T00:00Z..${new Date().toISOString()}`, "--margin", "0s"];
+    const args = ["-n", "other", "--where", "Status=Paid", "--failed-where", "Status=Failed", ...period, ...APPLY];
+    const first = await reconcile(csv, ...args);
+    expect(first).toMatchObject({ code: 1, stdout: expect.stringContaining("Undecided, left unchanged: 4") });
+    expect((await begin(at("other", "ord-1002"))).outcome).toBe("UNRESOLVED");
+
+    const second = await reconcile(csv, ...args, ...advised(first.stdout, /compare again with (.*text)\.$/m));
+    expect(await Promise.all(addresses.map(stateAt))).toEqual(Array(5).fill("SUCCEEDED").with(3, "UNKNOWN"));
+    expect(second.stdout).toContain("--where 'Status=Pending' if it happened");
+  });
+
+  it("shows a type column with another name, and its advice keeps a payment from resolving a refund", async () => {
+    const [lost, refunded] = [at("square", "ord-1001", "refund"), at("square", "ord-0990", "refund")];
+    await crash(lost, refunded);
+    const csv = "Event Type,Transaction Status,key\nPayment,Complete,ord-1001\nRefund,Complete,ord-0990\n";
+    const args = ["-n", "square", "-o", "refund", "--where", "Transaction Status=Complete"];
+    const report = await reconcile(csv, ...args);
+    expect(report.stdout).toMatch(/^Event Type +RECORDS/m);
+    expect(report.stderr).toContain('warning: The column "Event Type"');
+    args.push(...advised(report.stdout, /^Select the rows .* or (--where .*)\.$/m), ...APPLY);
+    const applied = await reconcile(csv, ...args);
+    expect(applied).toMatchObject({ code: 1, stderr: "" });
+    expect(await Promise.all([lost, refunded].map(stateAt))).toEqual(["UNKNOWN", "SUCCEEDED"]);
+    await reconcile(csv, ...args, ...advised(applied.stdout, /or (--failed-where .*) if not/));
+    expect(await stateAt(lost)).toBe("RETRYABLE");
+  });
+
+  it("names the options that match a key inside a text", async () => {
+    const address = at("text", "ord-1001");
+    await crash(address);
+    const [csv, args] = ["Status,key\nPaid,Order ORD-1001\n", ["-n", "text", ...APPLY]];
+    const { stdout } = await reconcile(csv, ...args);
+    const options = advised(stdout, /inside a text, use (.*)$/m);
+    expect(advised(stdout, /the records' keys, add (.*)\.$/m)).toEqual(options);
+    expect((await reconcile(csv, ...args, ...options)).code).toBe(0);
+    expect(await stateAt(address)).toBe("SUCCEEDED");
+  });
+
+  it.each([
+    ["checkout", "Client Name,Response Description", ["Shop Ltd,Approved", "Shop Ltd,Declined"]],
+    ["vietnamese", "STT,Trạng thái,Cửa hàng", ["1,Thành công,Trà", "2,Thất bại,Trà"]],
+  ])("advises the status of a %s export, and then --all-succeeded", async (namespace, header, [paid, declined]) => {
+    const addresses = [at(namespace, "ord-a"), at(namespace, "ord-b")];
+    await crash(...addresses);
+    const csv = `${header},key\n${paid},ord-a\n${declined},ord-b\n`;
+    const args = ["-n", namespace, ...APPLY];
+    args.push(...advised((await reconcile(csv, ...args)).stdout, /as in (--where .*) if it happened/));
+    const { stdout } = await reconcile(csv, ...args);
+    args.push(...advised(stdout, /succeeded\.\nIf no column .* add (--all-succeeded)\.$/m));
+    args.push(...advised(stdout, /or (--failed-where .*) if not/));
+    expect((await reconcile(csv, ...args)).code).toBe(0);
+    expect(await Promise.all(addresses.map(stateAt))).toEqual(["SUCCEEDED", "RETRYABLE"]);
+  });
+
   it("does not advise to repeat a rejected bulk action unchanged", async () => {
     await crash(at("g", "order-1"));
     const ended = await beside.onceward("forget", "--all", "-n", "g", "--reason", "r".repeat(10_000), "--yes");

@@ -282,6 +282,30 @@ describe.each([
     await user.sees("first.csv, second.csv", user.row("30 resolved as succeeded"));
   });
 
+  it("reconciles by a key inside a text, and sees a type column with another name", async () => {
+    await addUnknown(lab.call, 2, "transfer");
+    await expect.poll(async () => (await recordOf("bulk-1", "transfer"))?.state, POLL).toBe("UNKNOWN");
+    await user.open("Records");
+    await user.follow("Reconcile");
+    await user.choose("Operation", "transfer");
+    const csv = "Event Type,Status,Description\nPayment,Paid,Order bulk-0\nRefund,Paid,Order bulk-1\n";
+    await user.chooseFiles({ "texts.csv": Buffer.from(csv) });
+    await user.sees("For keys inside a text, see More options.");
+    await user.activate(user.page.getByText("More options", { exact: true }));
+    await user.check("The key column has the key inside a text");
+    await user.sees('The column "Event Type" has values');
+    await user.choose("Meaning of Event Type Payment", "Happened");
+    await user.press("Apply to 1 record…");
+    await user.confirm("Apply", "in the statement");
+    expect(user.commands.at(-1)).toMatch(/--key-column Description .*--key-in-text/);
+    await user.close("Resolved 1 record as succeeded.");
+    expect(await recordOf("bulk-0", "transfer")).toMatchObject({ state: "SUCCEEDED" });
+    await lab.call("AdminService/Forget", {
+      address: { namespace, operation: "transfer", key: "bulk-1" },
+      reason: "test",
+    });
+  });
+
   it("sees what blocks a stream, and skips or resets it", async () => {
     await user.follow(/streams are blocked/);
     await user.sees("Waits for 3", user.row("account-42"));

@@ -46,6 +46,15 @@ const CHANGES: readonly ((reference: string) => string)[] = [
   (text) => text.replace("order-", ""),
 ];
 
+/** What another sales channel sends: its own reference, and the record's in a text of another column. */
+const CHANNELS: readonly ((reference: string) => [reference: string, text: string])[] = [
+  (text) => ["", text],
+  (text) => ["", `Order ${text}`],
+  (text) => ["NOTPROVIDED", `Payout ${text.toUpperCase()}, thank you`],
+  (text) => ["WC-A", JSON.stringify({ note: "tea ".repeat(300), order: text })],
+  (text) => ["paid-before", `Also for ${text}`],
+];
+
 const order = fc.record({
   declines: fc.constantFrom(0, 0, 1, 2),
   last: fc.constantFrom(undefined, "charged", "charged", "pending"),
@@ -54,6 +63,11 @@ const order = fc.record({
   change: fc
     .option(fc.nat(CHANGES.length - 1), { freq: 2, nil: undefined })
     .chain((change) => fc.constantFrom(undefined, change)),
+  /** The index of the channel of the last try, if it is not the usual one. */
+  channel: fc.oneof(
+    { arbitrary: fc.constant(undefined), weight: 4 },
+    { arbitrary: fc.nat(CHANNELS.length - 1), weight: 1 },
+  ),
   /** Its last try came after the export. */
   isLate: fc.constantFrom(false, false, false, false, true),
   /** Otherwise its effect has finished, and only its rows are in the export. */
@@ -77,27 +91,36 @@ function generate(
 ) {
   const pick = <Word>(words: readonly Word[]) => words[(picks.next().value ?? 0) % words.length] as Word;
   let id = 1000;
-  return orders.map(({ declines, last, refund, change, isLate, isUnknown }, n) => {
+  return orders.map(({ declines, last, refund, change, channel, isLate, isUnknown }, n) => {
     const [key, reference] = keys(first + n) as [string, string];
     const outcomes = [...Array<Try["outcome"]>(declines).fill("declined"), ...(last ? [last] : [])];
     const changed = (change !== undefined && CHANGES[change]?.(reference)) || reference;
+    const moved = channel === undefined ? undefined : CHANNELS[channel]?.(reference);
     const tries = outcomes.map((outcome, at): Try => {
       const isLast = at === outcomes.length - 1;
       return {
         id: id++,
-        reference: isLast ? changed : reference,
+        reference: isLast ? (moved?.[0] ?? changed) : reference,
         outcome,
         refund: outcome === "charged" ? refund : undefined,
       };
     });
     const late = { startedAt: "2026-12-01T00:10:00Z", activeUntil: "2026-12-01T00:11:00Z" };
     const record = { ...unknown(key), ...(isLate && late) };
-    const isChanged = changed !== reference && tries.length > 0;
+    const isChanged = (changed !== reference || moved !== undefined) && tries.length > 0;
     const decided = isLate || isChanged || last === "pending" ? undefined : last === "charged" ? "SUCCEEDED" : "RETRY";
-    const rows = (isLate ? tries.slice(0, -1) : tries).flatMap((one) => provider.rowsOf(one, pick));
-    return { record, isUnknown, last, decided, rows, isChanged, changed };
+    const exported = (isLate ? tries.slice(0, -1) : tries).map((one) => {
+      const rows = provider.rowsOf(one, pick);
+      const at = provider.header.indexOf(provider.otherColumn);
+      return { one, rows: moved && one === tries.at(-1) ? rows.map((cells) => cells.with(at, moved[1])) : rows };
+    });
+    const openRows = exported.flatMap(({ one, rows }) => (one.outcome === "declined" ? [] : rows));
+    return { record, reference, isUnknown, last, decided, rows: exported.flatMap(({ rows }) => rows), openRows };
   });
 }
+
+/** The columns of these layouts that hold amounts, dates or ids, in which a short number is no key. */
+const NO_TEXT = /amount|gross|total|fee|betrag|date|time|created|buchungstag|^(transaction )?id$|psp|konto/i;
 
 describe.each(Object.entries(PROVIDERS))("an export of %s", (name, provider) => {
   const languages = [{}, ...(provider.languages ?? [])] as Record<string, string>[];
@@ -115,7 +138,8 @@ describe.each(Object.entries(PROVIDERS))("an export of %s", (name, provider) => 
       );
       const rows = [...paid, ...ledger.flatMap((one) => one.rows)];
       if (isNewestFirst) rows.reverse();
-      const line = (cells: readonly string[]) => `${cells.map((cell) => `"${translate(cell)}"`).join(separator)}\r\n`;
+      const line = (cells: readonly string[]) =>
+        `${cells.map((cell) => `"${translate(cell).replaceAll('"', '""')}"`).join(separator)}\r\n`;
       const size = Math.ceil(rows.length / files);
       const parts = Array.from({ length: files }, (_, n) => [provider.header, ...rows.slice(n * size, (n + 1) * size)]);
       const unknowns = ledger.filter(({ isUnknown }) => isUnknown);
@@ -125,13 +149,22 @@ describe.each(Object.entries(PROVIDERS))("an export of %s", (name, provider) => 
         { ...optionsOf(name, translate), retryMissing: DAY, trustKeyColumn: true },
       );
       const decisions = new Map(decisionsOf(result).map(({ record, resolution }) => [record, resolution]));
-      for (const { record, last, decided } of unknowns) {
+      const openCells = ledger
+        .flatMap(({ openRows }) => openRows)
+        .flatMap((cells) => cells.filter((_, at) => !NO_TEXT.test(provider.header[at] ?? "")));
+      const openText = openCells.join("\n");
+      const allText = rows.flat().join("\n");
+      for (const { record, reference, last, decided } of unknowns) {
         const decision = decisions.get(record);
         const note = result.undecided.find((one) => one.record === record)?.note;
         const about = `${record.address.key}, ${last ?? "not charged"}: ${note}`;
         if (decision === "SUCCEEDED") expect(last, about).toBe("charged");
         if (decision === "RETRY") expect(last, about).toBeUndefined();
-        if (decided !== undefined) expect(decision, about).toBe(decided);
+        if (decision === "RETRY") expect(openText, about).not.toMatch(new RegExp(`(?<![\\w-])${reference}\\b`, "i"));
+        // A short number can occur in the rows of other orders by chance.
+        const isChance = decided === "RETRY" && /^\d{1,4}$/.test(record.address.key) && decision === undefined;
+        if (isChance) expect(allText, about).toContain(record.address.key);
+        else if (decided !== undefined) expect(decision, about).toBe(decided);
         seen[`${decision}`]++;
       }
     });
@@ -146,11 +179,11 @@ describe.each(Object.entries(PROVIDERS))("an export of %s", (name, provider) => 
       const csv = [provider.header, ...ledger.flatMap(({ rows }) => rows)].map(
         (cells) => `${cells.map(translate).join("\t")}\n`,
       );
-      const { keyColumn } = optionsOf(name, translate);
+      const { keyColumn, keyInText } = optionsOf(name, translate);
       const { result } = await compare(
         ledger.map(({ record }) => record),
         csv.join(""),
-        { keyColumn },
+        { keyColumn, keyInText },
       );
       const charged = ledger.filter(({ last }) => last === "charged").map(({ record }) => record);
       expect(

@@ -1,4 +1,4 @@
-/** How four providers export a ledger. The columns and status words are theirs, and the data is generated. */
+/** How providers and a bank export a ledger. The columns and status words are theirs, and the data is generated. */
 
 /** One request that reached the provider. `pending` has no outcome yet at the time of the export. */
 export interface Try {
@@ -10,6 +10,8 @@ export interface Try {
 
 export interface Provider {
   readonly header: readonly string[];
+  /** A column beside the key column that another sales channel may fill. */
+  readonly otherColumn: string;
   /** @param pick chooses one of several words */
   readonly rowsOf: (one: Try, pick: <Word>(words: readonly Word[]) => Word) => string[][];
   /** For each other language: its words by the English ones. */
@@ -19,6 +21,7 @@ export interface Provider {
 const [DAY, TIME] = ["2026-11-30", "14:02:11"];
 
 const stripe: Provider = {
+  otherColumn: "Description",
   header: [
     ..."id,Created date (UTC),Amount,Amount Refunded,Currency".split(","),
     ..."Captured,Description,Status,Seller Message,order_id (metadata)".split(","),
@@ -38,7 +41,7 @@ const stripe: Provider = {
         refunded,
         "eur",
         `${outcome === "charged"}`,
-        "Tea, 2 boxes",
+        "Tea, two boxes",
         status,
         message,
         reference,
@@ -48,6 +51,7 @@ const stripe: Provider = {
 };
 
 const paypal: Provider = {
+  otherColumn: "Name",
   header: [
     ..."Date,Time,TimeZone,Name,Type".split(","),
     ..."Status,Currency,Gross,Transaction ID,Invoice Number,Balance Impact".split(","),
@@ -91,6 +95,7 @@ const paypal: Provider = {
 };
 
 const adyen: Provider = {
+  otherColumn: "Merchant Account",
   header: [
     ..."Company Account,Merchant Account,Psp Reference,Merchant Reference,Payment Method".split(","),
     ..."Booking Date,TimeZone,Main Currency,Main Amount,Record Type".split(","),
@@ -119,6 +124,7 @@ const adyen: Provider = {
 };
 
 const braintree: Provider = {
+  otherColumn: "Subscription ID",
   header: [
     ..."Transaction ID,Subscription ID,Transaction Type,Transaction Status,Escrow Status".split(","),
     ..."Created Datetime,Currency ISO Code,Amount Authorized,Order ID,Card Type".split(","),
@@ -146,10 +152,122 @@ const braintree: Provider = {
   },
 };
 
+/** A row with these cells, and empty ones in the other columns. */
+const rowOf = (header: readonly string[], cells: Readonly<Record<string, string>>): string[] =>
+  header.map((column) => cells[column] ?? "");
+
+const square: Provider = {
+  otherColumn: "Description",
+  header: [
+    ..."Date,Time,Time Zone,Gross Sales,Tax,Total Collected,Source,Fees,Transaction ID,Card Brand".split(","),
+    ..."Description,Event Type,Location,Refund Reason,Transaction Status,Order Reference ID".split(","),
+  ],
+  rowsOf: ({ id, reference, outcome, refund }) => {
+    const row = (type: string, amount: string) =>
+      rowOf(square.header, {
+        Date: DAY,
+        Time: TIME,
+        "Time Zone": "Eastern Time (US & Canada)",
+        "Gross Sales": amount,
+        "Total Collected": amount,
+        "Transaction ID": `kQ7vT2m${id}xZ9pL4`,
+        "Event Type": type,
+        "Transaction Status": outcome === "pending" ? "Pending" : "Complete",
+        "Order Reference ID": reference,
+      });
+    return outcome === "declined" ? [] : [row("Payment", "$19.99"), ...(refund ? [row("Refund", "-$5.00")] : [])];
+  },
+};
+
+const mollie: Provider = {
+  otherColumn: "Consumer name",
+  header: [
+    ..."Date,Payment method,Currency,Amount,Status,ID,Description,Consumer name,Consumer bank account".split(","),
+    ..."Consumer BIC,Settlement currency,Settlement amount,Settlement reference,Amount refunded".split(","),
+  ],
+  rowsOf: ({ id, reference, outcome, refund }, pick) => {
+    const statuses = {
+      charged: refund ? ["refunded"] : ["paid", "paidout"],
+      declined: ["failed", "expired", "canceled"],
+      pending: ["open", "pending"],
+    };
+    return [
+      rowOf(mollie.header, {
+        Date: `${DAY} ${TIME}`,
+        "Payment method": "ideal",
+        Currency: "EUR",
+        Amount: "19.99",
+        Status: pick(statuses[outcome]),
+        ID: `tr_7Uh${id}Sn1z`,
+        Description: pick([`Payment for ${reference}`, `${reference} - Tea`, `Tea (${reference}).`, reference]),
+      }),
+    ];
+  },
+  languages: [{ Date: "Datum", Amount: "Bedrag", Description: "Omschrijving", "Consumer name": "Naam consument" }],
+};
+
+const razorpay: Provider = {
+  otherColumn: "description",
+  header: [
+    ..."id,amount,currency,status,order_id,invoice_id,international,method,amount_refunded".split(","),
+    ..."refund_status,captured,description,email,notes,fee,tax,error_code,created_at".split(","),
+  ],
+  rowsOf: ({ id, reference, outcome, refund }, pick) => {
+    const statuses = {
+      charged: [refund === "full" ? "refunded" : "captured"],
+      declined: ["failed"],
+      pending: ["created", "authorized"],
+    };
+    return [
+      rowOf(razorpay.header, {
+        id: `pay_Nq4${id}Rb8Tz`,
+        amount: "100",
+        currency: "INR",
+        status: pick(statuses[outcome]),
+        method: "upi",
+        refund_status: refund ?? "",
+        captured: `${outcome === "charged"}`,
+        notes: JSON.stringify(
+          reference === "" ? [] : pick([{ order: reference }, { channel: "web", receipt: reference }]),
+        ),
+        fee: "2",
+        created_at: `30/11/2026 ${TIME}`,
+      }),
+    ];
+  },
+};
+
+const bank: Provider = {
+  otherColumn: "Kundenreferenz (End-to-End)",
+  header: [
+    ..."Auftragskonto,Buchungstag,Valutadatum,Buchungstext,Verwendungszweck,Mandatsreferenz".split(","),
+    ..."Kundenreferenz (End-to-End),Beguenstigter/Zahlungspflichtiger,Betrag,Waehrung,Info".split(","),
+  ],
+  rowsOf: ({ reference, outcome, refund }, pick) => {
+    const row = (type: string, amount: string) =>
+      rowOf(bank.header, {
+        Auftragskonto: "DE00123456780000000000",
+        Buchungstag: "30.11.26",
+        Buchungstext: type,
+        Verwendungszweck: pick([`Auszahlung ${reference} vom 30.11.2026`, `SVWZ+${reference}`]),
+        "Kundenreferenz (End-to-End)": "NOTPROVIDED",
+        Betrag: amount,
+        Waehrung: "EUR",
+        Info: outcome === "pending" ? "Umsatz vorgemerkt" : "Umsatz gebucht",
+      });
+    const returned = refund ? [row("GUTSCHR. UEBERWEISUNG", "5,00")] : [];
+    return outcome === "declined" ? [] : [row("ONLINE-UEBERWEISUNG", "-19,99"), ...returned];
+  },
+};
+
 /** By the name that starts their comment in docs/reconcile.md. */
 export const PROVIDERS: Readonly<Record<string, Provider>> = {
   Stripe: stripe,
   PayPal: paypal,
   Adyen: adyen,
   Braintree: braintree,
+  Square: square,
+  Mollie: mollie,
+  Razorpay: razorpay,
+  "Bank statement": bank,
 };

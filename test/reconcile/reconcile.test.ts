@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { FirstRows } from "../../src/reconcile/first-rows.ts";
+import { KeyFilter } from "../../src/reconcile/key-filter.ts";
 import { parsePeriod } from "../../src/reconcile/period.ts";
 import { keyColumnsOf, type ReconcileOptions, reconcile } from "../../src/reconcile/reconcile.ts";
 import { compare, DAY, fileOf, unknown } from "./compare.ts";
@@ -394,6 +395,134 @@ describe("a key that a provider or a shop may have changed", () => {
     });
     expect(result.undecided).toMatchObject([{ note: 'row 3 has this key in another column, "description"' }]);
     expect(result).toMatchObject({ missing: [{ retry: true }] });
+  });
+});
+
+describe("a key outside the key column", () => {
+  const options = { ...STATUS, retryMissing: DAY, trustKeyColumn: true };
+  const uuid = "6f9619ff-8b86-d011-b42d-00c04fc964ff";
+  const decide = (key: string, column: string, rows: string) =>
+    compare(["first", key], `status,${column},key\npaid,,first\n${rows}\n`, options);
+
+  it.each([
+    ["ord-1002", "note", "failed,Order ord-1002,ord-1002\npaid,Order ord-1002,"],
+    ["ord-1002", "note", "failed,Order ord-1002,\npaid,Order ord-1002,"],
+    ["ord-1002", "note", "paid,Payout ord-1002,NOTPROVIDED"],
+    ["ord-1002", "note", "pending,Order ord-1002,"],
+    ["ord-1002", "note", "paid,also ORD1002,first"],
+    ["ord-1002", "note", "paid,1002,"],
+    ["ord-1002", "note", "paid,订单ord-1002已付,"],
+    ["ord-1002", "note", "paid,Tea\\nord-1002,"],
+    ["ord-1002", "note", `paid,${"tea ".repeat(5000)}ord-1002,`],
+    ["ord-1002", "note", `paid,,${"tea ".repeat(5000)}ord-1002`],
+    ["bö-2", "note", "paid,Order b\ufffd-2,"],
+    [uuid, "note", `paid,${uuid.slice(0, 22)},`],
+    ["104234", "note", "paid,104234,WC-77120"],
+    ["104234", "note", "paid,104234.00,WC-77120"],
+    ["104234", "Tax ID", "paid,104234,"],
+    ["19", "note", "paid,19.99,\npaid,Tea,\npaid,19,"],
+  ])("prevents the release of %s, case %#", async (key, column, rows) => {
+    expect((await decide(key, column, rows)).undecided).toEqual([key]);
+  });
+
+  it.each([
+    ["ord-1002", "note", "failed,Order ord-1002,ord-1002"],
+    ["ord-1002", "note", "failed,Order ord-1002,"],
+    ["ord-1002", "note", "paid,Order ord-10021,"],
+    ["104234", "Amount", "paid,104234,"],
+    ["19", "Betrag", "paid,19,\npaid,5.50,"],
+    ["19", "note", "paid,$19.00,\npaid,19.99 EUR,"],
+    ["30", "note", "paid,2026-11-30 14:30:00,\npaid,30.11.2026,"],
+    ["2", "id", "paid,ch_2,"],
+    ["shop:1001:charge", "kind", "paid,charge,"],
+  ])("is not seen for %s in the column %s of %j", async (key, column, rows) => {
+    expect((await decide(key, column, rows)).undecided).toEqual([]);
+  });
+
+  it("is not seen in a part that several keys share", async () => {
+    const keys = ["shop-4711-a", "shop-4711-b"];
+    expect((await compare(keys, "status,shop,key\npaid,4711,other\n", options)).missing).toEqual(keys);
+  });
+
+  it("is seen in a cell that the record's own failed try had before", async () => {
+    const file = "status,note,key\nnew,Order o-1,o-1\nfailed,Order o-1,o-1\npaid,Order o-1,\n";
+    const { undecided } = await compare(["o-1"], file, { ...options, startedWhere: pairs("status=new") });
+    expect(undecided).toEqual(["o-1"]);
+  });
+});
+
+it("never filters out a text that contains a key or is a part of one", () => {
+  const word = fc.stringMatching(/^[a-z0-9я]{1,40}$/);
+  const property = fc.property(fc.array(word, { minLength: 1 }), fc.string(), fc.nat(), (keys, around, at) => {
+    const filter = new KeyFilter();
+    for (const key of keys) filter.add(key, 16);
+    const key = keys[at % keys.length] ?? "";
+    filter.read(around + [...key.slice(0, 16)].join("-").replaceAll("a", "A") + around);
+    expect(filter.mayContainKey()).toBe(true);
+    filter.read(key.slice(at % key.length));
+    expect(filter.mayBePartOfKey()).toBe(true);
+  });
+  fc.assert(property, { seed: 68, numRuns: 50 });
+});
+
+describe("a key inside a text", () => {
+  const options = { ...STATUS, keyInText: true, retryMissing: DAY, trustKeyColumn: true };
+  const decide = (keys: readonly string[], text: string, more: Partial<ReconcileOptions> = {}) =>
+    compare(keys, `status,key\npaid,"${text.replaceAll('"', '""')}"\n`, { ...options, ...more });
+
+  it.each([
+    ["ord-1", "Order ord-1"],
+    ["ord-1", '{"order":"ord-1"}'],
+    ["ord-1", "/EREF/ord-1/REMI/Tea"],
+    ["ord-1", "Order:ord-1. Again: ord-1"],
+    ["ord-1", "订单ord-1已付"],
+    ["#1001", "Order #1001"],
+    ["1001", "Order 1001 of 30.11.2026, 2 boxes"],
+    ["ord-1", `Order ${effectIdOf(unknown("ord-1").address)} (ord-1)`],
+  ])("matches %s in %s", async (key, text) => {
+    expect((await decide([key], text)).found).toEqual([key]);
+    expect((await decide([key], text, { keyInText: false })).undecided).toEqual([key]);
+  });
+
+  it.each([
+    ["ord-1", "Order ord-1-b"],
+    ["ord-1", "Order refund_ord-1"],
+    ["ord-1", "Order ORD-1"],
+    ["shop:1", "For shop:1:refund"],
+    ["19", "Paid 19.99"],
+    ["2", "Order 1001, 2 boxes"],
+    ["1001", "Customer 1001, order 1002"],
+    ["ord-1002", "Order 1002"],
+  ])("neither resolves nor releases %s by %s", async (key, text) => {
+    expect((await decide([key], text)).undecided).toEqual([key]);
+  });
+
+  it("decides neither of two records in one text, and does not release one in a changed form", async () => {
+    expect((await decide(["ord-1", "ord-2"], "ord-1, ord-2")).undecided).toEqual(["ord-1", "ord-2"]);
+    expect(await decide(["ord-1", "ord-2"], "ord-1, ORD2")).toMatchObject({ found: ["ord-1"], undecided: ["ord-2"] });
+  });
+
+  it("reports a double charge under different texts, and none for empty JSON fields", async () => {
+    const file = "status,key\npaid,Order ord-1\npaid,Again ORD-1\npaid,[]\npaid,[]\n";
+    const { result } = await compare(["ord-1"], file, { ...options, ignoreCase: true });
+    expect(result.repeated).toMatchObject([{ key: "ord-1", count: 2 }]);
+  });
+});
+
+describe("a column that is known only by its values", () => {
+  it.each([
+    ["Event Type", "Payment", "Refund", "Status"],
+    ["Action", "capture", "void", "Status"],
+    ["Art", "Zahlung", "Erstattung", "Status"],
+    ["Type", "Payment", "Refund", "Status"],
+    ["Wynik", "OK", "Odrzucona", "Type"],
+  ])("is shown as %s, with a warning until a condition names it", async (column, plain, other, known) => {
+    const file = `${column},${known},Shop,key\n${plain},x,Payment,a\n${other},x,Payment,b\n`;
+    const { result } = await compare(["a"], file, { where: pairs(`${known}=x`) });
+    expect(result.statuses.map((one) => one.column)).toEqual([column, known]);
+    expect(result.warnings).toEqual([expect.stringContaining(`"${column}" has values such as "${plain}", "${other}"`)]);
+    const named = await compare(["a", "b"], file, { where: pairs(`${known}=x`, `${column}=${other}`) });
+    expect(named).toMatchObject({ found: ["b"], undecided: ["a"], result: { warnings: [] } });
   });
 });
 

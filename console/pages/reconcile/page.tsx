@@ -20,10 +20,11 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
   const operations = useOperations();
   const [chosen, setChosen] = useState<Readonly<Record<string, string | undefined>>>(params);
   const [ignoreCase, setIgnoreCase] = useState(false);
+  const [keyInText, setKeyInText] = useState(false);
   const [{ files, drops }, setDropped] = useState({ files: [] as readonly File[], drops: 0 });
   const [runs, setRuns] = useState(0);
   const operation = chosen.operation ?? operations[0] ?? "";
-  const keyOptions = { part: chosen.part || undefined, ignoreCase };
+  const keyOptions = { part: chosen.part || undefined, ignoreCase, keyInText };
   const { data, error } = useQuery<Survey | string | undefined, string>(
     [namespace, operation, drops, runs, keyOptions],
     async (context) => (files.length === 0 ? undefined : survey({ namespace, operation, files }, keyOptions, context)),
@@ -82,6 +83,9 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
             </div>
             <Check checked={ignoreCase} onChange={setIgnoreCase}>
               The provider changes the letter case of keys
+            </Check>
+            <Check checked={keyInText} onChange={setKeyInText}>
+              The key column has the key inside a text
             </Check>
           </details>
         </div>
@@ -150,7 +154,8 @@ function keyColumnInput({ columns }: Survey, chosen: string): Input {
     hint: "Holds the record's key or its downstream key.",
   };
   if (chosen !== "") return input;
-  const hint = "No column has the key of an unfinished record. Check the operation and More options.";
+  const hint =
+    "No column has the key of an unfinished record. Check the operation. For keys inside a text, see More options.";
   return { ...input, hint, options: [["", "Choose a column"], ...options] };
 }
 

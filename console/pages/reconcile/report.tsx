@@ -158,6 +158,7 @@ function applyAction(namespace: string, { report, options, onApplied }: Omit<Rep
         margin: period !== undefined && options.margin !== undefined && `${options.margin / 1000}s`,
         "trust-key-column": options.trustKeyColumn,
         "ignore-case": options.ignoreCase,
+        "key-in-text": options.keyInText,
         "result-column": options.resultColumn,
         part: options.part,
         apply: true,

@@ -60,6 +60,7 @@ export function reconcileCommand(): Command {
     .option("--margin <duration>", "how far within that period a record must be (default: 5m)", margin)
     .option("--trust-key-column", "allow --retry-missing although rows lack a key, or none names a record")
     .option("--ignore-case", "match keys without regard to letter case")
+    .option("--key-in-text", "match a key that is a whole word of a text in the key column")
     .option("--part <name>", "the part in the downstream key, for an effect that calls several providers")
     .option("--result-column <name>", "store this cell as the result, a JSON string")
     .option("--apply", "resolve the records that happened as succeeded, and release those that did not")

@@ -7,7 +7,7 @@ import { changedText } from "../../bulk/action.ts";
 import { type Applied, records, recordTable } from "../../bulk/steps.ts";
 import { printable } from "../../format.ts";
 import { paint, table } from "../../output.ts";
-import { shellWord } from "../../shell-word.ts";
+import { adviceLines } from "./advice.ts";
 
 const ROWS_SHOWN_MAX = 20;
 /** Of a column with too many values to be a status. */
@@ -19,10 +19,8 @@ const MEANINGS: Readonly<Record<Meaning, string>> = {
   undecided: "not named",
 };
 
-export function reportJson(
-  { columns: _, hasUnknownColumns: __, ...result }: Reconciliation,
-  applied: Applied<Decision> | undefined,
-): object {
+export function reportJson(result: Reconciliation, applied: Applied<Decision> | undefined): object {
+  const { files, rows, selectedRows, statuses, repeated, repeatedRows, warnings } = result;
   const addressed = <Item extends Pick<Noted, "record">>({ record, ...rest }: Item) => ({
     address: record.address,
     ...rest,
@@ -30,11 +28,17 @@ export function reportJson(
   const count = (wanted: Decision["resolution"]) =>
     applied?.done.filter(({ resolution }) => resolution === wanted).length ?? 0;
   return {
-    ...result,
+    files,
+    rows,
+    selectedRows,
+    statuses,
     found: result.found.map(addressed),
     failed: result.failed.map(addressed),
     missing: result.missing.map(addressed),
     undecided: result.undecided.map(addressed),
+    repeated,
+    repeatedRows,
+    warnings,
     applied: applied !== undefined,
     runId: applied?.runId,
     resolved: count("SUCCEEDED"),
@@ -114,26 +118,4 @@ function outcomeLines(result: Reconciliation, applied: Applied<Decision> | undef
   const done = summaryOf(decisions, ["resolved", "released"]).replace("r", "R");
   const audit = applied.runId === undefined ? [] : [`The audit log has this as run ${applied.runId}.`];
   return [`${done}.`, ...audit, ...skippedWork, ...changedText(applied.changed.map(({ record }) => record))];
-}
-
-/** The options that would decide the records that are left. */
-function adviceLines(
-  { statuses, undecided, missing, hasUnknownColumns }: Reconciliation,
-  { retryMissing }: ReconcileOptions,
-): string[] {
-  const unnamed = statuses.flatMap(({ column, values, hasMore }) =>
-    values
-      .filter(({ records, meaning }) => !hasMore && records > 0 && meaning === "undecided")
-      .map(({ value }) => `${column}=${value}`),
-  );
-  const word = unnamed.map(shellWord).find((one) => one !== undefined);
-  return [
-    undecided.length > 0 &&
-      word !== undefined &&
-      `Say what each value means, as in --where ${word} if it happened, or --failed-where ${word} if not.`,
-    hasUnknownColumns && "If no column without a condition is a status, add --all-succeeded.",
-    missing.length > 0 &&
-      retryMissing === undefined &&
-      "To release the records without a row, add --retry-missing with the period that the export covers.",
-  ].filter((line) => line !== false);
 }

@@ -1,0 +1,44 @@
+/** Finds keys in a text. A match resolves a record, so whatever may be a piece of another key or a number is none. */
+
+/** Scripts without spaces between words separate a key as punctuation does. */
+const SEPARATOR = /[^\p{L}\p{N}\p{M}\ufffd]|[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Thai}]/gu;
+/** The characters on both sides of a separator that continues a number, date or time. */
+const INSIDE_NUMBER = /^\d[.,:/]\d$/;
+
+/** @param lengths those of all keys */
+export function wholeWords(text: string, lengths: Iterable<number>, isKey: (word: string) => boolean): string[] {
+  const starts = [0];
+  const ends = new Set([text.length]);
+  for (const { index, 0: separator } of text.matchAll(SEPARATOR)) {
+    ends.add(index);
+    starts.push(index + separator.length);
+  }
+  const keys: string[] = [];
+  for (const length of lengths) {
+    for (const from of starts) {
+      if (!ends.has(from + length)) continue;
+      const word = text.slice(from, from + length);
+      if (isKey(word) && standsAlone(text, from, word) && !hasRivalNumber(text, word)) keys.push(word);
+    }
+  }
+  return keys;
+}
+
+/** False for `ord-1` in `ord-1-b`, `shop:1` in `shop:1:refund`, and `19` in `19.99`. */
+function standsAlone(text: string, from: number, word: string): boolean {
+  const joins = (at: number, outward: number) => {
+    const separator = text.charAt(at);
+    if (separator === "" || /\s/.test(separator)) return false;
+    if (INSIDE_NUMBER.test(text.charAt(at - 1) + separator + text.charAt(at + 1))) return true;
+    return `-_${word}`.includes(separator) && /[\p{L}\p{N}_-]/u.test(text.charAt(at + outward));
+  };
+  return !joins(from - 1, -1) && !joins(from + word.length, 1);
+}
+
+/** In `Order 1001, 2 boxes`, the key is not `2`. And of two numbers of one length, either may be the key. */
+function hasRivalNumber(text: string, word: string): boolean {
+  if (!/^\d+$/.test(word)) return false;
+  return text
+    .matchAll(/\d+/g)
+    .some(({ index, 0: other }) => other !== word && other.length >= word.length && standsAlone(text, index, other));
+}
