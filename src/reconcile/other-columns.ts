@@ -16,11 +16,11 @@ const DISTINCT_MIN = 4;
 const DOWNSTREAM_KEY_LENGTH = 64;
 
 const SHORT_NUMBER = /^\d{1,6}$/;
-const NUMBER = /^[-+(]?\d[\d.,'’\s]*\)?$/;
+const NUMBER = /^[-+(]?\d[\d.,'’\s]*(E[+-]?\d\d?)?\)?$/i;
 /** Has a currency sign or cents. `1002.00` is not among them, because a spreadsheet may have made it of a key. */
 const MONEY = /^[-+(]?(\p{Sc}\s?-?\d[\d.,'’\s]*|\d[\d.,'’\s]*(\p{Sc}|[.,](?!00$)\d\d(\s?[A-Z]{3})?))\)?$/u;
 const DATE = /\d{1,4}[-/.]\d\d?[-/.]\d{2,4}|\d\d?[- ]\p{L}{3}[- ]\d{2,4}|\p{L}{3} \d\d?, \d{4}/u;
-const TIME = /\d\d?:\d\d(:\d\d(\.\d+)?)? ?([AP]M)? ?(Z|UTC|[+-]\d\d:?\d\d)?/;
+const TIME = /\d\d?:\d\d(:\d\d(\.\d+)?)? ?([AP]M)? ?(Z|[A-Z]{3,4}|[+-]\d\d:?\d\d)?/;
 const TIMESTAMP = new RegExp(`^(${DATE.source})?[ T,]*(${TIME.source})?$`, "iu");
 
 interface Column {
@@ -104,8 +104,10 @@ export class OtherColumns {
 
   #addCell(cell: string, column: Column, row: SearchedRow): void {
     const text = unwrapped(cell);
-    const isMoney = MONEY.test(text);
-    const isNumber = isMoney || NUMBER.test(text);
+    // Japanese and Chinese exports may have full-width digits.
+    const plain = /[\uff00-\uffef]/.test(text) ? text.normalize("NFKC") : text;
+    const isMoney = MONEY.test(plain);
+    const isNumber = isMoney || NUMBER.test(plain);
     column.hasMoney ||= isMoney;
     column.hasText ||= !isNumber && /\p{L}/u.test(text);
     const exact = this.#index.get(text);
@@ -114,8 +116,8 @@ export class OtherColumns {
     }
     if (row.hasFailed) return;
     const isStatus = column.named !== undefined && meaningOfValue(column.named, foldedValue(cell)) !== "undecided";
-    const isSkipped = isStatus || isMoney || (isNumber && column.hasAmountName) || TIMESTAMP.test(text);
-    const { whole, partial } = isSkipped ? NO_HITS : this.#find(isNumber ? withoutNumberFormat(text) : text);
+    const isSkipped = isStatus || isMoney || (isNumber && column.hasAmountName) || TIMESTAMP.test(plain);
+    const { whole, partial } = isSkipped ? NO_HITS : this.#find(isNumber ? withoutNumberFormat(plain) : text);
     // A part that several keys share, such as a shop's number, is about none of them in particular.
     const isCommon = partial.some((subject) => subject !== partial[0]);
     const found = isCommon || partial.length === 0 ? whole : [...whole, ...partial];

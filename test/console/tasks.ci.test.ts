@@ -292,7 +292,7 @@ describe.each([
     await user.chooseFiles({ "texts.csv": Buffer.from(csv) });
     await user.sees("For keys inside a text, see More options.");
     await user.activate(user.page.getByText("More options", { exact: true }));
-    await user.check("The key column has the key inside a text");
+    await user.check("The export has keys inside a text");
     await user.sees('The column "Event Type" has values');
     await user.choose("Meaning of Event Type Payment", "Happened");
     await user.press("Apply to 1 record…");

@@ -432,7 +432,8 @@ describe("a key outside the key column", () => {
     ["104234", "Amount", "paid,104234,"],
     ["19", "Betrag", "paid,19,\npaid,5.50,"],
     ["19", "note", "paid,$19.00,\npaid,19.99 EUR,"],
-    ["30", "note", "paid,2026-11-30 14:30:00,\npaid,30.11.2026,"],
+    ["30", "note", "paid,2026-11-30 14:30:00 CET,\npaid,30.11.2026,"],
+    ["19", "Amount", "paid,１９,\npaid,1.9E+01,"],
     ["2", "id", "paid,ch_2,"],
     ["shop:1001:charge", "kind", "paid,charge,"],
   ])("is not seen for %s in the column %s of %j", async (key, column, rows) => {

@@ -85,7 +85,7 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
               The provider changes the letter case of keys
             </Check>
             <Check checked={keyInText} onChange={setKeyInText}>
-              The key column has the key inside a text
+              The export has keys inside a text
             </Check>
           </details>
         </div>

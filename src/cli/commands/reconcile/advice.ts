@@ -9,15 +9,15 @@ const ALTERNATIVES_MAX = 3;
 
 export function adviceLines(result: Reconciliation, options: ReconcileOptions): string[] {
   const { undecided, missing, hasUnknownColumns, unnamedStatuses, keyHints } = result;
-  const hasWhere = Boolean(options.where?.length);
-  const word = undecided.length > 0 ? unnamedValue(result, hasWhere) : undefined;
+  const word = undecided.length > 0 ? unnamedValue(result) : undefined;
   const meanings = [
     word !== undefined &&
       `Say what each value means, as in --where ${word} if it happened, or --failed-where ${word} if not.`,
     hasUnknownColumns && "If no column without a condition is a status, add --all-succeeded.",
   ];
   return [
-    ...(hasWhere ? meanings.toReversed() : meanings),
+    // After a first condition, the remaining columns are more likely names and descriptions.
+    ...(options.where?.length ? meanings.toReversed() : meanings),
     ...unnamedStatuses.map(choiceLine),
     ...keyHints.slice(0, ALTERNATIVES_MAX).map(keyLine),
     missing.length > 0 &&
@@ -28,9 +28,8 @@ export function adviceLines(result: Reconciliation, options: ReconcileOptions): 
 }
 
 /** A value without a meaning, as `column=value`, from the column that is most likely a status. */
-function unnamedValue({ statuses, knownStatuses }: Reconciliation, hasWhere: boolean): string | undefined {
-  // After a first condition, the remaining columns are more likely names and descriptions.
-  const guessed = hasWhere ? [] : statuses.filter(mayTellRowsApart);
+function unnamedValue({ statuses, knownStatuses }: Reconciliation): string | undefined {
+  const guessed = statuses.filter(mayTellRowsApart);
   return [...knownStatuses, ...guessed.toSorted((a, b) => a.values.length - b.values.length)]
     .filter(({ hasMore }) => !hasMore)
     .flatMap(({ column, values }) =>
