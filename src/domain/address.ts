@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { CHARACTER_BYTES_MAX, charCodeAt } from "../base/text.ts";
 import { SLOT_COUNT, type Slot, slot } from "../base/units.ts";
 
-/** The identity of a record. Two records are the same one only if all four parts are equal. */
+/** The identity of a record. Two addresses name the same record only if all four parts are equal. */
 export interface RecordAddress {
   readonly namespace: string;
   readonly operation: string;
@@ -19,7 +19,7 @@ export interface Location {
 }
 
 export interface RecordLocation extends Location {
-  /** The whole digest that `id` is cut from. V8 writes a string that is no slice of another in half the time. */
+  /** The whole digest, of which `id` is a prefix. V8 copies it twice as fast as `id`, which is a sliced string. */
   readonly digest: string;
   /** The id of the record's stream; undefined if it has none. */
   readonly streamId: string | undefined;
@@ -37,8 +37,8 @@ export const ID_LENGTH = 32;
 
 /**
  * Hashes an address. Every part is prefixed with its length, so that no delimiter can be injected and no two addresses
- * share an input. The slot follows the stream where there is one, so that a stream's records and its sequence live on
- * one shard; else it follows the whole address.
+ * share an input. The slot comes from the stream if there is one, so that a stream and its records are on one shard.
+ * Otherwise it comes from the whole address.
  */
 export function locationOf(address: RecordAddress): RecordLocation {
   const digest = digestOfAddress(address);
@@ -65,8 +65,8 @@ function idOf(digest: string): string {
 }
 
 /**
- * 30 bits of an id to start a checksum with. None of them depends on the slot, so two addresses share them by chance
- * alone.
+ * 30 bits of an id, as the seed of a checksum. They exclude the slot's bits, so addresses in one slot do not have
+ * similar seeds.
  */
 export function checksumSeedOf(id: string): number {
   let bits = 0;
@@ -93,7 +93,7 @@ const LENGTH_BYTES = 4;
 /** Collects the parts of an address, each after its length in bytes, and hashes them. The buffer is reused. */
 class HashInput {
   #buffer = Buffer.allocUnsafe(1024);
-  /** The bytes that were hashed last. It is kept because the next input is mostly as long. */
+  /** The bytes that were hashed last. The view is reused, because the next input usually has the same length. */
   #view = this.#buffer.subarray(0, 0);
   #end = 0;
 
@@ -134,7 +134,7 @@ class HashInput {
 const addressInput = new HashInput();
 const streamInput = new HashInput();
 
-/** The parts before the key in `addressInput`, and where they end. The next address mostly shares them. */
+/** The parts before the key in `addressInput`, and the offset of their end. The next address usually shares them. */
 let prefix:
   | { readonly namespace: string; readonly operation: string; readonly stream: string; readonly end: number }
   | undefined;

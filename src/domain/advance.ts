@@ -11,7 +11,7 @@ export interface AdvanceCommand {
   readonly epoch: bigint;
   /** Decides between equal sequences in mode `last_write_wins`; 0 in the other modes. */
   readonly tiebreak: bigint;
-  /** The caller's nonce. If it is empty, a repeated call is answered as a duplicate. */
+  /** A unique id of this call, by which a retry is recognized. If it is empty, a retry gets the outcome `duplicate`. */
   readonly attemptId: string;
 }
 
@@ -20,7 +20,7 @@ export interface AdvanceOutcome {
   /** The last committed sequence after the call; -1 before sequence 0. */
   readonly last: bigint;
   readonly streamEpoch: bigint;
-  /** Time left of the lease that is in the way, ms; 0 if there is none. */
+  /** Remaining time of the lease that blocks the call, ms; 0 if there is none. */
   readonly leaseLeftMs: DurationMs;
 }
 
@@ -36,7 +36,7 @@ export interface StreamDecision<Outcome> {
 /** The first sequence of a stream that was created by Advance. */
 export const ADVANCE_INITIAL = 1n;
 
-/** Decides one Advance. The order of the checks is the contract's. */
+/** Decides one Advance. The order of the checks is part of the API: see `proto/`. */
 export function decideAdvance(
   stream: Stream | undefined,
   command: AdvanceCommand,
@@ -72,7 +72,7 @@ function rejectionReason(stream: Stream, command: AdvanceCommand): "stale" | "ga
   return newer ? undefined : "stale";
 }
 
-/** The stream that an Advance finds when none is stored yet. */
+/** The stream that an Advance starts from when none is stored yet. */
 function initialStream({ mode, sequence, epoch }: AdvanceCommand, now: EpochMs): Stream {
   const adopts = mode === "monotonic" || mode === "last_write_wins";
   return streamAt(adopts ? sequence - 1n : ADVANCE_INITIAL - 1n, epoch, now);

@@ -6,7 +6,7 @@ export interface Backoff {
   readonly cap: DurationMs;
 }
 
-/** Longest delay proposed to a duplicate while an attempt runs, ms. Results mostly come long before the lease ends. */
+/** Longest retry delay for a duplicate of a running attempt, ms. Most attempts finish long before their lease ends. */
 const DUPLICATE_RETRY_MS_MAX = 1000;
 
 /**
@@ -21,8 +21,8 @@ export function fullJitter(backoff: Backoff, attempt: number, fraction: number):
 }
 
 /**
- * How long a duplicate should wait before it asks again. The delay is drawn from the upper half of the time left of the
- * lease, or of one second if that is shorter; it is at least 1 ms and never longer than the lease.
+ * How long a duplicate should wait before it retries: a random 50% to 100% of the remaining lease, or of one second if
+ * that is shorter. It is at least 1 ms.
  */
 export function duplicateRetryAfter(leaseLeftMs: DurationMs, fraction: number): DurationMs {
   const ceiling = Math.min(leaseLeftMs, DUPLICATE_RETRY_MS_MAX);

@@ -27,19 +27,19 @@ export interface BeginCommand {
    * record must match one of them. Empty means no check.
    */
   readonly fingerprints: readonly Fingerprint[];
-  /** The caller's nonce for this attempt; never empty here. */
+  /** A unique id of this attempt, by which a retry of the same Begin is recognized; never empty here. */
   readonly attemptId: string;
   readonly owner: string;
   readonly leaseMs: DurationMs;
   /** How long the result is kept, ms; 0 for the namespace's default. */
   readonly retentionMs: DurationMs;
   readonly lapsePolicy: LapsePolicy;
-  /** Most attempts before the record is dead-lettered; 0 for no limit. */
+  /** Maximum number of attempts before the record is dead-lettered; 0 for no limit. */
   readonly maxAttempts: number;
   readonly traceparent: string;
   /**
-   * The place in the stream that this Begin asks for. Undefined keeps the place that the record has, if any. It needs
-   * an address with a stream.
+   * The sequence number and ordering rules of this Begin. If undefined, the record's stored ordering applies, if it has
+   * one. It needs an address with a stream.
    */
   readonly ordering: Ordering | undefined;
   readonly retention: Retention;
@@ -64,7 +64,7 @@ interface BeginInput {
   readonly now: EpochMs;
 }
 
-/** Decides one Begin. The order of the cases is the contract's. */
+/** Decides one Begin. The order of the cases is part of the API: see `proto/`. */
 export function decideBegin(
   record: StoredRecord | undefined,
   address: RecordAddress,
@@ -105,7 +105,7 @@ function neverExecuted(record: StoredRecord): boolean {
   return released && record.attempts === 0 && !record.maybeExecuted;
 }
 
-/** Replays the result. If this Begin names a place in the stream, the stream may catch up with it. */
+/** Replays the result. If this Begin has a sequence number that the stream still lacks, the stream commits it. */
 function replay(record: FinishedRecord, { command: { ordering }, at, now }: BeginInput): Decision<BeginOutcome> {
   const decision = duplicate({ kind: "replay", record, now });
   if (ordering === undefined) return decision;
@@ -151,12 +151,12 @@ function deadLetter(record: RunningRecord | RetryableRecord, { command, at, now 
   return released.stream === undefined ? decision : { ...decision, stream: released.stream };
 }
 
-/** Starts an attempt if its place in the stream permits it. */
+/** Starts an attempt, unless its sequence number is out of order. */
 function startInTurn(before: RunningRecord | RetryableRecord | undefined, begin: BeginInput): Decision<BeginOutcome> {
   const ordering = begin.command.ordering ?? before?.ordering;
   if (ordering === undefined) return start(before, undefined, begin);
   const { recordId, stream } = requireStream(begin.at);
-  // The record and its reservation use one instant. Otherwise one lease could be over while the other is not.
+  // The record and its reservation use the same timestamp. Otherwise one lease could expire before the other.
   const now = streamNow(stream, begin.now);
   const turn = checkTurn(stream, ordering, recordId, now);
   if (turn.kind === "refused") {
@@ -215,7 +215,7 @@ export function newAttempt(
   };
 }
 
-/** What a later attempt keeps of the record before it. */
+/** The fields that a new attempt takes over from the previous record. */
 function keptFields(before: RunningRecord | RetryableRecord, command: BeginCommand, at: TransitionContext) {
   const { fingerprints } = command;
   return {

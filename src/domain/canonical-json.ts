@@ -1,13 +1,13 @@
 import canonicalize from "canonicalize";
 import { jsonMistake } from "../base/json-mistake.ts";
 
-/** Says why a text has no canonical form. The message is meant for the caller and quotes nothing of the text. */
+/** Explains why a JSON string has no canonical form. The message goes to the caller, and never quotes the input. */
 export class CanonicalJsonError extends Error {}
 
 /**
- * Returns the canonical form of a JSON text (RFC 8785). It rejects what would make different payloads equal: duplicate
- * member names, of which parsers keep only one, and integers beyond 2^53, which doubles round. A leading byte order
- * mark, which some editors write, is ignored.
+ * Returns the canonical form of a JSON string (RFC 8785). It rejects input that would make different payloads equal:
+ * duplicate property names, of which parsers keep only one, and integers beyond 2^53, which doubles round. A leading
+ * byte order mark, which some editors write, is ignored.
  * @throws {CanonicalJsonError}
  */
 export function canonicalJson(given: string): string {
@@ -31,11 +31,11 @@ export function canonicalJson(given: string): string {
   return canonical;
 }
 
-/** Matches the strings, numbers and punctuation of a text that is known to be valid JSON. */
+/** Matches the strings, numbers and punctuation of input that is known to be valid JSON. */
 const TOKEN = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*|[{}[\],:]/g;
 
 function rejectAmbiguity(json: string): void {
-  /** The member names of each open object, innermost last; undefined for an array. */
+  /** The property names of each open object, innermost last; undefined for an array. */
   const open: (Set<string> | undefined)[] = [];
   let expectsName = false;
   for (const [token] of json.matchAll(TOKEN)) {

@@ -13,7 +13,7 @@ import { recordNow, type TransitionContext } from "./transition-context.ts";
 /** Saves a recovery point and renews the lease. */
 export interface CheckpointCommand extends Omit<RenewCommand, "endLease"> {
   readonly name: string;
-  /** Rises with each checkpoint of a record. With 0 the last arrival wins. */
+  /** Increases with each checkpoint of a record. With 0, the checkpoint that arrives last is kept. */
   readonly step: bigint;
   readonly data: Uint8Array;
 }

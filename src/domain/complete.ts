@@ -29,12 +29,12 @@ export interface CompleteCommand {
   /** The result to store; ignored for `retryable`. */
   readonly result: StoredResult | undefined;
   readonly error: string;
-  /** Delay before the next attempt, ms, for `retryable` only; 0 leaves it to `backoff`. */
+  /** Delay before the next attempt, ms, for `retryable` only. With 0, it is computed from `backoff`. */
   readonly retryAfterMs: DurationMs;
   readonly backoff: Backoff;
   /** Random number that spreads the retries, uniform in [0, 1). */
   readonly jitter: number;
-  /** How long the result is kept, ms; 0 for what Begin asked for, or else the namespace's default. */
+  /** How long the result is kept, ms. With 0, the value from Begin applies, or else the namespace's default. */
   readonly retentionMs: DurationMs;
   readonly retention: Retention;
 }
@@ -47,13 +47,13 @@ export type CompleteOutcome =
       /** True if the store had lost the record and has created it again. */
       readonly restored: boolean;
     } & RecordAsOf<FinishedRecord | RetryableRecord>)
-  /** The result is stored, but another attempt had taken the place in the stream, so the stream did not move. */
+  /** The result is stored, but another attempt had taken over the sequence number, so the stream did not advance. */
   | ({ readonly kind: "superseded" } & RecordAsOf<FinishedRecord | RetryableRecord>)
   | ({ readonly kind: "already_stored"; readonly differs: boolean } & RecordAsOf<FinishedRecord | UnfinishedRecord>)
   | ({ readonly kind: "fenced" } & RecordAsOf)
   | { readonly kind: "not_found" };
 
-/** Decides one Complete. The order of the cases is the contract's. */
+/** Decides one Complete. The order of the cases is part of the API: see `proto/`. */
 export function decideComplete(
   record: StoredRecord | undefined,
   address: RecordAddress,
@@ -92,7 +92,9 @@ export function decideComplete(
   return released.stream === undefined ? decision : { ...decision, stream: released.stream };
 }
 
-/** True if a repeated completion has another result than the stored one. A compact tombstone only knows its state. */
+/**
+ * True if a retried Complete has a different result than the stored one. A compact tombstone compares only the state.
+ */
 export function resultDiffers(record: FinishedRecord, { kind, result }: CompleteCommand): boolean {
   return record.state !== kind || (!isCompact(record) && !sameResult(record.result, result));
 }
@@ -103,8 +105,8 @@ export function advancesStream({ state }: StoredRecord, { onTerminalFailure }: O
 }
 
 /**
- * True if the store had this attempt and has lost it. Only known losses count: a token that was minted later, or was
- * never lost, belongs to another address. Eviction removes whole records, so it leaves none of an earlier attempt.
+ * True if the store once had this attempt and has lost it. Only known losses count: any other unknown token was sent
+ * with the wrong address. Eviction removes the whole record, so it explains the token only if no record exists.
  */
 function wasLost(
   record: StoredRecord | undefined,
@@ -117,7 +119,7 @@ function wasLost(
   return (at.evicts === true && record === undefined) || isLost(at.losses, token);
 }
 
-/** Stores a final completion of a lost attempt as the truth, because refusing it would let the effect run again. */
+/** Recreates a lost attempt's record from its final result. Rejecting the Complete would let the effect run again. */
 function restore(
   address: RecordAddress,
   command: CompleteCommand,

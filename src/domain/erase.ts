@@ -12,7 +12,7 @@ import type { TransitionContext } from "./transition-context.ts";
 
 export type EraseOutcome =
   | { readonly kind: "erased" | "not_found" }
-  /** Nothing has changed. Without its checkpoint the next attempt would repeat steps that were already executed. */
+  /** Nothing was changed. Without its checkpoint, the next attempt would repeat steps that were already executed. */
   | ({ readonly kind: "unfinished" } & RecordAsOf<UnfinishedRecord>);
 
 /** Decides one Erase. Only a finished record is erased, and it has no checkpoint. */
@@ -28,7 +28,7 @@ export function eraseFound(found: GetOutcome): Decision<EraseOutcome> {
   return { outcome: { kind: "erased" }, write: erased(record) };
 }
 
-/** The result becomes that of a compact tombstone, which every client and released build already handles. */
+/** The result then looks like a compact tombstone's, which every client and released build already handles. */
 function erased(record: FinishedRecord): FinishedRecord {
   const { result, extensions } = record;
   return {

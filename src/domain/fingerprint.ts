@@ -36,8 +36,8 @@ export const FREQUENT_ALGORITHMS = ["sha256", "jcs-sha256"];
 export const FREQUENT = 0x80;
 
 /**
- * Hashes a fingerprint as it is stored, with the only hash function that Redis scripts have. A prefix of the digest
- * would not do, because the digests that callers make may share one.
+ * Hashes a fingerprint's stored bytes with SHA-1, the only hash function in Redis scripts. Truncating the digest
+ * instead would be unsafe, because digests that callers supply may share a prefix.
  */
 export function hashedFingerprint({ algorithm, digest }: Fingerprint): Fingerprint {
   const frequent = FREQUENT_ALGORITHMS.indexOf(algorithm);

@@ -16,13 +16,13 @@ import { mintToken, recordNow, requireStream, type TransitionContext } from "./t
 
 export interface ForgetCommand {
   /**
-   * How long attempts of the forgotten record stay fenced, ms: as long as a completion of theirs could still be
-   * restored.
+   * How long Completes of the forgotten record are rejected, ms. It covers the time in which a late Complete could
+   * restore the record.
    */
   readonly fenceMs: DurationMs;
   /** The token that the operator saw; 0 or absent for any. */
   readonly token?: FencingToken;
-  /** Refuses a finished record. It may have finished under the same token after the operator looked at it. */
+  /** Rejects a finished record. It may have finished under the same token after the operator read it. */
   readonly onlyUnfinished?: boolean;
   /** Rejects a record with a live lease. A lapsed attempt may have renewed it, which keeps the token. */
   readonly unlessLive?: boolean;
@@ -30,7 +30,7 @@ export interface ForgetCommand {
   readonly seenUpdatedAt?: EpochMs | undefined;
   /** Adds `wasLive` to the outcome. */
   readonly reportWasLive?: boolean;
-  /** Stored together with the change; with `reportWasLive` only if an attempt was live. */
+  /** Stored atomically with the change. With `reportWasLive`, it is stored only if an attempt was live. */
   readonly audit?: AuditWrite | undefined;
 }
 
@@ -41,7 +41,7 @@ export type ForgetOutcome =
   /** The record is not the one that the operator saw; nothing has changed. */
   | ({ readonly kind: "fenced" } & RecordAsOf<UnfinishedRecord | FinishedRecord>);
 
-/** Decides one Forget. The next Begin starts anew, and an attempt that still runs is fenced. */
+/** Decides one Forget. The next Begin starts a first attempt, and an attempt that still runs is fenced. */
 export function decideForget(
   record: StoredRecord | undefined,
   command: ForgetCommand,
@@ -84,7 +84,7 @@ export function decideForget(
   };
 }
 
-/** True if the record must be readable. A damaged one can only be forgotten unconditionally. */
+/** True if the command has a condition, which needs a readable record. A corrupt one can only be forgotten without. */
 export function isConditional({ token, onlyUnfinished, unlessLive, seenUpdatedAt }: ForgetCommand): boolean {
   return Boolean(token || onlyUnfinished || unlessLive) || seenUpdatedAt !== undefined;
 }

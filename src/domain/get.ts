@@ -5,7 +5,7 @@ export type GetOutcome =
   | ({ readonly kind: "found" } & RecordAsOf<UnfinishedRecord | FinishedRecord>)
   | { readonly kind: "not_found" };
 
-/** Reads a record as of `at`. It changes nothing and extends no lease. */
+/** Reads a record at the store's current time. It changes nothing and extends no lease. */
 export function decideGet(record: StoredRecord | undefined, at: TransitionContext): GetOutcome {
   const now = recordNow(record, at);
   return isPresent(record, now) ? { kind: "found", record, now } : { kind: "not_found" };

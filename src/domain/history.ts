@@ -9,7 +9,7 @@ const HISTORY_LENGTH_MAX = 8;
 const OWNER_BYTES_MAX = 64;
 const ERROR_BYTES_MAX = 128;
 
-/** This bit of a type says that the extension is dropped when its record finishes. */
+/** An extension whose type has this bit set is dropped when its record finishes. */
 const DROP_WHEN_FINISHED = 0x40;
 
 const NONE: RecordExtensions = { history: [], traceparent: undefined, unknown: [] };
@@ -28,7 +28,7 @@ export function withFailure(record: UnfinishedRecord, error: string, now: EpochM
   return record.state === "in_progress" ? withEnded(record, { ending: "retryable", endedAt: now, error }, at) : record;
 }
 
-/** The record with its attempt added to the history, if that is still open. The caller knows that it has lapsed. */
+/** The record with its lapsed attempt added to the history. A record that is not in progress is returned unchanged. */
 export function withLapse(record: UnfinishedRecord, at: TransitionContext): UnfinishedRecord {
   if (record.state !== "in_progress") return record;
   return withEnded(record, { ending: "lapsed", endedAt: record.leaseUntil, error: "" }, at);
@@ -51,7 +51,7 @@ function withEnded(
   return { ...record, extensions: { ...extensions, history } };
 }
 
-/** The extensions after an attempt with this trace context has followed `before`. */
+/** The extensions for the attempt that follows `before` and has this trace context. */
 export function extensionsOfNext(before: UnfinishedRecord, traceparent: string, at: TransitionContext) {
   const { extensions = NONE } = withLapse(before, at);
   const isStored = (at.format ?? 1) >= 2 && traceparent !== before.traceparent;

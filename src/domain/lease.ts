@@ -3,15 +3,14 @@ import { type DurationMs, durationMs, type EpochMs, type FencingToken } from "..
 import type { RecordAddress } from "./address.ts";
 
 /**
- * How long the last token of a resource is kept after its lease was last seen, for CheckFence and late renewals: a day,
- * so that last night's batch can still be checked, and twice the longest lease (an hour).
+ * How long a resource's last token is kept after its lease was last seen, for CheckFence and late renewals. It is a
+ * day, so that a nightly job can still be checked, plus twice the longest lease of an hour.
  */
 export const LAST_TOKEN_RETENTION_MS = durationMs(26 * 3_600_000);
 
 /**
- * Part of a lease, and a fixed time in ms, that are deducted because the holder's clock may run slower than the
- * store's: 1 % and 2 ms, as in Redlock. Crystals differ by less than a thousandth; the rest covers clocks that are
- * being slewed.
+ * A share of the lease, and a fixed time in ms, are deducted because the holder's clock may run slower than the
+ * store's: 1% and 2 ms, as in Redlock. Hardware clocks differ by less than 0.1%; the rest covers adjustment by NTP.
  */
 const DRIFT_SHARE = 0.01;
 const DRIFT_MS = 2;
@@ -22,12 +21,10 @@ export interface LeaseAddress {
   readonly resource: string;
 }
 
-/**
- * Namespace prefix of the records that stand for leases. Callers cannot use it, because their namespaces have no colon.
- */
+/** Namespace prefix of the records that store leases. Callers cannot use it, because their namespaces have no colon. */
 export const LEASE_NAMESPACE_PREFIX = "lease:";
 
-/** The address of the record that stands for the lease of a resource. */
+/** The address of the record that stores a resource's lease. */
 export function leaseRecordAddress({ namespace, resource }: LeaseAddress): RecordAddress {
   return { namespace: LEASE_NAMESPACE_PREFIX + namespace, operation: "", stream: "", key: resource };
 }
@@ -39,7 +36,7 @@ export interface LeaseHandle {
 }
 
 export interface AcquireCommand {
-  /** The holder's nonce for this attempt, which becomes the id of the lease; never empty here. */
+  /** A unique id that the holder chooses. It becomes the id of the lease, and is never empty here. */
   readonly leaseId: string;
   readonly owner: string;
   readonly ttlMs: DurationMs;
@@ -49,8 +46,8 @@ export interface Acquired {
   readonly kind: "acquired";
   readonly token: FencingToken;
   /**
-   * How long the holder may rely on the lease from now, ms, after deducting the time of the call and clock drift; above
-   * 0.
+   * How long the holder may rely on the lease from now, ms, after deducting the call's duration and clock drift. It is
+   * positive.
    */
   readonly validityMs: DurationMs;
 }
@@ -79,13 +76,13 @@ export interface HeldLease extends LeaseAddress {
   readonly acquiredAt: EpochMs | undefined;
 }
 
-/** The answer to a forced release. `fenced` means that another lease than the given one is held, and stays. */
+/** The outcome of a forced release. `fenced` means that a lease with another token is held, and was not released. */
 export type ForceReleaseOutcome = { readonly kind: "released" | "fenced" | "not_held" };
 export type CheckFenceOutcome = { readonly kind: "current" | "stale" };
 
 /**
- * How long a lease may still be relied on, in whole ms, if its store was called `elapsedMs` ago and holds it for
- * `leaseMs` from some time after that. 0 or less means not at all.
+ * How long a lease may still be relied on, in whole ms. The store was called `elapsedMs` ago, and granted `leaseMs` at
+ * some time since. A result of 0 or less means that the lease is not valid.
  */
 export function validityOf(leaseMs: number, elapsedMs: number): number {
   return Math.floor(leaseMs - elapsedMs - (leaseMs * DRIFT_SHARE + DRIFT_MS));

@@ -1,21 +1,21 @@
 import type { EpochUs, FencingToken } from "../base/units.ts";
 
 /**
- * A period whose writes a store may have lost, although it acknowledged them: from `from` to `to`, both included.
- * Tokens are times of the same clock, so the period also says which attempts may be gone.
+ * A period in which a store may have lost acknowledged writes, including both `from` and `to`. Fencing tokens are
+ * timestamps of the same clock, so a token in the period marks an attempt that may be lost.
  */
 export interface Loss {
   /** Start of the period; 0 for everything that was ever written. */
   readonly from: EpochUs;
   readonly to: EpochUs;
   /**
-   * A short description for operators. It is empty if no loss was noticed: the store's data begins here, and older
-   * tokens come from other data.
+   * A short description for operators. It is empty if the period is only the time before this store's data began, so
+   * that no loss was detected.
    */
   readonly what: string;
 }
 
-/** Most noticed losses that are remembered. Each Complete of an unknown attempt reads all of them. */
+/** Maximum number of detected losses that are kept. Each Complete of an unknown attempt reads all of them. */
 export const LOSSES_MAX = 16;
 
 /** True if the attempt with this token may have been lost. */
@@ -24,9 +24,8 @@ export function isLost(losses: readonly Loss[], token: FencingToken): boolean {
 }
 
 /**
- * Adds a loss and returns all of them in order of time. Overlapping losses are merged, because several processes notice
- * the same one. If there are too many, the two oldest are merged with the time between them: rather too much is
- * reported as lost than too little.
+ * Adds a loss. Overlapping losses are merged, because several processes detect the same one. If there are too many, the
+ * two oldest are merged with the time between them, because overstating a loss is the safe side.
  */
 export function withLoss(losses: readonly Loss[], loss: Loss): readonly Loss[] {
   const all = [...losses, loss].sort((a, b) => a.from - b.from);

@@ -5,7 +5,9 @@ import type { AuditWrite } from "./operator/audit.ts";
 import { type StoredResult, withoutBody } from "./result.ts";
 import type { Ordering, Stream } from "./stream.ts";
 
-/** What happens after an attempt lapsed: the next Begin runs it again with a higher token, or a human has to decide. */
+/**
+ * What happens after a lease lapses: the next Begin runs the effect again with a higher token, or an operator decides.
+ */
 export type LapsePolicy = "take_over" | "hold";
 
 /** How the last attempt of an unfinished record ended. */
@@ -19,9 +21,8 @@ export interface Checkpoint {
   readonly savedAt: EpochMs;
 }
 
-/** The part of an unfinished record that holds its place in a stream. */
 interface WithOrdering {
-  /** The record's place in its stream; undefined if it has none. */
+  /** The record's sequence number and ordering rules; undefined if it is not ordered. */
   readonly ordering: Ordering | undefined;
 }
 
@@ -35,7 +36,7 @@ interface RecordBase {
   readonly maybeExecuted: boolean;
   readonly createdAt: EpochMs;
   readonly updatedAt: EpochMs;
-  /** From this instant on the record counts as absent, even before it is deleted. */
+  /** From this time on, the record counts as absent, even before it is deleted. */
   readonly expiresAt: EpochMs;
   /** Number of Begins that did not start an attempt. Some may be missing after a crash. */
   readonly duplicates: number;
@@ -47,7 +48,7 @@ interface RecordBase {
   /** W3C trace context of the first attempt, or empty. */
   readonly traceparent: string;
   readonly owner: string;
-  /** Retention that Begin asked for, ms; 0 for the namespace's default. */
+  /** The retention that Begin requested, ms; 0 for the namespace's default. */
   readonly retentionMs: DurationMs;
   readonly lastError: string;
   readonly extensions?: RecordExtensions | undefined;
@@ -85,7 +86,7 @@ export interface FinishedRecord extends RecordBase {
   readonly finishedAt: EpochMs;
   readonly resultUntil: EpochMs;
   readonly result: StoredResult | undefined;
-  /** Whether it becomes a compact tombstone at `resultUntil`, or is one: see tombstone.ts. */
+  /** `pending`: it becomes a compact tombstone at `resultUntil`. `done`: it is one. See tombstone.ts. */
   readonly compaction?: "pending" | "done" | undefined;
 }
 
@@ -102,11 +103,11 @@ export type RecordState = "in_progress" | "unknown" | "succeeded" | "failed" | "
 
 /** How long a namespace keeps its records. */
 export interface Retention {
-  /** Time that the result of a finished record is kept, from its end. */
+  /** How long the result is kept after the record finishes. */
   readonly result: DurationMs;
-  /** Time that a finished record is kept without its body, from its end; never shorter than `result`. */
+  /** How long the record is kept after it finishes, at last without its body; never shorter than `result`. */
   readonly tombstone: DurationMs;
-  /** Time that an unfinished record is kept, from the end of its lease or back-off. */
+  /** How long an unfinished record is kept after its lease or backoff ends. */
   readonly unfinished: DurationMs;
   /** True if a succeeded record is reduced to a compact tombstone when its result expires. Ignored in format 1. */
   readonly compact?: boolean;
@@ -137,15 +138,16 @@ export function recordState(record: StoredRecord, now: EpochMs): RecordState | u
   return record.state;
 }
 
-/** A record, and the instant of the store's clock at which it was read. */
+/** A record, and the time on the store's clock at which it was read. */
 export interface RecordAsOf<R extends StoredRecord = StoredRecord> {
   readonly record: R;
   readonly now: EpochMs;
 }
 
 /**
- * The decision about one change of a record: the outcome, and what to store. Without `write` the record stays as it is.
- * `lastToken` is set if a new token was minted. `duplicate` asks to count one more duplicate; some may be lost.
+ * The decision about one change of a record: the outcome, and what to store. Without `write`, the record is unchanged.
+ * `lastToken` is set if a new token was minted. With `duplicate`, the store increments the record's `duplicates`, which
+ * need not be durable.
  */
 export interface Decision<Outcome> {
   readonly outcome: Outcome;
@@ -157,7 +159,7 @@ export interface Decision<Outcome> {
   readonly duplicate?: boolean;
 }
 
-/** The result as it may be replayed at `now`: without its body once its retention is over. */
+/** The result as it may be replayed at `now`: without its body once its retention has expired. */
 export function resultAt(record: FinishedRecord, now: EpochMs): StoredResult | undefined {
   return record.result === undefined || now < record.resultUntil ? record.result : withoutBody(record.result);
 }

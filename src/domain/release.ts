@@ -12,7 +12,7 @@ export interface ReleaseCommand {
 
 export type ReleaseOutcome = { readonly kind: "released" } | NotHeld;
 
-/** Decides one Release. The attempt is given up without having run, and is not counted. */
+/** Decides one Release. The attempt ends without having run its effect, and does not count toward `attempts`. */
 export function decideRelease(
   record: StoredRecord | undefined,
   command: ReleaseCommand,

@@ -45,7 +45,7 @@ export function decideRenew(
   return { outcome: { kind: "renewed", leaseLeftMs: timeLeft(write.leaseUntil, now) }, write, ...reservation };
 }
 
-/** The stream is not changed: other records stay out until the reservation ends, as after a crash. */
+/** The stream is not changed, so its reservation blocks other records until it expires, as after a crash. */
 function endLease(record: RunningRecord, now: EpochMs): Decision<RenewOutcome> {
   const write = { ...record, leaseUntil: earliestOf(record.leaseUntil, now), updatedAt: now };
   return { outcome: { kind: "renewed", leaseLeftMs: durationMs(0) }, write };
@@ -68,7 +68,7 @@ export function renewReservation(
   return extended === undefined ? "gone" : { stream: extended };
 }
 
-/** Finds the running attempt that holds `token`, or says why there is none. */
+/** Finds the running attempt that holds `token`, or returns why there is none. */
 export function findHeldAttempt(
   record: StoredRecord | undefined,
   token: FencingToken,
@@ -79,7 +79,7 @@ export function findHeldAttempt(
   return record.state === "in_progress" ? { kind: "held", record } : { kind: "finished" };
 }
 
-/** The record with its lease extended. A lease never gets shorter, and never exceeds the attempt's total. */
+/** The record with its lease extended. A lease never gets shorter, and is never extended beyond `leaseTotalMs`. */
 export function extendLease(record: RunningRecord, command: Omit<RenewCommand, "token">, now: EpochMs): RunningRecord {
   const requested = addDuration(now, durationMs(command.leaseMs || record.leaseMs));
   const leaseUntil = latestOf(

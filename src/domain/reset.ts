@@ -5,14 +5,14 @@ import { revokeReservation, type Stream, streamAt, streamNow } from "./stream.ts
 
 /** Sets where a stream continues, at an operator's request. */
 export interface ResetCommand {
-  /** The last sequence that the operator saw; undefined if the stream was unknown or stood before sequence 0. */
+  /** The last sequence that the operator saw; undefined if the stream was unknown or had not reached sequence 0. */
   readonly expectedLast: bigint | undefined;
   readonly to: bigint;
   /** The new epoch; undefined keeps the current one, which is 0 for an unknown stream. */
   readonly epoch: bigint | undefined;
   /** Does nothing if the stream is unknown. Skip sets this. */
   readonly onlyKnown: boolean;
-  /** Stored together with the change, if there is one. */
+  /** Stored atomically with the change, if there is one. */
   readonly audit?: AuditWrite | undefined;
 }
 
@@ -22,7 +22,7 @@ export interface ResetOutcome {
   readonly last: bigint;
 }
 
-/** Decides one Reset or Skip. An attempt that runs keeps others out, but no longer moves the stream. */
+/** Decides one Reset or Skip. A running attempt still blocks other records, but no longer advances the stream. */
 export function decideReset(
   stream: Stream | undefined,
   { expectedLast = -1n, to, epoch, onlyKnown, audit }: ResetCommand,

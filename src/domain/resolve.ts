@@ -27,7 +27,7 @@ export interface ResolveCommand {
   /** The time of the last change that the operator saw; absent for any. */
   readonly seenUpdatedAt?: EpochMs | undefined;
   readonly retention: Retention;
-  /** Stored together with the change, if there is one. */
+  /** Stored atomically with the change, if there is one. */
   readonly audit?: AuditWrite | undefined;
 }
 
@@ -36,8 +36,8 @@ export type ResolveOutcome =
   | { readonly kind: "not_found" };
 
 /**
- * Decides one Resolve: an operator settles a record that no attempt is running. Live attempts and finished records stay
- * as they are.
+ * Decides one Resolve, in which an operator sets a record's outcome. Live attempts and finished records are not
+ * changed.
  */
 export function decideResolve(
   record: StoredRecord | undefined,

@@ -42,7 +42,7 @@ interface UnsentBody {
 
 /** Largest size that is stored for a body that was not sent, in bytes. */
 const BODY_SIZE_MAX = 2 ** 32 - 1;
-/** Stands for the digest of a body that the caller neither sent nor hashed. */
+/** Replaces the digest of a body that the caller neither sent nor hashed. */
 const UNKNOWN_DIGEST = new Uint8Array(32);
 
 /** Describes a body that the caller did not send. A digest of the wrong length counts as unknown. */
@@ -54,7 +54,7 @@ export function unsentBody(size: number, digest: Uint8Array): UnsentBody {
 /**
  * Prepares a result for storing. The effect has run, so nothing is rejected: a field that is too long is left out and
  * listed in `omitted`. If the body was not sent, or has more than `inlineMax` bytes, only its size and digest are
- * stored. The digest outlives the body, and then tells whether a repeated completion has the same result.
+ * stored. The digest outlives the body, so that a retried Complete can still be compared with it.
  */
 export function toStoredResult(input: ResultInput, inlineMax: number): StoredResult {
   const { body, unsent } = input;

@@ -1,16 +1,16 @@
 /**
- * Ordering within a stream: Begin reserves a place and Complete commits it, so that a failed place is not overtaken. A
- * higher epoch fences the earlier producers, as in Kafka's idempotent producer (KIP-98).
+ * Ordering within a stream. Begin reserves a sequence number and Complete commits it, so that a failed event is not
+ * overtaken. A higher epoch fences the earlier producers, as in Kafka's idempotent producer (KIP-98).
  */
 import { type DurationMs, type EpochMs, epochMs, type FencingToken, timeLeft } from "../base/units.ts";
 
-/** When a place of a stream may start. */
+/** The rule that decides which sequence numbers may start. */
 export type OrderingMode = "strict_next" | "monotonic" | "last_write_wins" | "exact";
 
-/** Highest 64-bit number. It is refused as a sequence, so that there is always a higher one. */
+/** The highest 64-bit number. It is rejected as a sequence, so that every sequence has a successor. */
 export const UINT64_MAX = 2n ** 64n - 1n;
 
-/** A record's place in its stream, with all defaults filled in. All numbers have 64 bits. */
+/** A record's sequence number and ordering rules, with all defaults filled in. All numbers have 64 bits. */
 export interface Ordering {
   readonly mode: OrderingMode;
   readonly sequence: bigint;
@@ -27,7 +27,7 @@ export interface Ordering {
 export interface StreamContext {
   /** The record's id, from `locationOf`. */
   readonly recordId: string;
-  /** The stored stream; undefined if it is unknown. It is read only if the record has a place in it. */
+  /** The stored stream; undefined if it is unknown. It is read only for an ordered record. */
   readonly stream: Stream | undefined;
 }
 
@@ -38,15 +38,15 @@ export interface AttemptRef {
   readonly token: FencingToken;
 }
 
-/** The place that an attempt holds until it ends, or until another attempt takes the place. */
+/** An attempt's hold on a sequence number. It lasts until the attempt ends or another attempt takes it over. */
 export interface Reservation extends AttemptRef {
   readonly sequence: bigint;
   readonly tiebreak: bigint;
   /** The end of the attempt's lease. */
   readonly until: EpochMs;
   /**
-   * True after a higher epoch, a Skip or a Reset. The reservation then keeps others out while it is live, but commits
-   * nothing.
+   * True after a higher epoch, a Skip or a Reset. The reservation then still blocks other records until its lease ends,
+   * but commits nothing.
    */
   readonly revoked: boolean;
 }
@@ -54,31 +54,31 @@ export interface Reservation extends AttemptRef {
 /** The state of one stream of a namespace. */
 export interface Stream {
   readonly epoch: bigint;
-  /** The sequence that was committed last; -1 before sequence 0. A new stream stands just before its first sequence. */
+  /** The last committed sequence; -1 before sequence 0. In a new stream, it is one less than the first sequence. */
   readonly last: bigint;
   /** The tiebreak of the last commit; {@link UINT64_MAX} if there was none, so that nothing ties with it. */
   readonly tiebreak: bigint;
   readonly reservation: Reservation | undefined;
-  /** The nonce of the Advance that set `last`; empty if something else did. */
+  /** The attempt id of the Advance that set `last`; empty if another call set it. */
   readonly advancedBy: string;
   readonly updatedAt: EpochMs;
 }
 
 /** Why a record may not start yet, and what its caller needs to know. */
 export interface OutOfTurn {
-  /** `stream_busy` means that another attempt of the stream is in the way. */
+  /** `stream_busy` means that another attempt of the stream blocks this one. */
   readonly kind: "stale" | "gap" | "conflict" | "stream_busy";
   /** The lowest sequence that would start now; in mode `exact` the version to compare with. */
   readonly expectedSequence: bigint;
   readonly streamEpoch: bigint;
-  /** Time left of the lease that is in the way, ms; 0 if none is live. */
+  /** Remaining time of the lease that blocks the record, ms; 0 if no lease is live. */
   readonly leaseLeftMs: DurationMs;
 }
 
 type TurnCheck =
   /** `stream` is the stream before the attempt; {@link reserve} then adds the reservation. */
   | { readonly kind: "granted"; readonly stream: Stream }
-  /** `stream` is set if the stream changes all the same, because its epoch was raised. */
+  /** `stream` is set if the stream must be stored despite the rejection, because its epoch was raised. */
   | { readonly kind: "refused"; readonly reason: OutOfTurn; readonly stream: Stream | undefined };
 
 /** The current time for decisions about a stream: never before its last change, see `recordNow`. */
@@ -86,7 +86,7 @@ export function streamNow(stream: Stream | undefined, now: EpochMs): EpochMs {
   return stream === undefined ? now : epochMs(Math.max(stream.updatedAt, now));
 }
 
-/** Checks whether a record may start at its place in the stream. The order of the cases is the contract's. */
+/** Checks whether a record may start at its sequence number. The order of the cases is part of the API. */
 export function checkTurn(stream: Stream | undefined, ordering: Ordering, recordId: string, at: EpochMs): TurnCheck {
   const now = streamNow(stream, at);
   const known = stream ?? newStream(ordering, now);
@@ -118,15 +118,15 @@ function rejectionReason(
   }
   if (held?.revoked && live) return "stream_busy";
   if (!another) return undefined;
-  // A lapsed place can be taken over by its own record. Where gaps are allowed, a newer place may pass it; in mode
-  // `exact` any other caller may, because the first one's key never comes back.
+  // Another record holds the reservation. Once its lease has lapsed, a higher sequence may overtake it in the modes
+  // that allow gaps. In mode `exact` any caller may, because the first caller never retries with the same key.
   const passes = mode === "exact" || (mode !== "strict_next" && isAfter(ordering, held));
   return live || !passes ? "stream_busy" : undefined;
 }
 
 type Position = Pick<Reservation, "sequence" | "tiebreak">;
 
-/** The place that was committed last. */
+/** The last committed position. */
 export function positionOf({ last, tiebreak }: Stream): Position {
   return { sequence: last, tiebreak };
 }
@@ -147,12 +147,12 @@ function outOfTurn(kind: OutOfTurn["kind"], stream: Stream, { mode }: Ordering, 
   };
 }
 
-/** A stream that stands just after `last`, without a reservation or any trace of how it got there. */
+/** A stream whose last committed sequence is `last`, with no reservation, tiebreak or attempt id. */
 export function streamAt(last: bigint, epoch: bigint, now: EpochMs): Stream {
   return { epoch, last, tiebreak: UINT64_MAX, reservation: undefined, advancedBy: "", updatedAt: now };
 }
 
-/** A stream that is not stored yet, as its first record finds it. */
+/** The stream that a record starts from when none is stored yet. */
 function newStream({ epoch, initial, sequence, mode, onUnknownStream }: Ordering, now: EpochMs): Stream {
   const before = mode === "exact" ? sequence : sequence - 1n;
   return streamAt(onUnknownStream === "adopt" ? before : initial - 1n, epoch, now);
@@ -163,19 +163,19 @@ export function startEpoch(stream: Stream, epoch: bigint, initial: bigint, now: 
   return { ...streamAt(initial - 1n, epoch, now), reservation: revokeReservation(stream, now) };
 }
 
-/** The reservation after its place was taken away; undefined once its lease is over. Until then it keeps others out. */
+/** The stream's reservation, marked as revoked; undefined if its lease has expired. */
 export function revokeReservation({ reservation }: Stream, now: EpochMs): Reservation | undefined {
   return reservation !== undefined && now < reservation.until ? { ...reservation, revoked: true } : undefined;
 }
 
-/** The stream with a place reserved for an attempt that starts. */
+/** The stream with a reservation for a starting attempt. */
 export function reserve(stream: Stream, ordering: Ordering, holder: AttemptRef, until: EpochMs, at: EpochMs): Stream {
   const { sequence, tiebreak } = ordering;
   const reservation = { ...holder, sequence, tiebreak, until, revoked: false };
   return { ...stream, reservation, updatedAt: streamNow(stream, at) };
 }
 
-/** The stream with the reservation extended to `until`; undefined if another attempt has taken the place. */
+/** The stream with the reservation extended to `until`; undefined if the attempt has lost its reservation. */
 export function extendReservation(
   stream: Stream | undefined,
   ordering: Ordering,
@@ -191,11 +191,11 @@ export function extendReservation(
 interface ReleasedReservation {
   /** The changed stream; absent if it stays as it is. */
   readonly stream?: Stream;
-  /** True if the place should have been committed but had been taken by another attempt. */
+  /** True if the sequence should have been committed, but the attempt had lost its reservation. */
   readonly superseded: boolean;
 }
 
-/** Commits or frees an attempt's place when the attempt ends. */
+/** Commits or frees an attempt's sequence number when the attempt ends. */
 export function releaseReservation(
   { stream, recordId }: StreamContext,
   { ordering, token }: { readonly ordering: Ordering; readonly token: FencingToken },
@@ -209,13 +209,13 @@ export function releaseReservation(
   return { ...(freed && { stream: freed }), superseded: commits };
 }
 
-/** The stream after an attempt ended without a commit. Its place is freed if it still holds it. */
+/** The stream without this attempt's reservation; undefined if the attempt does not hold it. */
 function free(stream: Stream | undefined, holder: AttemptRef, at: EpochMs): Stream | undefined {
   if (stream === undefined || !isHeldBy(stream, holder)) return undefined;
   return { ...stream, reservation: undefined, updatedAt: streamNow(stream, at) };
 }
 
-/** The stream after an attempt ended with a commit; undefined if its place was taken. */
+/** The stream with this attempt's sequence committed; undefined if the attempt has lost its reservation. */
 function commit(stream: Stream | undefined, ordering: Ordering, holder: AttemptRef, at: EpochMs): Stream | undefined {
   const now = streamNow(stream, at);
   if (!mayCommit(stream, ordering, holder, now)) return undefined;
@@ -227,9 +227,9 @@ function streamAfter({ mode, sequence, tiebreak }: Ordering, epoch: bigint, now:
 }
 
 /**
- * Moves a stream on when a Begin names a place for an effect that has already ended, so that a stream that was reset,
- * lost or restarted can go on. The place is committed if it is next and no attempt of another record holds it. An
- * attempt that lost its place still keeps others out. Undefined means that the stream stays as it is.
+ * Advances a stream when a Begin replays a finished record, so that a stream that was reset, lost or restarted can
+ * continue. The sequence is committed if it is next and no other record has reserved it. A revoked reservation still
+ * blocks other records. Returns undefined if the stream is unchanged.
  */
 export function catchUp(
   stream: Stream | undefined,
@@ -250,7 +250,7 @@ export function catchUp(
   return { ...streamAfter(ordering, current.epoch, now), reservation };
 }
 
-/** True if this attempt still holds the place, or if the place is free and next. */
+/** True if this attempt still holds its reservation, or if its sequence is next and not reserved. */
 function mayCommit(stream: Stream | undefined, ordering: Ordering, holder: AttemptRef, now: EpochMs): boolean {
   const known = stream ?? newStream(ordering, now);
   if (isHeldBy(known, holder)) return known.reservation?.revoked === false;

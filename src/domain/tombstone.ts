@@ -13,7 +13,7 @@ export function isCompact(record: StoredRecord): boolean {
   return record.state === "succeeded" && record.compaction === "done";
 }
 
-/** True if the record is to be reduced by now. It then counts as reduced, whether or not the store has done that. */
+/** True if the record should be a compact tombstone by now. It counts as one even before the store has rewritten it. */
 export function isDueForCompaction(
   record: StoredRecord,
   now: EpochMs,
@@ -49,7 +49,7 @@ function fieldsOf({ metadata, reference, contentType, omitted }: StoredResult): 
   return OMITTABLE.filter((field) => present[field] || omitted.includes(field));
 }
 
-/** A result that only says which fields it had. A body reads as one byte that was not kept, an empty one as empty. */
+/** A result that records only which fields it had. A body is reported with a size of one byte, and as not kept. */
 export function reducedResult(hadBody: boolean, omitted: readonly Omittable[]): StoredResult {
   const { size: bodySize, sha256: bodySha256 } = unsentBody(hadBody ? 1 : 0, new Uint8Array());
   return { body: undefined, contentType: "", metadata: [], reference: "", bodySize, bodySha256, omitted };

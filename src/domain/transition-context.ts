@@ -5,8 +5,8 @@ import type { StoreFormat } from "./store-format.ts";
 import type { StreamContext } from "./stream.ts";
 
 /**
- * What a transition knows about its store: the clock, the last fencing token that was minted, and what was lost. A
- * transition never reads a clock of its own.
+ * What a transition (one atomic change of a record) knows about its store: the time, the last fencing token, and any
+ * lost writes. A transition never reads a clock itself.
  */
 export interface TransitionContext {
   readonly nowUs: EpochUs;
@@ -29,8 +29,7 @@ export function requireStream({ streamContext }: TransitionContext): StreamConte
 
 /**
  * The current time for decisions about a record. It is never before the record's last change, so that a clock that
- * steps back makes no lease or back-off longer than granted. A lapse or an expiry may be undone by such a step, as long
- * as nobody has acted on it.
+ * steps back cannot lengthen a lease or a backoff. Such a step can undo a lapse or an expiry that no call has acted on.
  */
 export function recordNow(record: { readonly updatedAt: EpochMs } | undefined, at: TransitionContext): EpochMs {
   const now = toEpochMs(at.nowUs);
@@ -38,9 +37,8 @@ export function recordNow(record: { readonly updatedAt: EpochMs } | undefined, a
 }
 
 /**
- * The next fencing token: the store's time in µs, but always above the last one. The time makes tokens rise even if the
- * counter was lost; the counter, or the record's own token if only the counter was lost, makes them rise when the clock
- * steps back.
+ * The next fencing token: the store's time in µs, but always above the last token. The time keeps tokens increasing if
+ * the counter is lost. The counter and the record's own token keep them increasing if the clock steps back.
  */
 export function mintToken(record: { readonly token: FencingToken } | undefined, at: TransitionContext): FencingToken {
   let token = BigInt(at.nowUs);

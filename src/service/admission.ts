@@ -1,16 +1,19 @@
 import { OncewardError } from "../base/errors.ts";
 
-/** `high`: calls that record what has happened already. The last eighth of the places is theirs. */
+/**
+ * `high` is for calls about an attempt or lease that has already started. An eighth of the permits is reserved for
+ * them.
+ */
 export type CallPriority = "normal" | "high";
 
 const RESERVED_SHARE = 1 / 8;
-/** How long a call that was turned away should wait, ms: a place becomes free within a few store round trips. */
+/** The retry delay of a rejected call, ms. A permit becomes free within a few store round trips. */
 const RETRY_AFTER_MS = 100;
 
-/** Counts the calls in flight, and turns away what is over the limit before anything is done for it. */
+/** Limits the calls in flight. Each takes a permit, and a call over the limit is rejected before it does any work. */
 export class Admission {
   readonly max: number;
-  /** Places kept for calls of high priority. */
+  /** The number of permits that only high-priority calls may take. */
   readonly reserved: number;
   #inFlight = 0;
 
@@ -23,7 +26,7 @@ export class Admission {
     return this.#inFlight;
   }
 
-  /** Takes a place; the caller gives it back with {@link leave}. @throws {OncewardError} OVERLOADED */
+  /** Takes a permit, which the caller returns with {@link leave}. @throws {OncewardError} OVERLOADED */
   enter(priority: CallPriority): void {
     if (this.#inFlight >= (priority === "high" ? this.max : this.max - this.reserved)) {
       throw new OncewardError("OVERLOADED", `more than ${this.max} calls in flight`, { retryAfterMs: RETRY_AFTER_MS });

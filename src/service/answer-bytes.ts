@@ -1,4 +1,4 @@
-/** The results that messages carry, and the checkpoints: all else of a message is small. */
+/** Measures the results and checkpoints in messages, for the response budget. All other fields are small. */
 import type { AnswerRoom } from "./answer-memory.ts";
 
 interface Carrier {
@@ -6,7 +6,7 @@ interface Carrier {
   readonly checkpoint?: { readonly data?: unknown } | null;
 }
 
-/** The members of any answer that may carry results or checkpoints. */
+/** The fields of any response that may contain results or checkpoints. */
 interface Answer {
   readonly record?: Carrier | null;
   readonly attempt?: Carrier | null;
@@ -14,7 +14,7 @@ interface Answer {
   readonly items?: readonly { readonly response?: Answer | null }[];
 }
 
-/** The members of any request that say how large its answer may be. */
+/** The fields of any request that determine how large its response may be. */
 interface Request {
   readonly address?: object | null;
   readonly waitMs?: unknown;
@@ -23,19 +23,19 @@ interface Request {
   readonly items?: readonly Request[];
 }
 
-/** How many results the answer to a request may bring. Who waits for another attempt may long bring none. */
+/** How many results to reserve memory for. A waiting call reserves nothing, because it may wait for a long time. */
 export function resultsFor({ address, waitMs = "0", items }: Request): number {
   if (items !== undefined) return items.length;
   return address !== undefined && waitMs === "0" ? 1 : 0;
 }
 
-/** Has the room learn how long the results of a Complete are, or of many; where there is none, it has 0 bytes. */
+/** Reports the result sizes of a Complete or CompleteBatch to the budget. A missing result counts as 0 bytes. */
 export function learnFrom({ kind, result, items }: Request, room: AnswerRoom): void {
   if (kind !== undefined) room.learn(lengthOf(result?.body));
   if (items !== undefined) for (const item of items) learnFrom(item, room);
 }
 
-/** Bytes of the results and checkpoints in an answer; the room learns how long they are. */
+/** Returns the bytes of the results and checkpoints in a response, and reports their sizes to the budget. */
 export function bytesIn({ record, attempt, records, items }: Answer, room: AnswerRoom): number {
   let bytes = carriedBy(record, room) + carriedBy(attempt, room);
   if (records !== undefined) for (const one of records) bytes += carriedBy(one, room);

@@ -2,33 +2,35 @@ import { OncewardError } from "../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { runAfter } from "../base/wait.ts";
 
-/** Most that results take on their way to callers, bytes: a container of 256 MiB has them and a busy sidecar. */
+/**
+ * The memory for results in responses that are not yet read, bytes. It fits a busy sidecar in a container of 256 MiB.
+ */
 const BYTES_MAX = 32 * 1024 * 1024;
-/** What one stream may take of what is left. */
+/** The share of the free memory that one gRPC stream may use. */
 const STREAM_SHARE = 1 / 4;
-/** How long calls wait for room while nobody takes an answer, ms. */
+/** Waiting calls are rejected if no caller has read a response for this long, ms. */
 const PATIENCE_MS = 1000;
-/** How long a call that was turned away should wait, ms. */
+/** The retry delay of a rejected call, ms. */
 const RETRY_AFTER_MS = 100;
-/** Results after which a longer one before them is half forgotten. */
+/** The size estimate shrinks by one part in this many with each smaller result. */
 const REMEMBERED = 256;
 
-/** Where calls have to find room for what their answers bring. */
+/** The memory that calls reserve for their responses: either all of it, or one gRPC stream's part. */
 export interface AnswerRoom {
-  /** What an answer with so many results will take if they are like the longest of late, bytes. */
+  /** Estimates the bytes of a response with this many results, from the largest recent result. */
   expect(results: number): number;
-  /** A result of so many bytes has passed, in or out. */
+  /** Updates the estimate with the size of a result that was stored or returned, bytes. */
   learn(bytes: number): void;
   /**
-   * Lets a call begin that is expected to take so much; undefined = at once. Unless this throws, {@link leave} has to
-   * follow, whatever becomes of the promise.
-   * @throws {OncewardError} OVERLOADED, as does the promise, when nobody takes answers.
+   * Reserves memory for a call. Returns undefined if the call may start immediately, or else a promise to wait for.
+   * Unless this method throws, call {@link leave} afterwards, even if the promise rejects.
+   * @throws {OncewardError} OVERLOADED if callers do not read their responses. The promise can reject with it too.
    */
   enter(bytes: number): Promise<void> | undefined;
   leave(bytes: number): void;
-  /** An answer has been made, with so much in it. */
+  /** Counts a finished response until its caller has read it. */
   hold(bytes: number): void;
-  /** So much has been taken, or will never be. */
+  /** Releases the bytes of a response that was read or discarded. */
   free(bytes: number): void;
 }
 
@@ -39,27 +41,27 @@ interface InLine {
 }
 
 /**
- * The memory of results that are on their way to callers. How long a result is shows only when the store has answered.
- * So as many calls run at once as have room if their results are like those before, and others wait for their turn.
- * Answers that nobody takes keep their room: when nothing is left, calls are turned away.
+ * Limits the memory of results in responses. A result's size is known only once the store has returned it, so a call
+ * reserves an estimate, and waits if that does not fit. A response keeps its memory until its caller has read it. If
+ * unread responses fill the memory, calls are rejected.
  */
 export class AnswerMemory implements AnswerRoom {
-  /** Bytes of the answers that are made and that their callers have not taken yet. */
+  /** Bytes of the finished responses that their callers have not read yet. */
   #untaken = 0;
-  /** Bytes that the answers of running calls will probably take. */
+  /** Bytes that running calls have reserved. */
   #expected = 0;
-  /** The longest result of late, bytes. */
+  /** The largest recent result, bytes. */
   #longest: number;
   readonly #line: InLine[] = [];
   #callOff: (() => void) | undefined;
   #stuck = false;
 
-  /** @param resultMax Longest result there may be, bytes; until others have passed, all are expected to be as long. */
+  /** @param resultMax The largest allowed result, bytes. It is the estimate until real results have been seen. */
   constructor(resultMax: number) {
     this.#longest = resultMax;
   }
 
-  /** Most that one stream may take now, bytes. However many are not read from, something is left for the next. */
+  /** The most that one gRPC stream may use now, bytes. Streams that are not read always leave some for the next one. */
   get streamMax(): number {
     return (BYTES_MAX - this.#untaken) * STREAM_SHARE;
   }
@@ -112,7 +114,7 @@ export class AnswerMemory implements AnswerRoom {
       this.#expected += next.bytes;
       next.start();
     }
-    // Calls that run end within the store's time limit. Nobody has to take an answer.
+    // Running calls end within the store's timeout, but a caller may never read its response.
     if (this.#line.length > 0 && this.#expected === 0) this.#callOff ??= runAfter(PATIENCE_MS, () => this.#giveUp());
   }
 
@@ -120,13 +122,13 @@ export class AnswerMemory implements AnswerRoom {
     this.#callOff = undefined;
     this.#stuck = true;
     for (const { bytes, refuse } of this.#line.splice(0)) {
-      this.#expected += bytes; // until it leaves
+      this.#expected += bytes; // `leave` subtracts it again
       refuse(overloaded());
     }
   }
 }
 
-/** The room of one stream, within that of all. */
+/** One gRPC stream's part of the response memory. */
 export class StreamRoom implements AnswerRoom {
   readonly #all: AnswerMemory;
   #expected = 0;
@@ -172,7 +174,7 @@ export class StreamRoom implements AnswerRoom {
     this.#all.free(held);
   }
 
-  /** Nobody will take anything any more. */
+  /** Releases the responses that the caller will never read. */
   close(): void {
     this.free(this.#untaken);
   }

@@ -1,4 +1,7 @@
-/** An attempt at a request that reaches the service once: begun, kept alive and ended by calls within the process. */
+/**
+ * Attempts that the sidecar runs itself, for the guard, webhooks and the inbox. It begins, renews and ends them by
+ * calling its own RPCs in process.
+ */
 import type { BeginRequest__Output } from "../api/gen/onceward/v1/BeginRequest.ts";
 import type { BeginResponse } from "../api/gen/onceward/v1/BeginResponse.ts";
 import type { CompleteRequest__Output } from "../api/gen/onceward/v1/CompleteRequest.ts";
@@ -17,18 +20,20 @@ import { RPCS } from "./rpcs.ts";
 import { type ErrorStatus, overloadStatus } from "./status.ts";
 import { releasingUnusedAttempt } from "./unused-attempt.ts";
 
-/** How long a Begin is repeated while the store does not answer, ms: as long as clients do. */
+/** How long a Begin is retried while the store is unavailable, ms. The clients use the same timeout. */
 const BEGIN_MS_MAX = 5000;
-/** How long an attempt that may have begun for nobody is looked for, ms: a store is mostly back by then. */
+/** How long to try to release an attempt whose Begin got no response, ms. Most store outages are shorter. */
 const GIVE_UP_MS_MAX = 60_000;
 /**
- * Most attempts of the dispatcher that are looked for at a time. In an outage the Begin of every queued event fails,
- * but only the first few can have reached the store. An attempt that is not found lapses, and is taken over.
+ * Maximum number of such releases in progress for the inbox's dispatcher. In an outage the Begin of every queued event
+ * fails, but only the first few can have reached the store. An attempt that is not released lapses, and is taken over.
  */
 const QUEUED_GIVE_UPS_MAX = 32;
-/** How long a Complete is repeated, ms: the request has been carried out, and nobody else may do it again. */
+/**
+ * How long a Complete is retried, ms. It is long because the effect has run, and losing its result would hold the key.
+ */
 const COMPLETE_MS_MAX = 30_000;
-/** Share of the lease after which it is renewed, and after a renewal without an answer. */
+/** The share of the lease after which it is renewed, normally and after a failed renewal. */
 const RENEW_SHARE = 1 / 3;
 const RENEW_SHARE_AFTER_FAILURE = 1 / 20;
 
@@ -40,24 +45,24 @@ export interface AttemptRequest {
   readonly address: RecordAddress__Output;
   /** Where earlier builds stored this record, if that differs from `address`. It costs one more read. */
   readonly oldAddress?: RecordAddress__Output | undefined;
-  /** What the request asks for; another one under the same key is a mismatch. */
+  /** Identifies the payload. A different fingerprint under the same key is a mismatch. */
   readonly fingerprint: BeginRequest__Output["fingerprint"];
-  /** Whether a request whose fate is unknown is held for an operator, or may reach the service again. */
+  /** Whether an unknown outcome is held for an operator, or the request may reach the upstream again. */
   readonly lapsePolicy: "HOLD" | "TAKE_OVER";
-  /** How long to wait for the attempt of another request, ms. */
+  /** How long to wait if another attempt of the key is running, ms. */
   readonly waitMs: number;
-  /** Lease, ms; 0 = the namespace's. */
+  /** The length of the lease, ms; 0 for the namespace's default. */
   readonly leaseMs: number;
-  /** Place in a stream; null = none. */
+  /** The sequence number and ordering rules; null if the request is not ordered. */
   readonly ordering?: BeginRequest__Output["ordering"];
   /**
    * Set by the inbox's dispatcher. Its Begins never run unguarded, and do not count as duplicates. They are not retried
-   * here, because they would hold a slot of the target meanwhile.
+   * here, because they would use up the target's concurrency meanwhile.
    */
   readonly queued?: { readonly maxAttempts: number };
 }
 
-/** `attempt` is there if, and only if, the outcome is STARTED. */
+/** `attempt` is defined exactly if the outcome is STARTED. */
 export type BeginResult =
   | { readonly response: BeginResponse; readonly attempt: GuardedAttempt | undefined }
   | { readonly error: ErrorStatus };
@@ -72,7 +77,7 @@ function call<Request extends object, Response>(
   return runCall(deps, { path, rpc, message: request, request, room: deps.answers, caller });
 }
 
-/** Asks whether a request may reach the service. The caller's signal ends only the wait for another attempt. */
+/** Begins an attempt for a request. The caller's signal cancels only the wait for another attempt. */
 export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, caller: Caller): Promise<BeginResult> {
   const { address, oldAddress, fingerprint, lapsePolicy, ordering = null, queued } = wanted;
   const request: BeginRequest__Output = {
@@ -90,7 +95,7 @@ export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, ca
   const begin = { request, caller, oldAddress, isQueued: queued !== undefined, progress: { mayBeStored: false } };
   // Nothing has started, so there is nothing to retry or release.
   if (deps.begins.rejects()) return { error: overloadStatus(deps) };
-  // Most requests are the first of their key: to look first costs less than to prepare a wait.
+  // Most requests are the first with their key, so a Begin without a wait is tried first. It is cheaper.
   let result = await askBegin(deps, begin, begin.isQueued ? 0 : BEGIN_MS_MAX);
   const waitMs = Math.min(wanted.waitMs, deps.settings.wait_max);
   if ("response" in result && result.response.outcome === "IN_PROGRESS" && waitMs > 0 && !caller.signal().aborted) {
@@ -122,7 +127,7 @@ interface BeginCall extends Pick<AttemptRequest, "oldAddress"> {
   readonly progress: { mayBeStored: boolean };
 }
 
-/** Repeats a Begin until it is answered, since one without an answer may have begun. */
+/** Retries a Begin until it gets a response, because a try that failed may have started the attempt. */
 async function askBegin(
   deps: ServiceDeps,
   begin: BeginCall,
@@ -149,7 +154,7 @@ function detached({ stopping }: ServiceDeps, caller: Caller): Caller {
   return { ...caller, tracestate: () => tracestate, timeLeft: () => Infinity, signal: () => stopping };
 }
 
-/** Looks for an attempt that may have begun for nobody, and gives it back, so that the key is not held for nothing. */
+/** Repeats a Begin that may have been stored, and releases its attempt, so that the key does not stay held. */
 async function giveUp(deps: ServiceDeps, begin: BeginCall): Promise<void> {
   if (begin.isQueued && queuedGiveUps >= QUEUED_GIVE_UPS_MAX) return;
   queuedGiveUps += Number(begin.isQueued);
@@ -174,14 +179,14 @@ function startedAttempt(
 
 interface Started {
   readonly address: RecordAddress__Output;
-  /** Undefined = it runs unguarded, and there is no record. */
+  /** Undefined if the request runs unguarded, without a record. */
   readonly token: string | undefined;
   readonly number: number;
   readonly leaseMs: number;
   readonly caller: Caller;
 }
 
-/** Renews its lease until it is ended one way or the other. */
+/** A started attempt. It renews its lease until `succeed`, `letRetry`, `hold` or `release` ends it. */
 export class GuardedAttempt {
   readonly #deps: ServiceDeps;
   readonly #started: Started;
@@ -195,7 +200,9 @@ export class GuardedAttempt {
     if (started.token !== undefined) this.#renewAfter(started.leaseMs * RENEW_SHARE);
   }
 
-  /** Fencing token; undefined = the store gave no answer, and the namespace lets requests pass then. */
+  /**
+   * The fencing token; undefined if the request runs unguarded, because the store was unavailable under `fail_open`.
+   */
   get token(): string | undefined {
     return this.#started.token;
   }
@@ -214,8 +221,9 @@ export class GuardedAttempt {
   }
 
   /**
-   * The request has been carried out, or refused for good. Resolves with false if that could not be stored.
-   * `bodySize`: of a body that is not kept. `rememberMs`: how long no other request runs; 0 = as the namespace says.
+   * Stores the upstream's final response, which may be an error. Resolves with false if it could not be stored.
+   * `bodySize` is the size of a body that is not stored. `rememberMs` is how long the key blocks another execution; 0
+   * for the namespace's default.
    */
   succeed(
     { body, contentType, metadata }: Pick<Result__Output, "body" | "contentType" | "metadata">,
@@ -233,7 +241,9 @@ export class GuardedAttempt {
     return this.#complete({ kind: "SUCCEEDED", result: whole, tombstoneRetentionMs: String(rememberMs) });
   }
 
-  /** Nothing has happened, or it does not matter: after `afterMs`, the next request reaches the service. */
+  /**
+   * Ends the attempt so that a retry after `afterMs` runs again. Use it only if nothing happened or repeating is safe.
+   */
   letRetry(why: string, afterMs = 1): Promise<boolean> {
     return this.#complete({ kind: "RETRYABLE", error: why, retryAfterMs: String(afterMs) });
   }
@@ -246,7 +256,7 @@ export class GuardedAttempt {
     return "response" in result && result.response.outcome === "SAVED";
   }
 
-  /** Nobody knows what has happened: the lease lapses, and `why` is what an operator finds. */
+  /** Ends the lease with an unknown outcome. `why` is saved as a checkpoint name, which operators see as the cause. */
   async hold(why: string): Promise<void> {
     this.#end();
     const { token, address, caller } = this.#started;
@@ -257,7 +267,7 @@ export class GuardedAttempt {
     await call(this.#deps, ["Renew", RPC.Renew], { request: { ...request, endLease: true }, caller });
   }
 
-  /** The request has not been sent: as if it had never begun. */
+  /** Frees the key of a request that was never sent to the upstream. */
   async release(): Promise<void> {
     this.#end();
     const { token, address, caller } = this.#started;
@@ -282,7 +292,7 @@ export class GuardedAttempt {
       retentionMs: "0",
       tombstoneRetentionMs,
     };
-    // What has happened is recorded even while the process stops.
+    // No `stopping` signal is passed, so that the result is stored even during a shutdown.
     const again = () => call(this.#deps, ["Complete", RPC.Complete], { request, caller });
     const result = await untilAnswered(again, { kind: "result", forMs: COMPLETE_MS_MAX });
     this.#end();

@@ -6,23 +6,23 @@ import type { ServiceDeps } from "./context.ts";
 
 type Deps = Pick<ServiceDeps, "tracing" | "rpcs">;
 
-/** Statuses that are a fault of the server, by OpenTelemetry's conventions; the others are for the caller to mend. */
+/** The statuses that OpenTelemetry's conventions count as server errors. The others are the caller's errors. */
 const FAULTS: ReadonlySet<string> = new Set([
   ...["UNKNOWN", "DEADLINE_EXCEEDED", "UNIMPLEMENTED"],
   ...["INTERNAL", "UNAVAILABLE", "DATA_LOSS"],
 ]);
 
-/** A call that runs: timed, and with a span where it is sampled. */
+/** A running call. It is always timed, and has a span if it is sampled. */
 export interface CallSpan {
-  /** The caller that the handler gets. Its trace context is the span's, so that a record leads to the span. */
+  /** The caller to pass to the handler. It has the span's trace context, so that a stored record links to the span. */
   readonly caller: Caller;
-  /** Undefined = not traced. */
+  /** Undefined if the call is not traced. */
   readonly span: Span | undefined;
-  /** @param reason why the call failed; undefined = it was answered */
+  /** @param reason why the call failed; undefined if it succeeded */
   ended(reason?: ErrorCode): void;
 }
 
-/** Where nothing is traced this costs two readings of the clock and one count. */
+/** Without tracing, this costs two clock readings and one histogram update. */
 export function startCallSpan(deps: Deps, path: string, caller: Caller): CallSpan {
   const began = monotonicMs();
   const span = deps.tracing.active ? startSpan(deps, path, caller) : undefined;
@@ -36,7 +36,7 @@ export function startCallSpan(deps: Deps, path: string, caller: Caller): CallSpa
   };
 }
 
-/** Ends a span with its status. It counts as failed where that is a fault of the server, not a caller's mistake. */
+/** Ends a span with its status. The span is marked as failed only for a server error. */
 export function endSpan(span: Span, reason?: ErrorCode): void {
   const status = reason === undefined ? "OK" : ERRORS[reason].status;
   const error = reason === undefined ? {} : { "error.type": reason };
@@ -44,7 +44,7 @@ export function endSpan(span: Span, reason?: ErrorCode): void {
   span.end(FAULTS.has(status) ? reason : undefined);
 }
 
-/** Starts a span without a time in the metrics, such as a stream's, which lives as long as its caller likes. */
+/** Starts a span without recording a duration metric, as for a gRPC stream, whose duration depends on its caller. */
 export function startSpan({ tracing }: Pick<Deps, "tracing">, path: string, caller: Caller): Span | undefined {
   const { parent, traceparent } = caller;
   if (parent === "unsampled" || (parent === undefined && !tracing.samples(traceparent))) return undefined;

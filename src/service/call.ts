@@ -1,4 +1,4 @@
-/** The way of every call through the process, whatever protocol it came by. */
+/** The path that every call takes through the sidecar, whichever protocol it came by. */
 import { invalidUtf8Fields } from "../api/invalid-utf8.ts";
 import { invalidArgument, OncewardError } from "../base/errors.ts";
 import type { Role } from "../config/access/grant.ts";
@@ -12,7 +12,7 @@ import type { Caller } from "./caller.ts";
 import type { ServiceDeps } from "./context.ts";
 import { type ErrorStatus, toErrorStatus } from "./status.ts";
 
-/** What one RPC does with one request: alone, on a session, or asked for by another protocol. */
+/** Handles one request of an RPC. It may come as a unary call, on a Session, as JSON or from the sidecar itself. */
 type RpcHandler<Request, Response> = (deps: ServiceDeps, request: Request, caller: Caller) => Promise<Response>;
 
 export interface Rpc<Request, Response> {
@@ -27,28 +27,28 @@ export interface Rpc<Request, Response> {
   begins?(request: Request): number;
 }
 
-/** A call as a protocol hands it in. */
+/** A call as a protocol passes it to {@link runCall}. */
 export interface IncomingCall<Request, Response> {
   /** Names the call in metrics and traces: `/onceward.v1.IdempotencyService/Begin`. */
   readonly path: string;
-  /** Undefined = the message asks for no call of this version, and is refused before anything else. */
+  /** Undefined if the message names no call that this version knows. It is then rejected before any other check. */
   readonly rpc: Rpc<Request, Response> | undefined;
-  /** The message that came. Its text is checked as a whole. */
+  /** The received message. All its strings are checked for valid UTF-8. */
   readonly message: object;
-  /** What is asked for: the message itself, or a part of it. */
+  /** The RPC's request: the message itself, or on a Session one field of it. */
   readonly request: Request;
-  /** Where there has to be room for the answer. */
+  /** Where the call reserves memory for its response. */
   readonly room: AnswerRoom;
   readonly caller: Caller;
-  /** Name of the call within a session; undefined = it is not part of one. */
+  /** The name of the call within a Session; undefined outside of one. */
   readonly part?: string;
 }
 
 export type CallResult<Response> = { readonly response: Response } | { readonly error: ErrorStatus };
 
 /**
- * Runs one call: authorizes it, checks its text, takes a place among the calls in flight, times and traces it. Never
- * rejects: whatever is thrown becomes the status that the caller gets.
+ * Runs one call: authorizes it, checks its strings, applies the overload limits, and times and traces it. It never
+ * rejects: any thrown error is returned as a status.
  */
 export async function runCall<Request extends object, Response>(
   deps: ServiceDeps,
@@ -122,14 +122,14 @@ function audited<Request extends object, Response>(
 
 export const STOPPING = new OncewardError("SHUTTING_DOWN", "the sidecar is stopping: this call was not accepted");
 
-/** Rejects when the caller has gone before its turn came: an attempt that began then would be nobody's. */
+/** Rejects if the caller disconnected during the wait, because nobody would complete an attempt that started then. */
 async function inTime(turn: Promise<void>, caller: Caller, stopping: AbortSignal): Promise<void> {
   await turn;
   if (!caller.signal().aborted) return;
   throw stopping.aborted ? STOPPING : new OncewardError("OVERLOADED", "the call was cancelled while waiting");
 }
 
-/** @throws {OncewardError} INVALID_ARGUMENT naming every text field that is no valid UTF-8. */
+/** @throws {OncewardError} INVALID_ARGUMENT naming every string field that is not valid UTF-8. */
 export function checkUtf8(message: object): void {
   const fields = invalidUtf8Fields(message);
   if (fields.length > 0) throw invalidArgument(fields.map((field) => ({ field, problem: "is not valid UTF-8" })));

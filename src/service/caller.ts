@@ -1,17 +1,17 @@
 import type { Span } from "../telemetry/tracing.ts";
 import type { Identity } from "./access/identity.ts";
 
-/** The caller of one RPC, as far as the protocol it came by knows it. */
+/** What the protocol knows about the caller of one RPC. */
 export interface Caller {
   readonly identity: Identity;
-  /** Milliseconds left until the caller's deadline; Infinity = it gave none. */
+  /** Milliseconds until the caller's deadline; Infinity if it set none. */
   readonly timeLeft: () => number;
-  /** Aborted when the caller is gone, or the process stops. Made on first use: few calls wait. */
+  /** Aborted when the caller disconnects or the sidecar stops. It is created on first use, because few calls wait. */
   readonly signal: () => AbortSignal;
   /** W3C trace context of the call, or empty. */
   readonly traceparent: string;
-  /** The `tracestate` that came beside it, or empty. Read only where the call is traced. */
+  /** The call's W3C `tracestate`, or empty. It is read only if the call is traced. */
   readonly tracestate: () => string;
-  /** For a call that the sidecar makes itself: the span of the work that it is part of, which decided the sampling. */
+  /** For a call that the sidecar makes itself: the span of the enclosing request, or `unsampled` if that has none. */
   readonly parent?: Span | "unsampled";
 }

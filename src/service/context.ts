@@ -25,7 +25,7 @@ import type { BeginQueue } from "./overload/begin-queue.ts";
 import type { Intake } from "./overload/intake.ts";
 import type { Waiters } from "./waiters.ts";
 
-/** What the RPCs need: the stores, the limits of the process, and what is known about the process itself. */
+/** What the RPC handlers need: the stores, settings, limits and telemetry of the process. */
 export interface ServiceDeps extends Telemetry {
   readonly store: IdempotencyStore;
   readonly leases: LeaseStore;
@@ -49,7 +49,7 @@ export interface ServiceDeps extends Telemetry {
   readonly merges: CopySession<MergeRequest__Output, MergeResponse>;
   readonly clock: Clock;
   readonly version: string;
-  /** Aborted when the process stops: calls that wait are answered then. */
+  /** Aborted when the sidecar stops. Waiting calls then return. */
   readonly stopping: AbortSignal;
 }
 
@@ -57,10 +57,10 @@ export function policies(deps: Pick<ServiceDeps, "settings">, address: RecordAdd
   return policiesOf(deps.settings, address.namespace);
 }
 
-/** What was made last: mostly the next call is of the same policy, and each would make and keep its own. */
+/** The last result of `retentionOf`. Consecutive calls usually have the same policy, and can share one object. */
 let made: { readonly of: Policies; readonly retention: Retention } | undefined;
 
-/** `tombstoneMs`: as one call says it; left out or 0 = the namespace's. */
+/** `tombstoneMs` overrides the namespace's tombstone retention for one call, unless it is 0. */
 export function retentionOf(policy: Policies, tombstoneMs?: DurationMs): Retention {
   if (tombstoneMs) return { ...retentionOf(policy), tombstone: tombstoneMs };
   if (made?.of === policy) return made.retention;

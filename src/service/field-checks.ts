@@ -33,7 +33,7 @@ const METADATA: Bounds = { min: 0, max: METADATA_BYTES_MAX };
 
 const NOWHERE: RecordAddress = { namespace: DEFAULT_NAMESPACE, operation: "", stream: "", key: "" };
 
-/** Reads the fields of one request, and collects everything that is wrong with them before anybody acts on them. */
+/** Reads the fields of one request and collects their errors, so that one response can name all of them. */
 export class FieldChecks {
   #violations: Violation[] | undefined;
 
@@ -65,9 +65,9 @@ export class FieldChecks {
     return namespace;
   }
 
-  /** Bounds in bytes of UTF-8. */
+  /** The bounds are in bytes of UTF-8. */
   text(field: string, value: string, bounds: Bounds): string {
-    // Counted only where it matters: a character takes three bytes at most.
+    // Counting bytes is skipped if the string fits even at three bytes per character.
     const certain = value.length >= bounds.min && value.length * CHARACTER_BYTES_MAX <= bounds.max;
     if (!certain) this.#length(field, Buffer.byteLength(value), bounds);
     return value;
@@ -78,15 +78,15 @@ export class FieldChecks {
     return value;
   }
 
-  /** How many entries a page of a list may have; 0 = the default. */
+  /** The number of entries per page of a list; 0 selects the default. */
   pageSize(value: number): number {
     if (value > PAGE_SIZE_MAX) this.reject("page_size", `must be 0 to ${PAGE_SIZE_MAX}`);
     return value === 0 ? PAGE_SIZE_DEFAULT : value;
   }
 
-  /** Milliseconds, as a decimal string; 0 = not given, and always within bounds. */
+  /** Milliseconds as a decimal string. 0 means not set, and is always accepted. */
   duration(field: string, value: string, { min, max }: Bounds): DurationMs {
-    // What is over 2^53 loses its last digits, and is out of any bounds.
+    // A value over 2^53 is rounded, which is harmless because it exceeds every bound.
     const ms = Number(value);
     if (ms === 0 || (ms >= min && ms <= max)) return durationMs(ms);
     this.reject(field, max === 0 ? "must be 0 here" : `must be ${min} to ${max} milliseconds, or 0 for the default`);
@@ -101,32 +101,32 @@ export class FieldChecks {
     return undefined;
   }
 
-  /** A token as a decimal string; 0 is only for those who run unguarded. */
+  /** A fencing token as a decimal string. 0 is allowed only for a caller that runs unguarded. */
   token(field: string, value: string, zeroAllowed: boolean): FencingToken {
     const token = BigInt(value);
     if (token === 0n && !zeroAllowed) this.reject(field, "is required: the token that Begin or Acquire returned");
     return fencingToken(token);
   }
 
-  /** A place in a stream as a decimal string; there is always one above it. */
+  /** A sequence number as a decimal string. The highest value is rejected, so that every sequence has a successor. */
   sequence(field: string, value: string): bigint {
     const sequence = BigInt(value);
     if (sequence === UINT64_MAX) this.reject(field, "must be below 2^64-1");
     return sequence;
   }
 
-  /** A value of an enum; its zero value stands for `fallback`, and where there is none it is refused. */
+  /** Maps an enum value through `table`. The unspecified value selects `fallback`, or is rejected if there is none. */
   choice<T>(field: string, value: string | number, table: Readonly<Record<string, T>>, fallback?: T): T {
     const chosen = typeof value === "string" && Object.hasOwn(table, value) ? table[value] : undefined;
     if (chosen !== undefined) return chosen;
     const unspecified = typeof value === "string" && value.endsWith("UNSPECIFIED");
     if (fallback !== undefined && unspecified) return fallback;
     this.reject(field, `must be one of ${Object.keys(table).join(", ")}`);
-    // The refusal ends the request; any member keeps the type whole until then.
+    // `check` will throw, so this placeholder is never used.
     return Object.values(table)[0] as T;
   }
 
-  /** Reads the result that an operator gives. What is too long is refused, but for a body, which is stored without. */
+  /** Reads a result from an operator. A field that is too long is rejected, except the body, which is then omitted. */
   result(value: Result__Output | null): ResultInput | undefined {
     if (value === null) return undefined;
     this.text("result.content_type", value.contentType, CONTENT_TYPE);
@@ -141,7 +141,7 @@ export class FieldChecks {
   }
 }
 
-/** Reads a result without refusing anything. An unset one and an empty one are the same: undefined. */
+/** Reads a result without validating it. Returns undefined for an unset or empty one. */
 export function resultInput(value: Result__Output | null): ResultInput | undefined {
   if (value === null) return undefined;
   const { body, contentType, metadata, reference, bodySize, bodySha256 } = value;

@@ -7,7 +7,7 @@ import type { Bounds, FieldChecks } from "./field-checks.ts";
 const ALGORITHM: Bounds = { min: 1, max: ALGORITHM_BYTES_MAX };
 const DIGEST: Bounds = { min: 1, max: DIGEST_BYTES_MAX };
 
-/** What a caller says of its payload; undefined = nothing. */
+/** Returns undefined if the caller sent no fingerprint, or an invalid one, which is reported to `fields`. */
 export function readFingerprint(fields: FieldChecks, value: Fingerprint__Output | null): FingerprintInput | undefined {
   if (value === null || value.source === undefined) {
     if (value !== null && value.algorithm !== "") fields.reject("fingerprint.algorithm", "requires a digest");

@@ -7,11 +7,11 @@ import type { ServiceDeps } from "./context.ts";
 import { leaseTtl } from "./lease/fields.ts";
 import { observe } from "./observe.ts";
 
-/** A lease is renewed when this share of its length is over: two renewals may fail before it is in danger. */
+/** A lease is renewed after this share of its length, which leaves time to retry a failed renewal. */
 const RENEW_SHARE = 1 / 3;
-/** Share of the last reported validity that is left when a loss is reported: time for the holder to stop. */
+/** A loss is reported while this share of the last reported validity is left, so that the holder has time to stop. */
 const LOSS_MARGIN_SHARE = 1 / 8;
-/** Pause after a renewal that got no answer: this share of the length, within bounds in ms. */
+/** The pause after a failed renewal: this share of the lease's length, within the bounds below. */
 const RETRY_SHARE = 1 / 20;
 const RETRY_MS_MIN = 10;
 const RETRY_MS_MAX = 500;
@@ -19,31 +19,31 @@ const RETRY_MS_MAX = 500;
 export interface LeaseKeepAliveCall {
   readonly address: LeaseAddress;
   readonly handle: LeaseHandle;
-  /** Length that each renewal asks for; 0 = the default. */
+  /** The length that each renewal requests; 0 for the default. */
   readonly ttlMs: DurationMs;
-  /** The lease is renewed only while the holder is heard of at least so often; 0 = always. */
+  /** The lease is renewed only while the holder sends a message at least this often; 0 for no such condition. */
   readonly everyMs: DurationMs;
-  /** How long the holder believes that the lease is valid; 0 = not known. */
+  /** The remaining validity according to the holder; 0 if it is unknown. */
   readonly validityMs: DurationMs;
 }
 
 export type LeaseUpdate =
   | { readonly kind: "renewed"; readonly validity: DurationMs }
-  /** The last update. `validity`: what is left of the one reported before. */
+  /** The last update. `validity` is what remains of the validity that was reported before. */
   | { readonly kind: "lost"; readonly validity: DurationMs; readonly reason: string };
 
 type Deps = Pick<ServiceDeps, "leases" | "settings" | "counters" | "tracing" | "holds" | "logger" | "admission">;
 
 interface Listener {
   readonly report: (update: LeaseUpdate) => void;
-  /** What no repetition mends; the last that is heard. */
+  /** Called with a permanent error. No update follows it. */
   readonly fail: (error: unknown) => void;
 }
 
 /**
- * Renews a lease until it is lost or this is closed, and reports a loss before the last reported validity is over.
- * Times itself by the monotonic clock alone. A holder who does not say what it has is taken to have the third that is
- * left at the latest when a holder should ask.
+ * Renews a lease until it is lost or this object is closed, and reports a loss before the last reported validity ends.
+ * It uses only the monotonic clock. If the holder gives no validity, a third of the lease is assumed, because a holder
+ * should start the keep-alive before less is left.
  */
 export class LeaseHeartbeat {
   readonly #deps: Deps;
@@ -53,11 +53,11 @@ export class LeaseHeartbeat {
   #ttlMs: DurationMs;
   /** Ends the sleep between renewals. */
   #wake = new AbortController();
-  /** Asked for again since the renewal under way was sent. */
+  /** True if the holder requested a renewal after the current one was sent. */
   #mustRenewAgain = false;
   #silent = false;
   #trouble = "no renewal succeeded in time";
-  /** When the last reported validity is over, and when its loss is reported: on the monotonic clock, ms. */
+  /** When the last reported validity ends, and when its loss is reported, in ms on the monotonic clock. */
   #validUntil: number;
   #lossAt: number;
   #stopLossTimer = () => {};
@@ -78,7 +78,7 @@ export class LeaseHeartbeat {
     this.#run().catch((error: unknown) => this.#end(() => this.#listener.fail(error)));
   }
 
-  /** The holder is there: renews at once. A `ttlMs` of 0 leaves the length as it is. */
+  /** Renews immediately, because the holder sent a message. A `ttlMs` of 0 keeps the current length. */
   renewNow(ttlMs: DurationMs): void {
     if (this.#closed.signal.aborted) return;
     if (ttlMs !== 0) this.#ttlMs = ttlMs;
@@ -88,7 +88,7 @@ export class LeaseHeartbeat {
     this.#wake.abort();
   }
 
-  /** Stops renewals and reports. The lease runs out by itself. */
+  /** Stops renewals and reports. The lease is not released, and expires. */
   close(): void {
     this.#closed.abort();
     this.#stopLossTimer();
@@ -106,7 +106,7 @@ export class LeaseHeartbeat {
     }
   }
 
-  /** How long to rest before the next, ms. */
+  /** Renews once, and returns the pause before the next renewal, ms. */
   async #renew(sentAt: number): Promise<number> {
     const { leases, admission } = this.#deps;
     const { address, handle } = this.#call;
@@ -141,7 +141,7 @@ export class LeaseHeartbeat {
     this.#stopLossTimer = runAfter(ms, () => this.#checkLoss());
   }
 
-  /** A timer may come a little early by the other clock. */
+  /** A timer can fire slightly before the monotonic clock reaches its time. */
   #checkLoss(): void {
     const left = this.#lossAt - monotonicMs();
     if (left > 1) this.#startLossTimer(left);
@@ -176,7 +176,7 @@ export class LeaseHeartbeat {
   }
 }
 
-/** Whether the same renewal may succeed a little later. */
+/** True if a retry of the renewal may succeed. */
 function mayPass(error: unknown): error is OncewardError {
   if (!(error instanceof OncewardError)) return false;
   const { status } = ERRORS[error.code];

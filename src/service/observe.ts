@@ -1,4 +1,4 @@
-/** Counts, traces and logs what callers are answered. */
+/** Counts, traces and logs the outcomes of calls. */
 import { locationOf, type RecordAddress } from "../domain/address.ts";
 import type { BeginOutcome } from "../domain/begin.ts";
 import type { CompleteOutcome } from "../domain/complete.ts";
@@ -9,7 +9,7 @@ import type { ServiceDeps } from "./context.ts";
 type Deps = Pick<ServiceDeps, "counters" | "tracing" | "retries" | "logger" | "settings">;
 type Named = Pick<RecordAddress, "namespace"> & Partial<RecordAddress>;
 
-/** Counts and traces a call whose outcome says all about it. */
+/** Counts and traces a call that has no details beyond its outcome. */
 export function observe<Call extends CallName>(
   { counters, tracing }: Pick<Deps, "counters" | "tracing">,
   address: Named,
@@ -55,13 +55,13 @@ function noteTakeover({ counters, logger }: Deps, address: RecordAddress, attemp
   logger.info({ namespace, operation, record, attempt }, "an attempt took over from one whose lease had lapsed");
 }
 
-/** The record by its id, which is a hash: the key itself is never logged. */
+/** Logs the record's id, which is a hash, because keys are never logged. */
 function logDuplicate({ logger }: Deps, address: RecordAddress, outcome: string): void {
   const { namespace, operation } = address;
   logger.debug({ namespace, operation, record: locationOf(address).id, outcome }, "a duplicate");
 }
 
-/** The store gave no answer, and the effect runs all the same. */
+/** Reports an effect that runs without a record, because the store is unavailable. */
 export function observeUnguarded({ counters, tracing, logger }: Deps, address: RecordAddress, error: unknown): void {
   counters.count(address.namespace, "Begin", "started");
   counters.countNotable(address.namespace, "unguarded_start");
@@ -88,7 +88,9 @@ export function observeComplete({ counters, tracing, logger }: Deps, address: Re
   if (tracing.active) traceComplete(tracing, address, outcome);
 }
 
-/** An attempt's own completion is no news to the run it belongs to; a zombie's is. */
+/**
+ * Links to the first attempt's trace only if the result was not stored normally, as for an attempt that was taken over.
+ */
 function traceComplete(tracing: Deps["tracing"], address: RecordAddress, outcome: CompleteOutcome): void {
   if (tracing.current() === undefined) return;
   if (outcome.kind === "not_found") {

@@ -1,5 +1,5 @@
 /**
- * Keeps a retry that spans an upgrade a duplicate when its record has a new address. The old address is only read.
+ * Recognizes a retry as a duplicate even if an upgrade has changed its record's address. The old address is only read.
  * Other services or tenants may still write there, so only records without the owner mark count.
  */
 import { hostname } from "node:os";
@@ -23,7 +23,7 @@ export function isMarked(owner: string): boolean {
   return owner === "" || owner.endsWith(OWNER_MARK);
 }
 
-/** Wraps the store's `begin` so that it honours what an earlier build stored at `oldAddress`. */
+/** Wraps the store's `begin` so that it also checks what an earlier build stored at `oldAddress`. */
 export function withOldAddress(store: IdempotencyStore, oldAddress: RecordAddress): Pick<IdempotencyStore, "begin"> {
   return {
     async begin(at, command, options) {

@@ -13,7 +13,7 @@ const UNKNOWN_STREAM = { REQUIRE_INITIAL: "require_initial", ADOPT: "adopt" } as
 const TERMINAL_FAILURE = { BLOCK: "block", SKIP: "skip" } as const;
 const INITIAL = 1n;
 
-/** Undefined where the message is not set. `stream`: of the address it stands beside. */
+/** Returns undefined if the request has no ordering. `stream` is the stream in the request's address. */
 export function readOrdering(
   fields: FieldChecks,
   value: Ordering__Output | null,

@@ -1,4 +1,4 @@
-/** Records, attempts and results as the messages that callers get. */
+/** Converts records, attempts and results to protobuf messages. */
 
 import type { Timestamp } from "../api/gen/google/protobuf/Timestamp.ts";
 import type { Attempt } from "../api/gen/onceward/v1/Attempt.ts";
@@ -23,16 +23,18 @@ import {
 } from "../domain/record.ts";
 import { reportedDigest, type StoredResult } from "../domain/result.ts";
 
-/** How much of a record an answer shows; the rest is left unset. */
+/** The parts of a record that a response includes. The others are left unset. */
 export interface RecordView {
-  /** The stored result, or without its body when that is gone. */
+  /** The stored result, without its body if that has expired. */
   readonly result?: boolean;
-  /** Where the result is not shown, but more of it is missing than its body: what. */
+  /** Without `result`: the names of the result's fields that were too long to store. */
   readonly omitted?: boolean;
   readonly checkpoint?: boolean;
   /** Earlier attempts, and the start and trace of the latest one. */
   readonly history?: boolean;
-  /** For whoever may settle the record: who lost the race for an attempt must not learn its token. */
+  /**
+   * The fencing token, for a caller that may resolve the record. A duplicate of a running attempt must not learn it.
+   */
   readonly token?: boolean;
   /** For the role `observer`: the result and the checkpoint are described, but their content is left out. */
   readonly redacted?: boolean;
@@ -51,7 +53,7 @@ export function stateName(state: RecordState) {
   return STATE[state];
 }
 
-/** Null for a forgotten record, which callers do not get to see. */
+/** Returns null for a forgotten record, which callers never see. */
 export function recordMessage(record: StoredRecord, now: EpochMs, view: RecordView): RecordMessage | null {
   const state = recordState(record, now);
   if (state === undefined) return null;
@@ -113,9 +115,7 @@ export function attemptMessage(outcome: BeginOutcome & { kind: "started" }): Att
   };
 }
 
-/**
- * Turns a token into a number where that is exact, which holds for all tokens of ours: digits would cost time twice.
- */
+/** A number is cheaper to encode than a decimal string. It is exact for every token that the sidecar mints. */
 function tokenNumber(token: FencingToken): number | string {
   const number = Number(token);
   return Number.isSafeInteger(number) ? number : String(token);
@@ -132,7 +132,7 @@ function checkpointShown(checkpoint: Checkpoint | undefined, { redacted }: Recor
   return redacted === true && message !== null ? { ...message, data: Buffer.alloc(0) } : message;
 }
 
-/** What is left out is listed, so that it is not mistaken for an empty result. */
+/** Lists the hidden fields in `omitted`, so that the result is not mistaken for an empty one. */
 function redactedResult({ contentType, bodySize, metadata, reference, omitted }: StoredResult): ResultMessage {
   const present = { body: bodySize > 0, reference: reference !== "", metadata: [...metadata].length > 0 };
   const hidden = Object.entries(present).flatMap(([field, isPresent]) => (isPresent ? [field] : []));

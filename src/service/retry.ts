@@ -4,7 +4,7 @@ import { sleep } from "../base/wait.ts";
 import type { CallResult } from "./call.ts";
 import type { ErrorStatus } from "./status.ts";
 
-/** Further requests get their first error. */
+/** While this many requests are being retried, a further one returns its first error. */
 const RETRYING_REQUESTS_MAX = 1024;
 /** All cleanups together retry about once per this interval, ms. */
 const CLEANUP_INTERVAL_MS = 1;
@@ -15,8 +15,8 @@ const retrying = { request: 0, cleanup: 0, result: 0 };
 
 export interface RetryOptions {
   /**
-   * A `request` has not run, so its client can retry it. A `cleanup` frees a key, and may be delayed but not dropped.
-   * The `result` of an effect is not limited.
+   * A `request` has not run, so its retries are limited and its client can retry instead. A `cleanup` frees a key, and
+   * may be delayed but not dropped. Retries that store the `result` of an effect are not limited.
    */
   readonly kind: keyof typeof retrying;
   readonly forMs: number;

@@ -1,4 +1,4 @@
-/** Every RPC of `proto/`, by service and name: its priority under load, who may call it, and what it does. */
+/** Every RPC of `proto/`, by service and name: its priority under load, the role that may call it, and its handler. */
 import type { Role } from "../config/access/grant.ts";
 import { byAddress, byNamespace, inHandler } from "./access/scope.ts";
 import { acceptLoss } from "./admin/accept-loss.ts";
@@ -46,7 +46,7 @@ import { getSequence } from "./sequence/get.ts";
 import { listStreams } from "./sequence/list-streams.ts";
 import { resetSequence, skipSequence } from "./sequence/reset.ts";
 
-/** A stream of messages. Each protocol has its own way with one; what the messages mean is in the RPC's file. */
+/** A streaming RPC. It has no handler here, because each protocol serves streams itself. */
 export interface StreamRpc {
   readonly stream: true;
   readonly role: Role;

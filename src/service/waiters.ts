@@ -6,15 +6,17 @@ import type { IdempotencyStore } from "../store/port.ts";
 import type { WaitEnd, WaitTimes } from "../telemetry/wait-times.ts";
 import type { Caller } from "./caller.ts";
 
-/** Longest a waiter sleeps without reading again, ms: a wake-up is a hint and may be lost. */
+/** The longest that a waiting call sleeps before it reads again, ms. A notification from the store can be lost. */
 export const RE_READ_MS_MAX = 1000;
-/** What a waiting call keeps of the time until its deadline, for the last read and the way back; bounds in ms. */
+/**
+ * The share of a call's remaining time that is reserved for the last read and the response, within the bounds below.
+ */
 const ANSWER_SHARE = 1 / 8;
 const ANSWER_MS_MIN = 50;
 const ANSWER_MS_MAX = 500;
 
 interface Bounds {
-  /** Waiters in this process. */
+  /** Maximum number of waiting calls in this process. */
   readonly total: number;
   readonly perRecord: number;
 }
@@ -25,7 +27,7 @@ interface Deps {
   readonly waits: WaitTimes;
 }
 
-/** Where calls wait for an attempt to end. Over its bounds nobody is taken in, and the call answers at once. */
+/** The calls that wait for an attempt to end. Beyond the limits, a call does not wait and returns immediately. */
 export class Waiters {
   readonly #store: IdempotencyStore;
   readonly #bounds: Bounds;
@@ -44,9 +46,9 @@ export class Waiters {
   }
 
   /**
-   * Reads again and again until `read` says it is settled, the wait of `forMs` is over, or the caller is gone. `read`
-   * is called at least once and passes the flag on to the store; it says how long, ms, the answer stands unless
-   * the store notifies, or undefined when it is settled.
+   * Calls `read` until its value is final, `forMs` has passed or the caller has disconnected. `read` is called at least
+   * once, and passes its flag to the store. It returns `validForMs`: how long the value stays the same unless the store
+   * notifies, or undefined if the value is final.
    */
   async until<T>(
     at: RecordAddress,
@@ -77,7 +79,7 @@ export class Waiters {
         }
         ended ??= this.#waits.started("record");
         await sleep(Math.min(standsForMs, left, RE_READ_MS_MAX), AbortSignal.any([wake.signal, gone]));
-        // Not read once more: a Begin for a caller who has gone would start an attempt that nobody runs.
+        // Do not read again: a Begin for a disconnected caller would start an attempt that nobody runs.
         if (gone.aborted) {
           end = "gone";
           return answer;
@@ -90,7 +92,7 @@ export class Waiters {
     }
   }
 
-  /** Takes a place to wait for what `id` names; false = there is none, and nobody waits. */
+  /** Takes a permit to wait for the record or lease `id`. Returns false if a limit is reached. */
   enter(id: string): boolean {
     const here = this.#perRecord.get(id) ?? 0;
     if (this.#total >= this.#bounds.total || here >= this.#bounds.perRecord) return false;
@@ -107,7 +109,7 @@ export class Waiters {
   }
 }
 
-/** How long a call may wait, ms, when its deadline is `timeLeft` ms away. The rest is kept for the answer. */
+/** How long a call may wait, ms, if its deadline is `timeLeft` ms away. The rest is reserved for the response. */
 export function waitBudgetMs(timeLeft: number): number {
   return timeLeft - Math.min(ANSWER_MS_MAX, Math.max(ANSWER_MS_MIN, timeLeft * ANSWER_SHARE));
 }

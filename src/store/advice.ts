@@ -1,4 +1,4 @@
-/** What a store that is not served tells its operator to do. Redis and PostgreSQL use the same words. */
+/** Advice for the operator of a store that is not serving. Redis and PostgreSQL share these sentences. */
 
 export const CONFIRM = "run onceward accept-loss";
 

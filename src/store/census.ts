@@ -21,7 +21,7 @@ export class CensusTotals {
   }
 }
 
-/** Counts records by reading them, for a store in which reading is cheap, or to leave some out. */
+/** Counts records by listing them. Use it where listing is cheap, or to filter records with `accepts`. */
 export async function censusByList(
   store: Pick<IdempotencyStore, "list">,
   query: CensusQuery & Pick<ListQuery, "accepts">,

@@ -2,13 +2,13 @@
 
 import { closeSync, fsyncSync, openSync } from "node:fs";
 
-/** The message of the innermost cause, which says most. It may name files, but never keys. */
+/** The message of the innermost cause, which is the most specific. It may name files, but never keys. */
 function rootCauseMessage(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
   return cause.cause instanceof Error ? rootCauseMessage(cause.cause) : cause.message;
 }
 
-/** Says why a directory cannot be used, in the words of Node or LevelDB, and what can be done about it. */
+/** Explains why a directory cannot be used and how to fix that, from an error of Node or LevelDB. */
 export function withRemedy(cause: unknown, orElse = "or set ONCEWARD_STORE to another directory"): string {
   const message = rootCauseMessage(cause);
   if (/EROFS|read-only file system/i.test(message)) {
@@ -29,9 +29,9 @@ export function hasCode(cause: unknown, code: string): boolean {
   return cause instanceof Error && "code" in cause && cause.code === code;
 }
 
-/** Syncs the names in a directory to disk before it returns. */
+/** Syncs a directory's entries to disk. */
 export function syncDirectory(path: string): void {
-  if (process.platform === "win32") return; // a directory cannot be opened there, and need not be
+  if (process.platform === "win32") return; // Windows cannot open a directory, and needs no sync
   const descriptor = openSync(path, "r");
   try {
     fsyncSync(descriptor);

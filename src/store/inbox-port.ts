@@ -12,13 +12,16 @@ import type { EventHead, NewEvent } from "../domain/inbox/event.ts";
 
 /** How long a claim hides an entry from other claims, ms. */
 export const CLAIM_MS = 10_000;
-/** Entries are claimed by score: the arrival number if untried, which is below this, or else the due time in µs. */
+/**
+ * Entries are claimed in order of a score. An untried entry has its arrival number, below this; others their due time
+ * in µs.
+ */
 export const UNTRIED_SCORE_MAX = 2 ** 48;
-/** Most index entries that one list call reads. */
+/** Maximum number of index entries that one list call reads. */
 export const LIST_SCAN_MAX = 1000;
-/** Most retries that are read to find a queue's oldest entry. Those that are due last have failed most often. */
+/** Maximum number of retries that are read to find a queue's oldest entry. Those due last have failed most often. */
 export const LAG_SCAN_MAX = 1000;
-/** Most events that one trim call deletes per source. */
+/** Maximum number of events that one trim call deletes per source. */
 export const TRIM_EVENTS_MAX = 256;
 
 /** Opens a store's inbox on demand. Until then no inbox code is loaded. The inbox is closed with its store. */
@@ -81,7 +84,7 @@ export interface InboxStore {
   /**
    * Deletes the oldest delivered events of each source that exceed its retention, or regardless of it while the store
    * is short of space. For a source that is missing from `retention`, the values of its last `add` apply. Call it every
-   * second, and again at once while `more` is true.
+   * second, and again immediately while `more` is true.
    */
   trim(namespace: string, retention: ReadonlyMap<string, Retention>): Promise<TrimOutcome>;
 }
@@ -106,7 +109,7 @@ export interface AddOptions {
   /** At least one. */
   readonly targets: readonly string[];
   readonly limits: SourceLimits;
-  /** Under `newer`, an entry hurries the first entry of its stream if that has a lower sequence number. */
+  /** With `newer`, adding an entry makes the first entry of its stream due now, if that has a lower sequence number. */
   readonly order?: "arrival" | "next" | "newer" | undefined;
   /** Adds no entries. A new event is kept like a delivered one, and does not count toward the backlog. */
   readonly withoutEntries?: boolean | undefined;
@@ -147,7 +150,7 @@ export type EntryResult =
 export interface StepRequest {
   /** At most 1000. */
   readonly results: readonly EntryResult[];
-  /** Most entries to claim, up to 1000; 0 only applies the results. */
+  /** Maximum number of entries to claim, up to 1000; 0 only applies the results. */
   readonly count: number;
   /** Claims at most one entry: the newest untried one, or else the one that has been due longest. */
   readonly probe?: boolean;
@@ -188,7 +191,7 @@ export interface Selection {
   /** Accept times from `fromMs` up to, but excluding, `toMs`. */
   readonly fromMs?: number | undefined;
   readonly toMs?: number | undefined;
-  /** Most items to return, from 1 to {@link LIST_SCAN_MAX}. */
+  /** Maximum number of items to return, from 1 to {@link LIST_SCAN_MAX}. */
   readonly limit: number;
   /** The previous page's `next`, or any entry to continue after; empty for the first page. */
   readonly cursor: string;
@@ -226,7 +229,7 @@ export interface QueueStatus extends Readonly<Record<EntryState, number>> {
   readonly paused: boolean;
   /** The age of the oldest event that is due, being sent or backing off, ms; 0 if there is none. */
   readonly lagMs: number;
-  /** That event's entry and one dead letter, as far as they exist. Their records say why the queue is stuck. */
+  /** That event's entry and one dead letter, if they exist. Their records show why the queue is stuck. */
   readonly samples: readonly Omit<ListedEntry, "state">[];
 }
 

@@ -7,14 +7,14 @@ import type { GapWindow, StoreStatus } from "./port.ts";
 export const DATA_LOST = "DATA_LOST";
 
 /**
- * Writes the losses as JSON, so that people can read them too. `scripts/lib/may-be-lost.lua` reads the numbers in this
+ * Writes the losses as JSON, so that people can read them too. `scripts/lib/may-be-lost.lua` depends on this exact
  * form.
  */
 export function writeLosses(losses: readonly Loss[]): string {
   return JSON.stringify(losses.map(({ from, to, what }) => ({ from, to, what })));
 }
 
-/** Reads what {@link writeLosses} wrote; empty if the text is no such list. */
+/** Reads what {@link writeLosses} wrote; empty if the string is not such a list. */
 export function readLosses(text: string): readonly Loss[] {
   try {
     const found = JSON.parse(text) as ReadonlyArray<Record<keyof Loss, unknown>>; // checked by the constructors
@@ -28,12 +28,12 @@ export function readLosses(text: string): readonly Loss[] {
   }
 }
 
-/** Drops the losses that ended so long ago that no completion can restore anything from that time. */
+/** Drops the losses that ended so long ago that a late Complete can no longer restore a record from them. */
 export function relevantLosses(losses: readonly Loss[], now: EpochMs, retentionMax: DurationMs): readonly Loss[] {
   return losses.filter(({ to }) => toEpochMs(to) + retentionMax >= now);
 }
 
-/** The losses that were noticed, and a warning about the latest one. */
+/** The gap windows of the detected losses, and a warning about the latest one. */
 export function lossReport(losses: readonly Loss[], shard: string): Pick<StoreStatus, "gaps" | "warnings"> {
   const noticed = losses.filter(({ what }) => what !== "");
   const gaps = noticed.map(({ from, to }): GapWindow => ({ shard, from: toEpochMs(from), to: toEpochMs(to) }));

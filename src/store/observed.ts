@@ -18,8 +18,8 @@ type CallTarget = RecordAddress | ReadonlyArray<{ readonly at: RecordAddress }>;
 type Observe = <T>(transition: string, target: CallTarget, call: () => Promise<T>) => Promise<T>;
 
 /**
- * Wraps a store so that each transition is timed, and becomes a span if the current call is traced. Promises are passed
- * through unchanged, so no answer arrives later because of it.
+ * Wraps a store so that each transition is timed, and becomes a span if the current call is traced. Promises are
+ * returned unchanged, so the wrapper delays no response.
  */
 export function observedStore(store: IdempotencyStore, observers: Observers): IdempotencyStore {
   const observe = createObserver(store, observers);

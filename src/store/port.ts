@@ -35,7 +35,7 @@ import type { IndexStore } from "./indexes/port.ts";
 
 export interface StoreCallOptions {
   /**
-   * Asks that the end of the attempt being read wakes the watchers of this address, in this process and in others. Call
+   * Makes the store wake this address's watchers, in all processes, when the attempt that this call finds ends. Call
    * `watch` first and read afterwards, so that an attempt that ends in between is not missed.
    */
   readonly notifyWhenEnded?: boolean;
@@ -50,16 +50,14 @@ export interface StoreCall<Command> {
 }
 
 /**
- * Stores records; each call is one atomic step. A call rejects with `STORE_UNAVAILABLE` when its outcome is unknown:
- * repeat it with the same arguments, and the record decides. The store never sends a call twice by itself. Every call
- * settles within the store's time limit.
+ * Stores records; each call is one atomic step. A call rejects with `STORE_UNAVAILABLE` if its outcome is unknown, and
+ * is then safe to retry with the same arguments. The store never retries a call itself. Every call settles within the
+ * store's timeout.
  */
 export interface IdempotencyStore {
   begin(at: RecordAddress, command: BeginCommand, options?: StoreCallOptions): Promise<BeginOutcome>;
   complete(at: RecordAddress, command: CompleteCommand): Promise<CompleteOutcome>;
-  /**
-   * Runs many calls of {@link begin} in their order. Each is decided separately: one that is refused stops no other.
-   */
+  /** Runs many calls of {@link begin} in order. Each is decided separately, so one error does not affect the others. */
   beginMany(calls: ReadonlyArray<StoreCall<BeginCommand>>): Promise<ReadonlyArray<PromiseSettledResult<BeginOutcome>>>;
   /** Runs many calls of {@link complete}, like {@link beginMany}. */
   completeMany(
@@ -73,7 +71,7 @@ export interface IdempotencyStore {
   /** Removes a finished record's result and errors. Its retention and everything that decides a Begin stay. */
   erase(at: RecordAddress): Promise<EraseOutcome>;
   get(at: RecordAddress, options?: StoreCallOptions): Promise<GetOutcome>;
-  /** The streams in which the records of this store have their places. */
+  /** The streams that order this store's records. */
   readonly sequences: SequenceStore;
   readonly inbox: InboxAccess;
   readonly indexes: IndexStore;
@@ -82,20 +80,22 @@ export interface IdempotencyStore {
   list(query: ListQuery): Promise<ListPage>;
   /** Counts the same records, which is cheaper than reading them. */
   census(query: CensusQuery): Promise<CensusPage>;
-  /** Calls `wake` whenever an attempt of the address may have ended. A call may be missing, so use a timer as well. */
+  /**
+   * Calls `wake` whenever an attempt of the address may have ended. A notification can be lost, so also use a timer.
+   */
   watch(at: RecordAddress, wake: () => void): Watch;
   /** The name of the shard that holds an address, for people to read. */
   shardOf(at: RecordAddress): string;
   /**
-   * Stores that these nodes give out leases from now on. True if no sidecar of this store can have given out leases
-   * before. Absent if the store has no other sidecars.
+   * Records that these lease nodes grant leases from now on. Returns true if no sidecar of this store can have granted
+   * leases before. Absent if the store has no other sidecars.
    */
   firstLeases?(nodes: string): Promise<boolean>;
   /** Absent if the store does not start at all after a loss. */
   readonly lossConfirmation?: LossConfirmation;
   /** Absent if `onceward copy` can connect to the store while it serves. */
   readonly own?: OwnStore;
-  /** Says whether calls can be answered now, and what an operator should know. It reads no disk and no network. */
+  /** Whether calls can be served now, with warnings for operators. It does no I/O. */
   status(): StoreStatus;
   close(): Promise<void>;
 }
@@ -113,21 +113,18 @@ export interface StoreSnapshot {
   readonly takenAt: EpochMs;
 }
 
-/**
- * Streams without records: atomic steps on the same state. Calls settle and reject like those of {@link
- * IdempotencyStore}.
- */
+/** Atomic calls on streams, without a record. They settle and reject like the calls of {@link IdempotencyStore}. */
 export interface SequenceStore {
   advance(at: StreamAddress, command: AdvanceCommand): Promise<AdvanceOutcome>;
   reset(at: StreamAddress, command: ResetCommand): Promise<ResetOutcome>;
-  /** Reads where a stream stands; undefined if it is unknown. */
+  /** Returns a stream's position; undefined if the stream is unknown. */
   read(at: StreamAddress): Promise<StreamStanding | undefined>;
 }
 
 /**
- * Stores exclusive leases. The tokens of one resource strictly increase. Every call settles within the store's time
- * limit, and rejects with `STORE_UNAVAILABLE` when its outcome is unknown: repeat it with the same arguments. A failure
- * of the nodes is never reported as `busy` or `lost`.
+ * Stores exclusive leases. The tokens of one resource strictly increase. Every call settles within the store's timeout.
+ * It rejects with `STORE_UNAVAILABLE` if its outcome is unknown, and is then safe to retry with the same arguments. A
+ * node failure is never reported as `busy` or `lost`.
  */
 export interface LeaseStore {
   /** Takes the lease. A call with the id of a live lease returns that lease again, with the same token. */
@@ -164,14 +161,14 @@ export interface LeaseQuery {
 }
 
 export interface LeaseStoreStatus {
-  /** `store` means that the store of the records is the only node. */
+  /** `store` means that leases are kept in the record store, without separate lease nodes. */
   readonly kind: "store" | "quorum";
   readonly serving: boolean;
   /** Why no calls are served, for an operator; empty while serving. */
   readonly reason: string;
   /** The nodes of a quorum; empty in kind `store`. */
   readonly nodes: readonly LeaseNodeStatus[];
-  /** What guarantees that tokens rise, for an operator. */
+  /** A description for operators of what keeps the fencing tokens increasing. */
   readonly fence: string;
   readonly warnings: readonly Warning[];
 }
@@ -179,7 +176,7 @@ export interface LeaseStoreStatus {
 export interface LeaseNodeStatus {
   /** Host and port, without credentials. */
   readonly address: string;
-  /** `joining` means that the node answers but has lost its data. It votes again when that is safe. */
+  /** `joining` means that the node responds but has lost its data. It votes again when that is safe. */
   readonly state: "voting" | "unavailable" | "joining";
   /** Why the node does not vote, for an operator; empty while it votes. */
   readonly reason: string;
@@ -238,7 +235,7 @@ export interface StoreStatus {
   /** Why no calls are served, for an operator; empty while serving. */
   readonly reason: string;
   /**
-   * True if the shards belong to another shard table. Every call is then refused, whatever the policy, until the
+   * True if the shards belong to another shard table. Every call is then rejected, even with `fail_open`, until the
    * settings are corrected.
    */
   readonly wrongTable?: boolean;
@@ -256,7 +253,7 @@ export interface ShardStatus {
   readonly name: string;
   /** Directory, or host and port, without credentials. */
   readonly address: string;
-  /** `refused` means that the shard answers but must not be used in its present state. */
+  /** `refused` means that the shard responds but must not be used in its present state. */
   readonly state: "serving" | "unavailable" | "refused";
   /** Why the shard does not serve, for an operator; empty while it does. */
   readonly reason: string;
@@ -271,19 +268,18 @@ export interface ShardStatus {
 
 /** How many records were removed from a shard since this process or the shard's server started. */
 export interface RemovalCounts {
-  /** Records removed because their retention was over. */
+  /** Records removed because their retention had expired. */
   readonly expired: number;
   /** Records removed because memory was short. No store should be allowed to do this. */
   readonly evicted: number;
   /**
-   * How long ago the oldest record that still awaits removal expired, ms; absent if the server removes records by
-   * itself.
+   * How long ago the oldest record that still awaits removal expired, ms; absent if the server removes records itself.
    */
   readonly lagMs?: number;
 }
 
 export interface Warning {
-  /** One of a closed list per store, in UPPER_CASE. */
+  /** An UPPER_CASE code from the store's fixed list. */
   readonly code: string;
   readonly message: string;
   readonly since: EpochMs;
@@ -291,7 +287,7 @@ export interface Warning {
 
 export interface GapWindow {
   readonly shard: string;
-  /** Writes acknowledged from this instant on may be lost; 0 if it is unknown, so that all earlier writes may be. */
+  /** Writes acknowledged from this time on may be lost; 0 if the start is unknown, so that any earlier write may be. */
   readonly from: EpochMs;
   readonly to: EpochMs;
 }
@@ -302,8 +298,8 @@ export function describeSlot(shard: string, slot: Slot): string {
 }
 
 /**
- * Says why a store cannot be opened as configured, in words for the operator: another process holds the directory, the
- * data is of a newer version, or the shards belong to another table. A Redis that is merely down does not cause it.
+ * Tells the operator why a store cannot be opened as configured: another process holds the directory, the data is from
+ * a newer version, or the shards belong to another table. A Redis that is merely down does not cause it.
  */
 export class StoreOpenError extends Error {}
 
@@ -330,7 +326,7 @@ interface OldSidecar {
 
 /** Lets an operator confirm the shards that strict mode does not serve because they are empty or have lost writes. */
 export interface LossConfirmation {
-  /** Does no I/O. */
+  /** The shards that wait for a confirmation. It does no I/O. */
   waiting(): ReadonlyArray<{ readonly name: string; readonly reason: string }>;
   /** Confirms these shards, and waits a few seconds at most until they are served. */
   accept(names: readonly string[]): Promise<void>;

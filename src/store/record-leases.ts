@@ -32,12 +32,12 @@ const RETENTION = {
   unfinished: LAST_TOKEN_RETENTION_MS,
 };
 /**
- * Limit of all renewals together: 100 years, so none in practice. Added to any start it still fits the 48 bits of a
- * stored instant.
+ * The limit on all renewals together: 100 years, so none in practice. Added to any start time, it still fits the 48
+ * bits of a stored timestamp.
  */
 const LEASE_TOTAL_MS = durationMs(36_500 * 86_400_000);
 
-/** Stands for any lease. */
+/** Matches any lease. */
 const ANY_TOKEN = fencingToken(0n);
 
 /** Length of the renewal by which CheckFence tests a token when no record is left, ms. */
@@ -54,14 +54,15 @@ const FENCE_TEXT = {
 } as const;
 
 /**
- * Leases on the store of the records as their only node. A lease is an attempt that is never completed, so holders
- * exclude each other as attempts do, and the fence of a resource is that of its record. A token belongs to one attempt
- * for ever. A lease id may therefore be compared in a separate read before the step: the step compares the token, and
- * the token's lease id is the one that was read.
+ * Stores leases in the record store. A lease is an attempt that is never completed, so holders exclude each other as
+ * attempts do, and a resource's fencing token is its record's. A token is never reused. The lease id can therefore be
+ * checked in a separate read: the following atomic call checks the token, which belongs to only that lease id.
  */
 export class RecordLeases implements LeaseStore {
   readonly #store: IdempotencyStore;
-  /** Number of watchers per resource, by the id of its record. Only if there are any is the store asked to notify. */
+  /**
+   * The number of watchers per resource, by record id. The store is asked for notifications only while there are any.
+   */
   readonly #watchers = new Map<string, number>();
 
   constructor(store: IdempotencyStore) {
@@ -144,7 +145,9 @@ export class RecordLeases implements LeaseStore {
     return { leases: records.filter(isHeld).map(toHeldLease), next };
   }
 
-  /** Checks the lease and takes it away in one step, so that a holder never loses it while the answer is `not_held`. */
+  /**
+   * Checks the lease and revokes it in one atomic call, so that a holder never loses it when the outcome is `not_held`.
+   */
   async forceRelease(at: LeaseAddress, token = ANY_TOKEN, audit?: AuditWrite): Promise<ForceReleaseOutcome> {
     const command = { fenceMs: LAST_TOKEN_RETENTION_MS, token, reportWasLive: true, audit };
     const outcome = await this.#store.forget(leaseRecordAddress(at), command);
@@ -162,10 +165,9 @@ export class RecordLeases implements LeaseStore {
   }
 
   /**
-   * Checks a token when the record is gone. Get does not return the fence that a forced release left, but a renewal
-   * with a lower token is refused as fenced. The renewal cannot take a lease: the token was minted before the read
-   * found no record, and a resource never has the same token twice, so no newer record can have it. Even for an
-   * invented token, so short a renewal extends nothing.
+   * Checks a token when Get finds no record. Get hides the forgotten record that a forced release leaves, but a renewal
+   * with a lower token is rejected as fenced. That renewal cannot extend a real lease: tokens are never reused, so no
+   * newer record has this one. Even for a guessed token, a renewal of 1 ms extends nothing.
    */
   async #checkTombstone(address: RecordAddress, token: FencingToken): Promise<CheckFenceOutcome> {
     const probe = { token, leaseMs: PROBE_LEASE_MS, leaseTotalMs: LEASE_TOTAL_MS, retention: RETENTION };

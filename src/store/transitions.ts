@@ -24,12 +24,12 @@ export interface Transition<Outcome> {
   readonly decide: (record: StoredRecord | undefined, at: TransitionContext) => Decision<Outcome>;
   /** Set by Begin, so that a store can predict when the record will expire. */
   readonly retention?: Retention;
-  /** Set by Forget. A damaged stream then does not prevent it. With `anything`, neither does a damaged record. */
+  /** Set by Forget, which then works even if the stream is corrupt. With `anything`, the record may be corrupt too. */
   readonly forgets?: "readable" | "anything";
   readonly notifyWhenEnded?: boolean | undefined;
   /**
-   * The kind of outcome that acknowledges a write even if it is a retry that writes nothing. The first call may have
-   * failed before its write was durable.
+   * An outcome that confirms an earlier write to a retry. The store must make that write durable before it responds,
+   * because the first call may have failed before it was.
    */
   readonly acknowledges?: string;
 }
@@ -38,7 +38,7 @@ export interface Transition<Outcome> {
 export interface StreamTransition<Outcome> {
   /** It is pure, like that of a {@link Transition}. */
   readonly decide: (stream: Stream | undefined, now: EpochMs) => StreamDecision<Outcome>;
-  /** If set, a damaged stream counts as unknown. */
+  /** If true, a corrupt stream counts as unknown and is overwritten. */
   readonly overwrites?: boolean;
   /** Like {@link Transition.acknowledges}. */
   readonly acknowledges?: (outcome: Outcome) => boolean;
@@ -127,8 +127,8 @@ export abstract class TransitionStore {
 }
 
 /**
- * Stands for a record that cannot be read, so that it can be forgotten. It belongs to no attempt, and its token is
- * lower than every other.
+ * Replaces a corrupt record, so that Forget can be applied to it. It belongs to no attempt, and its token is lower than
+ * every other.
  */
 export function placeholderForDamaged(address: RecordAddress): StoredRecord {
   return {

@@ -12,7 +12,7 @@ import { operationOf } from "./route.ts";
 import type { RequestScope } from "./scope.ts";
 import { storedRedirect } from "./stored-answer.ts";
 
-/** Longest lease, ms. After a crash of the sidecar, duplicates see "in progress" until the lease lapses. */
+/** Maximum length of a lease, ms. After a crash of the sidecar, duplicates see "in progress" until the lease lapses. */
 const LEASE_MS_MAX = 10_000;
 
 interface KeyedRequest {
@@ -33,7 +33,7 @@ export async function beginRequest(deps: ServiceDeps, keyed: KeyedRequest, calle
   const operation = operationOf(route, request.method);
   const addressAt = (prefix: string) => ({ namespace, operation, stream: "", key: `${prefix}:${key}` });
   const target = targetOf(request.url);
-  // ACP scopes a key to one path.
+  // The Agentic Commerce Protocol scopes a key to one path.
   const first = route.preset === "acp" ? `${scope.first}\n${target.split("?", 1)[0]}` : scope.first;
   const scopeHash = hashScope({ first, further: scope.further });
   const addressOf = (hop: number) => addressAt(hop === 0 ? scopeHash : `${scopeHash}.${hop}`);
@@ -46,7 +46,7 @@ export async function beginRequest(deps: ServiceDeps, keyed: KeyedRequest, calle
     leaseMs: Math.min(policiesOf(deps.settings, namespace).lease, LEASE_MS_MAX),
   });
 
-  // Released builds hashed only the first part.
+  // Earlier builds hashed only the first part of the scope.
   const oldAddress = scope.further === "" ? undefined : addressAt(hashScope({ first, further: "" }));
   let begun = await beginAttempt(deps, attemptAt(0, oldAddress), caller);
   for (let hop = 0; hop < HOPS_MAX && "response" in begun && begun.response.outcome === "MISMATCH"; hop++) {

@@ -1,4 +1,4 @@
-/** A guarded request on its way to the service, and what its answer means for the record. */
+/** Sends a guarded request to the upstream, and records its outcome. */
 import type { IncomingMessage, InformationEvent, ServerResponse } from "node:http";
 import type { TurnBatch } from "../../base/turn-batch.ts";
 import { runAfter, within } from "../../base/wait.ts";
@@ -17,11 +17,11 @@ import { brokenOff, refuse } from "./refusals.ts";
 import { AnswerRelay, type RelayedAnswer } from "./relay.ts";
 import { brokenOffResult, repeatsRequest, toHttpResult } from "./stored-answer.ts";
 
-/** How long a caller waits for the end of an answer because it cannot be recorded, ms. */
+/** How long the end of a response is held back while its outcome cannot be stored, ms. */
 const RECORDING_MS_MAX = 5000;
 /** How long an event stream is read after its client has left, ms. If it has not ended, its outcome is unknown. */
 const ABANDONED_STREAM_MS_MAX = 60_000;
-/** Statuses that say that nothing has happened. */
+/** Statuses that mean that the upstream did not execute the request. */
 const NOTHING_DONE: ReadonlySet<number> = new Set([401, 408, 425, 429]);
 const REPLACED: ReadonlySet<string> = new Set(["content-length", "expect", "trailer"]);
 const EVENTS = /^text\/event-stream\b/i;
@@ -44,7 +44,9 @@ interface Work {
   readonly attempt: GuardedAttempt;
 }
 
-/** Sends the request, whoever leaves meanwhile, and records how it ended before the caller has all of the answer. */
+/**
+ * Sends the request, even if its client disconnects. The outcome is stored before the client gets the response's end.
+ */
 export async function carryOut(tools: ServiceTools, exchange: Exchange, work: Work): Promise<void> {
   try {
     await answerOnce(tools, exchange, work);
@@ -97,7 +99,7 @@ function limitAbandonedStream(answer: IncomingMessage, response: ServerResponse)
   else response.once("close", limit);
 }
 
-/** Starts the call to the service; resolves when its answer begins. */
+/** Sends the request, and resolves when the response's headers arrive or the request fails. */
 function ask(
   { upstream }: ServiceTools,
   { request, response }: Exchange,
@@ -128,7 +130,7 @@ function endingOf(route: HttpRoute, status: number): HttpRoute["ambiguous"] {
   return status < 500 ? "store" : route.ambiguous;
 }
 
-/** Records an answer that has come to its end; false = it could not be done. */
+/** Stores the outcome of a complete response. Returns false if that failed. */
 async function record(exchange: Exchange, work: Work, answer: RelayedAnswer): Promise<boolean> {
   const { route, attempt } = work;
   const { status, headers, body, length } = answer;
@@ -157,7 +159,7 @@ async function withoutAnswer(exchange: Exchange, work: Work, { sent, error }: Se
   refuse(exchange, { name: "service_unreachable", detail, retryAfterMs: 1000 });
 }
 
-/** Nobody knows what has happened, and there is no answer to keep but our own. */
+/** Ends an attempt without a complete response, as the route's `ambiguous` setting requires. */
 async function unknownEnd(exchange: Exchange, work: Work, why: string): Promise<void> {
   const { route, attempt } = work;
   if (route.ambiguous === "hold") await hold(exchange, work, why);

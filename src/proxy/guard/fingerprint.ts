@@ -30,13 +30,13 @@ export class RequestDigest {
   }
 }
 
-/** A fingerprint that is equal for bodies that are equal as JSON. Any other body counts as it is. */
+/** A fingerprint that ignores JSON formatting and property order. A body that is not JSON is hashed byte for byte. */
 export function jsonFingerprint({ method, url }: IncomingMessage, body: Buffer): Fingerprint {
   const digest = createHash("sha256").update(`${method} ${targetOf(url)}\n`, "latin1");
   return payload(digest.update(canonical(body) ?? body).digest());
 }
 
-/** Path and query. The target may be a whole URL, whose host is no part of what is asked for. */
+/** The path and query of a request target. If the target is an absolute URL, its scheme and host are removed. */
 export function targetOf(url = ""): string {
   const target = url.replace(/^https?:\/\/[^/?#]*/i, "");
   return target === "" || target.startsWith("?") ? `/${target}` : target;

@@ -1,11 +1,13 @@
-/** A form that is sent again has another boundary, so it counts without, as in the middlewares of the clients. */
+/**
+ * A retried multipart form gets a new boundary, so the fingerprint ignores boundaries, as the clients' middlewares do.
+ */
 import type { Hash } from "node:crypto";
 
-/** The media type of a form. */
+/** Matches a multipart media type. */
 const FORM = /^\s*(multipart\/[^;\s]+)\s*;/i;
 const BOUNDARY = /;\s*boundary=(?:"([^"]+)"|([^;\s"]+))/i;
 
-/** What of a content type counts: that of a form without its parameters. */
+/** The content type as it is fingerprinted. A multipart type loses its parameters, which contain the boundary. */
 export function countedType(contentType: string): string {
   return FORM.exec(contentType)?.[1]?.toLowerCase() ?? contentType;
 }
@@ -14,7 +16,7 @@ export function countedType(contentType: string): string {
 export class BoundaryFilter {
   readonly #delimiter: Buffer;
   readonly #hash: Hash;
-  /** The last bytes, which may be the start of a delimiter. */
+  /** The last bytes of the previous piece, which may be the start of a delimiter. */
   #rest = Buffer.alloc(0);
 
   private constructor(boundary: string, hash: Hash) {

@@ -8,7 +8,7 @@ import type { Logger } from "../../telemetry/logger.ts";
 import { type ThrottledWarn, throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 
 const CLOCK_TOLERANCE_S = 60;
-/** How much of a token's `alg` or `kid` is quoted in a message, characters. */
+/** Maximum length of a token's `alg` or `kid` when it is quoted in a message, characters. */
 const QUOTED_LENGTH_MAX = 100;
 
 /** Holds the keys of `http.jwks`, and reloads them when the file changes. */

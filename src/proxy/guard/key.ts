@@ -3,11 +3,11 @@ import { type HttpField, showField } from "../../config/http-routes.ts";
 import { formValues, parseJsonBody } from "../http/content.ts";
 import type { Problem } from "../http/problem.ts";
 
-/** Longest key, characters: what is left of a record's key beside the scope. */
+/** Maximum length of a key, characters. The record's key must also have room for the hash of the scope. */
 const KEY_LENGTH_MAX = 255;
 const PRINTABLE = /^[ -~]+$/;
 
-/** The key that a header gives; undefined = there is none. */
+/** The key in a header's values; undefined if the header is absent. */
 export function keyInHeader(values: readonly string[], { names }: HttpField): string | Problem | undefined {
   const [value, ...others] = values;
   if (value === undefined) return undefined;
@@ -15,7 +15,7 @@ export function keyInHeader(values: readonly string[], { names }: HttpField): st
   return checked(unquoted(value.trim()));
 }
 
-/** The key in a JSON body or a form, given as the result of `bodyText`; undefined = there is none. */
+/** The key in a JSON body or a form that `bodyText` has decoded; undefined if there is none. */
 export function keyInBody(text: string, field: HttpField): string | Problem | undefined {
   if (field.kind === "form") {
     const [first, ...others] = new Set(formValues(text, field.names[0] ?? ""));
@@ -28,7 +28,7 @@ export function keyInBody(text: string, field: HttpField): string | Problem | un
   return invalid(`The idempotency key in ${showField(field)} must be a string or an integer below 2^53.`);
 }
 
-/** A key in quotes, as the draft of the header has it, is the same as a bare one. */
+/** The IETF draft of the header puts the key in quotes. A quoted key equals the bare one. */
 function unquoted(text: string): string {
   const [, inner] = /^"(.*)"$/s.exec(text) ?? [];
   return inner === undefined ? text : inner.replace(/\\(["\\])/g, "$1");

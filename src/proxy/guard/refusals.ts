@@ -1,4 +1,4 @@
-/** What callers get in place of an answer of the service. */
+/** The errors that the guard returns instead of an upstream response. */
 import type { ServerResponse } from "node:http";
 import type { BeginResponse } from "../../api/gen/onceward/v1/BeginResponse.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
@@ -6,10 +6,10 @@ import type { ErrorStatus } from "../../service/status.ts";
 import type { HttpAnswers } from "../../telemetry/http-answers.ts";
 import { countedAs, type Problem, sendProblem } from "../http/problem.ts";
 
-/** Shortest time after which a caller should come again, ms: `Retry-After` counts seconds. */
+/** The shortest retry delay, ms, because `Retry-After` counts whole seconds. */
 const RETRY_AFTER_MS_MIN = 1000;
 
-/** Why a request did not reach the service, where an attempt was not started and no answer is stored. */
+/** The error for a Begin that neither started an attempt nor has a response to replay. */
 export function problemOf({ outcome, retryAfterMs }: BeginResponse): Problem {
   switch (outcome) {
     case "IN_PROGRESS":
@@ -44,7 +44,7 @@ export const FAILED: Problem = {
   detail: "The first request with this idempotency key failed permanently. Use a new key to try again.",
 };
 
-/** Why a request could not be guarded. It has not reached the service. */
+/** The error for a Begin that failed. The request has not reached the upstream. */
 export function problemOfError({ reason, retryAfterMs }: ErrorStatus): Problem {
   if (retryAfterMs === undefined) {
     return { name: "not_guarded", detail: `The idempotency check failed (${reason}). Contact the service's operator.` };

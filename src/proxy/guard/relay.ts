@@ -10,29 +10,29 @@ import { endWith, flushHead, writeAnswerHead } from "../http/pass-on.ts";
  */
 const HEAD_WAIT_MS = 20;
 
-/** The service's answer once it has ended, or broken off. */
+/** The upstream's response after it has ended or was aborted. */
 export interface RelayedAnswer {
   readonly status: number;
   readonly headers: RawHeaders;
-  /** Undefined = longer than is kept. */
+  /** Undefined if the body is longer than `keepMax`. */
   readonly body: Buffer | undefined;
-  /** Bytes of the body, kept or not. */
+  /** The size of the body in bytes, even if it is not kept. */
   readonly length: number;
   readonly complete: boolean;
 }
 
 interface RelayOptions {
-  /** The headers to send and to keep. */
+  /** The headers to send and to store. */
   readonly headers: RawHeaders;
-  /** Longest body that is kept, bytes. */
+  /** Maximum size of a body that is kept for storing, bytes. */
   readonly keepMax: number;
   /** Sends nothing before `finish`, unless the body exceeds `keepMax`. */
   readonly isBuffered: boolean;
 }
 
 /**
- * Passes an answer on to the caller while it comes, all but its end, and keeps it. Where the caller has gone, the
- * answer is read to its end all the same.
+ * Streams the upstream's response to the client, and keeps a copy. It holds back the end until `finish`, so that the
+ * response can be stored first. If the client disconnects, the response is still read to its end.
  */
 export class AnswerRelay {
   readonly #answer: IncomingMessage;
@@ -40,7 +40,7 @@ export class AnswerRelay {
   readonly #headers: RawHeaders;
   readonly #keepMax: number;
   readonly #isBuffered: boolean;
-  /** Length that the service announced; undefined = the answer ends when it ends. */
+  /** The upstream's `Content-Length`; undefined if it sent none. */
   readonly #announced: number | undefined;
   #kept: Buffer[] | undefined = [];
   #unsent: Buffer[] = [];
@@ -58,7 +58,7 @@ export class AnswerRelay {
     this.#announced = length === undefined ? undefined : Number(length);
   }
 
-  /** Reads the answer to its end. */
+  /** Reads the upstream's response to its end. */
   read(): Promise<RelayedAnswer> {
     return new Promise((resolve) => {
       const end = () => {
@@ -82,7 +82,7 @@ export class AnswerRelay {
     });
   }
 
-  /** Sends the end, which the caller waits for. */
+  /** Sends the end of the response, which was held back. */
   finish(): void {
     contain(this.#response, () => this.#sendEnd())();
   }
@@ -97,7 +97,10 @@ export class AnswerRelay {
     else endWith(this.#response, more.length === 0 ? piece : Buffer.concat(this.#unsent));
   }
 
-  /** The answer broke off: so does what the caller gets. False = nothing has been sent, and another answer may be. */
+  /**
+   * Aborts the client's response after the upstream aborted its own. Returns false if nothing has been sent yet, so
+   * that an error response is still possible.
+   */
   breakOff(): boolean {
     if (this.#response.headersSent) this.#response.destroy();
     return this.#response.headersSent || this.#response.closed;
@@ -109,12 +112,12 @@ export class AnswerRelay {
     this.#kept?.push(piece);
     this.#unsent.push(piece);
     if (this.#isBuffered && this.#kept !== undefined) return;
-    // An answer without a length ends with a byte of its own, so that all of it may be sent.
+    // Without a length, the client cannot tell the end from the body, so every piece may be sent.
     if (this.#announced === undefined) this.#sendSoon();
     else if (this.#length < this.#announced) this.#send();
   }
 
-  /** Mostly the whole answer is there at once, and then it is sent at once. */
+  /** Sends at the end of the event-loop turn. By then the whole response has usually arrived, and needs one write. */
   #sendSoon(): void {
     if (this.#isSendingSoon) return;
     this.#isSendingSoon = true;
@@ -137,7 +140,7 @@ export class AnswerRelay {
     if (this.#response.destroyed) return;
     this.#begin();
     const isTaken = pieces.map((piece) => this.#response.write(piece)).every((taken) => taken);
-    // What is kept takes its memory in any case: only a longer answer waits for its caller.
+    // A kept body is in memory anyway, so only a longer one is paused for a slow client.
     if (isTaken || this.#kept !== undefined) return;
     this.#answer.pause();
     const goOn = () => {

@@ -3,7 +3,7 @@ import type { HttpRoute } from "../../config/http-routes.ts";
 
 type RequestLine = Pick<IncomingMessage, "method" | "url">;
 
-/** The first route that matches a request; undefined = it passes. */
+/** The first route that matches a request; undefined if none does, and the request is forwarded unguarded. */
 export function findRoute(routes: readonly HttpRoute[], { method = "", url = "" }: RequestLine): HttpRoute | undefined {
   if (method !== "DELETE" && !routes.some(({ methods }) => methods.includes(method))) return undefined;
   const path = pathOf(url);
@@ -35,15 +35,15 @@ export function preflightKeyHeader(routes: readonly HttpRoute[], request: Incomi
   return route?.mode === "guard" && route.key.kind === "header" ? route.key.names[0] : undefined;
 }
 
-/** Whether a request of this route is one that the guard has to look at. */
+/** True if the route is guarded, and the request has a key, may have one in its body, or is required to have one. */
 export function isGuarded(route: HttpRoute | undefined, { headers }: IncomingMessage): boolean {
   if (route?.mode !== "guard") return false;
   return route.required || route.key.kind !== "header" || headers[route.key.names[0] ?? ""] !== undefined;
 }
 
 /**
- * Name of the records of a route: where it has none, the method, as in the middlewares of the clients. The path is in
- * the fingerprint: if it were part of the name, requests would run again after a change of the route.
+ * The operation in the addresses of a route's records. It defaults to the HTTP method, as in the clients' middlewares.
+ * The path is in the fingerprint instead: in the address, a changed route would let retries run again.
  */
 export function operationOf({ operation }: Pick<HttpRoute, "operation">, method = "POST"): string {
   return operation === "" ? method : operation;
@@ -57,7 +57,7 @@ function pathOf(url: string): string {
   return /%|\/\/|\/\./.test(path) ? plainPath(path) : path;
 }
 
-/** The path as services read it: without needless escapes, empty segments and dots. An escaped slash is none. */
+/** Normalizes a path as frameworks do: decodes escapes, except for a slash, and resolves empty and dot segments. */
 function plainPath(path: string): string {
   const decoded = path.replace(/%(?!2f)[0-9a-f]{2}/gi, (code) =>
     String.fromCharCode(Number.parseInt(code.slice(1), 16)),

@@ -11,11 +11,11 @@ import { valuesOf } from "../http/headers.ts";
 import type { Problem } from "../http/problem.ts";
 import type { TokenVerifier } from "./jwt.ts";
 
-/** Authentication schemes that sign each request anew, so that no retry would have the scope of the first try. */
+/** Authentication schemes that sign each request, so that a retry would not have the scope of the first try. */
 const SIGNED_EACH_TIME = /^(AWS4-[\w-]+|Digest|Hawk|HMAC[\w-]*|Mac|Negotiate|NTLM|OAuth|Signature)\s/i;
 /** Matches a JSON Web Token, alone or as a bearer token. */
 const TOKEN = /^(?:\w+\s+)?([\w-]{8,}\.[\w-]{8,}\.[\w-]*)$/;
-/** A token with at least this lifetime counts as a stable credential, s: 30 days. */
+/** A token with at least this lifetime counts as a stable credential, in seconds. */
 const LASTING_S = 30 * 86_400;
 
 /** With these headers, one Stripe API key acts for several accounts. */
@@ -26,12 +26,12 @@ const STRIPE_PARTS: readonly ScopePart[] = [
 
 const FIX = "ONCEWARD_HTTP_SCOPE to a stable identity such as header:x-user-id, cookie:session or jwt:sub";
 
-/** The values may be credentials. Only their hash is stored, so the way they are formatted must never change. */
+/** The values may be credentials. Only their hash is stored, so their format must never change. */
 export interface RequestScope {
   readonly first: string;
-  /** The names and values of the further parts that the request has; empty if it has none. */
+  /** The names and values of the scope's parts after the first; empty if the request has none. */
   readonly further: string;
-  /** Set if a value is short-lived. */
+  /** The error to return if a value is short-lived. */
   readonly unstable: Problem | undefined;
 }
 
@@ -51,7 +51,7 @@ export function scopeReader({
   const verify = async (request: IncomingMessage): Promise<VerifiedToken | Problem | undefined> => {
     const [, token] = /^(?:Bearer|DPoP)\s+(\S+)$/i.exec(headerOf(request, "authorization")) ?? [];
     if (token === undefined) return undefined;
-    // Most sidecars never need jose.
+    // The verifier is loaded on demand, because most sidecars never need its library.
     verifier ??= import("./jwt.ts").then(({ TokenVerifier }) => new TokenVerifier(settings.http, logger));
     const claims = await (await verifier).verify(token);
     if (typeof claims === "string") return { name: "scope_invalid", detail: `The bearer token ${claims}.` };

@@ -1,6 +1,6 @@
 /**
- * An HTTP answer as a record's result. The middlewares of the clients store the same, so that a service may move from
- * one to the guard and back.
+ * Stores an HTTP response as a record's result. The clients' middlewares use the same format, so that a service can
+ * move between them and the guard.
  */
 import { isUtf8 } from "node:buffer";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -18,7 +18,7 @@ import { PROBLEM_TYPE, presetText } from "../http/problem.ts";
 import { brokenOff } from "./refusals.ts";
 
 const STATUS = "status";
-/** Marks an answer that was sent while it was made, and is not kept. */
+/** Marks a response whose body was streamed to the client and not stored. */
 const STREAMED = "streamed";
 /** Marks the guard's own 502, stored in place of a response. */
 const OWN_ERROR = "guard-error";
@@ -26,11 +26,11 @@ const REPLAYED: ReadonlySet<string> = new Set(["idempotent-replayed"]);
 const HEADER = "header:";
 /** For headers that are not UTF-8, which HTTP allows and metadata does not. */
 const HEADER_BASE64 = "header-base64:";
-/** Headers that belong to one answer or one caller, besides those of one connection. */
+/** Headers that are specific to one response or one client, and must not be replayed. */
 const NOT_STORED: ReadonlySet<string> = new Set([
   ...["authorization", "content-length", "date", "set-cookie", "trailer", "www-authenticate"],
 ]);
-/** Longest answer that is unpacked for a caller, bytes. */
+/** Maximum size to which a stored body is decompressed for a client, bytes. */
 const UNPACKED_BYTES_MAX = 32 * 1024 * 1024;
 
 const UNPACK: Readonly<Record<string, (body: Buffer, options: { maxOutputLength: number }) => Promise<Buffer>>> = {
@@ -45,15 +45,15 @@ type HttpResult = Pick<Result__Output, "body" | "contentType" | "metadata">;
 
 interface EndedAnswer {
   readonly status: number;
-  /** Without those of one connection. */
+  /** Without the hop-by-hop headers. */
   readonly headers: RawHeaders;
-  /** Undefined = it was too long to be kept. */
+  /** Undefined if the body was too long to keep. */
   readonly body: Buffer | undefined;
 }
 
 /**
- * What is stored of an answer, the names of its headers in lower case. Where its headers are more than a record holds,
- * the longest are left out.
+ * Converts a response to a result, with lowercase header names. If the headers exceed a record's metadata limit, the
+ * longest are left out.
  */
 export function toHttpResult({ status, headers, body }: EndedAnswer): HttpResult {
   const values = new Map<string, string[]>();
@@ -82,7 +82,7 @@ export function toHttpResult({ status, headers, body }: EndedAnswer): HttpResult
   return { body: body ?? Buffer.alloc(0), contentType, metadata };
 }
 
-/** Node has the bytes of a header as characters. */
+/** Node represents each byte of a header as one Latin-1 character. */
 function storedHeader(name: string, text: string): readonly [string, string] {
   if (/^[\t -~\n]*$/.test(text)) return [HEADER + name, text];
   const bytes = Buffer.from(text, "latin1");
@@ -96,7 +96,7 @@ export function brokenOffResult(request: IncomingMessage, { preset }: HttpRoute)
   return { ...result, metadata: { ...result.metadata, [OWN_ERROR]: "true" } };
 }
 
-/** Released builds stored that 502 unmarked, and as problem+json under every preset. */
+/** Earlier builds stored the guard's own 502 without the mark, and as problem+json under every preset. */
 function isReleasedOwnError(result: RecordMessage["result"]): boolean {
   const { metadata = {}, contentType, body = "" } = result ?? {};
   if (metadata[STATUS] !== "502" || contentType !== PROBLEM_TYPE || OWN_ERROR in metadata) return false;
@@ -115,7 +115,7 @@ export function storedRedirect(result: RecordMessage["result"]): string | undefi
   return Object.entries(metadata).find(([name]) => name.toLowerCase() === `${HEADER}location`)?.[1];
 }
 
-/** Sends a stored answer again; false = it was not kept, and nothing has been sent. */
+/** Replays a stored response. Returns false, and sends nothing, if the response was not stored. */
 export async function replayAnswer(
   request: IncomingMessage,
   response: ServerResponse,
@@ -150,7 +150,7 @@ function addHeader(headers: string[], name: string, text: string): void {
   for (const value of text.split("\n")) headers.push(name, value);
 }
 
-/** Unpacks a compressed body for a caller who does not take it so, as the first one did. */
+/** Decompresses a stored body if the retry does not accept the encoding that the first request accepted. */
 async function readableBody(request: IncomingMessage, headers: string[], body: Buffer) {
   const at = headers.findIndex((name, n) => n % 2 === 0 && name.toLowerCase() === "content-encoding");
   const coding = headers[at + 1]?.trim().toLowerCase() ?? "";
@@ -177,7 +177,7 @@ function accepts({ headers }: IncomingMessage, coding: string): boolean {
   return found !== undefined && !found.slice(1).some((weight) => /^q=0(\.0*)?$/.test(weight));
 }
 
-/** Lets pages of other origins read that an answer is a repeated one, where the service lets them read it at all. */
+/** Lets cross-origin pages read the guard's headers, if the upstream allows them to read the response. */
 function exposed(headers: readonly string[]): readonly string[] {
   const isShared = headers.some((name, n) => n % 2 === 0 && name.toLowerCase() === "access-control-allow-origin");
   return isShared ? [...headers, "Access-Control-Expose-Headers", EXPOSED_HEADERS] : headers;

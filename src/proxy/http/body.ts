@@ -1,4 +1,4 @@
-/** Bodies of guarded requests, which are read before anything is asked of the store or the service. */
+/** Buffers the bodies of guarded requests and webhooks, before the store or the upstream is called. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { monotonicMs } from "../../base/clock.ts";
 import { freeIfUnshared } from "../../base/free-buffer.ts";
@@ -6,20 +6,20 @@ import { runAfter, runEvery } from "../../base/wait.ts";
 import { showSize } from "../../config/values.ts";
 import type { Problem } from "./problem.ts";
 
-/** How long a request that finds no memory should wait, ms: others are answered by then. */
+/** The retry delay if there is no memory for a body, ms. Other requests have usually finished by then. */
 const RETRY_AFTER_MS = 1000;
 
-/** How long a body may stand still, ms: its caller is mostly gone, and others need the memory. */
+/** An upload that makes no progress for this long is rejected, ms, because other requests need its memory. */
 const STILL_MS_MAX = 30_000;
 
-/** Longest body that is collected in pieces although its length is known, bytes. */
+/** A body of known length up to this size is collected in pieces and then joined, bytes. */
 const JOINED_BYTES_MAX = 1024 * 1024;
 
-/** The memory that bodies take while their requests are worked on. */
+/** Limits the total memory of the buffered bodies. */
 export class BodyMemory {
   readonly max: number;
   #used = 0;
-  /** In order of arrival. Each tries to take its bytes. */
+  /** The waiting requests in arrival order, each as a function that tries to take its bytes. */
   readonly #waiting = new Set<() => void>();
 
   /** @param max bytes */
@@ -27,7 +27,7 @@ export class BodyMemory {
     this.max = max;
   }
 
-  /** Takes so many bytes; false = there are not as many, and none are taken. */
+  /** Reserves memory. Returns false, and reserves nothing, if not enough is free. */
   take(bytes: number): boolean {
     if (this.#used + bytes > this.max) return false;
     this.#used += bytes;
@@ -50,7 +50,7 @@ export class BodyMemory {
     });
   }
 
-  /** Takes what is there already, though it may be too much: the next body then waits. */
+  /** Counts a body that is already in memory, even beyond the limit. Later bodies then wait. */
   hold(bytes: number): void {
     this.#used += bytes;
   }
@@ -62,7 +62,7 @@ export class BodyMemory {
 }
 
 interface BodyLimits {
-  /** Longest body, bytes. */
+  /** Maximum size of the body, bytes. */
   readonly max: number;
   readonly memory: BodyMemory;
   /** Until when the body may wait for memory, on the monotonic clock. By default it does not wait. */
@@ -70,8 +70,8 @@ interface BodyLimits {
 }
 
 /**
- * Reads a body. Its memory is taken until the caller frees as many bytes. Undefined = the request broke off, and there
- * is nobody to answer.
+ * Reads a body. Its memory stays reserved until the caller frees the body's length. Returns undefined if the client has
+ * disconnected.
  */
 export async function readGuardedBody(
   request: IncomingMessage,
@@ -92,7 +92,7 @@ export async function readGuardedBody(
       return busy();
     }
   }
-  // The one thing that a caller may expect: to be told that it may go on.
+  // Node accepts no other `Expect` than `100-continue`.
   if (request.headers.expect !== undefined && request.httpVersionMinor > 0) response.writeContinue();
   const pieces: Buffer[] = [];
   // Joining the pieces of a large body afterwards would need twice its size.
@@ -144,8 +144,8 @@ export async function readGuardedBody(
 }
 
 /**
- * Frees a large body at once, which makes it empty. Otherwise it survives until a full garbage collection, and several
- * such bodies add up.
+ * Frees a large body immediately, which makes it empty. Otherwise it survives until a full garbage collection, and
+ * several such bodies add up.
  */
 export function releaseBody(body: Buffer): void {
   if (body.length > JOINED_BYTES_MAX) freeIfUnshared(body);
@@ -156,7 +156,7 @@ function tooLong(max: number, setting: string): Problem {
   return { name: "body_too_long", detail };
 }
 
-/** The service gets the body with a length, and would not be told that it has to be unpacked. */
+/** The upstream gets the body with a `Content-Length`, and could not tell that a transfer coding was applied. */
 function packed(): Problem {
   return {
     name: "bad_request",

@@ -6,7 +6,7 @@ import type { ServiceDeps } from "../../service/context.ts";
 import type { HttpAnswers } from "../../telemetry/http-answers.ts";
 import { type ThrottledWarn, throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 
-/** Descriptors that are left to the rest of the sidecar: a quarter of the limit, but no more than this. */
+/** The descriptors reserved for the rest of the sidecar: a quarter of the limit, but no more than this. */
 const RESERVED_MAX = 2048;
 /** The share of the proxy's descriptors that clients may use. The rest connects their requests to the upstream. */
 const CLIENT_SHARE = 2 / 3;

@@ -74,7 +74,7 @@ export function onlyFormValue(form: Buffer, name: string): Buffer | undefined {
 const [SPACE, PERCENT, PLUS] = [0x20, 0x25, 0x2b];
 const HEX_DIGITS = Array.from({ length: 256 }, (_, byte) => Number.parseInt(String.fromCharCode(byte), 16));
 
-/** NaN if the byte is no hexadecimal digit. */
+/** NaN if the byte is not a hexadecimal digit. */
 function hexDigit(byte = 0): number {
   return HEX_DIGITS[byte] ?? Number.NaN;
 }

@@ -1,4 +1,4 @@
-/** The way of a request through the listener to the service, and of the answer back, while both are still coming. */
+/** Streams an unguarded request to the upstream, and its response back to the client. */
 import type { ClientRequest, IncomingMessage, ServerResponse } from "node:http";
 import { contain } from "./contain.ts";
 import { endToEnd, type RawHeaders, without } from "./headers.ts";
@@ -7,41 +7,41 @@ import { type Problem, sendProblem } from "./problem.ts";
 import { NO_ANSWER, wasSent } from "./send.ts";
 import type { Upstream } from "./upstream.ts";
 
-/** Methods that change nothing: where the caller leaves, the service may stop working on them. */
+/** Methods that change nothing, so that the upstream request can be aborted if the client disconnects. */
 const SAFE = /^(GET|HEAD|OPTIONS|TRACE)$/;
 const EXPECT: ReadonlySet<string> = new Set(["expect"]);
 
-/** Node's parser accepts a few requests that its client rejects. */
+/** Node's HTTP server accepts a few requests that Node's HTTP client refuses to send. */
 export const INVALID_REQUEST: Problem = {
   name: "bad_request",
   detail: "The path or a header has an invalid character.",
 };
 
 export interface ForwardOptions {
-  /** Path and query to ask the service for; the request's own if left out. */
+  /** The path and query for the upstream; by default the request's own. */
   readonly path?: string;
-  /** The request's body, where it has been read. */
+  /** The request's body, if it has already been read. */
   readonly body?: Buffer;
-  /** Called with each piece of the request's body on its way. */
+  /** Called with each piece of the request's body as it is forwarded. */
   readonly onBody?: (piece: Buffer) => void;
   /** Changes the response headers before the client gets them. */
   readonly editHeaders?: (headers: RawHeaders) => RawHeaders;
 }
 
-/** How a forwarded request ended: with the service's status, or without any. */
+/** How a forwarded request ended. `status` is undefined if the upstream did not respond. */
 export interface ForwardEnd {
   readonly status: number | undefined;
   /** The response headers, if there was a response. */
   readonly headers?: RawHeaders | undefined;
-  /** False where the answer broke off, or the caller did not wait for its end. */
+  /** False if the response was aborted, by the upstream or by the client. */
   readonly complete: boolean;
-  /** False where the request certainly has not reached the service. */
+  /** False if the request certainly did not reach the upstream. */
   readonly isSent: boolean;
 }
 
 /**
- * Hands a request to the service, and streams the answer to the caller. Never rejects. Where the caller leaves, a
- * request that may change something goes on until the service has answered.
+ * Forwards a request, and streams the response to the client. It never rejects. If the client disconnects, a request
+ * with an unsafe method continues until the upstream has responded.
  */
 export function forward(
   request: IncomingMessage,
@@ -107,7 +107,7 @@ function abortWithClient(request: IncomingMessage, outgoing: ClientRequest): voi
   outgoing.once("close", () => socket.off("close", abort));
 }
 
-/** Starts to send; undefined = what was asked for cannot be written as a request. */
+/** Starts the upstream request. Returns undefined if Node refuses to send it. */
 function startRequest(client: ServerResponse, upstream: Upstream, options: ForwardOptions): ClientRequest | undefined {
   const { req: request } = client;
   const { path = request.url ?? "/", body, onBody } = options;
@@ -143,7 +143,7 @@ function startRequest(client: ServerResponse, upstream: Upstream, options: Forwa
   }
 }
 
-/** Streams an answer to the caller. One that cannot be passed on is read to its end. */
+/** Streams a response to the client. If the client cannot get it, it is read to its end and discarded. */
 function passAnswer(answer: IncomingMessage, response: ServerResponse, headers?: RawHeaders): void {
   if (response.closed || response.headersSent) {
     answer.resume();
@@ -154,7 +154,7 @@ function passAnswer(answer: IncomingMessage, response: ServerResponse, headers?:
   passOn(answer, response, { client: response, end: closesEarly ? () => endAfterUpload(response, true) : undefined });
 }
 
-/** The caller has gone. An answer without a length may never end. */
+/** Handles a disconnected client. A response without a length is aborted, because it may never end. */
 function leave(request: IncomingMessage, outgoing: ClientRequest, answer: IncomingMessage | undefined): void {
   const isBounded = answer?.headers["content-length"] !== undefined;
   if (SAFE.test(request.method ?? "") || (answer !== undefined && !isBounded)) outgoing.destroy();

@@ -1,21 +1,21 @@
-/** Headers as Node keeps them raw: names and values in turn, repeated ones and their letter case as they came. */
+/** Node's raw headers: alternating names and values, with repeated headers and letter case as they were received. */
 export type RawHeaders = readonly string[];
 
-/** Headers of one connection, which a proxy does not hand on (RFC 9110, section 7.6.1). */
+/** Headers that apply to one connection, and that a proxy must not forward (RFC 9110, section 7.6.1). */
 const HOP_BY_HOP: ReadonlySet<string> = new Set([
   ...["connection", "keep-alive", "proxy-connection", "proxy-authenticate", "proxy-authorization"],
   ...["te", "transfer-encoding", "upgrade"],
 ]);
-/** What the guard tells the service about an attempt. Nobody else may say so. */
+/** The guard passes the attempt to the upstream in these headers. They are removed from a client's request. */
 export const TOKEN_HEADER = "Onceward-Fencing-Token";
 export const ATTEMPT_HEADER = "Onceward-Attempt";
 /** Names the inbox's replay run that a delivery belongs to. */
 export const REPLAY_HEADER = "Onceward-Replay";
 const OWN: ReadonlySet<string> = new Set([TOKEN_HEADER.toLowerCase(), ATTEMPT_HEADER.toLowerCase()]);
-/** Most headers have another length, and need not be converted to lower case. */
+/** A header name of any other length is kept without being converted to lower case. */
 const DROPPED_LENGTHS: ReadonlySet<number> = new Set([...HOP_BY_HOP, ...OWN].map((name) => name.length));
 
-/** The headers that concern whoever gets the message at last. */
+/** The headers to forward: all except the hop-by-hop ones and the guard's own. */
 export function endToEnd(raw: RawHeaders): string[] {
   const kept: string[] = [];
   let named: ReadonlySet<string> | undefined;
@@ -32,7 +32,7 @@ export function endToEnd(raw: RawHeaders): string[] {
   return named === undefined ? kept : without(kept, named);
 }
 
-/** The headers but those with one of these names, which are in lower case. */
+/** Removes the headers with these names, which must be in lower case. */
 export function without(raw: RawHeaders, names: ReadonlySet<string>): string[] {
   return raw.filter((_, n) => !names.has((raw[n - (n % 2)] ?? "").toLowerCase()));
 }
@@ -48,23 +48,23 @@ export function lengthLast(raw: RawHeaders): string[] {
   return headers;
 }
 
-/** Names that `Connection` declares to be of this connection only. */
+/** The names that the `Connection` header declares to be hop-by-hop. */
 function connectionOptions(raw: RawHeaders): ReadonlySet<string> {
   const values = raw.filter((_, n) => n % 2 === 1 && raw[n - 1]?.toLowerCase() === "connection");
   const names = values
     .join(",")
     .toLowerCase()
     .split(/[\s,]+/);
-  // Nobody may have these taken away: the body would be read wrongly, or the request be another one's.
+  // A client must not be able to remove these. They frame the body, or identify the request and its sender.
   return new Set(names.filter((name) => !/^(content-length|host|authorization|cookie|idempotency-key)$/.test(name)));
 }
 
-/** All values of a header; the name in lower case. */
+/** All values of a header, whose name must be in lower case. */
 export function valuesOf(raw: RawHeaders, name: string): readonly string[] {
   return raw.filter((_, n) => n % 2 === 1 && raw[n - 1]?.length === name.length && raw[n - 1]?.toLowerCase() === name);
 }
 
-/** Names and values in pairs, as Node takes trailers. */
+/** Names and values in pairs, the form that Node's `addTrailers` accepts. */
 export function inPairs(raw: RawHeaders): [string, string][] {
   return Array.from({ length: raw.length / 2 }, (_, n) => [raw[2 * n] ?? "", raw[2 * n + 1] ?? ""]);
 }

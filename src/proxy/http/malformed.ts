@@ -1,4 +1,4 @@
-/** Refuses what is no request. A service behind might read it otherwise, and find two requests in it. */
+/** Rejects invalid HTTP. The upstream might parse it differently, and find a second, unguarded request in it. */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { runAfter } from "../../base/wait.ts";
@@ -6,13 +6,15 @@ import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { PROBLEM_TYPE, type ProblemName, problemText } from "./problem.ts";
 import { endServerSpan, traceUnparsed } from "./trace.ts";
 
-/** How long what follows is thrown away, ms: who is cut off while it sends does not read why. */
+/**
+ * How long further input is discarded before the connection closes, ms. A client that is reset may not read the error.
+ */
 const REST_MS_MAX = 500;
 
 const LINES = "A line of the request ends without a carriage return. End each line with CR LF.";
 const LENGTHS = "The request declares its body length twice. Send one Content-Length, or Transfer-Encoding: chunked.";
 
-/** By the parser's codes: what is wrong, and what mends it. */
+/** The error text and its fix for each error code of Node's parser. */
 const MENDS: Readonly<Record<string, string>> = {
   HPE_UNEXPECTED_CONTENT_LENGTH: LENGTHS,
   HPE_INVALID_CONTENT_LENGTH: "Content-Length is invalid or conflicts with Transfer-Encoding. Send one of them.",
@@ -33,7 +35,7 @@ const STATUS_LINES: Partial<Readonly<Record<ProblemName, string>>> = {
   request_timeout: "408 Request Timeout",
 };
 
-/** Answers what the parser refuses with the reason, and ends the connection. */
+/** Responds to a request that the parser rejects with the reason, and closes the connection. */
 export function refuseMalformed(server: Server, { http, tracing }: Pick<Telemetry, "http" | "tracing">): void {
   /** The last response on each connection, until it is sent. Once it has begun, nothing else can be written. */
   const responses = new WeakMap<Duplex, ServerResponse | undefined>();
@@ -66,7 +68,7 @@ export function refuseMalformed(server: Server, { http, tracing }: Pick<Telemetr
   });
 }
 
-/** Whether the end of a request's body cannot be told. The parser refuses it, but only after its head. */
+/** True if the body's end cannot be determined. The parser rejects such a request, but only after emitting it. */
 export function hasUnknownEnd({ headers }: IncomingMessage): boolean {
   const coding = headers["transfer-encoding"];
   return coding !== undefined && !/(^|,)\s*chunked\s*$/i.test(coding);

@@ -3,20 +3,20 @@ import { afterRunning } from "../../base/wait.ts";
 import { contain } from "./contain.ts";
 import { endToEnd, inPairs, lengthLast, type RawHeaders, without } from "./headers.ts";
 
-/** Longest piece that is copied to be sent together with the headers, bytes: a second buffer costs more than that. */
+/** A piece up to this size is copied into one buffer with the headers, bytes. That is cheaper than a second buffer. */
 const COPIED_BYTES_MAX = 16 * 1024;
 
-/** How long a connection that is to be closed waits for the rest of an upload, ms. */
+/** How long a closing connection waits for the rest of an upload, ms. */
 const REST_MS_MAX = 1000;
 
 const NOTHING = Buffer.alloc(0);
 export const TRAILER: ReadonlySet<string> = new Set(["trailer"]);
-/** What Node takes for a reason phrase. */
+/** The reason phrases that Node accepts. */
 const REASON = /^[\t -~\x80-\xff]*$/;
 
 /**
- * Starts to answer as the service did, at least with a status that there is. `Trailer` is left out where the caller
- * cannot get trailers, such as one of HTTP/1.0: Node throws otherwise.
+ * Writes the upstream's status and headers, with 502 for an invalid status. `Trailer` is removed if the client cannot
+ * receive trailers, as over HTTP/1.0, because Node would throw.
  */
 export function writeAnswerHead(
   response: ServerResponse,
@@ -69,7 +69,7 @@ export function passInformational(
   else if (statusCode === 100) response.writeContinue();
 }
 
-/** Sends the last piece of a body and its end as one write, with the headers where they have not been sent. */
+/** Sends the last piece of a body and its end in one write, with the headers if they have not been sent. */
 export function endWith(to: ClientRequest | ServerResponse, piece: Buffer): void {
   if (piece.length <= COPIED_BYTES_MAX) to.end(piece.toString("latin1"), "latin1");
   else to.end(piece);
@@ -106,9 +106,9 @@ export function passOn(
     else end();
   };
   from.on("data", contain(client, onData)).on("end", contain(client, onEnd));
-  // The receiver must not take an aborted body for a complete one.
+  // The receiver must not mistake an aborted body for a complete one.
   from.on("error", () => void to.destroy());
   to.on("close", resume);
-  // A body that came with the headers has been written by then, in the same packet.
+  // The delay lets a body that arrived with the headers go out in the same packet.
   setImmediate(contain(client, flushHead), to);
 }

@@ -11,10 +11,10 @@ import { acpError, stripeError, withoutRetry } from "./presets.ts";
 import { serverSpanOf } from "./trace.ts";
 
 const DOCS = "https://github.com/onceward/onceward/blob/main/docs";
-/** Longest rest of a request's body that is read only to keep the connection, bytes. */
+/** An unread request body up to this size is discarded to keep the connection open, bytes. */
 const REST_BYTES_MAX = 64 * 1024;
 
-/** Every reason for which the listener answers in place of the service. `retry`: the same request may succeed later. */
+/** Every error that the proxy returns itself. `retry` is true if the same request may succeed later. */
 export const PROBLEMS = {
   bad_request: { status: 400, retry: false },
   key_missing: { status: 400, retry: false },
@@ -49,7 +49,7 @@ export const PROBLEMS = {
   busy: { status: 503, retry: true },
 } as const satisfies Record<string, { status: number; retry: boolean }>;
 
-/** Problems that are counted singly, or under another name. */
+/** The metric label of each problem. Those not listed are counted as `refused`. */
 const COUNTED: Partial<Readonly<Record<ProblemName, HttpAnswer>>> = {
   ...{ in_progress: "in_progress", outcome_unknown: "outcome_unknown", answer_not_kept: "answer_not_kept" },
   ...{ key_reused: "key_reused", service_unreachable: "service_unreachable", service_broke_off: "service_broke_off" },
@@ -57,7 +57,6 @@ const COUNTED: Partial<Readonly<Record<ProblemName, HttpAnswer>>> = {
   request_failed: "answer_not_kept",
 };
 
-/** The name under which a problem is counted. */
 export function countedAs(name: ProblemName): HttpAnswer {
   return COUNTED[name] ?? "refused";
 }
@@ -66,13 +65,13 @@ export type ProblemName = keyof typeof PROBLEMS;
 
 export interface Problem {
   readonly name: ProblemName;
-  /** What has happened, and what mends it. */
+  /** What happened, and how to fix it. */
   readonly detail: string;
-  /** When to send the request again, ms from now; undefined = this is not said. */
+  /** The delay for `Retry-After`, ms; undefined to omit the header. */
   readonly retryAfterMs?: number | undefined;
   /** Overrides the status in {@link PROBLEMS}. */
   readonly status?: number | undefined;
-  /** Overrides `retry` there. "unknown": the request was not guarded, so the client's own retry rules apply. */
+  /** Overrides `retry` in {@link PROBLEMS}. "unknown" sends no advice, so the client's own retry rules apply. */
   readonly retry?: boolean | "unknown";
 }
 
@@ -111,8 +110,8 @@ type RouteFinder = (request: IncomingMessage) => HttpRoute | undefined;
 const routeFinders = new WeakMap<Socket, RouteFinder>();
 
 /**
- * Makes every problem on a server follow the route of its request, whichever code sends it. This is kept per
- * connection, so a successful request pays nothing for it.
+ * Makes every problem on a server use the format of its request's route, whichever code sends it. The lookup is stored
+ * per connection, so a successful request pays nothing for it.
  */
 export function formatProblemsByRoute(server: Server, findRoute: RouteFinder): void {
   server.on("connection", (socket) => routeFinders.set(socket, findRoute));
@@ -151,7 +150,7 @@ export function sendProblem(response: ServerResponse, problem: Problem): void {
   endAfterUpload(response);
 }
 
-/** Whether much may follow of a body, or nothing though it was announced. */
+/** True if the rest of the body may be long, or may never come because the client waits for `100 Continue`. */
 function mayGoOn({ headers }: IncomingMessage): boolean {
   const { "content-length": length, "transfer-encoding": coding, expect } = headers;
   return Number(length) > REST_BYTES_MAX || coding !== undefined || expect !== undefined;

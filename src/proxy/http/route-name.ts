@@ -1,21 +1,23 @@
 import type { HttpRoute } from "../../config/http-routes.ts";
 
-/** Words of a path: letters, in parts, a single digit behind them (`oauth2`), or a version (`v1`, `v2.1`). */
+/** A word in a path: letters with separators and at most one final digit (`oauth2`), or a version (`v1`, `v2.1`). */
 const WORD = /^(?:[a-z]+(?:[._~-][a-z]+)*\d?|v\d+(?:\.\d+)*)$/i;
-/** Longer texts without a break are ids that happen to have no digit. */
+/** A longer segment counts as an id, even if it has no digit. */
 const WORD_LENGTH_MAX = 32;
 /** `v1`, `v1beta1`, `v2alpha`, `v1p1beta1`. */
 const VERSION = /^v\d+(?:(?:p\d+)?-?(?:alpha|beta)\d*)?$/i;
 /** `b2b`, `p2p`. */
 const ABBREVIATION = /^[a-z]2[a-z]$/i;
-/** Longest segment that is kept, such as a gRPC service name. It keeps a route within what the log's reader accepts. */
+/**
+ * Maximum length of a segment that is kept, such as a gRPC service name. The observation log limits a route's length.
+ */
 const SEGMENT_LENGTH_MAX = 80;
-/** Parts of a path that are told apart; what follows is one. */
+/** The number of segments that are kept. Any further ones become one `*`. */
 const PARTS_MAX = 12;
 
 /**
- * Names a request by its method and path, with `{id}` in place of numbers and ids: `POST /orders/{id}/refunds`. A route
- * that names its path in the settings is called so.
+ * Names a request by its method and path, with `{id}` in place of numbers and ids: `POST /orders/{id}/refunds`. If the
+ * route's configured path has no wildcard, that path is used.
  */
 export function routeName(method: string, path: string, { path: pattern }: Pick<HttpRoute, "path">): string {
   return `${method} ${pattern.endsWith("*") ? maskIds(path) : pattern}`;

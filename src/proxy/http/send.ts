@@ -2,36 +2,38 @@ import type { ClientRequest, IncomingMessage } from "node:http";
 import { type RawHeaders, valuesOf } from "./headers.ts";
 import type { ServiceRequest, Upstream } from "./upstream.ts";
 
-/** The service's answer as a whole. */
+/** The upstream's buffered response. */
 export interface ServiceAnswer {
   readonly status: number;
   readonly headers: RawHeaders;
   readonly body: Buffer;
-  /** False where the body broke off, or is longer than was asked for: `body` is what came before. */
+  /** False if the body was aborted or exceeded the limit. `body` then has only its beginning. */
   readonly complete: boolean;
 }
 
-/** There was no answer. `sent` is false where the request certainly has not reached the service. */
+/** The upstream did not respond. `sent` is false if the request certainly did not reach it. */
 export interface ServiceSilence {
   readonly sent: boolean;
   readonly error: NodeJS.ErrnoException;
 }
 
-/** Errors of connections that were never there. */
+/** Errors that mean that no connection was established. */
 const NEVER_SENT: ReadonlySet<string> = new Set([
   ...["ECONNREFUSED", "ENOENT", "EACCES", "ENOTFOUND", "EAI_AGAIN", "EHOSTUNREACH", "ENETUNREACH", "EADDRNOTAVAIL"],
 ]);
 
-/** Calls of the system that fail before anything can be sent, such as when a connection takes too long. */
+/** System calls that run before anything is sent. A connect timeout is recognized this way. */
 const BEFORE_SENDING: ReadonlySet<string | undefined> = new Set(["connect", "getaddrinfo"]);
 
-/** @param error where several addresses were tried, that of all tries together */
+/** False if the request certainly was not sent. If several addresses were tried, that must hold for each. */
 export function wasSent(error: NodeJS.ErrnoException): boolean {
   const tries: readonly NodeJS.ErrnoException[] = error instanceof AggregateError ? error.errors : [error];
   return !tries.every(({ code = "", syscall }) => NEVER_SENT.has(code) || BEFORE_SENDING.has(syscall));
 }
 
-/** What Node does not report: a service that changes the protocol, though nobody has asked for it, gives no answer. */
+/**
+ * For a request that closes with neither a response nor an error, as after a protocol switch that was not requested.
+ */
 export const NO_ANSWER: ServiceSilence = {
   sent: true,
   error: Object.assign(new Error("the connection ended without a response"), { code: "ECONNRESET" }),
@@ -45,7 +47,7 @@ interface SendOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Starts a request, or reports it as not sent: Node's parser accepts a few requests that its client rejects. */
+/** Starts a request, or reports it as not sent. Node's HTTP server accepts a few requests that its client refuses. */
 export function tryRequest(
   upstream: Upstream,
   request: ServiceRequest,
@@ -97,7 +99,7 @@ async function collect(answer: IncomingMessage, answerMax: number): Promise<Serv
       if (length <= answerMax) pieces.push(piece);
     }
   } catch {
-    // It broke off, which `complete` says.
+    // The response was aborted, which `complete` reports.
   }
   const { statusCode: status = 0, rawHeaders: headers, complete } = answer;
   return { status, headers, body: Buffer.concat(pieces), complete: complete && length <= answerMax };

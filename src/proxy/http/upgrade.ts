@@ -1,4 +1,6 @@
-/** Connections that change their protocol, such as WebSockets. They pass: no answer of theirs could be repeated. */
+/**
+ * Requests that switch protocols, such as WebSockets. They are never guarded, because they have no response to replay.
+ */
 import { type IncomingMessage, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import { contain } from "./contain.ts";
@@ -14,15 +16,15 @@ const CLOSE: RawHeaders = ["Connection", "close"];
 type Head = Pick<IncomingMessage, "statusCode" | "statusMessage" | "rawHeaders">;
 
 /**
- * Whether a request may change the protocol of its connection. Not to HTTP/2: whatever came then would pass unguarded.
- * Who asks for that, as Java's client does with each first request, goes on with HTTP/1.1.
+ * True if a request may switch its connection's protocol. A switch to HTTP/2 is ignored, because all later requests
+ * would bypass the guard. A client that offers it, as Java's does by default, continues with HTTP/1.1.
  */
 export function mayUpgrade({ headers }: IncomingMessage): boolean {
   const hasBody = headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;
   return !hasBody && !/^\s*h2c?\b/i.test(headers.upgrade ?? "");
 }
 
-/** Hands the request on, and then whatever is said on the connection. */
+/** Forwards the request, and after the switch all bytes in both directions. */
 export function passUpgrade(request: IncomingMessage, socket: Socket, upstream: Upstream, first: Buffer): void {
   const { method = "GET", url: path = "/", rawHeaders, headers } = request;
   let hasResponded = false;
@@ -50,7 +52,7 @@ export function passUpgrade(request: IncomingMessage, socket: Socket, upstream: 
     endServerSpan(request, { status: undefined, isComplete: false });
     outgoing.destroy();
   });
-  // Node leaves this socket half open when the client disconnects. Only another protocol may have a use for that.
+  // Node leaves this socket half open when the client disconnects. That is useful only after the switch.
   const disconnect = () => void socket.destroy();
   socket.once("end", disconnect);
   const onUpgrade = (answer: IncomingMessage, service: Socket, firstBack: Buffer) => {

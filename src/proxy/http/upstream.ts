@@ -8,7 +8,7 @@ import type { Connections } from "./connections.ts";
 import { lengthLast, type RawHeaders } from "./headers.ts";
 import { serverSpanOf, traceUpstreamCall } from "./trace.ts";
 
-/** Longest head of an answer that is taken, bytes. */
+/** Maximum size of a response's status line and headers, bytes. */
 const HEAD_BYTES_MAX = 256 * 1024;
 
 /**
@@ -44,7 +44,7 @@ class UpstreamAgent extends Agent {
     // With `Expect`, Node writes the headers in the socket's default encoding. UTF-8 would change their bytes.
     const open = () => connect(options as NetConnectOpts).setDefaultEncoding("latin1");
     const socket = this.#connections === undefined ? open() : this.#connections.openUpstream(open);
-    // Node passes no socket with an error either.
+    // Node's type requires a socket, but Node itself passes none with an error.
     if (socket === undefined) done?.(NO_ROOM, undefined as never);
     return socket;
   }
@@ -58,13 +58,13 @@ function stopUploadIfRejected(this: ClientRequest, response: IncomingMessage): v
   response.once("end", () => this.writableFinished || this.destroy());
 }
 
-/** The service behind the listener, and the connections to it. */
+/** The service behind the proxy, and the connections to it. */
 export class Upstream {
   readonly #agent: Agent;
   readonly #work = new Set<Promise<void>>();
   readonly #options: ClientRequestArgs;
   readonly #server: SpanAttributes;
-  /** For callers of HTTP/1.0, who name no host. */
+  /** The `Host` header for a request without one, as HTTP/1.0 allows. */
   readonly host: string;
 
   /** @param address `host:port` or `unix:/path` */
@@ -77,7 +77,7 @@ export class Upstream {
     this.#server = { "server.address": options.socketPath ?? options.host ?? "", ...port };
   }
 
-  /** Starts a request; its caller sends the body and takes the events. */
+  /** Starts a request. The caller sends the body and handles the events. */
   request(wanted: ServiceRequest, signal?: AbortSignal): ClientRequest {
     const { inbound } = wanted;
     if (inbound === undefined || serverSpanOf(inbound) === undefined) return this.#send(wanted, signal);
@@ -86,7 +86,7 @@ export class Upstream {
   }
 
   #send({ method, path, headers }: ServiceRequest, signal: AbortSignal | undefined): ClientRequest {
-    // Node copies the options three times, so each one counts.
+    // Node copies the options three times, so they are kept few.
     const options: ClientRequestArgs = Object.assign({ method, path, headers: lengthLast(headers) }, this.#options);
     if (signal !== undefined) options.signal = signal;
     const outgoing = request(options).on("response", stopUploadIfRejected);
@@ -94,18 +94,18 @@ export class Upstream {
     return outgoing;
   }
 
-  /** Notes work that must come to its end, whether or not its caller waits for it. It never rejects. */
+  /** Registers work that a shutdown must wait for, even if its client has disconnected. The promise must not reject. */
   hold(work: Promise<void>): void {
     this.#work.add(work);
     void work.finally(() => this.#work.delete(work));
   }
 
-  /** Resolves when all such work has ended. */
+  /** Resolves when all work that was passed to {@link hold} has ended. */
   async settled(): Promise<void> {
     while (this.#work.size > 0) await Promise.all(this.#work);
   }
 
-  /** Ends every connection, and with them what still runs. */
+  /** Closes every connection, which aborts the running requests. */
   close(): void {
     this.#agent.destroy();
   }

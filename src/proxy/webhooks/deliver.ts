@@ -6,7 +6,7 @@ import { ATTEMPT_HEADER, endToEnd, TOKEN_HEADER, without } from "../http/headers
 import { type ServiceAnswer, type ServiceSilence, send } from "../http/send.ts";
 import type { ServiceRequest, Upstream } from "../http/upstream.ts";
 
-/** Longest response body that is returned, bytes. Senders show only the first few thousand. */
+/** Maximum size of a response body that is returned to the sender, bytes. Senders show only the first few thousand. */
 const ANSWER_BYTES_MAX = 1024 * 1024;
 /** How long the response is held back while its outcome cannot be recorded, ms. */
 const RECORDING_MS_MAX = 1000;

@@ -12,7 +12,7 @@ export function eventIdOf(
 ): string | undefined {
   if ("names" in id) return readField(id, delivery, payload);
   if (id.kind === "none") return undefined;
-  // A token vouches for the query as much as for the body, and some senders put the event there.
+  // A token authenticates the query as much as the body, and some senders put the event in the query.
   const query = layout.kind === "token" ? queryWithoutToken(layout, delivery.query ?? "") : "";
   return `sha256:${createHash("sha256").update(query).update(delivery.body).digest("hex")}`;
 }

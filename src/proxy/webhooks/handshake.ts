@@ -5,7 +5,7 @@ import type { WebhookSettings } from "../../config/webhooks.ts";
 import { readPayload, textAt } from "./payload.ts";
 import { type Delivery, headerOf } from "./schemes.ts";
 
-/** Longest body that can be Slack's URL check, bytes. It has three short fields. */
+/** Maximum size of Slack's URL check, bytes. It has three short fields. */
 const SLACK_CHECK_BYTES_MAX = 4096;
 
 /** Recognizes the handshakes that have an id like an event. */

@@ -1,4 +1,4 @@
-/** The way of one delivery: read, verify, look up, hand to the service, answer. In this order, and never otherwise. */
+/** Handles one webhook delivery, always in this order: read, verify, deduplicate, forward or queue, respond. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { monotonicMs } from "../../base/clock.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
@@ -38,7 +38,6 @@ import { reportMaskedBody, reportMissingId, reportUnordered, reportUntypedDuplic
 interface Intake {
   readonly deps: ServiceDeps;
   readonly upstream: Upstream;
-  /** Where bodies take their room. */
   readonly memory: BodyMemory;
   readonly waiters: StreamWaiters;
   readonly secrets: SecretFiles;
@@ -59,16 +58,16 @@ interface Read extends Exchange {
   readonly waitUntil: number;
 }
 
-/** When a sender may come again, ms, where nobody knows what it waits for. */
+/** The default retry delay for a delivery that is postponed, ms. */
 const POSTPONED_MS = 10_000;
 /** How long the upstream may take, ms. The sender has timed out long before, but a late 2xx still counts. */
 const UPSTREAM_MS_MAX = 10 * 60_000;
-/** Longest unverified body that is parsed, bytes. Slack's certificate check has two short fields. */
+/** Maximum size of an unverified body that is parsed, bytes. Slack's certificate check has two short fields. */
 const SSL_CHECK_BYTES_MAX = 1024;
 const NOT_PARSED: ParsedBody = { payload: undefined, isPlain: false };
 const OWN_LENGTH: ReadonlySet<string> = new Set(["content-length", "trailer"]);
 
-/** Answers a delivery and counts what became of it. Never rejects. */
+/** Responds to a delivery, and counts its result. It never rejects. */
 export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<void> {
   const { deps, memory } = intake;
   const { request, response, webhook } = exchange;
@@ -293,7 +292,7 @@ interface Unstarted {
   readonly begun: Extract<BeginResult, { response: unknown }>;
 }
 
-/** The service has had the event, has a newer one, or gets it later. */
+/** Responds to an event that started no attempt: it is a duplicate, is stale, or must be retried later. */
 async function answerWithoutService(
   deps: ServiceDeps,
   read: Read,
@@ -333,7 +332,7 @@ function refuse(deps: ServiceDeps, exchange: Exchange, refusal: WebhookRefusal):
   return refusal.kind;
 }
 
-/** A warning, because the event may be genuine and its sender may not retry. */
+/** It is logged as a warning, because the event may be genuine and its sender may not retry. */
 function rejectBody(deps: ServiceDeps, exchange: Exchange, problem: Problem): WebhookResult {
   const result = problem.name === "body_too_long" ? "too_long" : "unavailable";
   deps.logger.warn({ ...logFields(exchange), result, detail: problem.detail }, "rejected a webhook");
@@ -356,7 +355,7 @@ function postpone(response: ServerResponse, problem: Problem): void {
   sendProblem(response, { ...problem, retryAfterMs: problem.retryAfterMs ?? POSTPONED_MS });
 }
 
-/** @param note explains in the sender's log why the event is not delivered, unless the sender needs a certain body */
+/** @param note explains in the sender's log why the event was not delivered, unless the sender requires a fixed body */
 function acknowledge({ response, webhook }: Exchange, note?: string): void {
   if (response.closed) return;
   const body = webhook.sender.ack ?? (note === undefined ? "" : `${note}\n`);

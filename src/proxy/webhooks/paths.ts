@@ -1,8 +1,8 @@
-/** Which requests are deliveries of webhooks. */
+/** Matches requests to the configured webhook paths. */
 import type { IncomingMessage } from "node:http";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 
-/** What is at a path: a webhook, or the place where the service takes those that were checked elsewhere. */
+/** `webhook` is the path that senders call. `upstream` is the path that verified events are forwarded to. */
 interface WebhookPlace {
   readonly kind: "webhook" | "upstream";
   readonly webhook: WebhookSettings;
@@ -10,7 +10,7 @@ interface WebhookPlace {
 
 type FindWebhook = (request: Pick<IncomingMessage, "method" | "url" | "headers">) => WebhookPlace | undefined;
 
-/** Returns a function that finds the webhook that a request is for; undefined = it is for none. */
+/** Returns a function that matches a request to a webhook, or returns undefined. */
 export function webhookFinder(webhooks: readonly WebhookSettings[]): FindWebhook {
   const places = new Map<string, WebhookPlace>();
   for (const webhook of webhooks) places.set(comparablePath(webhook.upstream), { kind: "upstream", webhook });
@@ -18,14 +18,17 @@ export function webhookFinder(webhooks: readonly WebhookSettings[]): FindWebhook
   return (request) => {
     if (places.size === 0) return undefined;
     const path = comparablePath(request.url ?? "");
-    // Some take /hooks.json for /hooks.
+    // Some frameworks route /hooks.json to /hooks.
     const place = places.get(path) ?? places.get(path.replace(/\.[^./]*$/, ""));
     // A signature covers a body, but a token can be checked on any request.
     return place?.webhook.sender.layout.kind === "token" || !isReadOnly(request) ? place : undefined;
   };
 }
 
-/** A request with a body is not, because some services ignore the method. */
+/**
+ * True for GET, HEAD and OPTIONS without a body. With a body it may be an event, because some services ignore the
+ * method.
+ */
 export function isReadOnly({ method = "", headers }: Pick<IncomingMessage, "method" | "headers">): boolean {
   const hasBody = headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;
   return /^(GET|HEAD|OPTIONS)$/.test(method) && !hasBody;
@@ -37,8 +40,8 @@ export function queryOf(target: string): string {
 }
 
 /**
- * The path of a request's target, so that all spellings are one that some service takes for the same: otherwise a
- * delivery could go round the check.
+ * Normalizes a path so that all spellings that any framework treats as the same are equal. Otherwise a request could
+ * bypass the verification with another spelling.
  */
 function comparablePath(target: string): string {
   const path = target.replace(/^[a-z][\w+.-]*:\/\/[^/?#]*/i, "").replace(/[?#].*$/s, "");

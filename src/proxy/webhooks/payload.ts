@@ -1,4 +1,4 @@
-/** Reads what a payload says of the event. The payload itself is passed on as it came. */
+/** Reads an event's fields from its payload. The payload itself is forwarded unchanged. */
 import { type JsonPointer, valueAtPointer } from "../../base/json-pointer.ts";
 import type { Sender } from "../../config/webhook-senders.ts";
 import { UINT64_MAX } from "../../domain/stream.ts";
@@ -22,7 +22,7 @@ export interface ParsedBody {
 const NANOS = 1_000_000_000n;
 /** RFC 3339. */
 const INSTANT = /^(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d:\d\d)(?:\.(\d{1,9})\d*)?([Zz]|[+-]\d\d:\d\d)$/;
-/** Seconds since 1970 with a fraction, as Slack writes instants. */
+/** Seconds since 1970 with a fraction, as in Slack's timestamps. */
 const FRACTION = /^(\d{1,10})\.(\d{1,9})$/;
 
 /** A larger body is searched in place, because parsing takes many times its size in memory. */
@@ -58,22 +58,20 @@ export function readPayload(body: Buffer): Payload | undefined {
   }
 }
 
-/** A number as it was written: many ids have more digits than a double keeps. */
+/** Keeps a number as the string it was written as, because many ids have more digits than a double. */
 function keepDigits(_name: string, value: unknown, { source }: { readonly source?: string } = {}): unknown {
   return typeof value === "number" ? (source ?? String(value)) : value;
 }
 
-/**
- * The text or number that a JSON pointer (RFC 6901) leads to; undefined = there is none, or it is neither, or empty.
- */
+/** The string or number at a JSON pointer (RFC 6901); undefined if it is missing, empty or of another type. */
 export function textAt(payload: Payload | undefined, pointer: JsonPointer): string | undefined {
   const found = payload instanceof RawJsonObject ? payload.textAt(pointer) : valueAtPointer(payload, pointer);
   return typeof found === "string" && found !== "" ? found : undefined;
 }
 
 /**
- * The place in a stream that a text stands for: a whole number as it is, an instant as ns since 1970; undefined = it is
- * neither.
+ * Converts a field to a sequence number: an integer as it is, and a timestamp as ns since 1970. Returns undefined for
+ * anything else.
  */
 export function sequenceIn(text: string): bigint | undefined {
   if (/^\d{1,20}$/.test(text)) return within(BigInt(text));
@@ -88,7 +86,7 @@ function nanosOf(fraction: string): bigint {
   return BigInt(fraction.padEnd(9, "0"));
 }
 
-/** There is always a place above. */
+/** The highest 64-bit number is excluded, so that every sequence has a successor. */
 function within(place: bigint): bigint | undefined {
   return place >= 0n && place < UINT64_MAX ? place : undefined;
 }

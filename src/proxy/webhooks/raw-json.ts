@@ -53,7 +53,7 @@ class Scan {
 
   /** @param isOnPath whether the first `depth` segments of the pointer lead to this value */
   value(depth: number, isOnPath: boolean): boolean {
-    // Of two members with one name the last counts, as in `JSON.parse`.
+    // Of two properties with the same name, the last counts, as in `JSON.parse`.
     if (isOnPath) this.found = undefined;
     const first = this.peek();
     const start = this.#at;

@@ -1,4 +1,4 @@
-/** What a sender, or whoever reads its log of deliveries, is told about one that is not passed on. */
+/** The errors for rejected webhooks. People read them in the sender's delivery log. */
 import { formatJsonPointer } from "../../base/json-pointer.ts";
 import type { TokenLayout } from "../../config/webhook-senders.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";

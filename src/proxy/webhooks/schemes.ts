@@ -3,43 +3,43 @@ import { createHash } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import type { PairsLayout, Sender, SingleLayout, TokenLayout } from "../../config/webhook-senders.ts";
 
-/** A request as it came; nothing in it is known to be true. */
+/** A request as it was received, before any verification. */
 export interface Delivery {
-  /** By their names in small letters. */
+  /** By their lowercase names. */
   readonly headers: Readonly<IncomingHttpHeaders>;
-  /** The raw bytes: a payload that is read and written again has other ones. */
+  /** The raw bytes. Parsing and serializing a payload would change them, and break its signature. */
   readonly body: Buffer;
   /** With its `?`. No signature covers it. */
   readonly query?: string;
 }
 
 export interface Signature {
-  /** Who could have made it: whoever has the shared secret, or the private key. */
+  /** Whether it is an HMAC with a shared secret, or is verified with a public key. */
   readonly by: "shared" | "public";
   readonly bytes: Buffer;
-  /** What is signed, piece after piece. */
+  /** The signed bytes, in pieces. */
   readonly content: readonly Uint8Array[];
 }
 
-/** What a delivery says about itself. */
+/** What a delivery's signature headers state. It is not verified yet. */
 export interface Claim {
   readonly signatures: readonly Signature[];
-  /** When it was sent, as it was written; undefined = the sender does not sign the time. */
+  /** The signed timestamp as it was written; undefined if the sender does not sign one. */
   readonly time: string | undefined;
-  /** The event's id, where that is signed beside the body; undefined = it is not. */
+  /** The event's id, if it is in a signed header. */
   readonly id?: string;
 }
 
-/** Why a claim cannot be checked. */
+/** A signature header that is missing or malformed. */
 export interface NoClaim {
   readonly header: string;
-  /** What the header has to look like; undefined = it is missing. */
+  /** The expected format of the header; undefined if the header is missing. */
   readonly form?: string;
   /** How to fix it, if the cause is known. */
   readonly fix?: string;
 }
 
-/** Most signatures that are looked at. Senders send one for each of their secrets, and none has more than a few. */
+/** Maximum number of signatures that are checked. A sender includes one for each of its few active secrets. */
 const SIGNATURES_MAX = 8;
 const HEX = /^(?:[0-9a-f]{2})+$/i;
 
@@ -59,7 +59,7 @@ export function readClaim(
   }
 }
 
-/** The text of a header; undefined = it is missing or empty. */
+/** The value of a header; undefined if it is missing or empty. */
 export function headerOf({ headers }: Pick<Delivery, "headers">, name: string): string | undefined {
   const value = headers[name.toLowerCase()];
   return (typeof value === "string" ? value : value?.join(",")) || undefined;
@@ -128,7 +128,7 @@ function hexBytes(text: string): Buffer | undefined {
   return HEX.test(text) ? Buffer.from(text, "hex") : undefined;
 }
 
-/** Undefined = the text is no base64. */
+/** Undefined if the string is not base64. */
 function base64Bytes(text: string): Buffer | undefined {
   return /^[A-Za-z0-9+/]+={0,2}$/.test(text) ? Buffer.from(text, "base64") : undefined;
 }

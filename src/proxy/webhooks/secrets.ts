@@ -7,10 +7,10 @@ import type { Logger } from "../../telemetry/logger.ts";
 
 /** How long a file's value is used before the file is read again, ms. */
 const FRESH_MS = 10_000;
-/** The same after a signature that matches no secret, because the secret may just have been rotated. */
+/** A shorter time that applies after a signature matched no secret, because the secret may just have been rotated. */
 const DOUBTED_MS = 1000;
 
-/** Whose secrets they are: a webhook's, or an inbox target's. `path` names the owner in the log. */
+/** The webhook or inbox target that has the secrets. `path` names it in the log. */
 export type SecretOwner = Pick<WebhookSettings, "path" | "sender" | "secrets" | "secret_places">;
 
 interface Known<Value> {

@@ -83,7 +83,7 @@ export function removeToken(
   return { request: { ...request, query, headers }, body: isMasked ? plain : body, isMasked };
 }
 
-/** Matches the texts with any of their characters escaped for JSON or a URL. Encoders differ in which they escape. */
+/** Matches the strings with any of their characters escaped for JSON or a URL. Encoders differ in which they escape. */
 function patternOf(texts: readonly string[]): RegExp {
   const spellings = (character: string) => {
     const hex = character.charCodeAt(0).toString(16);

@@ -1,4 +1,4 @@
-/** Asks for the turn of an event, and waits for it as long as its sender does. */
+/** Begins an event in its stream's order, and waits for earlier events for up to the path's `wait`. */
 import type { Ordering__Output } from "../../api/gen/onceward/v1/Ordering.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import { sleep } from "../../base/wait.ts";
@@ -11,18 +11,21 @@ import type { ServiceDeps } from "../../service/context.ts";
 import type { WebhookEvent } from "./event.ts";
 import { beginForSubscription } from "./subscription.ts";
 
-/** How soon a place in a stream is asked for again, ms: other sidecars do not tell when it is free. It doubles. */
+/**
+ * The first pause before a blocked event is tried again, ms. It doubles. Polling is needed because other sidecars send
+ * no notification.
+ */
 const ASK_AGAIN_MS = 50;
 const ASK_AGAIN_MS_MAX = 1000;
-/** Longest lease of an attempt, ms: where a sidecar dies, its events wait for so long. */
+/** Maximum length of a lease, ms. If a sidecar crashes, its events are blocked for this long. */
 export const LEASE_MS_MAX = 10_000;
 const MAY_CHANGE: ReadonlySet<unknown> = new Set(["IN_PROGRESS", "BACKING_OFF", "GAP", "CONFLICT"]);
 
-/** Events of this process that wait for their turn, by stream. */
+/** The events in this process that wait for an earlier event, by stream. */
 export class StreamWaiters {
   readonly #waiting = new Map<string, Set<AbortController>>();
 
-  /** Waits until another event of the stream is over here, at most `ms`, and not longer than its caller. */
+  /** Waits until another event of the stream ends in this process, `ms` have passed, or the sender disconnects. */
   async wait(stream: string, ms: number, gone: AbortSignal): Promise<void> {
     const over = new AbortController();
     const others = this.#waiting.get(stream) ?? new Set();
@@ -32,7 +35,7 @@ export class StreamWaiters {
     if (others.size === 0 && this.#waiting.get(stream) === others) this.#waiting.delete(stream);
   }
 
-  /** Lets all who wait ask again. */
+  /** Makes all waiting events of the stream try again. */
   wake(stream: string): void {
     for (const over of this.#waiting.get(stream) ?? []) over.abort();
   }
@@ -50,8 +53,8 @@ interface Turn {
 }
 
 /**
- * Begins an event. A lapsed attempt is taken over: the sidecar that made it has died, and its sender, who has had no
- * answer, comes again.
+ * Begins an event. A lapsed attempt is taken over: its sidecar has crashed, so its sender got no response and is
+ * retrying.
  */
 export async function beginInTurn(
   deps: ServiceDeps,
@@ -70,17 +73,17 @@ export async function beginInTurn(
     const mayChange =
       "response" in result && (MAY_CHANGE.has(result.response.outcome) || (await isTie(deps, webhook, event, result)));
     if (!mayChange || leftMs === 0 || caller.signal().aborted) return result;
-    // A Begin waits for another attempt of its record, and not for a place in a stream.
+    // With `wait_ms`, a Begin waits only for another attempt of its own record, and not for earlier events.
     isOfRecord = result.response.record !== null && result.response.record !== undefined;
     await waiters.wait(stream, Math.min(leftMs, pauseMs), caller.signal());
-    // An attempt that began for nobody would reach the service all the same, but out of the sender's sight.
+    // Do not begin after the sender has disconnected: the event would be delivered, but the sender would not know.
     if (caller.signal().aborted) return result;
   }
 }
 
 /**
- * Instants have gaps and mostly whole seconds. So in `newer` an event passes whatever comes before it, and of two with
- * one instant the one that arrives later counts as the later one: none of them is left out.
+ * Timestamps have gaps, and often only whole seconds. So under `newer`, an event does not wait for earlier ones. Events
+ * with the same timestamp are ordered by arrival, so that none of them is dropped as stale.
  */
 export function orderingOf({ order }: Ordered, { sequence }: Sequenced, nowUs: number): Ordering__Output | null {
   if (sequence === undefined) return null;
@@ -97,8 +100,8 @@ export function orderingOf({ order }: Ordered, { sequence }: Sequenced, nowUs: n
 }
 
 /**
- * Whether a stale event has the stream's current sequence number and will pass a little later. That happens if the
- * sidecar that delivered the previous event has a clock that is ahead.
+ * True if a stale event has the stream's current sequence number and will be accepted a little later. That happens if
+ * the sidecar that delivered the previous event has a clock that is ahead.
  */
 export async function isTie(
   { store }: ServiceDeps,
@@ -109,7 +112,7 @@ export async function isTie(
   if (order === "next" || sequence === undefined || !("response" in result)) return false;
   const { outcome, expectedSequence = 0 } = result.response;
   if (outcome !== "STALE" || BigInt(String(expectedSequence)) !== sequence + 1n) return false;
-  // `sequence reset` sets a position that no tie can pass. If the read fails, the event is retried.
+  // After `sequence reset`, no event with the same sequence is accepted. If the read fails, the event is retried.
   const position = await store.sequences.read(address).catch(() => undefined);
   return position?.tiebreak !== UINT64_MAX;
 }

@@ -1,4 +1,4 @@
-/** Whether a delivery is its sender's, and of now. Nothing is looked up or passed on before that is known. */
+/** Verifies that a delivery is authentic and recent. Nothing is looked up or forwarded before that. */
 import { createHmac, timingSafeEqual, verify } from "node:crypto";
 import { sha256 } from "../../base/sha256.ts";
 import type { EpochMs } from "../../base/units.ts";
@@ -8,12 +8,12 @@ import type { WebhookSettings } from "../../config/webhooks.ts";
 import { type Delivery, readClaim, type Signature } from "./schemes.ts";
 import { presentedToken } from "./token.ts";
 
-/** Why a delivery is not taken as its sender's, or not as one of now. */
+/** Why a delivery failed verification. */
 export type Distrust =
   | { readonly kind: "unsigned"; readonly header: string }
   | { readonly kind: "malformed"; readonly header: string; readonly form: string; readonly fix?: string }
   | { readonly kind: "wrong_signature" }
-  /** `byMs`: how far the signed time lies from now. */
+  /** `byMs` is the distance between the signed timestamp and now. */
   | { readonly kind: "too_old" | "too_new"; readonly byMs: number };
 
 interface Genuine {
@@ -26,7 +26,7 @@ interface Genuine {
 
 export type Verification = Genuine | Distrust;
 
-/** A time as senders write it: whole seconds, and nothing that a lenient reader would leave out. */
+/** A timestamp in whole seconds. Extra characters, which a lenient parser would ignore, are rejected. */
 const SECONDS = /^[1-9]\d{0,11}$/;
 const MILLISECONDS = /^[1-9]\d{12}$/;
 
@@ -81,7 +81,7 @@ function keysOf(secret: WebhookSecret): readonly WebhookSecret[] {
   return secret.kind === "shared" && secret.textKey ? [secret, { kind: "shared", key: secret.textKey }] : [secret];
 }
 
-/** Compares every signature with every secret, also after one fits: the time it takes tells nothing. */
+/** Compares every signature with every secret, even after a match, so that the duration reveals nothing. */
 function matchingSecrets(
   signatures: readonly Signature[],
   secrets: readonly WebhookSecret[],
@@ -89,7 +89,7 @@ function matchingSecrets(
 ): WebhookSecret[] {
   return secrets.filter((secret) => {
     let fitting = 0;
-    // Signatures are mostly about the same content, which may be long.
+    // The signatures usually cover the same content, which may be long, so its HMAC is computed once.
     const macs = new Map<Signature["content"], Buffer>();
     for (const { bytes, content } of signatures.filter(({ by }) => by === secret.kind)) {
       if (secret.kind === "public") fitting += verify(null, Buffer.concat(content), secret.key, bytes) ? 1 : 0;

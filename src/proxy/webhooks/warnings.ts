@@ -39,7 +39,7 @@ export function reportUnordered({ warn }: Reporter, webhook: WebhookSettings, { 
   warn(`${path} stream`, { webhook: path }, `an event has no ${missing}, so it is not ordered. Check that setting`);
 }
 
-/** Without a type, a retry cannot be told from another event about the same object. */
+/** Without a type, a retry cannot be distinguished from another event about the same object. */
 export function reportUntypedDuplicate(
   { warn }: Reporter,
   { path, sender }: WebhookSettings,

@@ -1,4 +1,4 @@
-/** Takes the webhooks that the settings file names: each event reaches the service once, and in its turn. */
+/** Receives the webhooks in the settings file, so that each event reaches the upstream once and in order. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { ServiceDeps } from "../../service/context.ts";
@@ -12,7 +12,7 @@ import { SecretFiles } from "./secrets.ts";
 import { StreamWaiters } from "./turn.ts";
 
 interface Webhooks {
-  /** Whether {@link serve} would take the request. */
+  /** True if {@link serve} would handle the request. */
   handles(request: IncomingMessage): boolean;
   /** The configured path that the request matches, if any. */
   pathOf(request: IncomingMessage): string | undefined;

@@ -18,7 +18,7 @@ export function prepareForBacklogs(): void {
 }
 
 function onStream(message: unknown): void {
-  const { stream } = message as { readonly stream: ServerHttp2Stream }; // as Node documents the channel
+  const { stream } = message as { readonly stream: ServerHttp2Stream }; // the shape that Node documents
   const { session } = stream.on("close", releaseCall);
   if (session === undefined || widened.has(session)) return;
   widened.add(session);

@@ -28,7 +28,7 @@ export function identityOf(call: ServerCall, { access, certificateOf }: GrpcDeps
   });
 }
 
-/** Describes the caller by gRPC's metadata, deadline and cancellation. */
+/** Builds the caller from the call's metadata, deadline and cancellation. */
 export function callerOf(call: ServerCall, deps: GrpcDeps): Caller {
   const [given] = call.metadata.get("traceparent");
   let signal: AbortSignal | undefined;

@@ -12,11 +12,11 @@ interface Followed {
   readonly settings: Pick<Settings, "fail_open">;
   readonly store: IdempotencyStore;
   readonly leases: LeaseStore;
-  /** Aborted when the process stops: watchers get a last answer, and their streams end. */
+  /** Aborted when the sidecar stops. Watchers then get a last status, and their streams end. */
   readonly stopping: AbortSignal;
 }
 
-/** Services with a health of their own, and whether they serve; the empty name is the process as a whole. */
+/** Each service, with a function that returns whether it is serving. The empty name means the whole sidecar. */
 const SERVICES: ReadonlyMap<string, (followed: Followed) => boolean> = new Map([
   ["", ({ store, settings }) => isAnswering(store.status(), settings)],
   ["onceward.v1.IdempotencyService", ({ store, settings }) => isAnswering(store.status(), settings)],
@@ -39,11 +39,11 @@ interface List {
 type Watch = grpc.ServerWritableStream<Question, Answer>;
 
 export interface Health {
-  /** NOT_SERVING from now on, whatever the stores say. Safe to call twice. */
+  /** Reports NOT_SERVING from now on, whatever the stores' status. It is safe to call twice. */
   stop(): void;
 }
 
-/** Serves `grpc.health.v1.Health`, following the stores. */
+/** Serves `grpc.health.v1.Health` from the status of the stores. */
 export function serveHealth(server: grpc.Server, followed: Followed): Health {
   const { stopping } = followed;
   /** The status that each watcher got last. */

@@ -3,27 +3,27 @@ import type * as grpc from "@grpc/grpc-js";
 import { HighChurnMap } from "../../base/high-churn-map.ts";
 import { http2ListenersOf } from "./http2-listeners.ts";
 
-/** The Node whose `lib/internal/http2/core.js` was read: what it asks of the tables is known of that one only. */
+/** The Node version whose `lib/internal/http2/core.js` was checked. Another may call methods that our tables lack. */
 const KNOWN_NODE = "26";
 
-/** What a session of Node's HTTP/2 keeps of its streams. */
+/** The private tables in which a Node HTTP/2 session keeps its streams. */
 interface SessionState {
   streams: { readonly size: number };
-  /** Those that have no number yet: of a server none for longer than it takes to make one. */
+  /** Streams that have no id yet. On a server, a stream is here only while it is being created. */
   pendingStreams: { readonly size: number };
 }
 
 /**
- * Has the HTTP/2 sessions of a server keep their streams in tables that let go of them. Node keeps them in a `Map` and
- * a `Set`, which hold calls that are over until the next full collection: see {@link HighChurnMap}. Under another Node
- * than is known here, or with a session that looks different, all stays as it is.
+ * Replaces the stream tables of a server's HTTP/2 sessions. Node's `Map` and `Set` retain finished calls until the next
+ * full garbage collection: see {@link HighChurnMap}. On another Node version, or if a session's state has another
+ * shape, nothing is changed.
  */
 export function useHighChurnTables(server: grpc.Server): void {
   if (process.versions.node.split(".")[0] !== KNOWN_NODE) return;
   for (const listener of http2ListenersOf(server)) listener.on("session", replaceStreamTables);
 }
 
-/** @returns whether there was anything to replace. */
+/** @returns whether the tables were found and replaced */
 export function replaceStreamTables(session: ServerHttp2Session): boolean {
   const state = Object.getOwnPropertySymbols(session)
     .map((symbol): unknown => Reflect.get(session, symbol))
@@ -36,7 +36,7 @@ export function replaceStreamTables(session: ServerHttp2Session): boolean {
 
 function isStateOfNew(value: unknown): value is SessionState {
   if (typeof value !== "object" || value === null) return false;
-  const { streams, pendingStreams } = value as Partial<SessionState>; // each is looked at before it is used
+  const { streams, pendingStreams } = value as Partial<SessionState>; // both are checked below
   return streams?.size === 0 && pendingStreams?.size === 0;
 }
 

@@ -1,15 +1,15 @@
 import { isIP } from "node:net";
 import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
 
-/** The part that is needed here of what grpc-js passes to Node's TLS. */
+/** The part of grpc-js's private connector that holds the options for Node's TLS. */
 interface Connector {
   readonly connectionOptions?: { servername?: string };
 }
 
 /**
- * Lets the gRPC clients of this process connect by TLS to a host that is given as an IP address, such as a collector.
- * grpc-js passes every host as a server name, and Node refuses an IP address there. Without a server name the
- * certificate is checked against the address. Exporters create their own credentials, so the class is patched.
+ * Lets this process's gRPC clients connect over TLS to an IP address, such as a collector's. grpc-js passes every host
+ * as the server name, and Node rejects an IP address there. Without a server name, the certificate is checked against
+ * the address. Exporters create their own credentials, so the class is patched.
  */
 export function allowIpAddressHosts(): void {
   const kind: ChannelCredentials = Object.getPrototypeOf(credentials.createSsl());

@@ -17,8 +17,8 @@ import { toServiceError } from "./status.ts";
 type Call = grpc.ServerDuplexStream<KeepAliveRequest__Output, KeepAliveResponse>;
 
 /**
- * Keeps a lease for as long as its stream lives. A caller who does not take the answers is not read from either, and
- * gets the latest of them once it does.
+ * Renews a lease for as long as its gRPC stream is open. While a caller does not read the responses, its requests are
+ * not read either. It gets the latest update once it reads again.
  */
 export function serveKeepAlive(
   deps: GrpcDeps,
@@ -81,7 +81,7 @@ export function serveKeepAlive(
   };
 }
 
-/** What goes out, and no faster than it is taken: of what could not be written, the latest. */
+/** Sends updates no faster than the caller reads them. While the stream is blocked, only the latest is kept. */
 class Outlet {
   readonly #call: Call;
   #blocked = false;
@@ -111,7 +111,7 @@ class Outlet {
   }
 }
 
-/** The same update, sent `ms` later. */
+/** The update with its validity reduced by the `ms` that it waited to be sent. */
 function aged(update: LeaseUpdate, ms: number): LeaseUpdate {
   return { ...update, validity: durationMs(Math.max(0, Math.floor(update.validity - ms))) };
 }

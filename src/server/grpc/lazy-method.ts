@@ -2,7 +2,7 @@ import type * as grpc from "@grpc/grpc-js";
 
 type Definition = grpc.MethodDefinition<object, object>;
 
-/** A method whose messages are made known at its first call: for those that hardly a sidecar is asked for. */
+/** A method whose codecs are loaded on its first call, for methods that most sidecars never serve. */
 export function lazyMethod(
   about: Pick<Definition, "path" | "requestStream" | "responseStream">,
   load: () => Pick<Definition, "requestSerialize" | "requestDeserialize" | "responseSerialize" | "responseDeserialize">,

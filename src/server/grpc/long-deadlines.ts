@@ -7,8 +7,8 @@ const TIMEOUT = "grpc-timeout";
 const MS_PER_UNIT: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000 };
 
 /**
- * Treats a deadline that is more than 24.8 days away as none. In grpc-js such a time overflows 32 bits: it would answer
- * DEADLINE_EXCEEDED at once, although the attempt has begun.
+ * Treats a deadline that is more than 24.8 days away as none. In grpc-js it overflows 32 bits, and the call would
+ * immediately fail with DEADLINE_EXCEEDED, although its attempt has begun.
  */
 export function allowLongDeadlines(server: grpc.Server): void {
   for (const listener of http2ListenersOf(server)) {

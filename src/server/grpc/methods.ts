@@ -1,4 +1,4 @@
-/** The services as grpc-js serves them. */
+/** The method definitions, with their codecs, that grpc-js needs to serve each service. */
 import type * as grpc from "@grpc/grpc-js";
 import * as requests from "../../api/codec/requests.ts";
 import * as responses from "../../api/codec/responses.ts";
@@ -7,7 +7,7 @@ import { readMessage, writeMessage } from "../../api/table-codec.ts";
 
 export type ServiceName = "AdminService" | "IdempotencyService" | "InboxService" | "LeaseService" | "SequenceService";
 
-/** The most frequent calls have generated code, which takes a third of the time that the tables take. */
+/** The most frequent calls have generated codecs, which are three times as fast as the generic table-driven ones. */
 const OWN_CODE = new Map(
   Object.entries({
     Begin: [requests.readBeginRequest, responses.writeBeginResponse],
@@ -31,7 +31,7 @@ export function grpcMethods(service: ServiceName, names: readonly string[]): grp
   return methodsOf(`onceward.v1.${service}`, names);
 }
 
-/** The same for any service in the tables, by its full name. */
+/** The method definitions of any service in `METHODS`, by its full name. */
 export function methodsOf(service: string, names: readonly string[]): grpc.ServiceDefinition {
   return Object.fromEntries(names.map((name) => [name, methodOf(`${service}/${name}`)]));
 }

@@ -3,8 +3,8 @@ import type * as grpc from "@grpc/grpc-js";
 import { http2ListenersOf } from "./http2-listeners.ts";
 
 /**
- * Keeps connections that take no new calls open while calls run on them. Node sends no pings on such a connection.
- * grpc-js takes that for a dead caller, and would end the running calls, such as a KeepAlive.
+ * Keeps a draining connection open while calls run on it. Node sends no pings on such a connection, so grpc-js would
+ * consider the caller dead and end its calls, such as a KeepAlive.
  */
 export function pingWhileClosing(server: grpc.Server): void {
   for (const listener of http2ListenersOf(server)) listener.on("session", allowPingWhenClosed);

@@ -4,10 +4,10 @@ import { invariant } from "../../base/assert.ts";
 import { lazyRequire } from "../../base/lazy-require.ts";
 import { lazyMethod } from "./lazy-method.ts";
 
-/** Descriptor of a file inside a FileDescriptorSet: field 1, length-delimited. */
+/** The protobuf tag of a file in a FileDescriptorSet: field 1, length-delimited. */
 const FILE_TAG = 0x0a;
 
-/** The versions of the service: what tools ask for first, and what older ones ask for. */
+/** Current tools call v1, and older ones v1alpha. */
 const PATHS = ["v1", "v1alpha"].map((version) => `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`);
 
 interface Method {
@@ -16,8 +16,8 @@ interface Method {
 }
 
 /**
- * Server reflection. Hardly a sidecar is ever asked, and reading the descriptors takes 15 MB and a tenth of the start:
- * so it is done when the first request comes. Whoever still has questions when the process stops is not waited for.
+ * Adds server reflection. The descriptors are loaded on the first request, because few sidecars get one, and loading
+ * takes 15 MB and would add a tenth to the startup time. A shutdown does not wait for open reflection streams.
  */
 export function addReflection(server: grpc.Server, stopping: AbortSignal): void {
   let loaded: ReadonlyMap<string, Method> | undefined;
@@ -46,16 +46,16 @@ export function addReflection(server: grpc.Server, stopping: AbortSignal): void 
 
 type Call = grpc.ServerDuplexStream<object, object>;
 
-/** From the compiled descriptors: those that proto-loader makes lack the imports, and tools then find no service. */
+/** Uses the compiled descriptors. Those from proto-loader lack their imports, and tools would find no service. */
 function loadReflection(): ReadonlyMap<string, Method> {
   const { ReflectionService } = lazyRequire("@grpc/reflection") as typeof import("@grpc/reflection");
   const bytes = readFileSync(new URL("../../../proto/onceward.binpb", import.meta.url));
   const methods = new Map<string, Method>();
-  // The package takes a loader's result; only the descriptors in it are read.
+  // The package expects proto-loader's result, but reads only the descriptors in it.
   new ReflectionService({ all: { fileDescriptorProtos: split(bytes) } } as never).addToServer({
     addService(service, implementation) {
       for (const [name, definition] of Object.entries(service)) {
-        const handle = implementation[name] as Method["handle"]; // it has one method, which is of that kind
+        const handle = implementation[name] as Method["handle"]; // its only method is a bidirectional stream
         methods.set(definition.path, { definition, handle });
       }
     },

@@ -14,13 +14,15 @@ import { toServiceError } from "./status.ts";
 
 type Call = grpc.ServerDuplexStream<SessionRequest__Output, SessionResponse>;
 
-/** Calls of one session that may run at once; beyond it the stream is not read, which slows the caller down. */
+/**
+ * Maximum number of concurrent calls on one Session. Beyond it, the stream is not read, which slows the caller down.
+ */
 const OUTSTANDING_MAX = 1024;
 
 /**
- * Serves calls and batches on one stream, an answer each in whatever order they settle. The stream is not read while
- * too many calls run, while the caller does not take its answers or they would take too much memory, and once the
- * process stops or the credential is no longer valid.
+ * Serves calls and batches on one gRPC stream, and sends each response as soon as it is ready. The stream is not read
+ * while too many calls run, or while responses are unread or would take too much memory. Reading stops permanently when
+ * the sidecar stops or the credential becomes invalid.
  */
 export function serveSession(deps: GrpcDeps): grpc.handleBidiStreamingCall<SessionRequest__Output, SessionResponse> {
   return (call) => {
@@ -86,7 +88,7 @@ export function serveSession(deps: GrpcDeps): grpc.handleBidiStreamingCall<Sessi
   };
 }
 
-/** Ends a session that the caller has not ended: calls that are still on their way are not taken. */
+/** Ends a Session from the sidecar's side. Calls that have not been read yet are not accepted. */
 function breakOff(deps: ServiceDeps, call: Call, { identity }: Caller): void {
   const fault =
     deps.access.rejectionOf(identity) ??

@@ -4,10 +4,10 @@ import { writeStatus } from "../../api/codec/responses.ts";
 import type { ErrorStatus } from "../../service/status.ts";
 
 const DETAILS_KEY = "grpc-status-details-bin";
-/** What gRPC's own retries keep to; of `RetryInfo` they know nothing. */
+/** gRPC's built-in retries follow this trailer, and ignore `RetryInfo`. */
 const PUSHBACK_KEY = "grpc-retry-pushback-ms";
 
-/** A status as grpc-js sends it for a whole call: the details travel in the trailing metadata. */
+/** Converts a status for grpc-js. The details go in the trailing metadata. */
 export function toServiceError(status: ErrorStatus): grpc.StatusObject {
   const metadata = new grpc.Metadata();
   if (status.retryAfterMs !== undefined) metadata.set(PUSHBACK_KEY, String(Math.ceil(status.retryAfterMs)));
@@ -21,7 +21,7 @@ export function toReusedServiceError(status: ErrorStatus): grpc.StatusObject {
   return { ...error, metadata: new ConstantMetadata(error.metadata) };
 }
 
-/** Metadata that nobody changes, so it is not copied and encoded for each call. */
+/** Metadata that never changes, so it is not copied and encoded for each call. */
 class ConstantMetadata extends grpc.Metadata {
   readonly #headers: OutgoingHttpHeaders;
 

@@ -8,13 +8,14 @@ import { toServiceError } from "./status.ts";
 
 const COMPLETE = "/onceward.v1.IdempotencyService/Complete";
 
-/** Serves an RPC of one request and one answer. `path` = `/package.Service/Method`. */
+/** Serves a unary RPC. `path` has the form `/package.Service/Method`. */
 export function serveUnary<Request extends object, Response extends object>(
   deps: GrpcDeps,
   path: string,
   rpc: Rpc<Request, Response>,
 ): grpc.handleUnaryCall<Request, Response> {
-  // A Complete waits only once its message is read, so that it is stored even if its caller cancels it meanwhile.
+  // Concurrent Completes run together at the end of the event-loop turn. They wait only after their message is read, so
+  // that one is stored even if its caller cancels it meanwhile.
   const batch = path === COMPLETE ? new TurnBatch() : undefined;
   return (call, callback) => {
     const { request } = call;
@@ -28,11 +29,11 @@ export function serveUnary<Request extends object, Response extends object>(
   };
 }
 
-/** Counts what an answer takes until its caller has it, or is gone. */
+/** Counts a response's memory until the caller has received it or has disconnected. */
 function holdUntilTaken({ answers }: ServiceDeps, call: grpc.ServerUnaryCall<object, object>, answer: object): void {
   const bytes = bytesIn(answer, answers);
   if (bytes === 0 || call.cancelled) return;
   answers.hold(bytes);
-  // With grpc-js every call ends so, also one whose answer has gone out.
+  // grpc-js emits `cancelled` at the end of every call, even a successful one.
   call.on("cancelled", () => answers.free(bytes));
 }

@@ -19,12 +19,12 @@ import { type ErrorStatus, toErrorStatus } from "../status.ts";
 import { beginMany, prepareBegin } from "./begin.ts";
 import { completeMany, prepareComplete } from "./complete.ts";
 
-/** What an item takes of the message at the least, answer or error, without the texts and bodies of its record. */
+/** The bytes reserved for each item of the response, besides the strings and bodies of its record. */
 const ITEM_BYTES = 768;
 
 type Addressed = Parameters<typeof byAddress>[0];
 
-/** What the single call does, in two steps. */
+/** The two steps of a call, Begin or Complete, as a batch runs them. */
 interface ItemCall<Request, Prepared, Response> {
   /** Each item is authorized for its own namespace. */
   readonly identity: Identity;
@@ -34,8 +34,8 @@ interface ItemCall<Request, Prepared, Response> {
 }
 
 /**
- * Does what the single call does with every item; they reach the store in their order. A bad item is an error of its
- * own and stops no other. `items` is empty afterwards.
+ * Runs every item as the single call would, and sends them to the store in order. An invalid item gets its own error
+ * and does not affect the others. `items` is empty afterwards.
  */
 async function runBatch<Request extends Addressed, Prepared, Response extends BeginResponse | CompleteResponse>(
   deps: ServiceDeps,
@@ -60,7 +60,7 @@ async function runBatch<Request extends Addressed, Prepared, Response extends Be
     }
     position++;
   }
-  // They have been read. What is kept while the store is asked is what V8 copies whenever it collects what is young.
+  // Drop the requests before waiting for the store. V8 would otherwise copy them in each young-generation collection.
   const count = items.length;
   items.length = 0;
   const settled = prepared.length === 0 ? [] : await run(deps, prepared);
@@ -81,7 +81,7 @@ async function runBatch<Request extends Addressed, Prepared, Response extends Be
 
 type ItemAnswer<Response> = { readonly response: Response } | { readonly error: ErrorStatus };
 
-/** Errors stay whatever they take: the results get what is left. */
+/** Replaces responses that exceed the message limit with errors. Errors are always kept, so they are counted first. */
 function withinTheMessage<Response extends BeginResponse | CompleteResponse>(
   deps: ServiceDeps,
   answers: ReadonlyArray<ItemAnswer<Response>>,
@@ -99,14 +99,16 @@ function withinTheMessage<Response extends BeginResponse | CompleteResponse>(
   });
 }
 
-/** What was carried out can be asked for again: an attempt that started, by its nonce. */
+/**
+ * The item has taken effect. A started attempt can be fetched by repeating the Begin with the attempt id in this error.
+ */
 function tooLarge(response: unknown): OncewardError {
-  const { attempt }: Pick<BeginResponse, "attempt"> = response as BeginResponse; // a Complete's has none
+  const { attempt }: Pick<BeginResponse, "attempt"> = response as BeginResponse; // a Complete has no attempt
   const message = "the response is too large for the batch: send this item separately";
   return new OncewardError("RESPONSE_TOO_LARGE", message, { attemptId: attempt?.attemptId });
 }
 
-/** At least the bytes that an answer takes beyond {@link ITEM_BYTES}. */
+/** An upper bound for the bytes that a response takes beyond {@link ITEM_BYTES}. */
 function sizeOf(response: BeginResponse | CompleteResponse): number {
   const checkpoint = "attempt" in response ? response.attempt?.checkpoint : undefined;
   return recordSize(response.record) + (checkpoint?.data?.length ?? 0) + textSize(checkpoint?.name);
@@ -122,7 +124,7 @@ function recordSize(record: RecordMessage | null | undefined): number {
   return size;
 }
 
-/** With the few bytes of tag and length that stand before a text. */
+/** Includes the protobuf tag and length before the string. */
 function textSize(text: string | undefined): number {
   return text === undefined || text === "" ? 0 : Buffer.byteLength(text) + 6;
 }
@@ -132,18 +134,16 @@ export function batchSize({ items }: BeginBatchRequest__Output): number {
   return items.length > BATCH_ITEMS_MAX ? 0 : items.length;
 }
 
-/** Begins many attempts with one request. */
 export async function beginBatch(
   deps: ServiceDeps,
   { items }: BeginBatchRequest__Output,
   caller: Caller,
 ): Promise<BeginBatchResponse> {
-  // An item cannot wait: it might wait for its own neighbour.
+  // An item must not wait, because it could wait for another item of the same batch.
   const prepare = (item: BeginRequest__Output) => prepareBegin(deps, item, caller, 0);
   return { items: await runBatch(deps, items, { identity: caller.identity, prepare, run: beginMany }) };
 }
 
-/** Completes many attempts with one request. */
 export async function completeBatch(
   deps: ServiceDeps,
   { items }: CompleteBatchRequest__Output,

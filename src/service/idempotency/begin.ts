@@ -38,7 +38,9 @@ type BeginStore = Pick<ServiceDeps["store"], "begin">;
 /** For Begins that the sidecar makes itself. */
 interface OwnBegin {
   readonly store: BeginStore;
-  /** The inbox's dispatcher asks whenever an entry is due. That is no duplicate, and must never run unguarded. */
+  /**
+   * The inbox's dispatcher calls Begin whenever an entry is due. That is not a duplicate, and must never run unguarded.
+   */
   readonly isQueued: boolean;
 }
 
@@ -51,7 +53,7 @@ interface PreparedBegin {
   readonly callerName: string;
 }
 
-/** May I run this effect now? Waits, if asked to, while another attempt of the address is live. */
+/** Decides whether the caller may run the effect now. With `wait_ms`, it waits while another attempt is running. */
 export async function begin(
   deps: ServiceDeps,
   request: BeginRequest__Output,
@@ -73,12 +75,14 @@ export async function begin(
   }
 }
 
-/** A Begin that may wait for another attempt bypasses the queue of Begins, because it would block a place there. */
+/**
+ * A Begin with `wait_ms` bypasses the queue of Begins, because it would count as running at the store while it waits.
+ */
 export function queuedBegins({ waitMs }: BeginRequest__Output): number {
   return waitMs === "0" ? 1 : 0;
 }
 
-/** Begins many at once, each as {@link begin} does. None of them waits. */
+/** Runs a batch of Begins, each as {@link begin} does, but without waiting for other attempts. */
 export async function beginMany(
   deps: ServiceDeps,
   many: readonly PreparedBegin[],
@@ -137,7 +141,7 @@ export function prepareBegin(
   return { at, command, waitMs, callerName: owner || identity.name };
 }
 
-/** `progress.answered` is set once the store has said that another attempt is live. */
+/** `progress.hasResponded` is set after the store's first response, which reported another running attempt. */
 function beginOrWait(
   { store, waiting }: Pick<ServiceDeps, "waiting"> & { readonly store: BeginStore },
   { at, command, waitMs }: PreparedBegin,
@@ -154,7 +158,8 @@ function beginOrWait(
 }
 
 /**
- * Responds to a Begin that the store failed, if that is safe. A finished event needs no stream for its replay.
+ * Responds to a Begin despite a store error, if that is safe: by starting unguarded, or by replaying a finished event
+ * whose stream is corrupt.
  * @throws `error` otherwise.
  */
 async function afterStoreError(
@@ -177,10 +182,9 @@ async function afterStoreError(
 }
 
 /**
- * Lets the effect run without a record when the store gives no answer and the namespace fails open.
- * @param answered The store has answered this Begin before. Once it said that another attempt is live, silence is no
- * reason to run beside it.
- * @throws `error`, where that is not allowed.
+ * Lets the effect run without a record if the store is unavailable and the namespace has `fail_open`.
+ * @param hasResponded The store has already reported another running attempt to this Begin, so the effect must not run.
+ * @throws `error` if the effect must not run unguarded.
  */
 function unguardedStart(
   deps: ServiceDeps,
@@ -189,7 +193,7 @@ function unguardedStart(
   answered: boolean,
 ): BeginResponse {
   const isUnavailable = error instanceof OncewardError && error.code === "STORE_UNAVAILABLE" && !error.neverFailOpen;
-  // Silence is no reason to run out of turn either, and a record may have a place without this Begin saying so.
+  // A record in a stream never runs unguarded. It may be ordered even if this Begin has no sequence number.
   const mustBeGuarded = command.lapsePolicy === "hold" || at.stream !== "" || answered;
   if (!policies(deps, at).fail_open || mustBeGuarded || !isUnavailable) throw error;
   observeUnguarded(deps, at, error);
@@ -209,7 +213,7 @@ const OUTCOME = {
   stream_busy: "IN_PROGRESS",
 } as const satisfies Record<BeginOutcome["kind"], BeginResponse["outcome"]>;
 
-/** Counts, traces and words what the store decided. */
+/** Counts and traces the store's decision, and builds the response. */
 function answered(deps: ServiceDeps, { at, command, callerName }: PreparedBegin, outcome: BeginOutcome): BeginResponse {
   const retryAfterMs = retryAfter(deps, outcome);
   observeBegin(deps, at, outcome);
@@ -247,7 +251,7 @@ function retryAfter({ random }: ServiceDeps, outcome: BeginOutcome): DurationMs 
   }
 }
 
-/** The part of the record that an outcome shows. A first attempt has nothing to learn from its own. */
+/** The record as the response shows it. It is omitted for a first attempt, whose caller already knows all of it. */
 function shownRecord(outcome: Exclude<BeginOutcome, OutOfTurn>) {
   const { record, now } = outcome;
   switch (outcome.kind) {
@@ -264,7 +268,7 @@ function shownRecord(outcome: Exclude<BeginOutcome, OutOfTurn>) {
   }
 }
 
-/** No attempt came before this one; a released one is not counted, but it was there when the record was created. */
+/** True if no attempt came before. A released attempt is not counted in `attempts`, but it set `createdAt`. */
 function isFirst({ attempts, createdAt, startedAt }: RunningRecord): boolean {
   return attempts === 1 && createdAt === startedAt;
 }

@@ -16,7 +16,7 @@ const OUTCOME = {
   not_found: "NOT_FOUND",
 } as const satisfies Record<CheckpointOutcome["kind"], CheckpointResponse["outcome"]>;
 
-/** I have got this far. Renews the lease, too. */
+/** Saves the attempt's progress, and renews its lease. */
 export async function checkpoint(deps: ServiceDeps, request: CheckpointRequest__Output): Promise<CheckpointResponse> {
   const fields = new FieldChecks();
   const { at, command: renewal } = prepareRenew(deps, fields, request);

@@ -34,7 +34,7 @@ interface PreparedComplete {
   readonly credential: string;
 }
 
-/** My attempt has ended. */
+/** Ends an attempt, and stores its result or its retryable failure. */
 export async function complete(
   deps: ServiceDeps,
   request: CompleteRequest__Output,
@@ -48,7 +48,7 @@ export async function complete(
   return answered(deps, prepared, outcome);
 }
 
-/** Completes many at once, each as {@link complete} does. */
+/** Runs a batch of Completes, each as {@link complete} does. */
 export async function completeMany(
   deps: ServiceDeps,
   many: readonly PreparedComplete[],
@@ -75,8 +75,8 @@ function mayBlockStream({ at, command }: PreparedComplete): boolean {
 }
 
 /**
- * The effect has run: only an address, a token or a kind that nothing can be done with is refused. Fields that the kind
- * gives no meaning to are not read, so a caller may leave in them what it likes.
+ * The effect has already run, so only an invalid address, token or kind is rejected. Other values are clamped, and
+ * fields that do not apply to the kind are ignored.
  */
 export function prepareComplete(
   deps: ServiceDeps,
@@ -105,7 +105,7 @@ export function prepareComplete(
   return { at, command, credential };
 }
 
-/** Milliseconds, as a decimal string, brought into the bounds; 0 = not given. */
+/** Parses milliseconds and clamps them to the bounds. 0 means not set, and stays 0. */
 function within({ min, max }: Bounds, value: string): DurationMs {
   const ms = Number(value);
   return durationMs(ms === 0 ? 0 : Math.min(Math.max(ms, min), max));
@@ -119,7 +119,7 @@ const OUTCOME = {
   not_found: "NOT_FOUND",
 } as const satisfies Record<CompleteOutcome["kind"], CompleteResponse["outcome"]>;
 
-/** Counts, traces and words what the store decided. The caller's own result is not sent back. */
+/** Counts and traces the store's decision, and builds the response. The caller's own result is not sent back. */
 function answered(
   deps: ServiceDeps,
   { at, command, credential }: PreparedComplete,

@@ -8,7 +8,7 @@ import { FieldChecks } from "../field-checks.ts";
 import { observeGet } from "../observe.ts";
 import { recordMessage } from "../record-message.ts";
 
-/** What is known about this effect? Waits, if asked to, until it is finished. */
+/** Reads a record. With `wait_ms`, it waits until the record is finished. */
 export async function get(deps: ServiceDeps, request: GetRequest__Output, caller: Caller): Promise<GetResponse> {
   const fields = new FieldChecks();
   const address = fields.address(request.address);

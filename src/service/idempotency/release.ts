@@ -13,7 +13,7 @@ const OUTCOME = {
   not_found: "NOT_FOUND",
 } as const satisfies Record<ReleaseOutcome["kind"], ReleaseResponse["outcome"]>;
 
-/** I did not run it. */
+/** Ends an attempt whose effect did not run, so that the next Begin can start immediately. */
 export async function release(deps: ServiceDeps, request: ReleaseRequest__Output): Promise<ReleaseResponse> {
   const fields = new FieldChecks();
   const address = fields.address(request.address);

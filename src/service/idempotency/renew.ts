@@ -15,7 +15,7 @@ const OUTCOME = {
   not_found: "NOT_FOUND",
 } as const satisfies Record<RenewOutcome["kind"], RenewResponse["outcome"]>;
 
-/** I am still at it. */
+/** Extends the lease of a running attempt. */
 export async function renew(deps: ServiceDeps, request: RenewRequest__Output): Promise<RenewResponse> {
   const fields = new FieldChecks();
   const { at, command } = prepareRenew(deps, fields, request);
@@ -27,7 +27,7 @@ export async function renew(deps: ServiceDeps, request: RenewRequest__Output): P
   return { outcome: OUTCOME[outcome.kind], leaseMs: outcome.kind === "renewed" ? outcome.leaseLeftMs : 0 };
 }
 
-/** Reads what Renew and Checkpoint have in common. The fields are checked by the caller of this. */
+/** Reads the fields that Renew and Checkpoint share. The caller must call `fields.check()` afterwards. */
 export function prepareRenew(
   deps: ServiceDeps,
   fields: FieldChecks,

@@ -6,7 +6,7 @@ import { RPCS } from "../rpcs.ts";
 const { Begin, BeginBatch, Checkpoint, Complete, CompleteBatch, Get, Release, Renew, Session } =
   RPCS.IdempotencyService;
 
-/** The RPCs that a session takes, by the member of `SessionRequest` that asks for each. */
+/** The RPCs that a Session accepts, by their field in `SessionRequest`. */
 const CALLS = {
   begin: Begin,
   beginBatch: BeginBatch,
@@ -19,8 +19,8 @@ const CALLS = {
 } as const satisfies Record<NonNullable<SessionRequest__Output["call"]>, unknown>;
 
 /**
- * One call of a session. `part` names the member that asks for it, and the one that answers. A message that asks for
- * nothing, or for a call that this version does not know, has no `rpc`, and its `part` is empty.
+ * Finds the call in a Session message. `part` is the name of its field in both the request and the response. For a
+ * message without a call, or with one that this version does not know, `rpc` is undefined and `part` is empty.
  */
 export function callWithin(message: SessionRequest__Output): {
   readonly part: string;
@@ -30,7 +30,7 @@ export function callWithin(message: SessionRequest__Output): {
   const part = message.call;
   const request = part === undefined ? undefined : message[part];
   if (part === undefined || request === undefined || request === null) return { part: "", rpc: undefined, request: {} };
-  return { part, rpc: CALLS[part] as Rpc<object, object>, request }; // the member and its RPC have one message
+  return { part, rpc: CALLS[part] as Rpc<object, object>, request }; // the field has the RPC's request type
 }
 
 export function sessionResponse(correlationId: string, part: string, result: CallResult<object>): SessionResponse {
