@@ -1,11 +1,11 @@
-import type { HttpAnswer } from "../../src/telemetry/http-answers.ts";
+import type { HttpOutcome } from "../../src/telemetry/http-counters.ts";
 import { increase, rate, type Scope, SIDECAR, SIDECAR_NAME, select } from "./expressions.ts";
 import type { Rule } from "./rule.ts";
 
 const QUARTER: Scope = { all: "", namespaced: "", range: "15m" };
 const FIVE: Scope = { all: "", namespaced: "", range: "5m" };
 
-function answers(...names: readonly HttpAnswer[]) {
+function answers(...names: readonly HttpOutcome[]) {
   return { "onceward.http.answer": names.join("|") };
 }
 

@@ -1,6 +1,6 @@
 import { REJECTIONS } from "../../src/telemetry/access.ts";
 import { NOTABLE } from "../../src/telemetry/call-counters.ts";
-import { HTTP_ANSWERS } from "../../src/telemetry/http-answers.ts";
+import { HTTP_ANSWERS } from "../../src/telemetry/http-counters.ts";
 import { ACCEPT_RESULTS, DELIVERY_RESULTS } from "../../src/telemetry/inbox-metrics.ts";
 import { ATTRIBUTES, METRICS, type Metric } from "../../src/telemetry/metrics.ts";
 import { prometheusLabel, prometheusName } from "../../src/telemetry/prometheus.ts";

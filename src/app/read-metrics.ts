@@ -5,7 +5,7 @@ import { STORE_TRAITS } from "../config/store-setting.ts";
 import type { ServiceDeps } from "../service/context.ts";
 import type { StateCount, Warning } from "../store/port.ts";
 import { REJECTIONS, type RejectionReason } from "../telemetry/access.ts";
-import { HTTP_ANSWERS, type HttpAnswer } from "../telemetry/http-answers.ts";
+import { HTTP_ANSWERS, type HttpOutcome } from "../telemetry/http-counters.ts";
 import type { MetricsReader, Point } from "../telemetry/metric-snapshot.ts";
 import { METRICS, type MetricKey } from "../telemetry/metrics.ts";
 import { retryPoints } from "../telemetry/retries/points.ts";
@@ -51,7 +51,7 @@ function readCalls({ counters, http, settings }: ServiceDeps) {
     httpListening: single(settings.http_listen === "" ? 0 : 1),
     httpConnections: single(http.connections),
     httpRejectedConnections: single(http.rejectedConnections),
-    httpRequests: (Object.keys(HTTP_ANSWERS) as HttpAnswer[]).map((answer) => ({
+    httpRequests: (Object.keys(HTTP_ANSWERS) as HttpOutcome[]).map((answer) => ({
       attributes: { "onceward.http.answer": answer },
       value: http.countOf(answer),
     })),

@@ -43,16 +43,16 @@ function limitsSection({ backlog_bytes, backlog_entries, keep, keep_bytes }: Inb
 }
 
 function targetSection(target: TargetSettings): Section {
-  const { url, ca, sign, secret_places: places, headers, events, rate } = target;
+  const { url, ca, sign, secret_sources: sources, headers, events, rate } = target;
   const durations = ["timeout", "backoff_base", "backoff_cap", "breaker_pause", "breaker_pause_max"] as const;
   return {
     // Many receivers put a token in the path or query.
     ...(url !== "" && { url: url.replace(/^(https?:\/\/[^/]+\/).+$/, "$1***") }),
     ...(ca !== "" && { ca }),
     sign,
-    ...(places.length > 0 && { secrets: places.map(({ kind, name }) => `${kind}:${name}`) }),
+    ...(sources.length > 0 && { secrets: sources.map(({ kind, name }) => `${kind}:${name}`) }),
     ...(headers.length > 0 && {
-      headers: Object.fromEntries(headers.map(({ name, place }) => [name, `${place.kind}:${place.name}`])),
+      headers: Object.fromEntries(headers.map(({ name, source }) => [name, `${source.kind}:${source.name}`])),
     }),
     ...(events && { events }),
     concurrency: target.concurrency,
@@ -85,7 +85,7 @@ function routeSection(route: HttpRoute, defaultScope: HttpScope): Section {
 function webhookSection(webhook: WebhookSettings): Section {
   return {
     scheme: webhook.scheme,
-    secrets: webhook.secret_places.map(({ kind, name }) => `${kind}:${name}`),
+    secrets: webhook.secret_sources.map(({ kind, name }) => `${kind}:${name}`),
     upstream: webhook.upstream,
     namespace: webhook.namespace,
     wait: showDuration(webhook.wait),

@@ -16,7 +16,7 @@ import { type FieldValues, readFields, readList, readMapping, setting } from "./
 import { didYouMean, suggestSetting } from "./suggest-setting.ts";
 import { parseFixedHeaders, readHeaderValue } from "./target-headers.ts";
 import { duration, integer, oneOf, path, showDuration, size } from "./values.ts";
-import { parseSecretPlaces, readSecret, type SecretPlace, type WebhookSecret } from "./webhook-secret.ts";
+import { parseSecretSources, readSecret, type SecretSource, type WebhookSecret } from "./webhook-secret.ts";
 import { SENDERS, type Sender, senderHeaders } from "./webhook-senders.ts";
 
 const [KIB, HOUR] = [1024, 3_600_000];
@@ -51,7 +51,7 @@ export function targetsField() {
 
 export function targetFields() {
   const time = (max: number) => duration({ min: 10, max });
-  const secrets = inputSchema((text) => (text === "" ? [] : parseSecretPlaces(text)), { list: true });
+  const secrets = inputSchema((text) => (text === "" ? [] : parseSecretSources(text)), { list: true });
   return {
     url: setting(inputSchema(parseUrl), "", "http or https URL. Required, except for `upstream`."),
     ca: setting(path, "", "PEM file with the CA certificates to trust instead of the default ones."),
@@ -96,7 +96,7 @@ export interface TargetSettings extends Omit<FieldValues<ReturnType<typeof targe
   readonly name: string;
   readonly sign: "standard" | "sender" | "none";
   readonly secrets: readonly WebhookSecret[];
-  readonly secret_places: readonly SecretPlace[];
+  readonly secret_sources: readonly SecretSource[];
   /** The value of each of `headers` when the settings were read. */
   readonly header_values: readonly string[];
   /** Contents of the `ca` file. */
@@ -214,10 +214,10 @@ function readTarget(
     ...fields,
     name,
     sign: fields.sign ?? (name === UPSTREAM ? "sender" : "standard"),
-    secrets: fields.secrets.flatMap((place) => read("secrets", () => readSigningSecret(place, environment))),
-    secret_places: fields.secrets,
+    secrets: fields.secrets.flatMap((source) => read("secrets", () => readSigningSecret(source, environment))),
+    secret_sources: fields.secrets,
     header_values: fields.headers.flatMap((one) =>
-      read(`headers.${one.name}`, () => readHeaderValue(one.place, environment)),
+      read(`headers.${one.name}`, () => readHeaderValue(one.source, environment)),
     ),
     certificates: fields.ca === "" ? undefined : read("ca", () => readCertificates(fields.ca))[0],
   };
@@ -226,15 +226,15 @@ function readTarget(
 }
 
 function* conflictsIn(target: TargetSettings): Generator<string> {
-  const { name, url, ca, sign, secret_places: places } = target;
+  const { name, url, ca, sign, secret_sources: sources } = target;
   if (name === UPSTREAM && url !== "")
     yield "url: upstream is ONCEWARD_HTTP_UPSTREAM. Remove url, or rename the target";
   if (name !== UPSTREAM && url === "") yield "url: is required, such as https://audit.example/events";
   if (ca !== "" && !url.startsWith("https:")) yield "ca: applies only to an https url. Remove it";
-  if (sign === "standard" && places.length === 0) {
+  if (sign === "standard" && sources.length === 0) {
     yield "secrets: is required by sign: standard. Set env:NAME or file:PATH, or set sign: none";
   }
-  if (sign !== "standard" && places.length > 0) yield "secrets: applies only to sign: standard. Remove it";
+  if (sign !== "standard" && sources.length > 0) yield "secrets: applies only to sign: standard. Remove it";
   if (target.backoff_cap < target.backoff_base) {
     yield `backoff_cap: must be at least backoff_base, ${showDuration(target.backoff_base)}`;
   }
@@ -244,11 +244,11 @@ function* conflictsIn(target: TargetSettings): Generator<string> {
 }
 
 /** Standard Webhooks libraries decode the secret from base64, so any other text could not be verified. */
-function readSigningSecret(place: SecretPlace, environment: Environment): WebhookSecret {
-  const secret = readSecret(place, SENDERS.standard, environment);
+function readSigningSecret(source: SecretSource, environment: Environment): WebhookSecret {
+  const secret = readSecret(source, SENDERS.standard, environment);
   if (secret.kind === "shared" && secret.textKey !== undefined) return secret;
   const fix = 'generate one with: echo "whsec_$(openssl rand -base64 32)"';
-  throw new Error(`${place.kind}:${place.name} must be whsec_ followed by base64; ${fix}`);
+  throw new Error(`${source.kind}:${source.name} must be whsec_ followed by base64; ${fix}`);
 }
 
 function readCertificates(file: string): string {

@@ -1,7 +1,7 @@
 /** A target's fixed `headers`. Their values are treated as secrets, so no error contains any part of one. */
 import { isFileContents, showUnknownKey } from "../base/pasted-secret.ts";
 import { trimInput } from "./input-schema.ts";
-import { parseSecretPlaces, readSecretText, type SecretPlace } from "./webhook-secret.ts";
+import { parseSecretSources, readSecretText, type SecretSource } from "./webhook-secret.ts";
 
 /** Most servers reject a longer header line. */
 const VALUE_BYTES_MAX = 8192;
@@ -16,7 +16,7 @@ const RESERVED: readonly (readonly [names: RegExp, reason: string])[] = [
 
 export interface FixedHeader {
   readonly name: string;
-  readonly place: SecretPlace;
+  readonly source: SecretSource;
 }
 
 /** Parses a mapping from header names to `env:NAME` or `file:PATH`. */
@@ -36,14 +36,14 @@ export function parseFixedHeaders(given: unknown): readonly FixedHeader[] {
     if (reason !== undefined) throw new Error(`${name} ${reason} and cannot be fixed. Remove it`);
     if (seen.has(lower)) throw new Error(`${name} appears twice, because letter case is ignored. Remove one`);
     seen.add(lower);
-    return { name, place: parsePlace(name, value) };
+    return { name, source: parseSource(name, value) };
   });
 }
 
-function parsePlace(name: string, value: unknown): SecretPlace {
+function parseSource(name: string, value: unknown): SecretSource {
   try {
-    const [place, another] = parseSecretPlaces(typeof value === "string" ? trimInput(value) : "");
-    if (place !== undefined && another === undefined) return place;
+    const [source, another] = parseSecretSources(typeof value === "string" ? trimInput(value) : "");
+    if (source !== undefined && another === undefined) return source;
   } catch {
     // Reported below, with the header's name.
   }
@@ -51,10 +51,13 @@ function parsePlace(name: string, value: unknown): SecretPlace {
 }
 
 /** @throws {Error} that names the variable or file. */
-export function readHeaderValue(place: SecretPlace, environment: Readonly<Record<string, string | undefined>>): string {
-  const value = readSecretText(place, environment, "the header's value");
+export function readHeaderValue(
+  source: SecretSource,
+  environment: Readonly<Record<string, string | undefined>>,
+): string {
+  const value = readSecretText(source, environment, "the header's value");
   if (/^[ -~]+$/.test(value) && value.length <= VALUE_BYTES_MAX) return value;
   throw new Error(
-    `${place.kind}:${place.name} must be one line of at most ${VALUE_BYTES_MAX} printable ASCII characters`,
+    `${source.kind}:${source.name} must be one line of at most ${VALUE_BYTES_MAX} printable ASCII characters`,
   );
 }

@@ -74,11 +74,11 @@ function parseAck(given: unknown): string | undefined {
 
 /** The error quotes nothing, because the text may be the token itself. */
 function parseTokenPlace(text: string): TokenLayout {
-  const place = text.toLowerCase();
-  if (place === "bearer" || place === "basic") return { kind: "token", place, name: "Authorization" };
-  if (place.startsWith("header:")) return { kind: "token", place: "header", name: parseHeaderField(text) };
+  const location = text.toLowerCase();
+  if (location === "bearer" || location === "basic") return { kind: "token", location, name: "Authorization" };
+  if (location.startsWith("header:")) return { kind: "token", location: "header", name: parseHeaderField(text) };
   const [, name] = /^query:\s*([\w.~-]+)$/i.exec(text) ?? [];
-  if (name !== undefined) return { kind: "token", place: "query", name };
+  if (name !== undefined) return { kind: "token", location: "query", name };
   throw new Error("must be header:NAME, bearer, basic or query:NAME. The token itself belongs in secrets");
 }
 

@@ -31,13 +31,13 @@ const OTHER_SECRETS: readonly (readonly [begin: RegExp, name: string])[] = [
 ];
 
 /** Where a secret is kept: `env:NAME` or `file:PATH`. */
-export interface SecretPlace {
+export interface SecretSource {
   readonly kind: "env" | "file";
   readonly name: string;
 }
 
 /** @throws {Error} that says what to write; it quotes nothing, since the secret itself may stand there. */
-export function parseSecretPlaces(text: string): readonly SecretPlace[] {
+export function parseSecretSources(text: string): readonly SecretSource[] {
   if (text === "") throw new Error("must name a secret, such as env:GITHUB_SECRET");
   return text.split(",").map((part) => {
     const [, kind = "", name = ""] = /^(env|file):\s*(.+)$/is.exec(part.trim()) ?? [];
@@ -52,15 +52,15 @@ export function parseSecretPlaces(text: string): readonly SecretPlace[] {
  * @throws {Error} that names the place and what mends it.
  */
 export function readSecret(
-  place: SecretPlace,
+  source: SecretSource,
   sender: Sender,
   environment: Readonly<Record<string, string | undefined>>,
 ): WebhookSecret {
-  const text = readSecretText(place, environment, sender.secretName);
+  const text = readSecretText(source, environment, sender.secretName);
   try {
     return parseSecret(text, sender);
   } catch (error) {
-    throw new Error(`${place.kind}:${place.name} ${error instanceof Error ? error.message : "cannot be read"}`);
+    throw new Error(`${source.kind}:${source.name} ${error instanceof Error ? error.message : "cannot be read"}`);
   }
 }
 
@@ -69,7 +69,7 @@ export function readSecret(
  * @throws {Error} if the file is unreadable, or the value is empty.
  */
 export function readSecretText(
-  { kind, name }: SecretPlace,
+  { kind, name }: SecretSource,
   environment: Readonly<Record<string, string | undefined>>,
   expected: string,
 ): string {
@@ -104,12 +104,12 @@ function parseSecret(text: string, { layout, secretName, isCustom }: Sender): We
 }
 
 /** Rejects a token that no request could match. */
-function checkToken(text: string, { place }: TokenLayout): void {
+function checkToken(text: string, { location }: TokenLayout): void {
   if (!/^[ -~]+$/.test(text)) throw new Error("must be one line of printable ASCII. List several tokens in secrets");
-  if ((place === "bearer" || place === "query") && text.includes(" ")) {
+  if ((location === "bearer" || location === "query") && text.includes(" ")) {
     throw new Error("contains a space: set it to the token alone, without a prefix such as Bearer");
   }
-  if (place !== "basic") return;
+  if (location !== "basic") return;
   if (!text.includes(":")) throw new Error("must be USER:PASSWORD, not encoded");
   if (passwordOf(text).length < SECRET_BYTES_MIN) {
     throw new Error(

@@ -42,7 +42,7 @@ export interface PairsLayout {
 /** No signature: the request contains the secret itself. */
 export interface TokenLayout {
   readonly kind: "token";
-  readonly place: "header" | "bearer" | "basic" | "query";
+  readonly location: "header" | "bearer" | "basic" | "query";
   /** Of the header or query parameter. */
   readonly name: string;
 }

@@ -10,7 +10,7 @@ import { readFields, readList, readMapping, setting } from "./setting.ts";
 import { duration, oneOf } from "./values.ts";
 import { hmacFields, hmacSender, tokenFields, tokenSender } from "./webhook-custom.ts";
 import { parsePayloadField } from "./webhook-fields.ts";
-import { parseSecretPlaces, readSecret, type SecretPlace, type WebhookSecret } from "./webhook-secret.ts";
+import { parseSecretSources, readSecret, type SecretSource, type WebhookSecret } from "./webhook-secret.ts";
 import { BUILT_IN_SCHEMES, SENDERS, type Sender, senderHeaders, signsTimestamp } from "./webhook-senders.ts";
 
 const SECOND = 1000;
@@ -31,7 +31,7 @@ export interface WebhookSettings {
   /** A delivery has to fit one of them. */
   readonly secrets: readonly WebhookSecret[];
   /** Where each of them is kept. */
-  readonly secret_places: readonly SecretPlace[];
+  readonly secret_sources: readonly SecretSource[];
   /** Path at which the service takes them. */
   readonly upstream: string;
   /** Namespace of their records. */
@@ -65,7 +65,7 @@ export function fieldsOfWebhook() {
   return {
     path: setting(inputSchema(parsePath), "", "Path that the sender posts to."),
     scheme: setting(oneOf(WEBHOOK_SCHEMES, schemes, OTHER_SENDERS), "", "How the sender authenticates."),
-    secrets: setting(inputSchema(parseSecretPlaces, { list: true }), "", "Where the signing secrets are stored."),
+    secrets: setting(inputSchema(parseSecretSources, { list: true }), "", "Where the signing secrets are stored."),
     upstream: setting(optional(inputSchema(parsePath)), "", "Path of the upstream's handler; `path` by default."),
     namespace: setting(optional(inputSchema(parseNamespace)), "", "Record namespace; `http_namespace` by default."),
     stream: setting(optional(inputSchema(parsePayloadField)), "", "Field that identifies the event's subject."),
@@ -97,9 +97,9 @@ export function readWebhooks(
     const sender = readSender(scheme, given, label, problems);
     const inbox = readLimits(given.inbox, fields.remember, `${label}.inbox`, problems);
     if (problems.length > found) return [];
-    const secrets = fields.secrets.flatMap((place) => {
+    const secrets = fields.secrets.flatMap((source) => {
       try {
-        return [readSecret(place, sender, environment)];
+        return [readSecret(source, sender, environment)];
       } catch (error) {
         problems.push(`${label}.secrets: ${error instanceof Error ? error.message : "cannot be read"}`);
         return [];
@@ -114,7 +114,7 @@ export function readWebhooks(
       namespace: fields.namespace ?? httpNamespace,
       isNamespaceSet: fields.namespace !== undefined,
       secrets,
-      secret_places: fields.secrets,
+      secret_sources: fields.secrets,
       inbox,
     };
     for (const conflict of conflictsIn(webhook, given)) problems.push(`${label}.${conflict}`);
@@ -169,7 +169,7 @@ function* conflictsIn(webhook: WebhookSettings, given: Readonly<Record<string, u
   }
   if (
     layout.kind === "token" &&
-    layout.place !== "query" &&
+    layout.location !== "query" &&
     senderHeaders(sender).includes(layout.name.toLowerCase())
   ) {
     yield "token: is also the header of id or type, which are stored and logged. Change id or type";

@@ -108,11 +108,11 @@ class HashInput {
   }
 
   add(part: string): void {
-    const at = this.#end + LENGTH_BYTES;
-    this.#reserve(at + part.length * CHARACTER_BYTES_MAX);
-    const bytes = this.#buffer.write(part, at);
+    const offset = this.#end + LENGTH_BYTES;
+    this.#reserve(offset + part.length * CHARACTER_BYTES_MAX);
+    const bytes = this.#buffer.write(part, offset);
     this.#buffer.writeUInt32BE(bytes, this.#end);
-    this.#end = at + bytes;
+    this.#end = offset + bytes;
   }
 
   /** The SHA-256 of all parts, in base64url. */
@@ -123,10 +123,10 @@ class HashInput {
 
   #reserve(bytes: number): void {
     if (bytes <= this.#buffer.length) return;
-    const room = Buffer.allocUnsafe(bytes * 2);
-    this.#buffer.copy(room, 0, 0, this.#end);
-    this.#buffer = room;
-    this.#view = room.subarray(0, 0);
+    const larger = Buffer.allocUnsafe(bytes * 2);
+    this.#buffer.copy(larger, 0, 0, this.#end);
+    this.#buffer = larger;
+    this.#view = larger.subarray(0, 0);
   }
 }
 

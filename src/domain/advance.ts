@@ -40,9 +40,9 @@ export const ADVANCE_INITIAL = 1n;
 export function decideAdvance(
   stream: Stream | undefined,
   command: AdvanceCommand,
-  at: EpochMs,
+  storeNow: EpochMs,
 ): StreamDecision<AdvanceOutcome> {
-  const now = streamNow(stream, at);
+  const now = streamNow(stream, storeNow);
   const { epoch, sequence, tiebreak, attemptId } = command;
   const known = stream ?? initialStream(command, now);
   if (epoch < known.epoch) return { outcome: outcome("fenced", known) };
@@ -52,14 +52,14 @@ export function decideAdvance(
     const own = attemptId !== "" && attemptId === current.advancedBy;
     return { outcome: outcome(own ? "advanced" : "duplicate", current) };
   }
-  const refuse = (kind: AdvanceOutcome["kind"], leaseLeftMs = durationMs(0)) => {
+  const reject = (kind: AdvanceOutcome["kind"], leaseLeftMs = durationMs(0)) => {
     const decision = { outcome: { ...outcome(kind, current), leaseLeftMs } };
     return raised ? { ...decision, stream: current } : decision;
   };
   const reason = rejectionReason(current, command);
-  if (reason !== undefined) return refuse(reason);
+  if (reason !== undefined) return reject(reason);
   const left = timeLeft(current.reservation?.until ?? now, now);
-  if (left > 0) return refuse("conflict", left);
+  if (left > 0) return reject("conflict", left);
   const next = { ...streamAt(sequence, epoch, now), tiebreak, advancedBy: attemptId };
   return { outcome: outcome("advanced", next), stream: next };
 }

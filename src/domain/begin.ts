@@ -17,7 +17,15 @@ import {
   type StoredRecord,
   type UnfinishedRecord,
 } from "./record.ts";
-import { catchUp, checkTurn, type Ordering, type OutOfTurn, releaseReservation, reserve, streamNow } from "./stream.ts";
+import {
+  catchUp,
+  checkOrder,
+  type Ordering,
+  type OutOfOrder,
+  releaseReservation,
+  reserve,
+  streamNow,
+} from "./stream.ts";
 import { isCompact } from "./tombstone.ts";
 import { mintToken, recordNow, requireStream, type TransitionContext } from "./transition-context.ts";
 
@@ -52,13 +60,13 @@ export type BeginOutcome =
   | ({ readonly kind: "backing_off" } & RecordAsOf<RetryableRecord>)
   | ({ readonly kind: "unresolved" } & RecordAsOf<UnfinishedRecord>)
   | ({ readonly kind: "mismatch" } & RecordAsOf<UnfinishedRecord | FinishedRecord>)
-  | OutOfTurn;
+  | OutOfOrder;
 
 /** Everything that one decision about a Begin depends on. */
 interface BeginInput {
   readonly address: RecordAddress;
   readonly command: BeginCommand;
-  readonly at: TransitionContext;
+  readonly context: TransitionContext;
   /** The record stored at the address, even if it has expired or was forgotten. */
   readonly record: StoredRecord | undefined;
   readonly now: EpochMs;
@@ -69,11 +77,11 @@ export function decideBegin(
   record: StoredRecord | undefined,
   address: RecordAddress,
   command: BeginCommand,
-  at: TransitionContext,
+  context: TransitionContext,
 ): Decision<BeginOutcome> {
-  const now = recordNow(record, at);
-  const begin = { address, command, at, record, now };
-  if (!isPresent(record, now)) return startInTurn(undefined, begin);
+  const now = recordNow(record, context);
+  const begin = { address, command, context, record, now };
+  if (!isPresent(record, now)) return startIfInOrder(undefined, begin);
   if (!matchesRequest(record, command)) return duplicate({ kind: "mismatch", record, now });
   switch (record.state) {
     case "succeeded":
@@ -88,7 +96,7 @@ export function decideBegin(
     case "retryable":
       if (outOfAttempts(record, command)) return deadLetter(record, begin);
       if (now < record.retryAt) return duplicate({ kind: "backing_off", record, now });
-      return startInTurn(record, begin);
+      return startIfInOrder(record, begin);
     default:
       return assertNever(record);
   }
@@ -106,10 +114,10 @@ function neverExecuted(record: StoredRecord): boolean {
 }
 
 /** Replays the result. If this Begin has a sequence number that the stream still lacks, the stream commits it. */
-function replay(record: FinishedRecord, { command: { ordering }, at, now }: BeginInput): Decision<BeginOutcome> {
+function replay(record: FinishedRecord, { command: { ordering }, context, now }: BeginInput): Decision<BeginOutcome> {
   const decision = duplicate({ kind: "replay", record, now });
   if (ordering === undefined) return decision;
-  const { recordId, stream } = requireStream(at);
+  const { recordId, stream } = requireStream(context);
   const moved = catchUp(stream, ordering, { recordId, token: record.token }, advancesStream(record, ordering), now);
   return moved === undefined ? decision : { ...decision, stream: moved };
 }
@@ -119,14 +127,17 @@ function beginAfterLapse(record: RunningRecord, begin: BeginInput): Decision<Beg
   if (record.lapsePolicy === "hold" || begin.command.lapsePolicy === "hold") {
     return duplicate({ kind: "unresolved", record, now: begin.now });
   }
-  return startInTurn(record, begin);
+  return startIfInOrder(record, begin);
 }
 
 function outOfAttempts(record: UnfinishedRecord, command: BeginCommand): boolean {
   return command.maxAttempts > 0 && record.attempts >= command.maxAttempts;
 }
 
-function deadLetter(record: RunningRecord | RetryableRecord, { command, at, now }: BeginInput): Decision<BeginOutcome> {
+function deadLetter(
+  record: RunningRecord | RetryableRecord,
+  { command, context, now }: BeginInput,
+): Decision<BeginOutcome> {
   const { address, token, attempts, maybeExecuted, createdAt, fingerprint, traceparent, owner, ordering } = record;
   const dead = {
     state: "dead_lettered",
@@ -137,13 +148,13 @@ function deadLetter(record: RunningRecord | RetryableRecord, { command, at, now 
     retentionMs: record.retentionMs,
     lastError: record.lastError,
     checkpoint: record.checkpoint,
-    extensions: withLapse(record, at).extensions,
+    extensions: withLapse(record, context).extensions,
     ...{ address, token, attempts, maybeExecuted, createdAt, fingerprint, traceparent, owner, ordering },
   } as const;
   const decision = { outcome: { kind: "unresolved", record: dead, now }, write: dead, duplicate: true } as const;
   if (ordering === undefined) return decision;
   const released = releaseReservation(
-    requireStream(at),
+    requireStream(context),
     { ordering, token },
     ordering.onTerminalFailure === "skip",
     now,
@@ -152,32 +163,35 @@ function deadLetter(record: RunningRecord | RetryableRecord, { command, at, now 
 }
 
 /** Starts an attempt, unless its sequence number is out of order. */
-function startInTurn(before: RunningRecord | RetryableRecord | undefined, begin: BeginInput): Decision<BeginOutcome> {
+function startIfInOrder(
+  before: RunningRecord | RetryableRecord | undefined,
+  begin: BeginInput,
+): Decision<BeginOutcome> {
   const ordering = begin.command.ordering ?? before?.ordering;
   if (ordering === undefined) return start(before, undefined, begin);
-  const { recordId, stream } = requireStream(begin.at);
+  const { recordId, stream } = requireStream(begin.context);
   // The record and its reservation use the same timestamp. Otherwise one lease could expire before the other.
   const now = streamNow(stream, begin.now);
-  const turn = checkTurn(stream, ordering, recordId, now);
-  if (turn.kind === "refused") {
-    const decision = { outcome: turn.reason, duplicate: before !== undefined };
-    return turn.stream === undefined ? decision : { ...decision, stream: turn.stream };
+  const order = checkOrder(stream, ordering, recordId, now);
+  if (order.kind === "rejected") {
+    const decision = { outcome: order.reason, duplicate: before !== undefined };
+    return order.stream === undefined ? decision : { ...decision, stream: order.stream };
   }
   const decision = start(before, ordering, { ...begin, now });
   const { token, leaseUntil } = decision.write;
-  const reserved = reserve(turn.stream, ordering, { recordId, token }, leaseUntil, now);
+  const reserved = reserve(order.stream, ordering, { recordId, token }, leaseUntil, now);
   return { ...decision, stream: reserved };
 }
 
 function start(
   before: RunningRecord | RetryableRecord | undefined,
   ordering: Ordering | undefined,
-  { address, command, at, now, record: found }: BeginInput,
+  { address, command, context, now, record: found }: BeginInput,
 ) {
-  const token = mintToken(found, at);
+  const token = mintToken(found, context);
   const takeover = before?.state === "in_progress";
   const fresh = newAttempt(address, command, token, now);
-  const record = before === undefined ? fresh : { ...fresh, ...keptFields(before, command, at), ordering };
+  const record = before === undefined ? fresh : { ...fresh, ...keptFields(before, command, context), ordering };
   const outcome = { kind: "started", takeover, resumed: false, record, now } as const;
   return { outcome, write: record, lastToken: token };
 }
@@ -216,7 +230,7 @@ export function newAttempt(
 }
 
 /** The fields that a new attempt takes over from the previous record. */
-function keptFields(before: RunningRecord | RetryableRecord, command: BeginCommand, at: TransitionContext) {
+function keptFields(before: RunningRecord | RetryableRecord, command: BeginCommand, context: TransitionContext) {
   const { fingerprints } = command;
   return {
     address: before.address,
@@ -228,11 +242,11 @@ function keptFields(before: RunningRecord | RetryableRecord, command: BeginComma
     traceparent: before.traceparent,
     lastError: before.lastError,
     checkpoint: sameFingerprint(before.fingerprint, fingerprints) ? before.checkpoint : undefined,
-    extensions: extensionsOfNext(before, command.traceparent, at),
+    extensions: extensionsOfNext(before, command.traceparent, context),
   };
 }
 
-type DuplicateOutcome = Exclude<BeginOutcome, { kind: "started" | OutOfTurn["kind"] }>;
+type DuplicateOutcome = Exclude<BeginOutcome, { kind: "started" | OutOfOrder["kind"] }>;
 
 function duplicate(outcome: DuplicateOutcome): Decision<BeginOutcome> {
   return { outcome, duplicate: !isCompact(outcome.record) };

@@ -24,15 +24,15 @@ export type CheckpointOutcome = { readonly kind: "saved" | "stale"; readonly lea
 export function decideCheckpoint(
   record: StoredRecord | undefined,
   command: CheckpointCommand,
-  at: TransitionContext,
+  context: TransitionContext,
 ): Decision<CheckpointOutcome> {
-  const asOf = recordNow(record, at);
+  const asOf = recordNow(record, context);
   const held = findHeldAttempt(record, command.token, asOf);
   if (held.kind !== "held") return { outcome: held };
   const before = held.record;
-  const now = attemptNow(before, at, asOf);
+  const now = attemptNow(before, context, asOf);
   const renewal = extendLease(before, command, now);
-  const reservation = renewReservation(renewal, at, now);
+  const reservation = renewReservation(renewal, context, now);
   if (reservation === "gone") return { outcome: { kind: "fenced" } };
   if (command.step > 0n && before.checkpoint !== undefined && command.step < before.checkpoint.step) {
     return { outcome: { kind: "stale", leaseLeftMs: timeLeft(before.leaseUntil, now) } };

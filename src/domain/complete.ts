@@ -58,11 +58,13 @@ export function decideComplete(
   record: StoredRecord | undefined,
   address: RecordAddress,
   command: CompleteCommand,
-  at: TransitionContext,
+  context: TransitionContext,
 ): Decision<CompleteOutcome> {
-  const now = recordNow(record, at);
+  const now = recordNow(record, context);
   if (!isFencing(record, now) || (command.token > record.token && !isFinished(record))) {
-    return wasLost(record, command, at) ? restore(address, command, at, now) : { outcome: { kind: "not_found" } };
+    return wasLost(record, command, context)
+      ? restore(address, command, context, now)
+      : { outcome: { kind: "not_found" } };
   }
   if (command.token !== record.token) return { outcome: { kind: "fenced", record, now } };
   // The token of a forgotten record is never sent to a caller, so it cannot be this caller's own.
@@ -76,12 +78,12 @@ export function decideComplete(
   const late = record.state !== "in_progress" || !isLive(record, now);
   const next =
     command.kind === "retryable"
-      ? toRetryable(withFailure(record, command.error, now, at), command, now)
-      : toFinished(record, command, at, now);
+      ? toRetryable(withFailure(record, command.error, now, context), command, now)
+      : toFinished(record, command, context, now);
   const stored = { outcome: { kind: "stored", late, restored: false, record: next, now }, write: next } as const;
   if (record.ordering === undefined) return stored;
   const released = releaseReservation(
-    requireStream(at),
+    requireStream(context),
     { ...record, ordering: record.ordering },
     advancesStream(next, record.ordering),
     now,
@@ -111,23 +113,23 @@ export function advancesStream({ state }: StoredRecord, { onTerminalFailure }: O
 function wasLost(
   record: StoredRecord | undefined,
   { token, kind, retention }: CompleteCommand,
-  at: TransitionContext,
+  context: TransitionContext,
 ): boolean {
-  const oldest = BigInt(at.nowUs) - BigInt(retention.result) * 1000n;
-  const newest = at.lastToken > BigInt(at.nowUs) ? at.lastToken : BigInt(at.nowUs);
+  const oldest = BigInt(context.nowUs) - BigInt(retention.result) * 1000n;
+  const newest = context.lastToken > BigInt(context.nowUs) ? context.lastToken : BigInt(context.nowUs);
   if (kind === "retryable" || token < oldest || token > newest) return false;
-  return (at.evicts === true && record === undefined) || isLost(at.losses, token);
+  return (context.evicts === true && record === undefined) || isLost(context.losses, token);
 }
 
 /** Recreates a lost attempt's record from its final result. Rejecting the Complete would let the effect run again. */
 function restore(
   address: RecordAddress,
   command: CompleteCommand,
-  at: TransitionContext,
+  context: TransitionContext,
   now: EpochMs,
 ): Decision<CompleteOutcome> {
   const record: FinishedRecord = {
-    ...completionFields(command, durationMs(0), at, now),
+    ...completionFields(command, durationMs(0), context, now),
     address,
     token: command.token,
     attempts: 1,
@@ -141,19 +143,19 @@ function restore(
     lastError: command.error,
   };
   const decision = { outcome: { kind: "stored", late: false, restored: true, record, now }, write: record } as const;
-  return command.token > at.lastToken ? { ...decision, lastToken: command.token } : decision;
+  return command.token > context.lastToken ? { ...decision, lastToken: command.token } : decision;
 }
 
 function toFinished(
   before: UnfinishedRecord,
   command: CompleteCommand,
-  at: TransitionContext,
+  context: TransitionContext,
   now: EpochMs,
 ): FinishedRecord {
   const { address, token, attempts, maybeExecuted, createdAt, duplicates } = before;
   const { fingerprint, traceparent, owner, retentionMs } = before;
   return {
-    ...completionFields(command, retentionMs, at, now),
+    ...completionFields(command, retentionMs, context, now),
     ...{ address, token, attempts, maybeExecuted, createdAt, duplicates },
     ...{ fingerprint, traceparent, owner, retentionMs },
     lastError: command.error === "" ? before.lastError : command.error,
@@ -161,13 +163,18 @@ function toFinished(
   };
 }
 
-function completionFields(command: CompleteCommand, beginRetentionMs: DurationMs, at: TransitionContext, now: EpochMs) {
+function completionFields(
+  command: CompleteCommand,
+  beginRetentionMs: DurationMs,
+  context: TransitionContext,
+  now: EpochMs,
+) {
   return finishedFields(
     command.kind === "failed" ? "failed" : "succeeded",
     command.result,
     command.retentionMs || beginRetentionMs || command.retention.result,
     command.retention,
-    { now, format: at.format },
+    { now, format: context.format },
   );
 }
 

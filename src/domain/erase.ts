@@ -16,8 +16,8 @@ export type EraseOutcome =
   | ({ readonly kind: "unfinished" } & RecordAsOf<UnfinishedRecord>);
 
 /** Decides one Erase. Only a finished record is erased, and it has no checkpoint. */
-export function decideErase(record: StoredRecord | undefined, at: TransitionContext): Decision<EraseOutcome> {
-  return eraseFound(decideGet(record, at));
+export function decideErase(record: StoredRecord | undefined, context: TransitionContext): Decision<EraseOutcome> {
+  return eraseFound(decideGet(record, context));
 }
 
 /** The same decision for a record that was already read. */

@@ -45,9 +45,9 @@ export type ForgetOutcome =
 export function decideForget(
   record: StoredRecord | undefined,
   command: ForgetCommand,
-  at: TransitionContext,
+  context: TransitionContext,
 ): Decision<ForgetOutcome> {
-  const now = recordNow(record, at);
+  const now = recordNow(record, context);
   if (!isPresent(record, now)) return { outcome: { kind: "not_found" } };
   const { token: seenToken, seenUpdatedAt = record.updatedAt } = command;
   const another = (Boolean(seenToken) && seenToken !== record.token) || seenUpdatedAt !== record.updatedAt;
@@ -55,7 +55,7 @@ export function decideForget(
   if (another || (command.onlyUnfinished && isFinished(record)) || (command.unlessLive && wasLive)) {
     return { outcome: { kind: "fenced", record, now } };
   }
-  const token = mintToken(record, at);
+  const token = mintToken(record, context);
   const write: ForgottenRecord = {
     state: "forgotten",
     address: record.address,
@@ -74,7 +74,8 @@ export function decideForget(
   };
   const live = command.reportWasLive ? { wasLive } : {};
   const ordering = "ordering" in record ? record.ordering : undefined;
-  const released = ordering && releaseReservation(requireStream(at), { ordering, token: record.token }, false, now);
+  const released =
+    ordering && releaseReservation(requireStream(context), { ordering, token: record.token }, false, now);
   return {
     outcome: { kind: "forgotten", ...live },
     write,

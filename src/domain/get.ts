@@ -6,7 +6,7 @@ export type GetOutcome =
   | { readonly kind: "not_found" };
 
 /** Reads a record at the store's current time. It changes nothing and extends no lease. */
-export function decideGet(record: StoredRecord | undefined, at: TransitionContext): GetOutcome {
-  const now = recordNow(record, at);
+export function decideGet(record: StoredRecord | undefined, context: TransitionContext): GetOutcome {
+  const now = recordNow(record, context);
   return isPresent(record, now) ? { kind: "found", record, now } : { kind: "not_found" };
 }

@@ -24,14 +24,16 @@ export function attemptTraceparent(record: StoredRecord): string {
 }
 
 /** The record with its attempt added to the history, because the caller reported a retryable failure. */
-export function withFailure(record: UnfinishedRecord, error: string, now: EpochMs, at: TransitionContext) {
-  return record.state === "in_progress" ? withEnded(record, { ending: "retryable", endedAt: now, error }, at) : record;
+export function withFailure(record: UnfinishedRecord, error: string, now: EpochMs, context: TransitionContext) {
+  return record.state === "in_progress"
+    ? withEnded(record, { ending: "retryable", endedAt: now, error }, context)
+    : record;
 }
 
 /** The record with its lapsed attempt added to the history. A record that is not in progress is returned unchanged. */
-export function withLapse(record: UnfinishedRecord, at: TransitionContext): UnfinishedRecord {
+export function withLapse(record: UnfinishedRecord, context: TransitionContext): UnfinishedRecord {
   if (record.state !== "in_progress") return record;
-  return withEnded(record, { ending: "lapsed", endedAt: record.leaseUntil, error: "" }, at);
+  return withEnded(record, { ending: "lapsed", endedAt: record.leaseUntil, error: "" }, context);
 }
 
 function withEnded(
@@ -52,9 +54,9 @@ function withEnded(
 }
 
 /** The extensions for the attempt that follows `before` and has this trace context. */
-export function extensionsOfNext(before: UnfinishedRecord, traceparent: string, at: TransitionContext) {
-  const { extensions = NONE } = withLapse(before, at);
-  const isStored = (at.format ?? 1) >= 2 && traceparent !== before.traceparent;
+export function extensionsOfNext(before: UnfinishedRecord, traceparent: string, context: TransitionContext) {
+  const { extensions = NONE } = withLapse(before, context);
+  const isStored = (context.format ?? 1) >= 2 && traceparent !== before.traceparent;
   return unlessEmpty({ ...extensions, traceparent: isStored ? traceparent : undefined });
 }
 

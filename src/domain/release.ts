@@ -16,9 +16,9 @@ export type ReleaseOutcome = { readonly kind: "released" } | NotHeld;
 export function decideRelease(
   record: StoredRecord | undefined,
   command: ReleaseCommand,
-  at: TransitionContext,
+  context: TransitionContext,
 ): Decision<ReleaseOutcome> {
-  const now = recordNow(record, at);
+  const now = recordNow(record, context);
   if (isPresent(record, now) && record.state === "retryable" && record.token === command.token) {
     return { outcome: { kind: record.endedBy === "released" ? "released" : "finished" } };
   }
@@ -33,6 +33,6 @@ export function decideRelease(
     expiresAt: addDuration(now, command.retention.unfinished),
   } as const;
   const { ordering, token } = held.record;
-  const released = ordering && releaseReservation(requireStream(at), { ordering, token }, false, now);
+  const released = ordering && releaseReservation(requireStream(context), { ordering, token }, false, now);
   return { outcome: { kind: "released" }, write, ...(released?.stream && { stream: released.stream }) };
 }

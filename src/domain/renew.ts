@@ -32,15 +32,15 @@ export type RenewOutcome = { readonly kind: "renewed"; readonly leaseLeftMs: Dur
 export function decideRenew(
   record: StoredRecord | undefined,
   command: RenewCommand,
-  at: TransitionContext,
+  context: TransitionContext,
 ): Decision<RenewOutcome> {
-  const asOf = recordNow(record, at);
+  const asOf = recordNow(record, context);
   const held = findHeldAttempt(record, command.token, asOf);
   if (held.kind !== "held") return { outcome: held };
   if (command.endLease) return endLease(held.record, asOf);
-  const now = attemptNow(held.record, at, asOf);
+  const now = attemptNow(held.record, context, asOf);
   const write = extendLease(held.record, command, now);
-  const reservation = renewReservation(write, at, now);
+  const reservation = renewReservation(write, context, now);
   if (reservation === "gone") return { outcome: { kind: "fenced" } };
   return { outcome: { kind: "renewed", leaseLeftMs: timeLeft(write.leaseUntil, now) }, write, ...reservation };
 }
@@ -52,18 +52,18 @@ function endLease(record: RunningRecord, now: EpochMs): Decision<RenewOutcome> {
 }
 
 /** The current time for decisions about a running record: never before its last change, nor before its stream's. */
-export function attemptNow({ ordering }: RunningRecord, at: TransitionContext, now: EpochMs): EpochMs {
-  return ordering === undefined ? now : streamNow(requireStream(at).stream, now);
+export function attemptNow({ ordering }: RunningRecord, context: TransitionContext, now: EpochMs): EpochMs {
+  return ordering === undefined ? now : streamNow(requireStream(context).stream, now);
 }
 
 /** Extends the attempt's reservation in its stream, if it has one, to the end of its lease. */
 export function renewReservation(
   { ordering, token, leaseUntil }: RunningRecord,
-  at: TransitionContext,
+  context: TransitionContext,
   now: EpochMs,
 ): { readonly stream?: Stream } | "gone" {
   if (ordering === undefined) return {};
-  const { recordId, stream } = requireStream(at);
+  const { recordId, stream } = requireStream(context);
   const extended = extendReservation(stream, ordering, { recordId, token }, leaseUntil, now);
   return extended === undefined ? "gone" : { stream: extended };
 }

@@ -26,12 +26,12 @@ export interface ResetOutcome {
 export function decideReset(
   stream: Stream | undefined,
   { expectedLast = -1n, to, epoch, onlyKnown, audit }: ResetCommand,
-  at: EpochMs,
+  storeNow: EpochMs,
 ): StreamDecision<ResetOutcome> {
   const last = stream?.last ?? -1n;
   if (stream === undefined && onlyKnown) return { outcome: { kind: "not_found", last } };
   if (expectedLast !== last) return { outcome: { kind: "conflict", last } };
-  const now = streamNow(stream, at);
+  const now = streamNow(stream, storeNow);
   const next = {
     ...streamAt(to, epoch ?? stream?.epoch ?? 0n, now),
     reservation: stream && revokeReservation(stream, now),

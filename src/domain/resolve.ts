@@ -42,19 +42,19 @@ export type ResolveOutcome =
 export function decideResolve(
   record: StoredRecord | undefined,
   command: ResolveCommand,
-  at: TransitionContext,
+  context: TransitionContext,
 ): Decision<ResolveOutcome> {
-  const now = recordNow(record, at);
+  const now = recordNow(record, context);
   if (!isPresent(record, now)) return { outcome: { kind: "not_found" } };
   if (isFinished(record)) return { outcome: { kind: "finished", record, now } };
   const { seenUpdatedAt = record.updatedAt } = command;
   const hasChanged = (command.token !== 0n && command.token !== record.token) || seenUpdatedAt !== record.updatedAt;
   if (hasChanged) return { outcome: { kind: "fenced", record, now } };
   if (record.state === "in_progress" && isLive(record, now)) return { outcome: { kind: "in_progress", record, now } };
-  const write = settle(withLapse(record, at), command, at, now);
+  const write = resolvedRecord(withLapse(record, context), command, context, now);
   const { ordering, token } = record;
   const released =
-    ordering && releaseReservation(requireStream(at), { ordering, token }, advancesStream(write, ordering), now);
+    ordering && releaseReservation(requireStream(context), { ordering, token }, advancesStream(write, ordering), now);
   return {
     outcome: { kind: "resolved", record: write, now },
     write,
@@ -63,7 +63,7 @@ export function decideResolve(
   };
 }
 
-function settle(
+function resolvedRecord(
   before: UnfinishedRecord,
   command: ResolveCommand,
   { format }: TransitionContext,

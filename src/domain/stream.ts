@@ -65,7 +65,7 @@ export interface Stream {
 }
 
 /** Why a record may not start yet, and what its caller needs to know. */
-export interface OutOfTurn {
+export interface OutOfOrder {
   /** `stream_busy` means that another attempt of the stream blocks this one. */
   readonly kind: "stale" | "gap" | "conflict" | "stream_busy";
   /** The lowest sequence that would start now; in mode `exact` the version to compare with. */
@@ -75,11 +75,11 @@ export interface OutOfTurn {
   readonly leaseLeftMs: DurationMs;
 }
 
-type TurnCheck =
+type OrderCheck =
   /** `stream` is the stream before the attempt; {@link reserve} then adds the reservation. */
   | { readonly kind: "granted"; readonly stream: Stream }
   /** `stream` is set if the stream must be stored despite the rejection, because its epoch was raised. */
-  | { readonly kind: "refused"; readonly reason: OutOfTurn; readonly stream: Stream | undefined };
+  | { readonly kind: "rejected"; readonly reason: OutOfOrder; readonly stream: Stream | undefined };
 
 /** The current time for decisions about a stream: never before its last change, see `recordNow`. */
 export function streamNow(stream: Stream | undefined, now: EpochMs): EpochMs {
@@ -87,17 +87,22 @@ export function streamNow(stream: Stream | undefined, now: EpochMs): EpochMs {
 }
 
 /** Checks whether a record may start at its sequence number. The order of the cases is part of the API. */
-export function checkTurn(stream: Stream | undefined, ordering: Ordering, recordId: string, at: EpochMs): TurnCheck {
-  const now = streamNow(stream, at);
+export function checkOrder(
+  stream: Stream | undefined,
+  ordering: Ordering,
+  recordId: string,
+  storeNow: EpochMs,
+): OrderCheck {
+  const now = streamNow(stream, storeNow);
   const known = stream ?? newStream(ordering, now);
   if (ordering.epoch < known.epoch) {
-    return { kind: "refused", reason: outOfTurn("stale", known, ordering, now), stream: undefined };
+    return { kind: "rejected", reason: outOfOrder("stale", known, ordering, now), stream: undefined };
   }
   const raised = ordering.epoch > known.epoch;
   const current = raised ? startEpoch(known, ordering.epoch, ordering.initial, now) : known;
   const reason = rejectionReason(current, ordering, recordId, now);
   if (reason === undefined) return { kind: "granted", stream: current };
-  return { kind: "refused", reason: outOfTurn(reason, current, ordering, now), stream: raised ? current : undefined };
+  return { kind: "rejected", reason: outOfOrder(reason, current, ordering, now), stream: raised ? current : undefined };
 }
 
 function rejectionReason(
@@ -105,7 +110,7 @@ function rejectionReason(
   ordering: Ordering,
   recordId: string,
   now: EpochMs,
-): OutOfTurn["kind"] | undefined {
+): OutOfOrder["kind"] | undefined {
   const { reservation: held, last } = stream;
   const { mode, sequence } = ordering;
   const live = held !== undefined && now < held.until;
@@ -136,7 +141,7 @@ export function isAfter(a: Position, b: Position): boolean {
   return a.sequence > b.sequence || (a.sequence === b.sequence && a.tiebreak > b.tiebreak);
 }
 
-function outOfTurn(kind: OutOfTurn["kind"], stream: Stream, { mode }: Ordering, now: EpochMs): OutOfTurn {
+function outOfOrder(kind: OutOfOrder["kind"], stream: Stream, { mode }: Ordering, now: EpochMs): OutOfOrder {
   const { reservation: held, last, epoch } = stream;
   const expected = mode === "exact" ? last : last + 1n;
   return {
@@ -169,10 +174,16 @@ export function revokeReservation({ reservation }: Stream, now: EpochMs): Reserv
 }
 
 /** The stream with a reservation for a starting attempt. */
-export function reserve(stream: Stream, ordering: Ordering, holder: AttemptRef, until: EpochMs, at: EpochMs): Stream {
+export function reserve(
+  stream: Stream,
+  ordering: Ordering,
+  holder: AttemptRef,
+  until: EpochMs,
+  storeNow: EpochMs,
+): Stream {
   const { sequence, tiebreak } = ordering;
   const reservation = { ...holder, sequence, tiebreak, until, revoked: false };
-  return { ...stream, reservation, updatedAt: streamNow(stream, at) };
+  return { ...stream, reservation, updatedAt: streamNow(stream, storeNow) };
 }
 
 /** The stream with the reservation extended to `until`; undefined if the attempt has lost its reservation. */
@@ -181,9 +192,9 @@ export function extendReservation(
   ordering: Ordering,
   holder: AttemptRef,
   until: EpochMs,
-  at: EpochMs,
+  storeNow: EpochMs,
 ): Stream | undefined {
-  const now = streamNow(stream, at);
+  const now = streamNow(stream, storeNow);
   if (!mayCommit(stream, ordering, holder, now)) return undefined;
   return reserve(stream ?? newStream(ordering, now), ordering, holder, until, now);
 }
@@ -210,14 +221,19 @@ export function releaseReservation(
 }
 
 /** The stream without this attempt's reservation; undefined if the attempt does not hold it. */
-function free(stream: Stream | undefined, holder: AttemptRef, at: EpochMs): Stream | undefined {
+function free(stream: Stream | undefined, holder: AttemptRef, storeNow: EpochMs): Stream | undefined {
   if (stream === undefined || !isHeldBy(stream, holder)) return undefined;
-  return { ...stream, reservation: undefined, updatedAt: streamNow(stream, at) };
+  return { ...stream, reservation: undefined, updatedAt: streamNow(stream, storeNow) };
 }
 
 /** The stream with this attempt's sequence committed; undefined if the attempt has lost its reservation. */
-function commit(stream: Stream | undefined, ordering: Ordering, holder: AttemptRef, at: EpochMs): Stream | undefined {
-  const now = streamNow(stream, at);
+function commit(
+  stream: Stream | undefined,
+  ordering: Ordering,
+  holder: AttemptRef,
+  storeNow: EpochMs,
+): Stream | undefined {
+  const now = streamNow(stream, storeNow);
   if (!mayCommit(stream, ordering, holder, now)) return undefined;
   return streamAfter(ordering, stream?.epoch ?? ordering.epoch, now);
 }
@@ -236,9 +252,9 @@ export function catchUp(
   ordering: Ordering,
   holder: AttemptRef,
   commits: boolean,
-  at: EpochMs,
+  storeNow: EpochMs,
 ): Stream | undefined {
-  const now = streamNow(stream, at);
+  const now = streamNow(stream, storeNow);
   const known = stream ?? newStream(ordering, now);
   if (ordering.epoch < known.epoch) return undefined;
   const raised = ordering.epoch > known.epoch;

@@ -31,8 +31,8 @@ export function requireStream({ streamContext }: TransitionContext): StreamConte
  * The current time for decisions about a record. It is never before the record's last change, so that a clock that
  * steps back cannot lengthen a lease or a backoff. Such a step can undo a lapse or an expiry that no call has acted on.
  */
-export function recordNow(record: { readonly updatedAt: EpochMs } | undefined, at: TransitionContext): EpochMs {
-  const now = toEpochMs(at.nowUs);
+export function recordNow(record: { readonly updatedAt: EpochMs } | undefined, context: TransitionContext): EpochMs {
+  const now = toEpochMs(context.nowUs);
   return record === undefined ? now : epochMs(Math.max(record.updatedAt, now));
 }
 
@@ -40,9 +40,12 @@ export function recordNow(record: { readonly updatedAt: EpochMs } | undefined, a
  * The next fencing token: the store's time in µs, but always above the last token. The time keeps tokens increasing if
  * the counter is lost. The counter and the record's own token keep them increasing if the clock steps back.
  */
-export function mintToken(record: { readonly token: FencingToken } | undefined, at: TransitionContext): FencingToken {
-  let token = BigInt(at.nowUs);
-  if (token <= at.lastToken) token = at.lastToken + 1n;
+export function mintToken(
+  record: { readonly token: FencingToken } | undefined,
+  context: TransitionContext,
+): FencingToken {
+  let token = BigInt(context.nowUs);
+  if (token <= context.lastToken) token = context.lastToken + 1n;
   if (record !== undefined && token <= record.token) token = record.token + 1n;
   return fencingToken(token);
 }

@@ -13,7 +13,7 @@ import { Connections } from "./http/connections.ts";
 import { contain } from "./http/contain.ts";
 import { allowKeyHeader } from "./http/cors.ts";
 import { forward } from "./http/forward.ts";
-import { hasUnknownEnd, refuseMalformed } from "./http/malformed.ts";
+import { hasUnknownEnd, rejectMalformed } from "./http/malformed.ts";
 import { formatProblemsByRoute, sendProblem } from "./http/problem.ts";
 import { endServerSpanWith, startServerSpan } from "./http/trace.ts";
 import { mayUpgrade, passUpgrade } from "./http/upgrade.ts";
@@ -98,7 +98,7 @@ export async function startGuardServer(deps: ServiceDeps): Promise<GuardServer> 
     if (tracing.active) startServerSpan(tracing, request, routeOf);
     contain(socket, passUpgrade)(request, socket, upstream, first);
   });
-  refuseMalformed(server, deps);
+  rejectMalformed(server, deps);
   formatProblemsByRoute(server, (request) =>
     !hasUpstream || webhooks.handles(request) ? undefined : findRouteForErrors(routes, request),
   );

@@ -15,7 +15,7 @@ import { type CallResult, type Rpc, runCall } from "./call.ts";
 import type { Caller } from "./caller.ts";
 import type { ServiceDeps } from "./context.ts";
 import { MARKED_OWNER, withOldAddress } from "./old-address.ts";
-import { isPassing, type RetryOptions, untilAnswered } from "./retry.ts";
+import { isTransient, type RetryOptions, retryTransient } from "./retry.ts";
 import { RPCS } from "./rpcs.ts";
 import { type ErrorStatus, overloadStatus } from "./status.ts";
 import { releasingUnusedAttempt } from "./unused-attempt.ts";
@@ -23,12 +23,12 @@ import { releasingUnusedAttempt } from "./unused-attempt.ts";
 /** How long a Begin is retried while the store is unavailable, ms. The clients use the same timeout. */
 const BEGIN_MS_MAX = 5000;
 /** How long to try to release an attempt whose Begin got no response, ms. Most store outages are shorter. */
-const GIVE_UP_MS_MAX = 60_000;
+const ORPHAN_MS_MAX = 60_000;
 /**
  * Maximum number of such releases in progress for the inbox's dispatcher. In an outage the Begin of every queued event
  * fails, but only the first few can have reached the store. An attempt that is not released lapses, and is taken over.
  */
-const QUEUED_GIVE_UPS_MAX = 32;
+const QUEUED_ORPHANS_MAX = 32;
 /**
  * How long a Complete is retried, ms. It is long because the effect has run, and losing its result would hold the key.
  */
@@ -39,7 +39,7 @@ const RENEW_SHARE_AFTER_FAILURE = 1 / 20;
 
 const { IdempotencyService: RPC } = RPCS;
 
-let queuedGiveUps = 0;
+let queuedOrphans = 0;
 
 export interface AttemptRequest {
   readonly address: RecordAddress__Output;
@@ -74,7 +74,7 @@ function call<Request extends object, Response>(
   { request, caller }: { readonly request: Request; readonly caller: Caller },
 ): Promise<CallResult<Response>> {
   const path = `/onceward.v1.IdempotencyService/${name}`;
-  return runCall(deps, { path, rpc, message: request, request, room: deps.answers, caller });
+  return runCall(deps, { path, rpc, message: request, request, budget: deps.responseMemory, caller });
 }
 
 /** Begins an attempt for a request. The caller's signal cancels only the wait for another attempt. */
@@ -96,15 +96,15 @@ export async function beginAttempt(deps: ServiceDeps, wanted: AttemptRequest, ca
   // Nothing has started, so there is nothing to retry or release.
   if (deps.begins.rejects()) return { error: overloadStatus(deps) };
   // Most requests are the first with their key, so a Begin without a wait is tried first. It is cheaper.
-  let result = await askBegin(deps, begin, begin.isQueued ? 0 : BEGIN_MS_MAX);
+  let result = await sendBegin(deps, begin, begin.isQueued ? 0 : BEGIN_MS_MAX);
   const waitMs = Math.min(wanted.waitMs, deps.settings.wait_max);
   if ("response" in result && result.response.outcome === "IN_PROGRESS" && waitMs > 0 && !caller.signal().aborted) {
-    result = await askBegin(deps, { ...begin, request: { ...request, waitMs: String(waitMs) } }, BEGIN_MS_MAX);
+    result = await sendBegin(deps, { ...begin, request: { ...request, waitMs: String(waitMs) } }, BEGIN_MS_MAX);
   }
   if ("response" in result)
     return { response: result.response, attempt: startedAttempt(deps, address, result.response, caller) };
-  if (begin.progress.mayBeStored && isPassing(result.error))
-    void giveUp(deps, { ...begin, caller: detached(deps, caller) });
+  if (begin.progress.mayBeStored && isTransient(result.error))
+    void releaseOrphan(deps, { ...begin, caller: detached(deps, caller) });
   return result;
 }
 
@@ -116,7 +116,7 @@ export function getRecord(
   forMs: number = BEGIN_MS_MAX,
 ): Promise<CallResult<GetResponse>> {
   const get = () => call(deps, ["Get", RPC.Get], { request: { address, waitMs: "0" }, caller });
-  return untilAnswered(get, { kind: "request", forMs, stopping: deps.stopping });
+  return retryTransient(get, { kind: "request", forMs, stopping: deps.stopping });
 }
 
 interface BeginCall extends Pick<AttemptRequest, "oldAddress"> {
@@ -128,7 +128,7 @@ interface BeginCall extends Pick<AttemptRequest, "oldAddress"> {
 }
 
 /** Retries a Begin until it gets a response, because a try that failed may have started the attempt. */
-async function askBegin(
+async function sendBegin(
   deps: ServiceDeps,
   begin: BeginCall,
   forMs: number,
@@ -145,7 +145,7 @@ async function askBegin(
         throw error;
       }),
   };
-  return untilAnswered(() => call(deps, ["Begin", rpc], begin), { kind, forMs, stopping: deps.stopping });
+  return retryTransient(() => call(deps, ["Begin", rpc], begin), { kind, forMs, stopping: deps.stopping });
 }
 
 /** A caller that does not keep its HTTP request in memory, and is not cancelled with it. */
@@ -155,11 +155,11 @@ function detached({ stopping }: ServiceDeps, caller: Caller): Caller {
 }
 
 /** Repeats a Begin that may have been stored, and releases its attempt, so that the key does not stay held. */
-async function giveUp(deps: ServiceDeps, begin: BeginCall): Promise<void> {
-  if (begin.isQueued && queuedGiveUps >= QUEUED_GIVE_UPS_MAX) return;
-  queuedGiveUps += Number(begin.isQueued);
-  const result = await askBegin(deps, begin, GIVE_UP_MS_MAX, "cleanup");
-  queuedGiveUps -= Number(begin.isQueued);
+async function releaseOrphan(deps: ServiceDeps, begin: BeginCall): Promise<void> {
+  if (begin.isQueued && queuedOrphans >= QUEUED_ORPHANS_MAX) return;
+  queuedOrphans += Number(begin.isQueued);
+  const result = await sendBegin(deps, begin, ORPHAN_MS_MAX, "cleanup");
+  queuedOrphans -= Number(begin.isQueued);
   if ("response" in result) {
     await startedAttempt(deps, begin.request.address, result.response, begin.caller)?.release();
   }
@@ -192,7 +192,7 @@ export class GuardedAttempt {
   readonly #started: Started;
   readonly #leaseLost = new AbortController();
   #stopTimer = () => {};
-  #isOver = false;
+  #hasEnded = false;
 
   constructor(deps: ServiceDeps, started: Started) {
     this.#deps = deps;
@@ -274,8 +274,8 @@ export class GuardedAttempt {
     if (token === undefined) return;
     const request = { address, fencingToken: token };
     const { stopping } = this.#deps;
-    const again = () => call(this.#deps, ["Release", RPC.Release], { request, caller });
-    await untilAnswered(again, { kind: "cleanup", forMs: COMPLETE_MS_MAX, stopping });
+    const send = () => call(this.#deps, ["Release", RPC.Release], { request, caller });
+    await retryTransient(send, { kind: "cleanup", forMs: COMPLETE_MS_MAX, stopping });
   }
 
   async #complete(ended: Partial<CompleteRequest__Output> & Pick<CompleteRequest__Output, "kind">): Promise<boolean> {
@@ -293,14 +293,14 @@ export class GuardedAttempt {
       tombstoneRetentionMs,
     };
     // No `stopping` signal is passed, so that the result is stored even during a shutdown.
-    const again = () => call(this.#deps, ["Complete", RPC.Complete], { request, caller });
-    const result = await untilAnswered(again, { kind: "result", forMs: COMPLETE_MS_MAX });
+    const send = () => call(this.#deps, ["Complete", RPC.Complete], { request, caller });
+    const result = await retryTransient(send, { kind: "result", forMs: COMPLETE_MS_MAX });
     this.#end();
     return "response" in result && result.response.outcome !== "FENCED" && result.response.outcome !== "NOT_FOUND";
   }
 
   #end(): void {
-    this.#isOver = true;
+    this.#hasEnded = true;
     this.#stopTimer();
   }
 
@@ -312,7 +312,7 @@ export class GuardedAttempt {
     const { token = "", address, leaseMs, caller } = this.#started;
     const request = { address, fencingToken: token, leaseMs: String(leaseMs), endLease: false };
     const result = await call(this.#deps, ["Renew", RPC.Renew], { request, caller });
-    if (this.#isOver) return;
+    if (this.#hasEnded) return;
     if ("response" in result && result.response.outcome !== "RENEWED") {
       this.#leaseLost.abort(new Error(`the lease was lost (${result.response.outcome})`));
       return;

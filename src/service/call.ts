@@ -5,11 +5,11 @@ import type { Role } from "../config/access/grant.ts";
 import { isReadAudited } from "./access/read-audit.ts";
 import type { Scope } from "./access/scope.ts";
 import type { CallPriority } from "./admission.ts";
-import { learnFrom, resultsFor } from "./answer-bytes.ts";
-import type { AnswerRoom } from "./answer-memory.ts";
 import { startCallSpan } from "./call-span.ts";
 import type { Caller } from "./caller.ts";
 import type { ServiceDeps } from "./context.ts";
+import { observeResultSizes, resultsFor } from "./response-bytes.ts";
+import type { ResponseBudget } from "./response-memory.ts";
 import { type ErrorStatus, toErrorStatus } from "./status.ts";
 
 /** Handles one request of an RPC. It may come as a unary call, on a Session, as JSON or from the sidecar itself. */
@@ -38,7 +38,7 @@ export interface IncomingCall<Request, Response> {
   /** The RPC's request: the message itself, or on a Session one field of it. */
   readonly request: Request;
   /** Where the call reserves memory for its response. */
-  readonly room: AnswerRoom;
+  readonly budget: ResponseBudget;
   readonly caller: Caller;
   /** The name of the call within a Session; undefined outside of one. */
   readonly part?: string;
@@ -86,7 +86,7 @@ function admitted<Request extends object, Response>(
 
 async function inFlight<Request extends object, Response>(
   deps: ServiceDeps,
-  { path, part, request, room }: IncomingCall<Request, Response>,
+  { path, part, request, budget }: IncomingCall<Request, Response>,
   rpc: Rpc<Request, Response>,
   caller: Caller,
 ): Promise<Response> {
@@ -94,16 +94,16 @@ async function inFlight<Request extends object, Response>(
   deps.admission.enter(rpc.priority);
   try {
     if (rpc.priority === "high") {
-      learnFrom(request, room);
+      observeResultSizes(request, budget);
       return await run(deps, request, caller);
     }
-    const expected = room.expect(resultsFor(request));
-    const turn = room.enter(expected);
+    const expected = budget.expect(resultsFor(request));
+    const reserved = budget.enter(expected);
     try {
-      if (turn !== undefined) await inTime(turn, caller, deps.stopping);
+      if (reserved !== undefined) await waitUnlessCancelled(reserved, caller, deps.stopping);
       return await run(deps, request, caller);
     } finally {
-      room.leave(expected);
+      budget.leave(expected);
     }
   } finally {
     deps.admission.leave();
@@ -123,8 +123,8 @@ function audited<Request extends object, Response>(
 export const STOPPING = new OncewardError("SHUTTING_DOWN", "the sidecar is stopping: this call was not accepted");
 
 /** Rejects if the caller disconnected during the wait, because nobody would complete an attempt that started then. */
-async function inTime(turn: Promise<void>, caller: Caller, stopping: AbortSignal): Promise<void> {
-  await turn;
+async function waitUnlessCancelled(reserved: Promise<void>, caller: Caller, stopping: AbortSignal): Promise<void> {
+  await reserved;
   if (!caller.signal().aborted) return;
   throw stopping.aborted ? STOPPING : new OncewardError("OVERLOADED", "the call was cancelled while waiting");
 }

@@ -16,13 +16,13 @@ import type { Activity } from "./admin/activity.ts";
 import type { CensusJob } from "./admin/census.ts";
 import type { CopySession } from "./admin/copy-session.ts";
 import type { Admission } from "./admission.ts";
-import type { AnswerMemory } from "./answer-memory.ts";
 import type { InboxHub } from "./inbox/hub.ts";
 import type { Indexer } from "./indexes/indexer.ts";
 import type { Overview } from "./indexes/overview.ts";
 import type { LeaseQueue } from "./lease/queue.ts";
 import type { BeginQueue } from "./overload/begin-queue.ts";
 import type { Intake } from "./overload/intake.ts";
+import type { ResponseMemory } from "./response-memory.ts";
 import type { Waiters } from "./waiters.ts";
 
 /** What the RPC handlers need: the stores, settings, limits and telemetry of the process. */
@@ -39,7 +39,7 @@ export interface ServiceDeps extends Telemetry {
   readonly admission: Admission;
   readonly begins: BeginQueue;
   readonly intake: Intake;
-  readonly answers: AnswerMemory;
+  readonly responseMemory: ResponseMemory;
   readonly census: CensusJob;
   readonly activity: Activity;
   readonly indexer: Indexer;
@@ -58,13 +58,13 @@ export function policies(deps: Pick<ServiceDeps, "settings">, address: RecordAdd
 }
 
 /** The last result of `retentionOf`. Consecutive calls usually have the same policy, and can share one object. */
-let made: { readonly of: Policies; readonly retention: Retention } | undefined;
+let cached: { readonly of: Policies; readonly retention: Retention } | undefined;
 
 /** `tombstoneMs` overrides the namespace's tombstone retention for one call, unless it is 0. */
 export function retentionOf(policy: Policies, tombstoneMs?: DurationMs): Retention {
   if (tombstoneMs) return { ...retentionOf(policy), tombstone: tombstoneMs };
-  if (made?.of === policy) return made.retention;
+  if (cached?.of === policy) return cached.retention;
   const { retention: result, tombstone_retention: tombstone, unfinished_retention: unfinished } = policy;
-  made = { of: policy, retention: { result, tombstone, unfinished, compact: policy.tombstones === "compact" } };
-  return made.retention;
+  cached = { of: policy, retention: { result, tombstone, unfinished, compact: policy.tombstones === "compact" } };
+  return cached.retention;
 }

@@ -31,7 +31,7 @@ const CONTENT_TYPE: Bounds = { min: 0, max: CONTENT_TYPE_BYTES_MAX };
 const REFERENCE: Bounds = { min: 0, max: REFERENCE_BYTES_MAX };
 const METADATA: Bounds = { min: 0, max: METADATA_BYTES_MAX };
 
-const NOWHERE: RecordAddress = { namespace: DEFAULT_NAMESPACE, operation: "", stream: "", key: "" };
+const INVALID_ADDRESS: RecordAddress = { namespace: DEFAULT_NAMESPACE, operation: "", stream: "", key: "" };
 
 /** Reads the fields of one request and collects their errors, so that one response can name all of them. */
 export class FieldChecks {
@@ -50,7 +50,7 @@ export class FieldChecks {
   address(value: RecordAddress__Output | null): RecordAddress {
     if (value === null) {
       this.reject("address", "is required");
-      return NOWHERE;
+      return INVALID_ADDRESS;
     }
     const namespace = this.namespace("address.namespace", value.namespace);
     this.text("address.operation", value.operation, OPERATION);
@@ -94,7 +94,7 @@ export class FieldChecks {
   }
 
   /** Milliseconds since 1970 as a decimal string; undefined for 0. */
-  instant(field: string, value: string): EpochMs | undefined {
+  timestamp(field: string, value: string): EpochMs | undefined {
     const ms = Number(value);
     if (Number.isSafeInteger(ms)) return ms === 0 ? undefined : epochMs(ms);
     this.reject(field, "must be a time in milliseconds since 1970");

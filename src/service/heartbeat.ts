@@ -56,7 +56,7 @@ export class LeaseHeartbeat {
   /** True if the holder requested a renewal after the current one was sent. */
   #mustRenewAgain = false;
   #silent = false;
-  #trouble = "no renewal succeeded in time";
+  #lossReason = "no renewal succeeded in time";
   /** When the last reported validity ends, and when its loss is reported, in ms on the monotonic clock. */
   #validUntil: number;
   #lossAt: number;
@@ -73,7 +73,7 @@ export class LeaseHeartbeat {
   }
 
   start(): void {
-    this.#count(this.#call.validityMs || this.#ttlMs * RENEW_SHARE);
+    this.#setValidity(this.#call.validityMs || this.#ttlMs * RENEW_SHARE);
     this.#startSilenceTimer();
     this.#run().catch((error: unknown) => this.#end(() => this.#listener.fail(error)));
   }
@@ -101,8 +101,8 @@ export class LeaseHeartbeat {
       const sentAt = monotonicMs();
       this.#wake = new AbortController();
       this.#mustRenewAgain = false;
-      const restMs = this.#silent ? Number.POSITIVE_INFINITY : await this.#renew(sentAt);
-      if (!this.#mustRenewAgain) await sleep(Math.max(0, restMs), AbortSignal.any([signal, this.#wake.signal]));
+      const pauseMs = this.#silent ? Number.POSITIVE_INFINITY : await this.#renew(sentAt);
+      if (!this.#mustRenewAgain) await sleep(Math.max(0, pauseMs), AbortSignal.any([signal, this.#wake.signal]));
     }
   }
 
@@ -118,19 +118,19 @@ export class LeaseHeartbeat {
       else this.#renewed(outcome.validityMs);
       return this.#ttlMs * RENEW_SHARE - (monotonicMs() - sentAt);
     } catch (error) {
-      if (!mayPass(error)) throw error;
-      this.#trouble = `no renewal succeeded in time: ${error.message}`;
+      if (!isTransient(error)) throw error;
+      this.#lossReason = `no renewal succeeded in time: ${error.message}`;
       return Math.min(RETRY_MS_MAX, Math.max(RETRY_MS_MIN, this.#ttlMs * RETRY_SHARE));
     }
   }
 
   #renewed(validity: DurationMs): void {
-    this.#count(validity);
-    this.#trouble = "no renewal succeeded in time";
+    this.#setValidity(validity);
+    this.#lossReason = "no renewal succeeded in time";
     this.#report({ kind: "renewed", validity });
   }
 
-  #count(validityMs: number): void {
+  #setValidity(validityMs: number): void {
     this.#validUntil = monotonicMs() + validityMs;
     this.#startLossTimer(validityMs * (1 - LOSS_MARGIN_SHARE));
   }
@@ -145,7 +145,7 @@ export class LeaseHeartbeat {
   #checkLoss(): void {
     const left = this.#lossAt - monotonicMs();
     if (left > 1) this.#startLossTimer(left);
-    else this.#lose(this.#silent ? `no message from the holder for ${this.#call.everyMs} ms` : this.#trouble);
+    else this.#lose(this.#silent ? `no message from the holder for ${this.#call.everyMs} ms` : this.#lossReason);
   }
 
   #startSilenceTimer(): void {
@@ -169,15 +169,15 @@ export class LeaseHeartbeat {
     this.#listener.report(update);
   }
 
-  #end(say: () => void): void {
+  #end(notify: () => void): void {
     if (this.#closed.signal.aborted) return;
     this.close();
-    say();
+    notify();
   }
 }
 
 /** True if a retry of the renewal may succeed. */
-function mayPass(error: unknown): error is OncewardError {
+function isTransient(error: unknown): error is OncewardError {
   if (!(error instanceof OncewardError)) return false;
   const { status } = ERRORS[error.code];
   return status === "UNAVAILABLE" || status === "RESOURCE_EXHAUSTED";

@@ -8,8 +8,8 @@ import type { BeginCommand, BeginOutcome } from "../domain/begin.ts";
 import { sameFingerprint } from "../domain/fingerprint.ts";
 import type { GetOutcome } from "../domain/get.ts";
 import { isFinished, isLive } from "../domain/record.ts";
-import type { StreamStanding } from "../domain/standing.ts";
-import type { OrderingMode, OutOfTurn } from "../domain/stream.ts";
+import type { OrderingMode, OutOfOrder } from "../domain/stream.ts";
+import type { StreamStatus } from "../domain/stream-status.ts";
 import type { IdempotencyStore, SequenceStore } from "../store/port.ts";
 
 /** Stored in records, so it must never change. Earlier builds wrote the bare host name, which has no slash. */
@@ -62,9 +62,9 @@ function duplicateOutcome(
 async function inheritPosition(
   sequences: SequenceStore,
   at: RecordAddress,
-  { last, epoch, tiebreak, reservation }: StreamStanding,
+  { last, epoch, tiebreak, reservation }: StreamStatus,
   mode: OrderingMode,
-): Promise<OutOfTurn | undefined> {
+): Promise<OutOfOrder | undefined> {
   if ((await sequences.read(at)) !== undefined) return undefined;
   if (reservation !== undefined && reservation.leaseLeftMs > 0) {
     const { leaseLeftMs } = reservation;

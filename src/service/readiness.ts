@@ -5,6 +5,6 @@ import type { StoreStatus } from "../store/port.ts";
  * True if calls can be served, which under `fail_open` includes running unguarded while the store is down. A readiness
  * probe covers all namespaces, so the default policy decides.
  */
-export function isAnswering(status: StoreStatus, { fail_open }: Pick<Settings, "fail_open">): boolean {
+export function canServe(status: StoreStatus, { fail_open }: Pick<Settings, "fail_open">): boolean {
   return status.serving || (fail_open && status.wrongTable !== true && status.isUnsupported !== true);
 }

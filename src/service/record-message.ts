@@ -161,6 +161,6 @@ function resultMessage(result: StoredResult): ResultMessage {
   };
 }
 
-export function timestamp(at: EpochMs): Timestamp {
-  return { seconds: Math.floor(at / 1000), nanos: (at % 1000) * 1_000_000 };
+export function timestamp(time: EpochMs): Timestamp {
+  return { seconds: Math.floor(time / 1000), nanos: (time % 1000) * 1_000_000 };
 }

@@ -23,12 +23,12 @@ export interface RetryOptions {
   readonly stopping?: AbortSignal;
 }
 
-export function isPassing({ retryAfterMs }: ErrorStatus): boolean {
+export function isTransient({ retryAfterMs }: ErrorStatus): boolean {
   return retryAfterMs !== undefined;
 }
 
 /** Retries a call until it gets a response or a permanent error. Returns the last error if it runs out of time. */
-export async function untilAnswered<Response>(
+export async function retryTransient<Response>(
   call: () => Promise<CallResult<Response>>,
   { kind, forMs, stopping }: RetryOptions,
 ): Promise<CallResult<Response>> {
@@ -37,7 +37,7 @@ export async function untilAnswered<Response>(
   if (kind === "request" && retrying.request >= RETRYING_REQUESTS_MAX) return result;
   retrying[kind]++;
   try {
-    while ("error" in result && isPassing(result.error)) {
+    while ("error" in result && isTransient(result.error)) {
       const pauseMs = result.error.retryAfterMs ?? 0;
       if (stopping?.aborted || monotonicMs() + pauseMs >= until) break;
       const spacingMs = kind === "cleanup" ? Math.min(retrying.cleanup * CLEANUP_INTERVAL_MS, CLEANUP_PAUSE_MS_MAX) : 0;

@@ -11,9 +11,9 @@ export const RE_READ_MS_MAX = 1000;
 /**
  * The share of a call's remaining time that is reserved for the last read and the response, within the bounds below.
  */
-const ANSWER_SHARE = 1 / 8;
-const ANSWER_MS_MIN = 50;
-const ANSWER_MS_MAX = 500;
+const RESPONSE_SHARE = 1 / 8;
+const RESPONSE_MS_MIN = 50;
+const RESPONSE_MS_MAX = 500;
 
 interface Bounds {
   /** Maximum number of waiting calls in this process. */
@@ -54,13 +54,13 @@ export class Waiters {
     at: RecordAddress,
     forMs: number,
     caller: Caller,
-    read: (notifyWhenEnded: boolean) => Promise<{ readonly answer: T; readonly standsForMs: number | undefined }>,
+    read: (notifyWhenEnded: boolean) => Promise<{ readonly value: T; readonly validForMs: number | undefined }>,
   ): Promise<T> {
     const { id } = locationOf(at);
-    if (forMs === 0) return (await read(false)).answer;
+    if (forMs === 0) return (await read(false)).value;
     if (!this.enter(id)) {
       this.#waits.refused("record");
-      return (await read(false)).answer;
+      return (await read(false)).value;
     }
     let ended: ((end: WaitEnd) => void) | undefined;
     let end: WaitEnd = "failed";
@@ -70,19 +70,19 @@ export class Waiters {
     try {
       for (;;) {
         wake = new AbortController();
-        const { answer, standsForMs } = await read(true);
+        const { value, validForMs } = await read(true);
         const left = until - monotonicMs();
-        const gone = caller.signal();
-        if (standsForMs === undefined || left <= 0 || gone.aborted) {
-          end = standsForMs === undefined ? "answered" : gone.aborted ? "gone" : "timed_out";
-          return answer;
+        const disconnected = caller.signal();
+        if (validForMs === undefined || left <= 0 || disconnected.aborted) {
+          end = validForMs === undefined ? "answered" : disconnected.aborted ? "gone" : "timed_out";
+          return value;
         }
         ended ??= this.#waits.started("record");
-        await sleep(Math.min(standsForMs, left, RE_READ_MS_MAX), AbortSignal.any([wake.signal, gone]));
+        await sleep(Math.min(validForMs, left, RE_READ_MS_MAX), AbortSignal.any([wake.signal, disconnected]));
         // Do not read again: a Begin for a disconnected caller would start an attempt that nobody runs.
-        if (gone.aborted) {
+        if (disconnected.aborted) {
           end = "gone";
-          return answer;
+          return value;
         }
       }
     } finally {
@@ -94,22 +94,22 @@ export class Waiters {
 
   /** Takes a permit to wait for the record or lease `id`. Returns false if a limit is reached. */
   enter(id: string): boolean {
-    const here = this.#perRecord.get(id) ?? 0;
-    if (this.#total >= this.#bounds.total || here >= this.#bounds.perRecord) return false;
+    const count = this.#perRecord.get(id) ?? 0;
+    if (this.#total >= this.#bounds.total || count >= this.#bounds.perRecord) return false;
     this.#total++;
-    this.#perRecord.set(id, here + 1);
+    this.#perRecord.set(id, count + 1);
     return true;
   }
 
   leave(id: string): void {
-    const here = this.#perRecord.get(id) ?? 0;
+    const count = this.#perRecord.get(id) ?? 0;
     this.#total--;
-    if (here <= 1) this.#perRecord.delete(id);
-    else this.#perRecord.set(id, here - 1);
+    if (count <= 1) this.#perRecord.delete(id);
+    else this.#perRecord.set(id, count - 1);
   }
 }
 
 /** How long a call may wait, ms, if its deadline is `timeLeft` ms away. The rest is reserved for the response. */
 export function waitBudgetMs(timeLeft: number): number {
-  return timeLeft - Math.min(ANSWER_MS_MAX, Math.max(ANSWER_MS_MIN, timeLeft * ANSWER_SHARE));
+  return timeLeft - Math.min(RESPONSE_MS_MAX, Math.max(RESPONSE_MS_MIN, timeLeft * RESPONSE_SHARE));
 }

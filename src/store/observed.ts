@@ -26,8 +26,8 @@ export function observedStore(store: IdempotencyStore, observers: Observers): Id
   return {
     begin: (at, command, options) => observe("begin", at, () => store.begin(at, command, options)),
     complete: (at, command) => observe("complete", at, () => store.complete(at, command)),
-    beginMany: (asks) => observe("begin_many", asks, () => store.beginMany(asks)),
-    completeMany: (asks) => observe("complete_many", asks, () => store.completeMany(asks)),
+    beginMany: (calls) => observe("begin_many", calls, () => store.beginMany(calls)),
+    completeMany: (calls) => observe("complete_many", calls, () => store.completeMany(calls)),
     renew: (at, command) => observe("renew", at, () => store.renew(at, command)),
     checkpoint: (at, command) => observe("checkpoint", at, () => store.checkpoint(at, command)),
     release: (at, command) => observe("release", at, () => store.release(at, command)),
@@ -73,12 +73,12 @@ function createObserver(store: IdempotencyStore, { durations, tracing }: Observe
       durations.observe(transition, reason, monotonicMs() - startedAt);
       span?.end(reason === "" ? undefined : reason);
     };
-    const answer = call();
-    answer.then(
+    const pending = call();
+    pending.then(
       (outcome) => ended(Array.isArray(outcome) ? batchErrorCode(outcome) : ""),
       (error: unknown) => ended(errorCode(error)),
     );
-    return answer;
+    return pending;
   };
 }
 

@@ -27,8 +27,8 @@ import type { ReleaseCommand, ReleaseOutcome } from "../domain/release.ts";
 import type { RenewCommand, RenewOutcome } from "../domain/renew.ts";
 import type { ResetCommand, ResetOutcome } from "../domain/reset.ts";
 import type { ResolveCommand, ResolveOutcome } from "../domain/resolve.ts";
-import type { StreamStanding } from "../domain/standing.ts";
 import type { StoreFormat } from "../domain/store-format.ts";
+import type { StreamStatus } from "../domain/stream-status.ts";
 import type { CopySource, MergeTarget } from "./copy/port.ts";
 import type { InboxAccess } from "./inbox-port.ts";
 import type { IndexStore } from "./indexes/port.ts";
@@ -118,7 +118,7 @@ export interface SequenceStore {
   advance(at: StreamAddress, command: AdvanceCommand): Promise<AdvanceOutcome>;
   reset(at: StreamAddress, command: ResetCommand): Promise<ResetOutcome>;
   /** Returns a stream's position; undefined if the stream is unknown. */
-  read(at: StreamAddress): Promise<StreamStanding | undefined>;
+  read(at: StreamAddress): Promise<StreamStatus | undefined>;
 }
 
 /**

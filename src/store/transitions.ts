@@ -13,8 +13,8 @@ import { decideRelease, type ReleaseCommand } from "../domain/release.ts";
 import { decideRenew, type RenewCommand } from "../domain/renew.ts";
 import { decideReset } from "../domain/reset.ts";
 import { decideResolve, type ResolveCommand } from "../domain/resolve.ts";
-import { streamStanding } from "../domain/standing.ts";
 import type { Stream } from "../domain/stream.ts";
+import { streamStatus } from "../domain/stream-status.ts";
 import type { TransitionContext } from "../domain/transition-context.ts";
 import type { SequenceStore, StoreCall, StoreCallOptions } from "./port.ts";
 
@@ -63,7 +63,7 @@ export abstract class TransitionStore {
       const overwrites = command.expectedLast === undefined && !command.onlyKnown;
       return this.stream(at, { decide: (stream, now) => decideReset(stream, command, now), overwrites });
     },
-    read: (at) => this.stream(at, { decide: (stream, now) => ({ outcome: streamStanding(stream, now) }) }),
+    read: (at) => this.stream(at, { decide: (stream, now) => ({ outcome: streamStatus(stream, now) }) }),
   };
 
   begin(at: RecordAddress, command: BeginCommand, { isRepeat, notifyWhenEnded }: StoreCallOptions = {}) {

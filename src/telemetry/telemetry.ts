@@ -1,5 +1,5 @@
 import { CallCounters } from "./call-counters.ts";
-import { HttpAnswers } from "./http-answers.ts";
+import { HttpCounters } from "./http-counters.ts";
 import { InboxCounters } from "./inbox-counters.ts";
 import { LabelledHistogram } from "./labelled-histogram.ts";
 import { LeaseHoldTimes } from "./lease-hold-times.ts";
@@ -14,7 +14,7 @@ import { WebhookCounters } from "./webhook-counters.ts";
 export interface Telemetry {
   readonly counters: CallCounters;
   /** Answers of the listener in front of a service. */
-  readonly http: HttpAnswers;
+  readonly http: HttpCounters;
   readonly retries: RetryTracker;
   readonly analytics: RetryAnalytics;
   readonly tracing: Tracing;
@@ -36,7 +36,7 @@ export function openTelemetry(tracer?: Tracer): Telemetry {
   const tracing = new Tracing(tracer);
   return {
     counters: new CallCounters(),
-    http: new HttpAnswers(),
+    http: new HttpCounters(),
     retries: new RetryTracker(),
     analytics: new RetryAnalytics(),
     tracing,

@@ -174,7 +174,13 @@ describe("without access control", () => {
     vi.spyOn(store.indexes, "audit").mockRejectedValue(new Error("full"));
     const logger = { ...deps.logger, info: vi.fn(), warn: vi.fn() };
     const request = received("AdminService", "Forget", { address, fencingToken: "1" });
-    const call = { path: "/Forget", rpc: RPCS.AdminService.Forget, message: request, request, room: deps.answers };
+    const call = {
+      path: "/Forget",
+      rpc: RPCS.AdminService.Forget,
+      message: request,
+      request,
+      budget: deps.responseMemory,
+    };
     expect(await runCall({ ...deps, logger }, { ...call, caller: caller() })).toHaveProperty("response.record");
     expect(logger.info).toHaveBeenCalledWith(expect.objectContaining({ audit: "read_result" }), expect.anything());
     expect(logger.warn).toHaveBeenCalledOnce();

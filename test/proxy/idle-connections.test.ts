@@ -5,7 +5,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, it, onTestFinished } from "vitest";
-import { refuseMalformed } from "../../src/proxy/http/malformed.ts";
+import { rejectMalformed } from "../../src/proxy/http/malformed.ts";
 
 setFlagsFromString("--expose-gc");
 const collect: () => void = runInNewContext("gc");
@@ -13,7 +13,7 @@ const collect: () => void = runInNewContext("gc");
 it("an idle connection does not keep its last response in memory", async () => {
   const responses: WeakRef<object>[] = [];
   const server = createServer((_, response) => responses.push(new WeakRef(response.end("ok"))));
-  refuseMalformed(server, {} as Parameters<typeof refuseMalformed>[1]); // a valid request uses no telemetry
+  rejectMalformed(server, {} as Parameters<typeof rejectMalformed>[1]); // a valid request uses no telemetry
   await once(server.listen(0, "127.0.0.1"), "listening");
   const socket = connect((server.address() as AddressInfo).port, "127.0.0.1");
   onTestFinished(() => {

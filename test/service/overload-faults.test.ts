@@ -176,9 +176,9 @@ describe("a sidecar that stops", { timeout: 60_000 }, () => {
   it("rejects a Begin that waits for response memory", async () => {
     const served = await serveStore((await openReference()).store);
     onTestFinished(() => served.stop());
-    const { answers } = served.deps;
-    const enter = answers.enter.bind(answers);
-    vi.spyOn(answers, "enter").mockImplementationOnce(async (bytes) => {
+    const { responseMemory } = served.deps;
+    const enter = responseMemory.enter.bind(responseMemory);
+    vi.spyOn(responseMemory, "enter").mockImplementationOnce(async (bytes) => {
       await enter(bytes);
       served.deps.stop();
     });

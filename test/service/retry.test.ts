@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { type RetryOptions, untilAnswered } from "../../src/service/retry.ts";
+import { type RetryOptions, retryTransient } from "../../src/service/retry.ts";
 
 const UNAVAILABLE = { error: { code: 14, message: "down", reason: "STORE_UNAVAILABLE", retryAfterMs: 250 } } as const;
 
@@ -13,7 +13,7 @@ async function outage(kind: RetryOptions["kind"]) {
     failedTries++;
     return UNAVAILABLE;
   };
-  const results = Promise.all(Array.from({ length: 3000 }, () => untilAnswered(call, { kind, forMs: 600_000 })));
+  const results = Promise.all(Array.from({ length: 3000 }, () => retryTransient(call, { kind, forMs: 600_000 })));
   for (let ms = 0; ms < 7000; ms += 250) {
     await new Promise(setImmediate);
     vi.advanceTimersByTime(250);

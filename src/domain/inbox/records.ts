@@ -25,7 +25,7 @@ export function connectionErrorOf(record: StoredRecord): string {
 }
 
 /** The addresses at which the record of one delivery can be. */
-export interface RecordPlaces {
+export interface RecordAddresses {
   readonly address: RecordAddress;
   /** Where earlier builds stored the record, if that differs from `address`. */
   readonly oldAddress: RecordAddress | undefined;
@@ -71,7 +71,7 @@ export function ownAddress({ namespace, source, target }: InboxQueue, details: E
  * `upstream` gives the plain event id to the first subscription, as the synchronous path does. Under `order: next` so
  * does every target: only the first subscription can use the sequence number, and the others must not be STALE.
  */
-export function recordPlaces(queue: InboxQueue, details: EventDetails, run = ""): RecordPlaces {
+export function recordPlaces(queue: InboxQueue, details: EventDetails, run = ""): RecordAddresses {
   const own = ownAddress(queue, details, run);
   const { subscription: name, plainKey, oldAddress: old, order } = details;
   const isUpstream = queue.target === UPSTREAM && run === "";

@@ -1,6 +1,6 @@
 /** The rows of the index of blocked streams. A row is the stream's id, its position, its cause and the rest in JSON. */
 import type { EpochMs } from "../../base/units.ts";
-import type { StreamStanding } from "../standing.ts";
+import type { StreamStatus } from "../stream-status.ts";
 
 /** A stream that was seen waiting. Its 64-bit numbers are decimal strings. */
 export interface Blockage {
@@ -34,6 +34,6 @@ export function parseBlockedRow(row: string): Blockage | undefined {
 }
 
 /** True if the stream is no longer where it was blocked. An unknown stream is still waiting for its first sequence. */
-export function hasMoved({ epoch, next }: Blockage, standing: StreamStanding | undefined): boolean {
-  return standing !== undefined && (String(standing.epoch) !== epoch || String(standing.last + 1n) !== next);
+export function hasMoved({ epoch, next }: Blockage, status: StreamStatus | undefined): boolean {
+  return status !== undefined && (String(status.epoch) !== epoch || String(status.last + 1n) !== next);
 }

@@ -10,7 +10,7 @@ import type { ServiceDeps } from "../../service/context.ts";
 import { targetOf } from "./fingerprint.ts";
 import { operationOf } from "./route.ts";
 import type { RequestScope } from "./scope.ts";
-import { storedRedirect } from "./stored-answer.ts";
+import { storedRedirect } from "./stored-response.ts";
 
 /** Maximum length of a lease, ms. After a crash of the sidecar, duplicates see "in progress" until the lease lapses. */
 const LEASE_MS_MAX = 10_000;

@@ -33,9 +33,9 @@ export class BoundaryFilter {
 
   update(piece: Buffer): void {
     let left = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
-    for (let at = left.indexOf(this.#delimiter); at >= 0; at = left.indexOf(this.#delimiter)) {
-      this.#hash.update(left.subarray(0, at + "--".length));
-      left = left.subarray(at + this.#delimiter.length);
+    for (let offset = left.indexOf(this.#delimiter); offset >= 0; offset = left.indexOf(this.#delimiter)) {
+      this.#hash.update(left.subarray(0, offset + "--".length));
+      left = left.subarray(offset + this.#delimiter.length);
     }
     const sure = Math.max(left.length - this.#delimiter.length + 1, 0);
     this.#hash.update(left.subarray(0, sure));

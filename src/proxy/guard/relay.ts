@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { runAfter } from "../../base/wait.ts";
 import { contain } from "../http/contain.ts";
 import { inPairs, type RawHeaders } from "../http/headers.ts";
-import { endWith, flushHead, writeAnswerHead } from "../http/pass-on.ts";
+import { endWith, flushHead, writeResponseHead } from "../http/pass-on.ts";
 
 /**
  * How long the headers wait for the first byte of the body, ms. Many servers write the two separately, and until the
@@ -11,7 +11,7 @@ import { endWith, flushHead, writeAnswerHead } from "../http/pass-on.ts";
 const HEAD_WAIT_MS = 20;
 
 /** The upstream's response after it has ended or was aborted. */
-export interface RelayedAnswer {
+export interface RelayedResponse {
   readonly status: number;
   readonly headers: RawHeaders;
   /** Undefined if the body is longer than `keepMax`. */
@@ -34,8 +34,8 @@ interface RelayOptions {
  * Streams the upstream's response to the client, and keeps a copy. It holds back the end until `finish`, so that the
  * response can be stored first. If the client disconnects, the response is still read to its end.
  */
-export class AnswerRelay {
-  readonly #answer: IncomingMessage;
+export class ResponseRelay {
+  readonly #upstreamResponse: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #headers: RawHeaders;
   readonly #keepMax: number;
@@ -48,37 +48,41 @@ export class AnswerRelay {
   #isSendingSoon = false;
   #hasEnded = false;
 
-  constructor(answer: IncomingMessage, response: ServerResponse, { headers, keepMax, isBuffered }: RelayOptions) {
-    this.#answer = answer;
+  constructor(
+    upstreamResponse: IncomingMessage,
+    response: ServerResponse,
+    { headers, keepMax, isBuffered }: RelayOptions,
+  ) {
+    this.#upstreamResponse = upstreamResponse;
     this.#response = response;
     this.#headers = headers;
     this.#isBuffered = isBuffered;
     this.#keepMax = keepMax;
-    const length = answer.headers["content-length"];
+    const length = upstreamResponse.headers["content-length"];
     this.#announced = length === undefined ? undefined : Number(length);
   }
 
   /** Reads the upstream's response to its end. */
-  read(): Promise<RelayedAnswer> {
+  read(): Promise<RelayedResponse> {
     return new Promise((resolve) => {
       const end = () => {
         this.#hasEnded = true;
-        const { statusCode: status = 502, complete } = this.#answer;
+        const { statusCode: status = 502, complete } = this.#upstreamResponse;
         const body = this.#kept && (this.#kept.length === 1 ? this.#kept[0] : Buffer.concat(this.#kept));
         resolve({ status, headers: this.#headers, body, length: this.#length, complete });
       };
-      if (!this.#answer.complete && !this.#isBuffered)
+      if (!this.#upstreamResponse.complete && !this.#isBuffered)
         runAfter(
           HEAD_WAIT_MS,
           contain(this.#response, () => this.#sendHead()),
         );
-      this.#answer.on(
+      this.#upstreamResponse.on(
         "data",
-        contain(this.#response, (piece: Buffer) => this.#take(piece)),
+        contain(this.#response, (piece: Buffer) => this.#onData(piece)),
       );
-      this.#answer.once("end", end);
-      this.#answer.once("error", end);
-      this.#answer.once("close", end);
+      this.#upstreamResponse.once("end", end);
+      this.#upstreamResponse.once("error", end);
+      this.#upstreamResponse.once("close", end);
     });
   }
 
@@ -88,7 +92,7 @@ export class AnswerRelay {
   }
 
   #sendEnd(): void {
-    const { rawTrailers } = this.#answer;
+    const { rawTrailers } = this.#upstreamResponse;
     if (this.#response.destroyed) return;
     this.#begin();
     if (rawTrailers.length > 0) this.#response.addTrailers(inPairs(rawTrailers));
@@ -101,12 +105,12 @@ export class AnswerRelay {
    * Aborts the client's response after the upstream aborted its own. Returns false if nothing has been sent yet, so
    * that an error response is still possible.
    */
-  breakOff(): boolean {
+  abort(): boolean {
     if (this.#response.headersSent) this.#response.destroy();
     return this.#response.headersSent || this.#response.closed;
   }
 
-  #take(piece: Buffer): void {
+  #onData(piece: Buffer): void {
     this.#length += piece.length;
     if (this.#length > this.#keepMax) this.#kept = undefined;
     this.#kept?.push(piece);
@@ -139,19 +143,19 @@ export class AnswerRelay {
     this.#unsent = [];
     if (this.#response.destroyed) return;
     this.#begin();
-    const isTaken = pieces.map((piece) => this.#response.write(piece)).every((taken) => taken);
+    const hasRoom = pieces.map((piece) => this.#response.write(piece)).every((written) => written);
     // A kept body is in memory anyway, so only a longer one is paused for a slow client.
-    if (isTaken || this.#kept !== undefined) return;
-    this.#answer.pause();
-    const goOn = () => {
-      this.#response.off("drain", goOn).off("close", goOn);
-      this.#answer.resume();
+    if (hasRoom || this.#kept !== undefined) return;
+    this.#upstreamResponse.pause();
+    const resume = () => {
+      this.#response.off("drain", resume).off("close", resume);
+      this.#upstreamResponse.resume();
     };
-    this.#response.on("drain", goOn).on("close", goOn);
+    this.#response.on("drain", resume).on("close", resume);
   }
 
   #begin(): void {
     if (this.#response.headersSent) return;
-    writeAnswerHead(this.#response, this.#answer, this.#headers);
+    writeResponseHead(this.#response, this.#upstreamResponse, this.#headers);
   }
 }

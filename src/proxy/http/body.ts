@@ -10,7 +10,7 @@ import type { Problem } from "./problem.ts";
 const RETRY_AFTER_MS = 1000;
 
 /** An upload that makes no progress for this long is rejected, ms, because other requests need its memory. */
-const STILL_MS_MAX = 30_000;
+const STALL_MS_MAX = 30_000;
 
 /** A body of known length up to this size is collected in pieces and then joined, bytes. */
 const JOINED_BYTES_MAX = 1024 * 1024;
@@ -79,7 +79,7 @@ export async function readGuardedBody(
   { max, memory, waitUntil = 0 }: BodyLimits,
 ): Promise<Buffer | Problem | undefined> {
   if (request.destroyed) return undefined;
-  if (!/^(chunked)?$/i.test(request.headers["transfer-encoding"]?.trim() ?? "")) return packed();
+  if (!/^(chunked)?$/i.test(request.headers["transfer-encoding"]?.trim() ?? "")) return unsupportedCoding();
   const announced = Number(request.headers["content-length"] ?? 0);
   const limit = Math.min(max, memory.max);
   const setting = max <= memory.max ? "http.body_max" : "http.body_memory";
@@ -128,19 +128,19 @@ export async function readGuardedBody(
   };
   const [onEnd, onClose] = [() => resolve(undefined), () => resolve("gone")];
   request.on("data", onData).on("end", onEnd).on("close", onClose);
-  const stopLooking = runEvery(STILL_MS_MAX, () => {
+  const stopStallCheck = runEvery(STALL_MS_MAX, () => {
     if (length === lengthBefore && growing === undefined) resolve(tooSlow());
     lengthBefore = length;
   });
-  let refused = await outcome;
-  stopLooking();
+  let failure = await outcome;
+  stopStallCheck();
   // A request that has waited is in the old generation, where its listeners would outlive it until a full collection.
   request.off("end", onEnd).off("close", onClose).removeAllListeners("data");
-  if (growing !== undefined && (!(await growing) || refused === "gone")) refused = busy();
-  if (refused === undefined && whole !== undefined) return whole.subarray(0, length);
-  if (refused === undefined) return pieces.length === 1 && pieces[0] !== undefined ? pieces[0] : Buffer.concat(pieces);
+  if (growing !== undefined && (!(await growing) || failure === "gone")) failure = busy();
+  if (failure === undefined && whole !== undefined) return whole.subarray(0, length);
+  if (failure === undefined) return pieces.length === 1 && pieces[0] !== undefined ? pieces[0] : Buffer.concat(pieces);
   memory.free(taken);
-  return refused === "gone" ? undefined : refused;
+  return failure === "gone" ? undefined : failure;
 }
 
 /**
@@ -157,7 +157,7 @@ function tooLong(max: number, setting: string): Problem {
 }
 
 /** The upstream gets the body with a `Content-Length`, and could not tell that a transfer coding was applied. */
-function packed(): Problem {
+function unsupportedCoding(): Problem {
   return {
     name: "bad_request",
     detail: "Transfer-Encoding must be chunked. Use Content-Encoding for compression.",

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { variableName } from "../../config/load.ts";
 import type { ServiceDeps } from "../../service/context.ts";
-import type { HttpAnswers } from "../../telemetry/http-answers.ts";
+import type { HttpCounters } from "../../telemetry/http-counters.ts";
 import { type ThrottledWarn, throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 
 /** The descriptors reserved for the rest of the sidecar: a quarter of the limit, but no more than this. */
@@ -15,7 +15,7 @@ const RAISE_DESCRIPTORS = "raise the limit of open files (ulimit -n)";
 
 /** Counts the proxy's connections on both sides, and decides whether there is room for another. */
 export class Connections {
-  readonly #counts: HttpAnswers;
+  readonly #counts: HttpCounters;
   readonly #warn: ThrottledWarn;
   readonly #clientsMax: number;
   readonly #totalMax: number;

@@ -58,15 +58,16 @@ export function formValues(text: string, name: string): readonly string[] {
 export function onlyFormValue(form: Buffer, name: string): Buffer | undefined {
   const start = name.length + 1;
   if (form.toString("latin1", 0, start) !== `${name}=` || form.includes("&")) return undefined;
-  const escapeAt = (at: number) => (form[at] === PERCENT ? 16 * hexDigit(form[at + 1]) + hexDigit(form[at + 2]) : -1);
+  const escapeAt = (offset: number) =>
+    form[offset] === PERCENT ? 16 * hexDigit(form[offset + 1]) + hexDigit(form[offset + 2]) : -1;
   // A buffer of the exact size can be freed with `releaseBody`.
   let length = 0;
-  for (let at = start; at < form.length; at += escapeAt(at) >= 0 ? 3 : 1) length++;
+  for (let offset = start; offset < form.length; offset += escapeAt(offset) >= 0 ? 3 : 1) length++;
   const value = Buffer.allocUnsafe(length);
-  for (let [at, n] = [start, 0]; n < length; n++) {
-    const escaped = escapeAt(at);
-    value[n] = escaped >= 0 ? escaped : form[at] === PLUS ? SPACE : (form[at] ?? 0);
-    at += escaped >= 0 ? 3 : 1;
+  for (let [offset, n] = [start, 0]; n < length; n++) {
+    const escaped = escapeAt(offset);
+    value[n] = escaped >= 0 ? escaped : form[offset] === PLUS ? SPACE : (form[offset] ?? 0);
+    offset += escaped >= 0 ? 3 : 1;
   }
   return value;
 }
@@ -97,15 +98,15 @@ const NUMBER = /[\d.eE+-]+/y;
 export function parseJsonKeepingDigits(text: string): unknown {
   if (parseJsonBody(text) === undefined) return undefined;
   let [quoted, copied, inString] = ["", 0, false];
-  for (let at = 0; at < text.length; at++) {
-    const character = text.charAt(at);
-    if (character === "\\") at++;
+  for (let offset = 0; offset < text.length; offset++) {
+    const character = text.charAt(offset);
+    if (character === "\\") offset++;
     else if (character === '"') inString = !inString;
     else if (!inString && (character === "-" || (character >= "0" && character <= "9"))) {
-      NUMBER.lastIndex = at;
-      quoted += `${text.slice(copied, at)}"${NUMBER.exec(text)?.[0]}"`;
+      NUMBER.lastIndex = offset;
+      quoted += `${text.slice(copied, offset)}"${NUMBER.exec(text)?.[0]}"`;
       copied = NUMBER.lastIndex;
-      at = copied - 1;
+      offset = copied - 1;
     }
   }
   return JSON.parse(quoted + text.slice(copied));

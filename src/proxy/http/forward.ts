@@ -2,9 +2,9 @@
 import type { ClientRequest, IncomingMessage, ServerResponse } from "node:http";
 import { contain } from "./contain.ts";
 import { endToEnd, type RawHeaders, without } from "./headers.ts";
-import { endAfterUpload, passInformational, passOn, TRAILER, writeAnswerHead } from "./pass-on.ts";
+import { endAfterUpload, passInformational, passOn, TRAILER, writeResponseHead } from "./pass-on.ts";
 import { type Problem, sendProblem } from "./problem.ts";
-import { NO_ANSWER, wasSent } from "./send.ts";
+import { NO_RESPONSE, wasSent } from "./send.ts";
 import type { Upstream } from "./upstream.ts";
 
 /** Methods that change nothing, so that the upstream request can be aborted if the client disconnects. */
@@ -56,15 +56,20 @@ export function forward(
       resolve({ status: undefined, complete: false, isSent: false });
       return;
     }
-    let answer: IncomingMessage | undefined;
+    let upstreamResponse: IncomingMessage | undefined;
     const end = (isSent: boolean) => {
-      resolve({ status: answer?.statusCode, headers: answer?.rawHeaders, complete: answer?.complete === true, isSent });
+      resolve({
+        status: upstreamResponse?.statusCode,
+        headers: upstreamResponse?.rawHeaders,
+        complete: upstreamResponse?.complete === true,
+        isSent,
+      });
     };
     const onResponse = (incoming: IncomingMessage) => {
-      answer = incoming;
+      upstreamResponse = incoming;
       incoming.once("close", () => end(true));
       if (!request.complete) abortWithClient(request, outgoing);
-      passAnswer(incoming, response, options.editHeaders?.(endToEnd(incoming.rawHeaders)));
+      forwardResponse(incoming, response, options.editHeaders?.(endToEnd(incoming.rawHeaders)));
     };
     outgoing.on(
       "information",
@@ -73,17 +78,17 @@ export function forward(
     outgoing.on("response", contain(response, onResponse));
     const fail = (error: NodeJS.ErrnoException) => {
       // A server that closes with an unread upload resets the connection after its response.
-      if (answer?.complete) return;
-      if (answer === undefined) sendProblem(response, noResponse(error));
+      if (upstreamResponse?.complete) return;
+      if (upstreamResponse === undefined) sendProblem(response, noResponse(error));
       else response.destroy();
       end(wasSent(error));
     };
     outgoing.on("error", fail);
     outgoing.once("close", () => {
-      if (answer === undefined) fail(NO_ANSWER.error);
+      if (upstreamResponse === undefined) fail(NO_RESPONSE.error);
     });
     response.once("close", () => {
-      if (!response.writableFinished) leave(request, outgoing, answer);
+      if (!response.writableFinished) onClientDisconnect(request, outgoing, upstreamResponse);
     });
   });
 }
@@ -144,19 +149,26 @@ function startRequest(client: ServerResponse, upstream: Upstream, options: Forwa
 }
 
 /** Streams a response to the client. If the client cannot get it, it is read to its end and discarded. */
-function passAnswer(answer: IncomingMessage, response: ServerResponse, headers?: RawHeaders): void {
+function forwardResponse(upstreamResponse: IncomingMessage, response: ServerResponse, headers?: RawHeaders): void {
   if (response.closed || response.headersSent) {
-    answer.resume();
+    upstreamResponse.resume();
     return;
   }
-  writeAnswerHead(response, answer, headers);
+  writeResponseHead(response, upstreamResponse, headers);
   const closesEarly = !response.shouldKeepAlive && !response.req.complete;
-  passOn(answer, response, { client: response, end: closesEarly ? () => endAfterUpload(response, true) : undefined });
+  passOn(upstreamResponse, response, {
+    client: response,
+    end: closesEarly ? () => endAfterUpload(response, true) : undefined,
+  });
 }
 
 /** Handles a disconnected client. A response without a length is aborted, because it may never end. */
-function leave(request: IncomingMessage, outgoing: ClientRequest, answer: IncomingMessage | undefined): void {
-  const isBounded = answer?.headers["content-length"] !== undefined;
-  if (SAFE.test(request.method ?? "") || (answer !== undefined && !isBounded)) outgoing.destroy();
-  else answer?.resume();
+function onClientDisconnect(
+  request: IncomingMessage,
+  outgoing: ClientRequest,
+  upstreamResponse: IncomingMessage | undefined,
+): void {
+  const isBounded = upstreamResponse?.headers["content-length"] !== undefined;
+  if (SAFE.test(request.method ?? "") || (upstreamResponse !== undefined && !isBounded)) outgoing.destroy();
+  else upstreamResponse?.resume();
 }

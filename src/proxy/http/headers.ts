@@ -43,8 +43,8 @@ export function without(raw: RawHeaders, names: ReadonlySet<string>): string[] {
  */
 export function lengthLast(raw: RawHeaders): string[] {
   const headers = [...raw];
-  const at = headers.findIndex((name, n) => n % 2 === 0 && /^content-length$/i.test(name));
-  if (at >= 0) headers.push(...headers.splice(at, 2));
+  const index = headers.findIndex((name, n) => n % 2 === 0 && /^content-length$/i.test(name));
+  if (index >= 0) headers.push(...headers.splice(index, 2));
   return headers;
 }
 

@@ -15,7 +15,7 @@ const LINES = "A line of the request ends without a carriage return. End each li
 const LENGTHS = "The request declares its body length twice. Send one Content-Length, or Transfer-Encoding: chunked.";
 
 /** The error text and its fix for each error code of Node's parser. */
-const MENDS: Readonly<Record<string, string>> = {
+const ERROR_TEXTS: Readonly<Record<string, string>> = {
   HPE_UNEXPECTED_CONTENT_LENGTH: LENGTHS,
   HPE_INVALID_CONTENT_LENGTH: "Content-Length is invalid or conflicts with Transfer-Encoding. Send one of them.",
   HPE_INVALID_TRANSFER_ENCODING: "Transfer-Encoding is not chunked or conflicts with Content-Length. Send one of them.",
@@ -36,10 +36,10 @@ const STATUS_LINES: Partial<Readonly<Record<ProblemName, string>>> = {
 };
 
 /** Responds to a request that the parser rejects with the reason, and closes the connection. */
-export function refuseMalformed(server: Server, { http, tracing }: Pick<Telemetry, "http" | "tracing">): void {
+export function rejectMalformed(server: Server, { http, tracing }: Pick<Telemetry, "http" | "tracing">): void {
   /** The last response on each connection, until it is sent. Once it has begun, nothing else can be written. */
   const responses = new WeakMap<Duplex, ServerResponse | undefined>();
-  const refused = new WeakSet<Duplex>();
+  const rejected = new WeakSet<Duplex>();
   // Otherwise each idle connection would keep its last request and response in memory.
   function forget(this: ServerResponse): void {
     if (responses.get(this.req.socket) === this) responses.set(this.req.socket, undefined);
@@ -48,16 +48,16 @@ export function refuseMalformed(server: Server, { http, tracing }: Pick<Telemetr
     responses.set(request.socket, response.on("finish", forget));
   });
   server.on("clientError", ({ code = "" }: NodeJS.ErrnoException, socket) => {
-    if (refused.has(socket)) return;
-    refused.add(socket);
+    if (rejected.has(socket)) return;
+    rejected.add(socket);
     const response = responses.get(socket);
-    const isAnswering = response?.headersSent === true && !response.writableFinished;
-    if (!socket.writable || isAnswering || code === "ECONNRESET") {
+    const isResponding = response?.headersSent === true && !response.writableFinished;
+    if (!socket.writable || isResponding || code === "ECONNRESET") {
       socket.destroy();
       return;
     }
     http.count("refused");
-    const { status, text } = malformedAnswer(code);
+    const { status, text } = malformedResponse(code);
     socket.end(text);
     if (response?.headersSent === false) endServerSpan(response.req, { status, isComplete: true });
     else traceUnparsed(tracing, status);
@@ -74,9 +74,9 @@ export function hasUnknownEnd({ headers }: IncomingMessage): boolean {
   return coding !== undefined && !/(^|,)\s*chunked\s*$/i.test(coding);
 }
 
-function malformedAnswer(code: string): { readonly status: number; readonly text: string } {
+function malformedResponse(code: string): { readonly status: number; readonly text: string } {
   const name = code === "HPE_HEADER_OVERFLOW" ? "head_too_long" : code === TIMEOUT ? "request_timeout" : "bad_request";
-  const detail = code === TIMEOUT ? "Timed out waiting for the request headers. Retry the request." : MENDS[code];
+  const detail = code === TIMEOUT ? "Timed out waiting for the request headers. Retry the request." : ERROR_TEXTS[code];
   const { status, text } = problemText({ name, detail: detail ?? OTHER });
   const head = [`HTTP/1.1 ${STATUS_LINES[name] ?? "400 Bad Request"}`, `Content-Type: ${PROBLEM_TYPE}`];
   const lines = [...head, `Content-Length: ${Buffer.byteLength(text)}`, "Connection: close", "", text];

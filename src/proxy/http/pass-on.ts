@@ -18,7 +18,7 @@ const REASON = /^[\t -~\x80-\xff]*$/;
  * Writes the upstream's status and headers, with 502 for an invalid status. `Trailer` is removed if the client cannot
  * receive trailers, as over HTTP/1.0, because Node would throw.
  */
-export function writeAnswerHead(
+export function writeResponseHead(
   response: ServerResponse,
   { statusCode = 0, statusMessage = "", headers, rawHeaders }: IncomingMessage,
   kept: RawHeaders = endToEnd(rawHeaders),

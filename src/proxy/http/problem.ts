@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import type { HttpRoute } from "../../config/http-routes.ts";
-import type { HttpAnswer } from "../../telemetry/http-answers.ts";
+import type { HttpOutcome } from "../../telemetry/http-counters.ts";
 import { corsHeadersForError } from "./cors.ts";
 import type { RawHeaders } from "./headers.ts";
 import { endAfterUpload } from "./pass-on.ts";
@@ -50,14 +50,14 @@ export const PROBLEMS = {
 } as const satisfies Record<string, { status: number; retry: boolean }>;
 
 /** The metric label of each problem. Those not listed are counted as `refused`. */
-const COUNTED: Partial<Readonly<Record<ProblemName, HttpAnswer>>> = {
+const COUNTED: Partial<Readonly<Record<ProblemName, HttpOutcome>>> = {
   ...{ in_progress: "in_progress", outcome_unknown: "outcome_unknown", answer_not_kept: "answer_not_kept" },
   ...{ key_reused: "key_reused", service_unreachable: "service_unreachable", service_broke_off: "service_broke_off" },
   ...{ store_unavailable: "unavailable", busy: "unavailable", not_guarded: "unavailable" },
   request_failed: "answer_not_kept",
 };
 
-export function countedAs(name: ProblemName): HttpAnswer {
+export function countedAs(name: ProblemName): HttpOutcome {
   return COUNTED[name] ?? "refused";
 }
 
@@ -138,7 +138,7 @@ export function sendProblem(response: ServerResponse, problem: Problem): void {
   if (response.headersSent || response.closed) return;
   serverSpanOf(request)?.set({ "onceward.http.problem": problem.name });
   const { status, headers, text } = problemResponse(request, problem);
-  const isCutShort = !request.complete && mayGoOn(request);
+  const isCutShort = !request.complete && mayHaveLongRest(request);
   response.writeHead(status, isCutShort ? [...headers, "connection", "close"] : [...headers]);
   const body = request.method === "HEAD" ? "" : text;
   request.resume();
@@ -151,7 +151,7 @@ export function sendProblem(response: ServerResponse, problem: Problem): void {
 }
 
 /** True if the rest of the body may be long, or may never come because the client waits for `100 Continue`. */
-function mayGoOn({ headers }: IncomingMessage): boolean {
+function mayHaveLongRest({ headers }: IncomingMessage): boolean {
   const { "content-length": length, "transfer-encoding": coding, expect } = headers;
   return Number(length) > REST_BYTES_MAX || coding !== undefined || expect !== undefined;
 }

@@ -1,9 +1,9 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { type RawHeaders, valuesOf } from "./headers.ts";
-import type { ServiceRequest, Upstream } from "./upstream.ts";
+import type { Upstream, UpstreamRequest } from "./upstream.ts";
 
 /** The upstream's buffered response. */
-export interface ServiceAnswer {
+export interface UpstreamResponse {
   readonly status: number;
   readonly headers: RawHeaders;
   readonly body: Buffer;
@@ -12,7 +12,7 @@ export interface ServiceAnswer {
 }
 
 /** The upstream did not respond. `sent` is false if the request certainly did not reach it. */
-export interface ServiceSilence {
+export interface UpstreamFailure {
   readonly sent: boolean;
   readonly error: NodeJS.ErrnoException;
 }
@@ -34,7 +34,7 @@ export function wasSent(error: NodeJS.ErrnoException): boolean {
 /**
  * For a request that closes with neither a response nor an error, as after a protocol switch that was not requested.
  */
-export const NO_ANSWER: ServiceSilence = {
+export const NO_RESPONSE: UpstreamFailure = {
   sent: true,
   error: Object.assign(new Error("the connection ended without a response"), { code: "ECONNRESET" }),
 };
@@ -42,7 +42,7 @@ export const NO_ANSWER: ServiceSilence = {
 interface SendOptions {
   readonly body: Buffer;
   /** How much of the response body is kept, bytes. */
-  readonly answerMax: number;
+  readonly responseBytesMax: number;
   /** Closes the connection. The upstream may still execute the request. */
   readonly signal?: AbortSignal;
 }
@@ -50,9 +50,9 @@ interface SendOptions {
 /** Starts a request, or reports it as not sent. Node's HTTP server accepts a few requests that its client refuses. */
 export function tryRequest(
   upstream: Upstream,
-  request: ServiceRequest,
+  request: UpstreamRequest,
   signal?: AbortSignal,
-): ClientRequest | ServiceSilence {
+): ClientRequest | UpstreamFailure {
   try {
     signal?.throwIfAborted();
     return upstream.request(request, signal);
@@ -67,40 +67,40 @@ export function tryRequest(
  */
 export function send(
   upstream: Upstream,
-  { headers, ...head }: ServiceRequest,
-  { body, answerMax, signal }: SendOptions,
-): Promise<ServiceAnswer | ServiceSilence> {
+  { headers, ...head }: UpstreamRequest,
+  { body, responseBytesMax, signal }: SendOptions,
+): Promise<UpstreamResponse | UpstreamFailure> {
   const host = valuesOf(headers, "host").length === 0 ? ["Host", upstream.host] : [];
   const framing = ["Content-Length", String(body.length)];
   return new Promise((resolve) => {
     const outgoing = tryRequest(upstream, { ...head, headers: [...host, ...headers, ...framing] }, signal);
     if ("sent" in outgoing) return resolve(outgoing);
-    let answer: IncomingMessage | undefined;
+    let upstreamResponse: IncomingMessage | undefined;
     outgoing.once("response", (incoming) => {
-      answer = incoming;
-      void collect(incoming, answerMax).then(resolve);
+      upstreamResponse = incoming;
+      void collect(incoming, responseBytesMax).then(resolve);
     });
     outgoing.on("error", (error) => {
-      if (answer === undefined) resolve({ sent: wasSent(error), error });
+      if (upstreamResponse === undefined) resolve({ sent: wasSent(error), error });
     });
     outgoing.once("close", () => {
-      if (answer === undefined) resolve(NO_ANSWER);
+      if (upstreamResponse === undefined) resolve(NO_RESPONSE);
     });
     outgoing.end(body);
   });
 }
 
-async function collect(answer: IncomingMessage, answerMax: number): Promise<ServiceAnswer> {
+async function collect(upstreamResponse: IncomingMessage, responseBytesMax: number): Promise<UpstreamResponse> {
   const pieces: Buffer[] = [];
   let length = 0;
   try {
-    for await (const piece of answer.iterator({ destroyOnReturn: false })) {
+    for await (const piece of upstreamResponse.iterator({ destroyOnReturn: false })) {
       length += piece.length;
-      if (length <= answerMax) pieces.push(piece);
+      if (length <= responseBytesMax) pieces.push(piece);
     }
   } catch {
     // The response was aborted, which `complete` reports.
   }
-  const { statusCode: status = 0, rawHeaders: headers, complete } = answer;
-  return { status, headers, body: Buffer.concat(pieces), complete: complete && length <= answerMax };
+  const { statusCode: status = 0, rawHeaders: headers, complete } = upstreamResponse;
+  return { status, headers, body: Buffer.concat(pieces), complete: complete && length <= responseBytesMax };
 }

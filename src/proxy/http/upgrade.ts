@@ -55,20 +55,20 @@ export function passUpgrade(request: IncomingMessage, socket: Socket, upstream: 
   // Node leaves this socket half open when the client disconnects. That is useful only after the switch.
   const disconnect = () => void socket.destroy();
   socket.once("end", disconnect);
-  const onUpgrade = (answer: IncomingMessage, service: Socket, firstBack: Buffer) => {
+  const onUpgrade = (upstreamResponse: IncomingMessage, upstreamSocket: Socket, firstBack: Buffer) => {
     socket.off("end", disconnect);
-    service.on("error", () => socket.destroy()).once("close", () => socket.destroySoon());
-    socket.once("close", () => service.destroy());
-    writeHead(answer, ["Connection", "Upgrade", "Upgrade", answer.headers.upgrade ?? ""]);
+    upstreamSocket.on("error", () => socket.destroy()).once("close", () => socket.destroySoon());
+    socket.once("close", () => upstreamSocket.destroy());
+    writeHead(upstreamResponse, ["Connection", "Upgrade", "Upgrade", upstreamResponse.headers.upgrade ?? ""]);
     if (firstBack.length > 0) socket.write(firstBack);
-    if (first.length > 0) service.write(first);
-    service.pipe(socket).pipe(service);
+    if (first.length > 0) upstreamSocket.write(first);
+    upstreamSocket.pipe(socket).pipe(upstreamSocket);
   };
   // The upstream may stay with HTTP. Further requests on the connection would not be guarded, so it is closed.
-  const onResponse = (answer: IncomingMessage) => {
-    writeHead(answer, CLOSE);
+  const onResponse = (upstreamResponse: IncomingMessage) => {
+    writeHead(upstreamResponse, CLOSE);
     socket.resume();
-    answer.once("close", () => socket.destroySoon()).pipe(socket);
+    upstreamResponse.once("close", () => socket.destroySoon()).pipe(socket);
   };
   outgoing.on("upgrade", contain(socket, onUpgrade)).on("response", contain(socket, onResponse));
   outgoing.on(

@@ -22,7 +22,7 @@ export function upstreamTarget(address: string): { readonly host: string; readon
   return { host: path === undefined ? address : "localhost", options };
 }
 
-export interface ServiceRequest {
+export interface UpstreamRequest {
   readonly method: string;
   /** Path and query as they are sent. */
   readonly path: string;
@@ -45,12 +45,12 @@ class UpstreamAgent extends Agent {
     const open = () => connect(options as NetConnectOpts).setDefaultEncoding("latin1");
     const socket = this.#connections === undefined ? open() : this.#connections.openUpstream(open);
     // Node's type requires a socket, but Node itself passes none with an error.
-    if (socket === undefined) done?.(NO_ROOM, undefined as never);
+    if (socket === undefined) done?.(TOO_MANY_CONNECTIONS, undefined as never);
     return socket;
   }
 }
 
-const NO_ROOM = Object.assign(new Error("too many connections"), { code: "EMFILE", syscall: "connect" });
+const TOO_MANY_CONNECTIONS = Object.assign(new Error("too many connections"), { code: "EMFILE", syscall: "connect" });
 
 /** An upstream that has rejected a request may never read the rest. One that has accepted it early still needs it. */
 function stopUploadIfRejected(this: ClientRequest, response: IncomingMessage): void {
@@ -78,14 +78,14 @@ export class Upstream {
   }
 
   /** Starts a request. The caller sends the body and handles the events. */
-  request(wanted: ServiceRequest, signal?: AbortSignal): ClientRequest {
+  request(wanted: UpstreamRequest, signal?: AbortSignal): ClientRequest {
     const { inbound } = wanted;
     if (inbound === undefined || serverSpanOf(inbound) === undefined) return this.#send(wanted, signal);
     const call = { ...wanted, host: this.host, server: this.#server };
     return traceUpstreamCall(inbound, call, (headers) => this.#send({ ...wanted, headers }, signal));
   }
 
-  #send({ method, path, headers }: ServiceRequest, signal: AbortSignal | undefined): ClientRequest {
+  #send({ method, path, headers }: UpstreamRequest, signal: AbortSignal | undefined): ClientRequest {
     // Node copies the options three times, so they are kept few.
     const options: ClientRequestArgs = Object.assign({ method, path, headers: lengthLast(headers) }, this.#options);
     if (signal !== undefined) options.signal = signal;

@@ -15,9 +15,9 @@ import type { DeliveryResult } from "../../telemetry/inbox-metrics.ts";
 import { SPANS } from "../../telemetry/spans.ts";
 import type { Span } from "../../telemetry/tracing.ts";
 import { ATTEMPT_HEADER, REPLAY_HEADER, TOKEN_HEADER } from "../http/headers.ts";
-import { recordSuccess, wasTaken } from "../webhooks/deliver.ts";
+import { recordSuccess, wasAccepted } from "../webhooks/deliver.ts";
+import { isTie, LEASE_MS_MAX, orderingOf } from "../webhooks/order.ts";
 import { beginForSubscription } from "../webhooks/subscription.ts";
-import { isTie, LEASE_MS_MAX, orderingOf } from "../webhooks/turn.ts";
 import type { TargetResponse } from "./endpoint.ts";
 import { isFilteredOut } from "./filter.ts";
 import { buildRequest, type DispatchContext, type Route } from "./request.ts";
@@ -197,7 +197,7 @@ export class Delivery {
     }
     const { status, retryAfter, body } = response;
     this.#span?.set({ "http.response.status_code": status });
-    if (!wasTaken(response)) {
+    if (!wasAccepted(response)) {
       const failed = await this.#fail(attempt, statusError(status, body), retryAfter);
       return { ...failed, isHealthy: isHealthyStatus(status) };
     }

@@ -9,8 +9,8 @@ import { runAfter } from "../../base/wait.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
 import { showDuration } from "../../config/values.ts";
 import { AGENT_OPTIONS, readAfterFailedWrites } from "../http/agent.ts";
-import { type ServiceRequest, upstreamTarget } from "../http/upstream.ts";
-import { wasTaken } from "../webhooks/deliver.ts";
+import { type UpstreamRequest, upstreamTarget } from "../http/upstream.ts";
+import { wasAccepted } from "../webhooks/deliver.ts";
 import { responseText } from "./response-text.ts";
 
 /** How long and how much of a response body is read. If it ends within both limits, its connection is reused. */
@@ -28,7 +28,7 @@ export type TargetResponse =
   | { readonly kind: "aborted"; readonly reason: string };
 
 /** The headers must include `Host` and `Content-Length`. */
-interface OutgoingRequest extends ServiceRequest {
+interface OutgoingRequest extends UpstreamRequest {
   /** The parts of an iterable are freed once they are written. */
   readonly body: Buffer | AsyncIterable<Buffer>;
 }
@@ -80,7 +80,7 @@ export class Endpoint {
       const end = (reason: string, kind: "aborted" | "no_response" = "no_response") => {
         // An early 2xx does not count if the sidecar then withholds the rest of the body.
         const isCutShort = kind === "aborted" && !outgoing.writableFinished;
-        if (isCutShort && result?.kind === "status" && wasTaken(result)) result = undefined;
+        if (isCutShort && result?.kind === "status" && wasAccepted(result)) result = undefined;
         result ??= { kind: isConnected ? kind : "unreachable", reason };
         outgoing.destroy();
       };
@@ -99,7 +99,7 @@ export class Endpoint {
           cancelTimeout = runAfter(BODY_MS_MAX, () => outgoing.destroy());
         };
         // A target that rejects a request early may never read the rest. One that accepts it early still needs it.
-        const isDecided = () => outgoing.writableFinished || !wasTaken({ status });
+        const isDecided = () => outgoing.writableFinished || !wasAccepted({ status });
         if (isDecided()) readBody();
         else outgoing.once("finish", readBody);
         let bytes = 0;

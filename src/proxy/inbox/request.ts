@@ -39,9 +39,9 @@ const USER_AGENT = `onceward/${readVersion()}`;
 const SVIX = ["svix-id", "svix-timestamp", "svix-signature"];
 
 export function routeOf(source: SourceSettings, target: TargetSettings, endpoint: Endpoint): Route {
-  const { name, secrets, secret_places } = target;
+  const { name, secrets, secret_sources } = target;
   const queue = { namespace: source.namespace, source: source.source, target: name };
-  const targetSecrets = { path: `targets.${name}`, sender: SENDERS.standard, secrets, secret_places };
+  const targetSecrets = { path: `targets.${name}`, sender: SENDERS.standard, secrets, secret_sources };
   return { queue, source, target, endpoint, targetSecrets, forwards: headerFilter(source, target) };
 }
 

@@ -3,18 +3,18 @@ import { sha256 } from "../../base/sha256.ts";
 import { runAfter, within } from "../../base/wait.ts";
 import type { GuardedAttempt } from "../../service/attempt.ts";
 import { ATTEMPT_HEADER, endToEnd, TOKEN_HEADER, without } from "../http/headers.ts";
-import { type ServiceAnswer, type ServiceSilence, send } from "../http/send.ts";
-import type { ServiceRequest, Upstream } from "../http/upstream.ts";
+import { send, type UpstreamFailure, type UpstreamResponse } from "../http/send.ts";
+import type { Upstream, UpstreamRequest } from "../http/upstream.ts";
 
 /** Maximum size of a response body that is returned to the sender, bytes. Senders show only the first few thousand. */
-const ANSWER_BYTES_MAX = 1024 * 1024;
+const RESPONSE_BYTES_MAX = 1024 * 1024;
 /** How long the response is held back while its outcome cannot be recorded, ms. */
 const RECORDING_MS_MAX = 1000;
-export const NOT_SENT_ON: ReadonlySet<string> = new Set(["content-length", "expect", "trailer"]);
+export const NOT_FORWARDED: ReadonlySet<string> = new Set(["content-length", "expect", "trailer"]);
 /** Name of the payload's digest in a record's metadata. */
 export const DIGEST_METADATA = "webhook-sha256";
 
-interface DeliveryRequest extends ServiceRequest {
+interface DeliveryRequest extends UpstreamRequest {
   readonly body: Buffer;
 }
 
@@ -32,31 +32,32 @@ export async function deliver(
   upstream: Upstream,
   { method, path, headers: original, body, inbound }: DeliveryRequest,
   options: DeliveryOptions,
-): Promise<ServiceAnswer | undefined> {
+): Promise<UpstreamResponse | undefined> {
   const { attempt } = options;
   const token = attempt.token === undefined ? [] : [TOKEN_HEADER, attempt.token];
-  const headers = [...without(endToEnd(original), NOT_SENT_ON), ...token, ATTEMPT_HEADER, String(attempt.number)];
+  const headers = [...without(endToEnd(original), NOT_FORWARDED), ...token, ATTEMPT_HEADER, String(attempt.number)];
   const timeout = new AbortController();
   const cancelTimeout = runAfter(options.timeoutMs, () => timeout.abort());
   const { signal } = timeout;
   const request = { method, path, headers, inbound };
-  const answer = await send(upstream, request, { body, answerMax: ANSWER_BYTES_MAX, signal });
+  const upstreamResponse = await send(upstream, request, { body, responseBytesMax: RESPONSE_BYTES_MAX, signal });
   cancelTimeout();
-  await within(record(answer, options, signal.aborted), RECORDING_MS_MAX);
-  return "status" in answer ? answer : undefined;
+  await within(record(upstreamResponse, options, signal.aborted), RECORDING_MS_MAX);
+  return "status" in upstreamResponse ? upstreamResponse : undefined;
 }
 
 /** Senders retry after anything but a 2xx, and that retry must reach the upstream. */
 async function record(
-  answer: ServiceAnswer | ServiceSilence,
+  upstreamResponse: UpstreamResponse | UpstreamFailure,
   { attempt, digest, rememberMs }: DeliveryOptions,
   timedOut: boolean,
 ): Promise<void> {
-  if ("sent" in answer) {
+  if ("sent" in upstreamResponse) {
     const error = timedOut ? "the upstream timed out" : "the upstream did not respond";
-    await (answer.sent ? attempt.letRetry(error) : attempt.release());
-  } else if (wasTaken(answer)) await recordSuccess(attempt, answer.status, { digest, rememberMs });
-  else await attempt.letRetry(`the upstream returned ${answer.status}`);
+    await (upstreamResponse.sent ? attempt.letRetry(error) : attempt.release());
+  } else if (wasAccepted(upstreamResponse))
+    await recordSuccess(attempt, upstreamResponse.status, { digest, rememberMs });
+  else await attempt.letRetry(`the upstream returned ${upstreamResponse.status}`);
 }
 
 /** Resolves with false if the success could not be stored. An empty digest is left out. `more` is further metadata. */
@@ -74,6 +75,6 @@ export function digestOf(body: Buffer): string {
   return sha256(body).toString("hex");
 }
 
-export function wasTaken({ status }: Pick<ServiceAnswer, "status">): boolean {
+export function wasAccepted({ status }: Pick<UpstreamResponse, "status">): boolean {
   return status >= 200 && status < 300;
 }

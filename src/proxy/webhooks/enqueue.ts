@@ -10,13 +10,13 @@ import { SPANS } from "../../telemetry/spans.ts";
 import { readTraceparent } from "../../telemetry/traceparent.ts";
 import { endToEnd, REPLAY_HEADER, without } from "../http/headers.ts";
 import { serverSpanOf } from "../http/trace.ts";
-import { digestOf, NOT_SENT_ON } from "./deliver.ts";
+import { digestOf, NOT_FORWARDED } from "./deliver.ts";
 import type { WebhookEvent } from "./event.ts";
 import { queryOf } from "./paths.ts";
 import type { StoredRequest } from "./token.ts";
 import { secretIdOf } from "./verify.ts";
 
-const NOT_STORED: ReadonlySet<string> = new Set([...NOT_SENT_ON, REPLAY_HEADER.toLowerCase()]);
+const NOT_STORED: ReadonlySet<string> = new Set([...NOT_FORWARDED, REPLAY_HEADER.toLowerCase()]);
 
 interface Verified {
   readonly request: IncomingMessage;

@@ -3,7 +3,7 @@ import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import type { Sender } from "../../config/webhook-senders.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { type RecordAddress, shortened } from "../../domain/address.ts";
-import { type RecordPlaces, streamName } from "../../domain/inbox/records.ts";
+import { type RecordAddresses, streamName } from "../../domain/inbox/records.ts";
 import { typeDigest } from "../../domain/inbox/type-digest.ts";
 import { eventIdOf, eventTypeOf, subscriptionOf } from "./event-id.ts";
 import { isHandshake } from "./handshake.ts";
@@ -11,7 +11,7 @@ import { type ParsedBody, sequenceIn, textAt } from "./payload.ts";
 import type { Delivery } from "./schemes.ts";
 
 /** The key of its `address` is the sender's event id. */
-export interface WebhookEvent extends RecordPlaces {
+export interface WebhookEvent extends RecordAddresses {
   readonly kind: "event";
   /** Undefined if the event has none, or if it is in a body that was not parsed. */
   readonly type: string | undefined;

@@ -3,25 +3,25 @@ import type { IncomingMessage } from "node:http";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 
 /** `webhook` is the path that senders call. `upstream` is the path that verified events are forwarded to. */
-interface WebhookPlace {
+interface WebhookMatch {
   readonly kind: "webhook" | "upstream";
   readonly webhook: WebhookSettings;
 }
 
-type FindWebhook = (request: Pick<IncomingMessage, "method" | "url" | "headers">) => WebhookPlace | undefined;
+type FindWebhook = (request: Pick<IncomingMessage, "method" | "url" | "headers">) => WebhookMatch | undefined;
 
 /** Returns a function that matches a request to a webhook, or returns undefined. */
 export function webhookFinder(webhooks: readonly WebhookSettings[]): FindWebhook {
-  const places = new Map<string, WebhookPlace>();
-  for (const webhook of webhooks) places.set(comparablePath(webhook.upstream), { kind: "upstream", webhook });
-  for (const webhook of webhooks) places.set(comparablePath(webhook.path), { kind: "webhook", webhook });
+  const matches = new Map<string, WebhookMatch>();
+  for (const webhook of webhooks) matches.set(comparablePath(webhook.upstream), { kind: "upstream", webhook });
+  for (const webhook of webhooks) matches.set(comparablePath(webhook.path), { kind: "webhook", webhook });
   return (request) => {
-    if (places.size === 0) return undefined;
+    if (matches.size === 0) return undefined;
     const path = comparablePath(request.url ?? "");
     // Some frameworks route /hooks.json to /hooks.
-    const place = places.get(path) ?? places.get(path.replace(/\.[^./]*$/, ""));
+    const match = matches.get(path) ?? matches.get(path.replace(/\.[^./]*$/, ""));
     // A signature covers a body, but a token can be checked on any request.
-    return place?.webhook.sender.layout.kind === "token" || !isReadOnly(request) ? place : undefined;
+    return match?.webhook.sender.layout.kind === "token" || !isReadOnly(request) ? match : undefined;
   };
 }
 

@@ -21,7 +21,7 @@ export interface ParsedBody {
 
 const NANOS = 1_000_000_000n;
 /** RFC 3339. */
-const INSTANT = /^(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d:\d\d)(?:\.(\d{1,9})\d*)?([Zz]|[+-]\d\d:\d\d)$/;
+const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d:\d\d)(?:\.(\d{1,9})\d*)?([Zz]|[+-]\d\d:\d\d)$/;
 /** Seconds since 1970 with a fraction, as in Slack's timestamps. */
 const FRACTION = /^(\d{1,10})\.(\d{1,9})$/;
 
@@ -74,12 +74,12 @@ export function textAt(payload: Payload | undefined, pointer: JsonPointer): stri
  * anything else.
  */
 export function sequenceIn(text: string): bigint | undefined {
-  if (/^\d{1,20}$/.test(text)) return within(BigInt(text));
+  if (/^\d{1,20}$/.test(text)) return inRange(BigInt(text));
   const [, seconds, decimals = ""] = FRACTION.exec(text) ?? [];
-  if (seconds !== undefined) return within(BigInt(seconds) * NANOS + nanosOf(decimals));
-  const [, date, time, fraction = "", zone = ""] = INSTANT.exec(text) ?? [];
+  if (seconds !== undefined) return inRange(BigInt(seconds) * NANOS + nanosOf(decimals));
+  const [, date, time, fraction = "", zone = ""] = TIMESTAMP.exec(text) ?? [];
   const ms = date === undefined ? Number.NaN : Date.parse(`${date}T${time}${zone.toUpperCase()}`);
-  return Number.isNaN(ms) ? undefined : within((BigInt(ms) / 1000n) * NANOS + nanosOf(fraction));
+  return Number.isNaN(ms) ? undefined : inRange((BigInt(ms) / 1000n) * NANOS + nanosOf(fraction));
 }
 
 function nanosOf(fraction: string): bigint {
@@ -87,6 +87,6 @@ function nanosOf(fraction: string): bigint {
 }
 
 /** The highest 64-bit number is excluded, so that every sequence has a successor. */
-function within(place: bigint): bigint | undefined {
-  return place >= 0n && place < UINT64_MAX ? place : undefined;
+function inRange(sequence: bigint): bigint | undefined {
+  return sequence >= 0n && sequence < UINT64_MAX ? sequence : undefined;
 }

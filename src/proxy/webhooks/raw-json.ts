@@ -36,7 +36,7 @@ class Scan {
   found: string | undefined;
   readonly #bytes: Buffer;
   readonly #pointer: JsonPointer;
-  #at = 0;
+  #offset = 0;
 
   constructor(bytes: Buffer, pointer: JsonPointer) {
     this.#bytes = bytes;
@@ -45,8 +45,8 @@ class Scan {
 
   /** Skips whitespace, and returns the next byte. */
   peek(): number | undefined {
-    for (; ; this.#at++) {
-      const byte = this.#bytes[this.#at];
+    for (; ; this.#offset++) {
+      const byte = this.#bytes[this.#offset];
       if (byte !== SPACE && byte !== 0x09 && byte !== 0x0a && byte !== 0x0d) return byte;
     }
   }
@@ -56,7 +56,7 @@ class Scan {
     // Of two properties with the same name, the last counts, as in `JSON.parse`.
     if (isOnPath) this.found = undefined;
     const first = this.peek();
-    const start = this.#at;
+    const start = this.#offset;
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
       return depth < DEPTH_MAX && this.#members(first === OPEN_OBJECT, depth, isOnPath);
     }
@@ -66,8 +66,8 @@ class Scan {
       if (isWanted) this.found = this.#stringFrom(start);
       return true;
     }
-    while (!ENDS_TOKEN.has(this.#bytes[this.#at])) this.#at++;
-    const token = this.#bytes.toString("latin1", start, this.#at);
+    while (!ENDS_TOKEN.has(this.#bytes[this.#offset])) this.#offset++;
+    const token = this.#bytes.toString("latin1", start, this.#offset);
     if (token === "true" || token === "false" || token === "null") return true;
     if (isWanted) this.found = token;
     return NUMBER.test(token);
@@ -76,12 +76,12 @@ class Scan {
   #members(isObject: boolean, depth: number, isOnPath: boolean): boolean {
     const close = isObject ? CLOSE_OBJECT : CLOSE_ARRAY;
     const wanted = isOnPath ? this.#pointer[depth] : undefined;
-    this.#at++;
+    this.#offset++;
     if (this.#take(close)) return true;
     let index = 0;
     do {
       if (isObject && this.peek() !== QUOTE) return false;
-      const start = this.#at;
+      const start = this.#offset;
       if (isObject && !this.#string()) return false;
       const isMatch = wanted !== undefined && wanted === (isObject ? this.#stringFrom(start) : String(index++));
       if ((isObject && !this.#take(COLON)) || !this.value(depth + 1, isMatch)) return false;
@@ -91,25 +91,25 @@ class Scan {
 
   #take(byte: number): boolean {
     if (this.peek() !== byte) return false;
-    this.#at++;
+    this.#offset++;
     return true;
   }
 
   /** Moves from a string's opening quote to just after its closing one. */
   #string(): boolean {
     const bytes = this.#bytes;
-    let at = this.#at + 1;
-    for (; bytes[at] !== QUOTE; at++) {
-      const byte = bytes[at] ?? 0;
+    let offset = this.#offset + 1;
+    for (; bytes[offset] !== QUOTE; offset++) {
+      const byte = bytes[offset] ?? 0;
       if (byte < SPACE) return false;
-      if (byte !== BACKSLASH || SHORT_ESCAPES.has(bytes[++at])) continue;
-      if (!/^u[\da-fA-F]{4}$/.test(bytes.toString("latin1", at, at + 5))) return false;
+      if (byte !== BACKSLASH || SHORT_ESCAPES.has(bytes[++offset])) continue;
+      if (!/^u[\da-fA-F]{4}$/.test(bytes.toString("latin1", offset, offset + 5))) return false;
     }
-    this.#at = at + 1;
+    this.#offset = offset + 1;
     return true;
   }
 
   #stringFrom(start: number): string {
-    return JSON.parse(this.#bytes.toString("utf8", start, this.#at));
+    return JSON.parse(this.#bytes.toString("utf8", start, this.#offset));
   }
 }

@@ -1,22 +1,22 @@
 import { monotonicMs } from "../../base/clock.ts";
 import type { TargetSettings } from "../../config/inbox.ts";
 import { readHeaderValue } from "../../config/target-headers.ts";
-import { readSecret, type SecretPlace, type WebhookSecret } from "../../config/webhook-secret.ts";
+import { readSecret, type SecretSource, type WebhookSecret } from "../../config/webhook-secret.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 
 /** How long a file's value is used before the file is read again, ms. */
 const FRESH_MS = 10_000;
 /** A shorter time that applies after a signature matched no secret, because the secret may just have been rotated. */
-const DOUBTED_MS = 1000;
+const AFTER_MISMATCH_MS = 1000;
 
 /** The webhook or inbox target that has the secrets. `path` names it in the log. */
-export type SecretOwner = Pick<WebhookSettings, "path" | "sender" | "secrets" | "secret_places">;
+export type SecretOwner = Pick<WebhookSettings, "path" | "sender" | "secrets" | "secret_sources">;
 
 interface Known<Value> {
   readonly values: readonly Value[];
   /** When the files were read, on the monotonic clock, ms. */
-  readonly at: number;
+  readonly readAt: number;
 }
 
 /** The secrets of all webhooks and targets. Those in files may change without a restart. */
@@ -36,19 +36,19 @@ export class SecretFiles {
   /** Reads the files again sooner than {@link secretsOf}. Undefined if they were read a moment ago. */
   newerOf(owner: SecretOwner): readonly WebhookSecret[] | undefined {
     const before = this.#secrets.get(owner)?.values;
-    const secrets = this.#readSecrets(owner, DOUBTED_MS);
+    const secrets = this.#readSecrets(owner, AFTER_MISMATCH_MS);
     return secrets === before ? undefined : secrets;
   }
 
   /** The value of each of the target's fixed headers. */
   headerValuesOf(target: TargetSettings): readonly string[] {
-    const known = this.#headers.get(target) ?? { values: target.header_values, at: Number.NEGATIVE_INFINITY };
-    if (target.headers.length === 0 || monotonicMs() - known.at < FRESH_MS) return known.values;
-    const places = target.headers.map(({ place }) => place);
+    const known = this.#headers.get(target) ?? { values: target.header_values, readAt: Number.NEGATIVE_INFINITY };
+    if (target.headers.length === 0 || monotonicMs() - known.readAt < FRESH_MS) return known.values;
+    const sources = target.headers.map(({ source }) => source);
     const read = reread(
       known,
-      places,
-      (place) => readHeaderValue(place, {}),
+      sources,
+      (source) => readHeaderValue(source, {}),
       (err) => {
         this.#logger.warn({ err, target: target.name }, "cannot reload a header's value; keeping the previous value");
       },
@@ -58,12 +58,12 @@ export class SecretFiles {
   }
 
   #readSecrets(owner: SecretOwner, freshMs: number): readonly WebhookSecret[] {
-    const known = this.#secrets.get(owner) ?? { values: owner.secrets, at: Number.NEGATIVE_INFINITY };
-    if (monotonicMs() - known.at < freshMs) return known.values;
+    const known = this.#secrets.get(owner) ?? { values: owner.secrets, readAt: Number.NEGATIVE_INFINITY };
+    if (monotonicMs() - known.readAt < freshMs) return known.values;
     const read = reread(
       known,
-      owner.secret_places,
-      (place) => readSecret(place, owner.sender, {}),
+      owner.secret_sources,
+      (source) => readSecret(source, owner.sender, {}),
       (err) => {
         this.#logger.warn({ err, webhook: owner.path }, "cannot reload a webhook secret; keeping the previous value");
       },
@@ -76,19 +76,19 @@ export class SecretFiles {
 /** A file that cannot be read, or is invalid, keeps its previous value. */
 function reread<Value>(
   { values }: Known<Value>,
-  places: readonly SecretPlace[],
-  read: (place: SecretPlace) => Value,
+  sources: readonly SecretSource[],
+  read: (source: SecretSource) => Value,
   onError: (error: unknown) => void,
 ): Known<Value> {
-  if (!places.some(({ kind }) => kind === "file")) return { values, at: Number.POSITIVE_INFINITY };
+  if (!sources.some(({ kind }) => kind === "file")) return { values, readAt: Number.POSITIVE_INFINITY };
   const current = values.map((value, n) => {
-    const place = places[n];
+    const source = sources[n];
     try {
-      return place?.kind === "file" ? read(place) : value;
+      return source?.kind === "file" ? read(source) : value;
     } catch (error) {
       onError(error);
       return value;
     }
   });
-  return { values: current, at: monotonicMs() };
+  return { values: current, readAt: monotonicMs() };
 }

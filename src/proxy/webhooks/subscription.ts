@@ -4,14 +4,14 @@
  */
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import { subscriptionFingerprint } from "../../domain/fingerprint.ts";
-import type { RecordPlaces } from "../../domain/inbox/records.ts";
+import type { RecordAddresses } from "../../domain/inbox/records.ts";
 import { typeFingerprint } from "../../domain/inbox/type-digest.ts";
 import { type AttemptRequest, type BeginResult, beginAttempt, getRecord } from "../../service/attempt.ts";
 import type { Caller } from "../../service/caller.ts";
 import { policies, type ServiceDeps } from "../../service/context.ts";
 
 interface EventRequest extends Pick<AttemptRequest, "waitMs" | "leaseMs" | "ordering" | "queued"> {
-  readonly event: RecordPlaces;
+  readonly event: RecordAddresses;
   /** Compared with the record if it is the digest of an event type. */
   readonly digest: string;
   readonly order: WebhookSettings["order"];

@@ -24,37 +24,37 @@ export interface StoredRequest {
 }
 
 /** The token that a request presents, if any. */
-export function presentedToken({ place, name }: TokenLayout, delivery: Delivery): Buffer | undefined {
-  if (place === "query") {
+export function presentedToken({ location, name }: TokenLayout, delivery: Delivery): Buffer | undefined {
+  if (location === "query") {
     const parameter = parametersOf(delivery.query ?? "").find((one) => isNamed(one, name));
     // Not decoded as a form: a `+` of a base64 token is often pasted into a URL as it is.
     const value = percentDecode(parameter?.replace(/^[^=]*=?/, "") ?? "");
     return value === "" ? undefined : Buffer.from(value);
   }
   const value = headerOf(delivery, name);
-  if (place === "header") return value === undefined ? undefined : Buffer.from(value);
+  if (location === "header") return value === undefined ? undefined : Buffer.from(value);
   const [, scheme, credentials = ""] = /^(\w+) +(\S+)$/.exec(value ?? "") ?? [];
-  if (scheme?.toLowerCase() !== place) return undefined;
-  return Buffer.from(credentials, place === "basic" ? "base64" : "utf8");
+  if (scheme?.toLowerCase() !== location) return undefined;
+  return Buffer.from(credentials, location === "basic" ? "base64" : "utf8");
 }
 
 /** The value of `WWW-Authenticate`. Some senders send their Basic credentials only after they have received it. */
-export function challengeFor({ place }: TokenLayout): string | undefined {
-  if (place === "basic") return 'Basic realm="onceward"';
-  return place === "bearer" ? 'Bearer realm="onceward"' : undefined;
+export function challengeFor({ location }: TokenLayout): string | undefined {
+  if (location === "basic") return 'Basic realm="onceward"';
+  return location === "bearer" ? 'Bearer realm="onceward"' : undefined;
 }
 
 /** The parts of the secrets that must stay hidden, with Basic credentials also in base64. */
-export function secretParts({ place }: TokenLayout, secrets: readonly WebhookSecret[]): readonly string[] {
+export function secretParts({ location }: TokenLayout, secrets: readonly WebhookSecret[]): readonly string[] {
   return textsOf(secrets).flatMap((text) =>
-    place === "basic" ? [passwordOf(text), btoa(text).replace(/=+$/, "")] : [WITHOUT_PREFIX.exec(text)?.[0] ?? text],
+    location === "basic" ? [passwordOf(text), btoa(text).replace(/=+$/, "")] : [WITHOUT_PREFIX.exec(text)?.[0] ?? text],
   );
 }
 
 /** A query, with its `?`, without the parameter that carries the token and those that match `copies`. */
-export function queryWithoutToken({ place, name }: TokenLayout, query: string, copies?: RegExp): string {
+export function queryWithoutToken({ location, name }: TokenLayout, query: string, copies?: RegExp): string {
   const isSecret = (parameter: string) =>
-    (place === "query" && isNamed(parameter, name)) || (copies !== undefined && parameter.search(copies) >= 0);
+    (location === "query" && isNamed(parameter, name)) || (copies !== undefined && parameter.search(copies) >= 0);
   const kept = parametersOf(query).filter((parameter) => !isSecret(parameter));
   return kept.length === 0 ? "" : `?${kept.join("&")}`;
 }
@@ -74,7 +74,7 @@ export function removeToken(
   if ("name" in plain) return plain;
   const copies = patternOf(secretParts(layout, secrets));
   const isMasked = mask(plain, copies);
-  const dropped = layout.place === "query" ? [] : [layout.name.toLowerCase()];
+  const dropped = layout.location === "query" ? [] : [layout.name.toLowerCase()];
   if (isMasked && plain !== body) dropped.push("content-encoding");
   const headers = inPairs(request.headers)
     .filter(([name, value]) => !dropped.includes(name.toLowerCase()) && value.search(copies) < 0)
@@ -99,9 +99,11 @@ function patternOf(texts: readonly string[]): RegExp {
 /** Overwrites each match in place. Returns whether there was one. */
 function mask(body: Buffer, pattern: RegExp): boolean {
   let hasMatch = false;
-  for (let at = 0; at < body.length; at += PIECE_BYTES) {
-    for (const { 0: copy, index } of body.toString("latin1", at, at + PIECE_BYTES + OVERLAP_BYTES).matchAll(pattern)) {
-      body.fill("*", at + index, at + index + copy.length);
+  for (let offset = 0; offset < body.length; offset += PIECE_BYTES) {
+    for (const { 0: copy, index } of body
+      .toString("latin1", offset, offset + PIECE_BYTES + OVERLAP_BYTES)
+      .matchAll(pattern)) {
+      body.fill("*", offset + index, offset + index + copy.length);
       hasMatch = true;
     }
   }
@@ -110,14 +112,14 @@ function mask(body: Buffer, pattern: RegExp): boolean {
 
 /** Presents the first secret as the sender would. During a rotation, that is the one that the upstream knows. */
 export function restoreToken(
-  { place, name }: TokenLayout,
+  { location, name }: TokenLayout,
   secrets: readonly WebhookSecret[],
   query: string,
 ): { readonly headers: RawHeaders; readonly query: string } {
   const [text = ""] = textsOf(secrets);
-  if (place === "query")
+  if (location === "query")
     return { headers: [], query: `${query}${query ? "&" : "?"}${name}=${encodeURIComponent(text)}` };
-  const value = { header: text, bearer: `Bearer ${text}`, basic: `Basic ${btoa(text)}` }[place];
+  const value = { header: text, bearer: `Bearer ${text}`, basic: `Basic ${btoa(text)}` }[location];
   return { headers: [name, value], query };
 }
 

@@ -9,7 +9,7 @@ import { type Delivery, readClaim, type Signature } from "./schemes.ts";
 import { presentedToken } from "./token.ts";
 
 /** Why a delivery failed verification. */
-export type Distrust =
+export type VerificationFailure =
   | { readonly kind: "unsigned"; readonly header: string }
   | { readonly kind: "malformed"; readonly header: string; readonly form: string; readonly fix?: string }
   | { readonly kind: "wrong_signature" }
@@ -24,7 +24,7 @@ interface Genuine {
   readonly key: Buffer | undefined;
 }
 
-export type Verification = Genuine | Distrust;
+export type Verification = Genuine | VerificationFailure;
 
 /** A timestamp in whole seconds. Extra characters, which a lenient parser would ignore, are rejected. */
 const SECONDS = /^[1-9]\d{0,11}$/;
@@ -88,18 +88,18 @@ function matchingSecrets(
   algorithm: string,
 ): WebhookSecret[] {
   return secrets.filter((secret) => {
-    let fitting = 0;
+    let matches = 0;
     // The signatures usually cover the same content, which may be long, so its HMAC is computed once.
     const macs = new Map<Signature["content"], Buffer>();
     for (const { bytes, content } of signatures.filter(({ by }) => by === secret.kind)) {
-      if (secret.kind === "public") fitting += verify(null, Buffer.concat(content), secret.key, bytes) ? 1 : 0;
+      if (secret.kind === "public") matches += verify(null, Buffer.concat(content), secret.key, bytes) ? 1 : 0;
       else {
         const expected = macs.get(content) ?? macOf(content, secret.key, algorithm);
         macs.set(content, expected);
-        fitting += bytes.length === expected.length && timingSafeEqual(bytes, expected) ? 1 : 0;
+        matches += bytes.length === expected.length && timingSafeEqual(bytes, expected) ? 1 : 0;
       }
     }
-    return fitting > 0;
+    return matches > 0;
   });
 }
 

@@ -6,10 +6,10 @@ import { throttledWarnings } from "../../telemetry/throttled-warnings.ts";
 import { BodyMemory } from "../http/body.ts";
 import { sendProblem } from "../http/problem.ts";
 import type { Upstream } from "../http/upstream.ts";
-import { takeDelivery } from "./intake.ts";
+import { StreamWaiters } from "./order.ts";
 import { webhookFinder } from "./paths.ts";
+import { handleDelivery } from "./receive.ts";
 import { SecretFiles } from "./secrets.ts";
-import { StreamWaiters } from "./turn.ts";
 
 interface Webhooks {
   /** True if {@link serve} would handle the request. */
@@ -24,7 +24,7 @@ interface Webhooks {
 
 export function openWebhooks(deps: ServiceDeps, upstream: Upstream): Webhooks {
   const { settings, logger } = deps;
-  const intake = {
+  const tools = {
     deps,
     upstream,
     memory: new BodyMemory(settings.http.body_memory),
@@ -42,15 +42,15 @@ export function openWebhooks(deps: ServiceDeps, upstream: Upstream): Webhooks {
   return {
     handles: (request) => findWebhook(request) !== undefined,
     pathOf(request) {
-      const place = findWebhook(request);
-      return place?.kind === "upstream" ? place.webhook.upstream : place?.webhook.path;
+      const match = findWebhook(request);
+      return match?.kind === "upstream" ? match.webhook.upstream : match?.webhook.path;
     },
     serve(request, response) {
-      const place = findWebhook(request);
-      if (place === undefined) return false;
-      const { kind, webhook } = place;
+      const match = findWebhook(request);
+      if (match === undefined) return false;
+      const { kind, webhook } = match;
       const source = webhook.targets.length > 0 ? deps.inbox.source(webhook.path) : undefined;
-      if (kind === "webhook") upstream.hold(takeDelivery(intake, { request, response, webhook, source }));
+      if (kind === "webhook") upstream.hold(handleDelivery(tools, { request, response, webhook, source }));
       else {
         const detail = `This path accepts only verified webhooks: send them to ${webhook.path}.`;
         sendProblem(response, { name: "webhook_elsewhere", detail });

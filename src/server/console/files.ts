@@ -4,7 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { extname } from "node:path";
 import { gzipSync } from "node:zlib";
 import { sha256 } from "../../base/sha256.ts";
-import type { RpcAnswer } from "../http/rpc-answer.ts";
+import type { RpcAnswer } from "../http/rpc-response.ts";
 
 /** Only a checkout has this script. It builds the files from their sources, so that they are never stale. */
 const BUILDER = new URL("../../../scripts/support/console-bundle.ts", import.meta.url);

@@ -1,6 +1,6 @@
 /** The requests of the console that are not RPCs: the page, its files and its settings. */
 import type { IncomingMessage } from "node:http";
-import { type RpcAnswer, rejectedCall } from "../http/rpc-answer.ts";
+import { type RpcAnswer, rejectedCall } from "../http/rpc-response.ts";
 
 /** What the page needs to know about the server that serves it. */
 export interface PageSettings {

@@ -1,4 +1,4 @@
-import { type RpcAnswer, rejectedCall } from "../http/rpc-answer.ts";
+import { type RpcAnswer, rejectedCall } from "../http/rpc-response.ts";
 import type { Route } from "../http/rpc-routes.ts";
 
 /** The calls that need more than the role `observer` and still change nothing. Any other such call is a write. */

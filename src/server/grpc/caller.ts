@@ -46,7 +46,7 @@ export function callerOf(call: ServerCall, deps: GrpcDeps): Caller {
 
 function cancellationOf(call: ServerCall): AbortSignal {
   if (call.cancelled) return AbortSignal.abort();
-  const gone = new AbortController();
-  call.on("cancelled", () => gone.abort());
-  return gone.signal;
+  const controller = new AbortController();
+  call.on("cancelled", () => controller.abort());
+  return controller.signal;
 }

@@ -1,14 +1,14 @@
 import * as grpc from "@grpc/grpc-js";
 import { runEvery } from "../../base/wait.ts";
 import type { Settings } from "../../config/settings.ts";
-import { isAnswering } from "../../service/readiness.ts";
+import { canServe } from "../../service/readiness.ts";
 import type { IdempotencyStore, LeaseStore } from "../../store/port.ts";
 import { methodsOf } from "./methods.ts";
 
 /** How often the stores are checked for callers of Watch, ms. A check only reads memory. */
-const LOOK_MS = 100;
+const CHECK_MS = 100;
 
-interface Followed {
+interface HealthSources {
   readonly settings: Pick<Settings, "fail_open">;
   readonly store: IdempotencyStore;
   readonly leases: LeaseStore;
@@ -17,9 +17,9 @@ interface Followed {
 }
 
 /** Each service, with a function that returns whether it is serving. The empty name means the whole sidecar. */
-const SERVICES: ReadonlyMap<string, (followed: Followed) => boolean> = new Map([
-  ["", ({ store, settings }) => isAnswering(store.status(), settings)],
-  ["onceward.v1.IdempotencyService", ({ store, settings }) => isAnswering(store.status(), settings)],
+const SERVICES: ReadonlyMap<string, (sources: HealthSources) => boolean> = new Map([
+  ["", ({ store, settings }) => canServe(store.status(), settings)],
+  ["onceward.v1.IdempotencyService", ({ store, settings }) => canServe(store.status(), settings)],
   ["onceward.v1.SequenceService", ({ store }) => store.status().serving],
   ["onceward.v1.LeaseService", ({ leases }) => leases.status().serving],
   ["onceward.v1.InboxService", ({ store }) => store.status().serving],
@@ -27,16 +27,16 @@ const SERVICES: ReadonlyMap<string, (followed: Followed) => boolean> = new Map([
 ]);
 
 type Status = "SERVING" | "NOT_SERVING" | "SERVICE_UNKNOWN";
-interface Question {
+interface Request {
   readonly service: string;
 }
-interface Answer {
+interface Response {
   readonly status: Status;
 }
 interface List {
-  readonly statuses: readonly { readonly key: string; readonly value: Answer }[];
+  readonly statuses: readonly { readonly key: string; readonly value: Response }[];
 }
-type Watch = grpc.ServerWritableStream<Question, Answer>;
+type Watch = grpc.ServerWritableStream<Request, Response>;
 
 export interface Health {
   /** Reports NOT_SERVING from now on, whatever the stores' status. It is safe to call twice. */
@@ -44,28 +44,28 @@ export interface Health {
 }
 
 /** Serves `grpc.health.v1.Health` from the status of the stores. */
-export function serveHealth(server: grpc.Server, followed: Followed): Health {
-  const { stopping } = followed;
+export function serveHealth(server: grpc.Server, sources: HealthSources): Health {
+  const { stopping } = sources;
   /** The status that each watcher got last. */
   const watches = new Map<Watch, Status>();
   let stopped = false;
   const statusOf = (service: string): Status => {
     const serves = SERVICES.get(service);
     if (serves === undefined) return "SERVICE_UNKNOWN";
-    return !stopped && !stopping.aborted && serves(followed) ? "SERVING" : "NOT_SERVING";
+    return !stopped && !stopping.aborted && serves(sources) ? "SERVING" : "NOT_SERVING";
   };
-  const tell = (watch: Watch) => {
+  const sendStatus = (watch: Watch) => {
     const status = statusOf(watch.request.service);
     // A watcher that does not read gets the latest status later.
     if (status === watches.get(watch) || watch.writableNeedDrain) return;
     watches.set(watch, status);
     watch.write({ status });
   };
-  const follow = () => {
-    for (const watch of watches.keys()) tell(watch);
+  const updateWatchers = () => {
+    for (const watch of watches.keys()) sendStatus(watch);
   };
   const handlers = {
-    Check({ request }: { readonly request: Question }, callback: grpc.sendUnaryData<Answer>) {
+    Check({ request }: { readonly request: Request }, callback: grpc.sendUnaryData<Response>) {
       const status = statusOf(request.service);
       if (status !== "SERVICE_UNKNOWN") callback(null, { status });
       else callback({ code: grpc.status.NOT_FOUND, details: "there is no service of that name" });
@@ -75,22 +75,22 @@ export function serveHealth(server: grpc.Server, followed: Followed): Health {
     },
     Watch(watch: Watch) {
       watch.on("cancelled", () => watches.delete(watch));
-      tell(watch);
+      sendStatus(watch);
       if (stopping.aborted) watch.end();
     },
   };
   server.addService(methodsOf("grpc.health.v1.Health", Object.keys(handlers)), handlers);
-  const stopLooking = runEvery(LOOK_MS, follow);
+  const stopChecks = runEvery(CHECK_MS, updateWatchers);
   const end = () => {
-    follow();
+    updateWatchers();
     for (const watch of watches.keys()) watch.end();
   };
   stopping.addEventListener("abort", end, { once: true });
   return {
     stop() {
-      stopLooking();
+      stopChecks();
       stopped = true;
-      follow();
+      updateWatchers();
     },
   };
 }

@@ -24,21 +24,21 @@ export function serveKeepAlive(
   deps: GrpcDeps,
 ): grpc.handleBidiStreamingCall<KeepAliveRequest__Output, KeepAliveResponse> {
   return (call) => {
-    const out = new Outlet(call);
+    const sender = new UpdateSender(call);
     const span = deps.tracing.active ? startSpan(deps, call.getPath(), callerOf(call, deps)) : undefined;
     let heartbeat: LeaseHeartbeat | undefined;
-    let over = false;
+    let hasEnded = false;
     let namespace: string | undefined;
     const authorize = () => deps.access.authorize(identityOf(call, deps), RPCS.LeaseService.KeepAlive.role, namespace);
     const close = (endOf = (open: Span) => open.end()) => {
-      if (!over && span !== undefined) endOf(span);
-      over = true;
+      if (!hasEnded && span !== undefined) endOf(span);
+      hasEnded = true;
       heartbeat?.close();
       stopWatching?.();
       deps.stopping.removeEventListener("abort", stop);
     };
     const fail = (error: unknown) => {
-      if (over) return;
+      if (hasEnded) return;
       if (call.cancelled) return close();
       const status = toErrorStatus(deps, error);
       close((open) => endSpan(open, status.reason));
@@ -48,26 +48,26 @@ export function serveKeepAlive(
       const why = "the sidecar is stopping: the lease is no longer renewed and will expire";
       fail(new OncewardError("SHUTTING_DOWN", why));
     };
-    const guarded = (work: () => void) => {
+    const failOnError = (work: () => void) => {
       try {
-        if (!over) work();
+        if (!hasEnded) work();
       } catch (error) {
         fail(error);
       }
     };
-    const stopWatching = deps.access.files?.onChange(() => guarded(authorize));
+    const stopWatching = deps.access.files?.onChange(() => failOnError(authorize));
     const receive = (request: KeepAliveRequest__Output) => {
       checkUtf8(request);
       if (heartbeat !== undefined) return heartbeat.renewNow(readNextKeepAlive(deps, request));
       namespace = request.namespace;
       authorize();
       heartbeat = new LeaseHeartbeat(deps, readKeepAlive(deps, request), {
-        report: (update) => out.send(update),
+        report: (update) => sender.send(update),
         fail,
       });
       heartbeat.start();
     };
-    call.on("data", (request: KeepAliveRequest__Output) => guarded(() => receive(request)));
+    call.on("data", (request: KeepAliveRequest__Output) => failOnError(() => receive(request)));
     call.on("error", (error) => deps.logger.debug({ err: error }, "a KeepAlive was aborted"));
     call.on("cancelled", () => close());
     call.on("close", () => close());
@@ -77,15 +77,15 @@ export function serveKeepAlive(
     });
     if (deps.stopping.aborted) stop();
     else deps.stopping.addEventListener("abort", stop, { once: true });
-    guarded(authorize);
+    failOnError(authorize);
   };
 }
 
 /** Sends updates no faster than the caller reads them. While the stream is blocked, only the latest is kept. */
-class Outlet {
+class UpdateSender {
   readonly #call: Call;
   #blocked = false;
-  #held: { readonly update: LeaseUpdate; readonly at: number } | undefined;
+  #held: { readonly update: LeaseUpdate; readonly heldAt: number } | undefined;
 
   constructor(call: Call) {
     this.#call = call;
@@ -94,7 +94,7 @@ class Outlet {
       call.resume();
       const held = this.#held;
       this.#held = undefined;
-      if (held !== undefined) this.send(aged(held.update, monotonicMs() - held.at));
+      if (held !== undefined) this.send(aged(held.update, monotonicMs() - held.heldAt));
     });
   }
 
@@ -102,7 +102,7 @@ class Outlet {
     const call = this.#call;
     if (call.cancelled) return;
     if (this.#blocked && update.kind === "renewed") {
-      this.#held = { update, at: monotonicMs() };
+      this.#held = { update, heldAt: monotonicMs() };
       return;
     }
     this.#blocked = !call.write(keepAliveResponse(update));

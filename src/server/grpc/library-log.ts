@@ -8,9 +8,9 @@ const BAD_HEADER = /^(Failed to add metadata entry [^:]*):[\s\S]*/;
 
 /** Writes grpc-js's messages to our log, at `debug` because any caller can cause them, rather than to stderr. */
 export function logLibraryMessages(logger: Logger): void {
-  const take = (...parts: readonly unknown[]) => {
+  const log = (...parts: readonly unknown[]) => {
     const message = parts.join(" ").replace(BAD_HEADER, "$1");
     logger.debug({ grpc: truncateUtf8(message, MESSAGE_BYTES_MAX) }, "gRPC library message");
   };
-  setLogger({ error: take, info: take, debug: take });
+  setLogger({ error: log, info: log, debug: log });
 }

@@ -2,12 +2,12 @@ import type * as grpc from "@grpc/grpc-js";
 import type { SessionRequest__Output } from "../../api/gen/onceward/v1/SessionRequest.ts";
 import type { SessionResponse } from "../../api/gen/onceward/v1/SessionResponse.ts";
 import { OncewardError } from "../../base/errors.ts";
-import { bytesIn } from "../../service/answer-bytes.ts";
-import { StreamRoom } from "../../service/answer-memory.ts";
 import { type CallResult, runCall } from "../../service/call.ts";
 import type { Caller } from "../../service/caller.ts";
 import type { ServiceDeps } from "../../service/context.ts";
 import { callWithin, sessionResponse } from "../../service/idempotency/session.ts";
+import { bytesIn } from "../../service/response-bytes.ts";
+import { StreamBudget } from "../../service/response-memory.ts";
 import { toErrorStatus } from "../../service/status.ts";
 import { callerOf, type GrpcDeps, identityOf } from "./caller.ts";
 import { toServiceError } from "./status.ts";
@@ -28,50 +28,50 @@ export function serveSession(deps: GrpcDeps): grpc.handleBidiStreamingCall<Sessi
   return (call) => {
     const path = call.getPath();
     let caller = callerOf(call, deps);
-    const room = new StreamRoom(deps.answers);
+    const budget = new StreamBudget(deps.responseMemory);
     let outstanding = 0;
     let hasEnded = false;
     let isBlocked = false;
-    const isFull = () => isBlocked || outstanding >= OUTSTANDING_MAX || room.full;
+    const isFull = () => isBlocked || outstanding >= OUTSTANDING_MAX || budget.full;
     const mustEnd = () => deps.stopping.aborted || caller.identity.rejection !== undefined;
-    const goOn = () => {
+    const resumeOrEnd = () => {
       if (call.writableEnded) return;
       if (outstanding === 0 && hasEnded) call.end();
-      else if (outstanding === 0 && mustEnd()) breakOff(deps, call, caller);
+      else if (outstanding === 0 && mustEnd()) abortSession(deps, call, caller);
       else if (!isFull() && !mustEnd()) call.resume();
     };
-    const answer = (correlationId: string, part: string, result: CallResult<object>) => {
+    const respond = (correlationId: string, part: string, result: CallResult<object>) => {
       outstanding--;
       if (call.cancelled) return;
-      const bytes = "error" in result ? 0 : bytesIn(result.response, room);
-      room.hold(bytes);
-      const taken = () => {
-        room.free(bytes);
-        if (!call.cancelled) goOn();
+      const bytes = "error" in result ? 0 : bytesIn(result.response, budget);
+      budget.hold(bytes);
+      const onWritten = () => {
+        budget.free(bytes);
+        if (!call.cancelled) resumeOrEnd();
       };
-      if (!call.write(sessionResponse(correlationId, part, result), taken)) isBlocked = true;
-      goOn();
+      if (!call.write(sessionResponse(correlationId, part, result), onWritten)) isBlocked = true;
+      resumeOrEnd();
     };
     const stop = () => {
       call.pause();
-      goOn();
+      resumeOrEnd();
     };
     call.on("data", (message: SessionRequest__Output) => {
       outstanding++;
       const { part, rpc, request } = callWithin(message);
-      void runCall(deps, { path, rpc, message, request, room, caller, part }).then((result) =>
-        answer(message.correlationId, part, result),
+      void runCall(deps, { path, rpc, message, request, budget, caller, part }).then((result) =>
+        respond(message.correlationId, part, result),
       );
       if (isFull()) call.pause();
     });
     call.on("drain", () => {
       isBlocked = false;
-      goOn();
+      resumeOrEnd();
     });
     call.on("error", (error) => deps.logger.debug({ err: error }, "a session was aborted"));
     call.on("end", () => {
       hasEnded = true;
-      goOn();
+      resumeOrEnd();
     });
     deps.stopping.addEventListener("abort", stop, { once: true });
     const stopWatching = deps.access.files?.onChange(() => {
@@ -82,14 +82,14 @@ export function serveSession(deps: GrpcDeps): grpc.handleBidiStreamingCall<Sessi
     call.on("close", () => {
       deps.stopping.removeEventListener("abort", stop);
       stopWatching?.();
-      room.close();
+      budget.close();
     });
     if (caller.identity.rejection !== undefined) stop();
   };
 }
 
 /** Ends a Session from the sidecar's side. Calls that have not been read yet are not accepted. */
-function breakOff(deps: ServiceDeps, call: Call, { identity }: Caller): void {
+function abortSession(deps: ServiceDeps, call: Call, { identity }: Caller): void {
   const fault =
     deps.access.rejectionOf(identity) ??
     new OncewardError("SHUTTING_DOWN", "the sidecar is stopping: calls without a response were not accepted");

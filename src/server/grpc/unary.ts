@@ -1,8 +1,8 @@
 import type * as grpc from "@grpc/grpc-js";
 import { TurnBatch } from "../../base/turn-batch.ts";
-import { bytesIn } from "../../service/answer-bytes.ts";
 import { type Rpc, runCall } from "../../service/call.ts";
 import type { ServiceDeps } from "../../service/context.ts";
+import { bytesIn } from "../../service/response-bytes.ts";
 import { callerOf, type GrpcDeps } from "./caller.ts";
 import { toServiceError } from "./status.ts";
 
@@ -20,20 +20,24 @@ export function serveUnary<Request extends object, Response extends object>(
   return (call, callback) => {
     const { request } = call;
     const caller = callerOf(call, deps);
-    const run = () => runCall(deps, { path, rpc, message: request, request, room: deps.answers, caller });
+    const run = () => runCall(deps, { path, rpc, message: request, request, budget: deps.responseMemory, caller });
     void (batch?.join()?.then(run) ?? run()).then((result) => {
       if ("error" in result) return callback(toServiceError(result.error));
-      holdUntilTaken(deps, call, result.response);
+      holdUntilRead(deps, call, result.response);
       callback(null, result.response);
     });
   };
 }
 
 /** Counts a response's memory until the caller has received it or has disconnected. */
-function holdUntilTaken({ answers }: ServiceDeps, call: grpc.ServerUnaryCall<object, object>, answer: object): void {
-  const bytes = bytesIn(answer, answers);
+function holdUntilRead(
+  { responseMemory }: ServiceDeps,
+  call: grpc.ServerUnaryCall<object, object>,
+  response: object,
+): void {
+  const bytes = bytesIn(response, responseMemory);
   if (bytes === 0 || call.cancelled) return;
-  answers.hold(bytes);
+  responseMemory.hold(bytes);
   // grpc-js emits `cancelled` at the end of every call, even a successful one.
-  call.on("cancelled", () => answers.free(bytes));
+  call.on("cancelled", () => responseMemory.free(bytes));
 }

@@ -1,6 +1,6 @@
 import { variableName } from "../../config/load.ts";
 import type { Settings } from "../../config/settings.ts";
-import { isAnswering } from "../../service/readiness.ts";
+import { canServe } from "../../service/readiness.ts";
 import type { LeaseStoreStatus, StoreStatus } from "../../store/port.ts";
 import type { MetricsReader } from "../../telemetry/metric-snapshot.ts";
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from "../../telemetry/prometheus.ts";
@@ -49,7 +49,7 @@ function readiness({ status, leases, settings, stopping }: OpsDeps): Answer {
   if (kind === "quorum" && !leased) down.push(`leases: ${whyNot}\n`); // in the store they are as it is
   if (stopping.aborted) return text(503, "stopping\n");
   if (serving) return text(200, `ok\n${down.join("")}`);
-  if (!isAnswering(now, settings)) return text(503, `${reason}\n${down.join("")}`);
+  if (!canServe(now, settings)) return text(503, `${reason}\n${down.join("")}`);
   return text(200, `the store is unavailable: effects run unguarded\n${down.join("")}`);
 }
 

@@ -6,7 +6,7 @@ import type { IncomingMessage } from "node:http";
 import { isIPv4 } from "node:net";
 import { variableName } from "../../config/load.ts";
 import { hostAndPort, socketPath } from "../listen-address.ts";
-import { type RpcAnswer, rejectedCall } from "./rpc-answer.ts";
+import { type RpcAnswer, rejectedCall } from "./rpc-response.ts";
 
 const FORBIDDEN = { status: 403, code: "permission_denied" } as const;
 

@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import { METHODS } from "../../api/gen/messages.ts";
 import { nearest } from "../../base/nearest.ts";
 import { readVersion } from "../../base/version.ts";
-import { type RpcAnswer, rejectedCall } from "./rpc-answer.ts";
+import { type RpcAnswer, rejectedCall } from "./rpc-response.ts";
 import { type Format, ROUTES, type Route } from "./rpc-routes.ts";
 
 /** Longest path that is compared with those there are. */

@@ -5,15 +5,15 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { runAfter } from "../../base/wait.ts";
 import type { Identity } from "../../service/access/identity.ts";
-import { bytesIn } from "../../service/answer-bytes.ts";
 import { runCall } from "../../service/call.ts";
 import type { Caller } from "../../service/caller.ts";
 import type { ServiceDeps } from "../../service/context.ts";
+import { bytesIn } from "../../service/response-bytes.ts";
 import { toErrorStatus } from "../../service/status.ts";
-import { errorAnswer, type RpcAnswer, rejectedCall } from "./rpc-answer.ts";
 import { mayBeLong, readBody } from "./rpc-body.ts";
 import { httpCaller } from "./rpc-caller.ts";
 import type { RequestHead } from "./rpc-request.ts";
+import { errorAnswer, type RpcAnswer, rejectedCall } from "./rpc-response.ts";
 
 /** How long what follows a refusal is thrown away, ms: who is cut off while it sends does not read why. */
 const REST_MS_MAX = 1000;
@@ -64,12 +64,12 @@ interface Call {
 
 async function run(deps: ServiceDeps, head: RequestHead, { message, caller, response }: Call): Promise<RpcAnswer> {
   const { path, rpc } = head.route;
-  const result = await runCall(deps, { path, rpc, message, request: message, room: deps.answers, caller });
+  const result = await runCall(deps, { path, rpc, message, request: message, budget: deps.responseMemory, caller });
   if ("error" in result) return errorAnswer(result.error);
-  const bytes = bytesIn(result.response, deps.answers);
+  const bytes = bytesIn(result.response, deps.responseMemory);
   if (bytes > 0 && !response.closed) {
-    deps.answers.hold(bytes);
-    response.once("close", () => deps.answers.free(bytes));
+    deps.responseMemory.hold(bytes);
+    response.once("close", () => deps.responseMemory.free(bytes));
   }
   return { status: 200, body: head.format.write(result.response), headers: { "content-type": head.contentType } };
 }

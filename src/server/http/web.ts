@@ -9,9 +9,9 @@ import { rejectWrite } from "../console/read-only.ts";
 import { listenWith } from "../listen.ts";
 import { ONLY_TLS, peerName, TlsListener, usesTls } from "../tls/listener.ts";
 import { type Exchange, send, serveCall } from "./rpc.ts";
-import { rejectedCall } from "./rpc-answer.ts";
 import { knownHosts, refuseStranger } from "./rpc-hosts.ts";
 import { readHead } from "./rpc-request.ts";
+import { rejectedCall } from "./rpc-response.ts";
 
 /** How long a connection stays open for the next call, ms: longer than the minute for which balancers keep theirs. */
 const IDLE_MS_MAX = 65_000;

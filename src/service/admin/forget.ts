@@ -29,7 +29,7 @@ export async function forget(
   const token = fields.token("fencing_token", request.fencingToken, true);
   const reason = fields.text("reason", request.reason, { min: 0, max: ERROR_BYTES_MAX });
   const actor = fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX });
-  const seenUpdatedAt = fields.instant("seen_updated_at_ms", request.seenUpdatedAtMs);
+  const seenUpdatedAt = fields.timestamp("seen_updated_at_ms", request.seenUpdatedAtMs);
   fields.check();
   const policy = policies(deps, address);
   const fenceMs = longestOf(policy.lease_total, policy.retention);

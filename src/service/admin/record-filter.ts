@@ -32,8 +32,8 @@ export async function readRecordFilter(
   const text = fields.text("error_contains", request.errorContains, { min: 0, max: ERROR_BYTES_MAX }).toLowerCase();
   if (group !== "" && !GROUP_ID.test(group)) fields.reject("group", "must be the id of a group: 12 hex digits");
   const part = fields.text("key_contains", request.keyContains, { min: 0, max: KEY_BYTES_MAX }).toLowerCase();
-  const after = fields.instant("started_after_ms", request.startedAfterMs) ?? 0;
-  const before = fields.instant("started_before_ms", request.startedBeforeMs) ?? Number.POSITIVE_INFINITY;
+  const after = fields.timestamp("started_after_ms", request.startedAfterMs) ?? 0;
+  const before = fields.timestamp("started_before_ms", request.startedBeforeMs) ?? Number.POSITIVE_INFINITY;
   if (before <= after) fields.reject("started_before_ms", "must be later than the start of the range");
   const query = {
     namespace: fields.namespace("namespace", request.namespace),

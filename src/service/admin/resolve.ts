@@ -40,7 +40,7 @@ export async function resolve(
   const tombstoneMs = isFinal
     ? fields.duration("tombstone_retention_ms", request.tombstoneRetentionMs, TOMBSTONE)
     : undefined;
-  const seenUpdatedAt = fields.instant("seen_updated_at_ms", request.seenUpdatedAtMs);
+  const seenUpdatedAt = fields.timestamp("seen_updated_at_ms", request.seenUpdatedAtMs);
   fields.check();
   const policy = policies(deps, address);
   const isTooShort = request.tombstoneAtLeast && (tombstoneMs ?? 0) < policy.tombstone_retention;

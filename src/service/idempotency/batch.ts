@@ -41,7 +41,7 @@ async function runBatch<Request extends Addressed, Prepared, Response extends Be
   deps: ServiceDeps,
   items: Request[],
   { identity, prepare, run }: ItemCall<Request, Prepared, Response>,
-): Promise<ItemAnswer<Response>[]> {
+): Promise<ItemResult<Response>[]> {
   if (items.length === 0 || items.length > BATCH_ITEMS_MAX) {
     throw invalidArgument([
       { field: "items", problem: `must hold 1 to ${BATCH_ITEMS_MAX} items, not ${items.length}` },
@@ -64,38 +64,38 @@ async function runBatch<Request extends Addressed, Prepared, Response extends Be
   const count = items.length;
   items.length = 0;
   const settled = prepared.length === 0 ? [] : await run(deps, prepared);
-  const answers: ItemAnswer<Response>[] = [];
+  const results: ItemResult<Response>[] = [];
   let next = 0;
   for (let n = 0; n < count; n++) {
     if (rejected.has(n)) {
-      answers.push({ error: toErrorStatus(deps, rejected.get(n)) });
+      results.push({ error: toErrorStatus(deps, rejected.get(n)) });
       continue;
     }
-    const answer = settled[next++] ?? { status: "rejected", reason: new Error("an item was left out") };
-    if (answer.status === "fulfilled") answers.push({ response: answer.value });
-    else answers.push({ error: toErrorStatus(deps, answer.reason) });
+    const result = settled[next++] ?? { status: "rejected", reason: new Error("an item was left out") };
+    if (result.status === "fulfilled") results.push({ response: result.value });
+    else results.push({ error: toErrorStatus(deps, result.reason) });
   }
   deps.tracing.current()?.set({ "onceward.batch.size": count, ...deps.tracing.summary() });
-  return withinTheMessage(deps, answers);
+  return withinMessageLimit(deps, results);
 }
 
-type ItemAnswer<Response> = { readonly response: Response } | { readonly error: ErrorStatus };
+type ItemResult<Response> = { readonly response: Response } | { readonly error: ErrorStatus };
 
 /** Replaces responses that exceed the message limit with errors. Errors are always kept, so they are counted first. */
-function withinTheMessage<Response extends BeginResponse | CompleteResponse>(
+function withinMessageLimit<Response extends BeginResponse | CompleteResponse>(
   deps: ServiceDeps,
-  answers: ReadonlyArray<ItemAnswer<Response>>,
-): ItemAnswer<Response>[] {
-  let left = MESSAGE_BYTES_MAX - answers.length * ITEM_BYTES;
-  for (const answer of answers) {
-    if ("error" in answer) left -= writeStatus(answer.error).length;
+  results: ReadonlyArray<ItemResult<Response>>,
+): ItemResult<Response>[] {
+  let left = MESSAGE_BYTES_MAX - results.length * ITEM_BYTES;
+  for (const result of results) {
+    if ("error" in result) left -= writeStatus(result.error).length;
   }
-  return answers.map((answer) => {
-    if ("error" in answer) return answer;
-    const bytes = sizeOf(answer.response);
-    if (bytes > left) return { error: toErrorStatus(deps, tooLarge(answer.response)) };
+  return results.map((result) => {
+    if ("error" in result) return result;
+    const bytes = sizeOf(result.response);
+    if (bytes > left) return { error: toErrorStatus(deps, tooLarge(result.response)) };
     left -= bytes;
-    return answer;
+    return result;
   });
 }
 

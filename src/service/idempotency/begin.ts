@@ -16,7 +16,7 @@ import { duplicateRetryAfter } from "../../domain/backoff.ts";
 import type { BeginCommand, BeginOutcome } from "../../domain/begin.ts";
 import { fingerprintsOf, sameFingerprint } from "../../domain/fingerprint.ts";
 import { isFinished, type RunningRecord } from "../../domain/record.ts";
-import type { OutOfTurn } from "../../domain/stream.ts";
+import type { OutOfOrder } from "../../domain/stream.ts";
 import type { Caller } from "../caller.ts";
 import { policies, retentionOf, type ServiceDeps } from "../context.ts";
 import { type Bounds, FieldChecks } from "../field-checks.ts";
@@ -64,14 +64,14 @@ export async function begin(
   const store = own?.store ?? deps.store;
   if (own?.isQueued) {
     const outcome = await store.begin(prepared.at, prepared.command, { isRepeat: true });
-    if (outcome.kind === "started") return answered(deps, prepared, outcome);
+    if (outcome.kind === "started") return respond(deps, prepared, outcome);
     return responseOf(outcome, retryAfter(deps, outcome));
   }
-  const progress = { answered: false };
+  const progress = { hasResponded: false };
   try {
-    return answered(deps, prepared, await beginOrWait({ store, waiting: deps.waiting }, prepared, caller, progress));
+    return respond(deps, prepared, await beginOrWait({ store, waiting: deps.waiting }, prepared, caller, progress));
   } catch (error) {
-    return afterStoreError(deps, prepared, error, progress.answered);
+    return afterStoreError(deps, prepared, error, progress.hasResponded);
   }
 }
 
@@ -96,7 +96,7 @@ export async function beginMany(
       reason: new Error("the store returned no outcome for an item"),
     };
     if (outcome.status === "fulfilled") {
-      results[n] = { status: "fulfilled", value: answered(deps, prepared, outcome.value) };
+      results[n] = { status: "fulfilled", value: respond(deps, prepared, outcome.value) };
       continue;
     }
     const recovered = Promise.allSettled([afterStoreError(deps, prepared, outcome.reason, false)]);
@@ -146,14 +146,14 @@ function beginOrWait(
   { store, waiting }: Pick<ServiceDeps, "waiting"> & { readonly store: BeginStore },
   { at, command, waitMs }: PreparedBegin,
   caller: Caller,
-  progress: { answered: boolean },
+  progress: { hasResponded: boolean },
 ): Promise<BeginOutcome> {
   if (waitMs === 0) return store.begin(at, command);
   return waiting.until(at, waitMs, caller, async (notifyWhenEnded) => {
-    const outcome = await store.begin(at, command, { notifyWhenEnded, isRepeat: progress.answered });
-    progress.answered = true;
+    const outcome = await store.begin(at, command, { notifyWhenEnded, isRepeat: progress.hasResponded });
+    progress.hasResponded = true;
     const isRunning = outcome.kind === "in_progress";
-    return { answer: outcome, standsForMs: isRunning ? timeLeft(outcome.record.leaseUntil, outcome.now) : undefined };
+    return { value: outcome, validForMs: isRunning ? timeLeft(outcome.record.leaseUntil, outcome.now) : undefined };
   });
 }
 
@@ -166,11 +166,11 @@ async function afterStoreError(
   deps: ServiceDeps,
   prepared: PreparedBegin,
   error: unknown,
-  wasAnswered: boolean,
+  hasResponded: boolean,
 ): Promise<BeginResponse> {
   const { at, command } = prepared;
   const isDamaged = error instanceof OncewardError && error.code === "STORE_DAMAGED";
-  if (!isDamaged || at.stream === "") return unguardedStart(deps, prepared, error, wasAnswered);
+  if (!isDamaged || at.stream === "") return unguardedStart(deps, prepared, error, hasResponded);
   // This fails too if the record is corrupt rather than the stream.
   const found = await deps.store.get(at);
   if (found.kind !== "found") throw error;
@@ -178,7 +178,7 @@ async function afterStoreError(
   if (!isFinished(record) || !sameFingerprint(record.fingerprint, command.fingerprints)) throw error;
   const fields = { namespace: at.namespace, stream: streamLocationOf(at).id, reason: error.message };
   deps.logger.warn(fields, "replayed an event of an unreadable stream; repair it with onceward sequence reset");
-  return answered(deps, prepared, { kind: "replay", record, now });
+  return respond(deps, prepared, { kind: "replay", record, now });
 }
 
 /**
@@ -190,11 +190,11 @@ function unguardedStart(
   deps: ServiceDeps,
   { at, command }: PreparedBegin,
   error: unknown,
-  answered: boolean,
+  hasResponded: boolean,
 ): BeginResponse {
   const isUnavailable = error instanceof OncewardError && error.code === "STORE_UNAVAILABLE" && !error.neverFailOpen;
   // A record in a stream never runs unguarded. It may be ordered even if this Begin has no sequence number.
-  const mustBeGuarded = command.lapsePolicy === "hold" || at.stream !== "" || answered;
+  const mustBeGuarded = command.lapsePolicy === "hold" || at.stream !== "" || hasResponded;
   if (!policies(deps, at).fail_open || mustBeGuarded || !isUnavailable) throw error;
   observeUnguarded(deps, at, error);
   return { outcome: "STARTED", attempt: { number: 1, attemptId: command.attemptId, unguarded: true } };
@@ -214,7 +214,7 @@ const OUTCOME = {
 } as const satisfies Record<BeginOutcome["kind"], BeginResponse["outcome"]>;
 
 /** Counts and traces the store's decision, and builds the response. */
-function answered(deps: ServiceDeps, { at, command, callerName }: PreparedBegin, outcome: BeginOutcome): BeginResponse {
+function respond(deps: ServiceDeps, { at, command, callerName }: PreparedBegin, outcome: BeginOutcome): BeginResponse {
   const retryAfterMs = retryAfter(deps, outcome);
   observeBegin(deps, at, outcome);
   deps.analytics.begin(at, outcome, callerName, retryAfterMs);
@@ -252,7 +252,7 @@ function retryAfter({ random }: ServiceDeps, outcome: BeginOutcome): DurationMs 
 }
 
 /** The record as the response shows it. It is omitted for a first attempt, whose caller already knows all of it. */
-function shownRecord(outcome: Exclude<BeginOutcome, OutOfTurn>) {
+function shownRecord(outcome: Exclude<BeginOutcome, OutOfOrder>) {
   const { record, now } = outcome;
   switch (outcome.kind) {
     case "started":

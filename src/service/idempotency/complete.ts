@@ -45,7 +45,7 @@ export async function complete(
   const noteFailure = mayBlockStream(prepared) ? await expectFailure(deps, at) : undefined;
   const outcome = isUnguarded(command.token) ? NOT_FOUND : await deps.store.complete(at, command);
   noteFailure?.(outcome);
-  return answered(deps, prepared, outcome);
+  return respond(deps, prepared, outcome);
 }
 
 /** Runs a batch of Completes, each as {@link complete} does. */
@@ -64,9 +64,9 @@ export async function completeMany(
   }
   let next = 0;
   return many.map((prepared) => {
-    if (isUnguarded(prepared.command.token)) return { status: "fulfilled", value: answered(deps, prepared, NOT_FOUND) };
+    if (isUnguarded(prepared.command.token)) return { status: "fulfilled", value: respond(deps, prepared, NOT_FOUND) };
     const outcome = outcomes[next++] ?? { status: "rejected", reason: new Error("an item was left out") };
-    return outcome.status === "rejected" ? outcome : { ...outcome, value: answered(deps, prepared, outcome.value) };
+    return outcome.status === "rejected" ? outcome : { ...outcome, value: respond(deps, prepared, outcome.value) };
   });
 }
 
@@ -120,7 +120,7 @@ const OUTCOME = {
 } as const satisfies Record<CompleteOutcome["kind"], CompleteResponse["outcome"]>;
 
 /** Counts and traces the store's decision, and builds the response. The caller's own result is not sent back. */
-function answered(
+function respond(
   deps: ServiceDeps,
   { at, command, credential }: PreparedComplete,
   outcome: CompleteOutcome,

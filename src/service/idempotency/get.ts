@@ -15,9 +15,9 @@ export async function get(deps: ServiceDeps, request: GetRequest__Output, caller
   const waitMs = fields.duration("wait_ms", request.waitMs, { min: 0, max: deps.settings.wait_max });
   fields.check();
   const outcome = await deps.waiting.until(address, waitMs, caller, async (notifyWhenEnded) => {
-    const answer = await deps.store.get(address, { notifyWhenEnded });
-    const isSettled = answer.kind === "not_found" || isFinished(answer.record);
-    return { answer, standsForMs: isSettled ? undefined : Number.POSITIVE_INFINITY };
+    const value = await deps.store.get(address, { notifyWhenEnded });
+    const isFinal = value.kind === "not_found" || isFinished(value.record);
+    return { value, validForMs: isFinal ? undefined : Number.POSITIVE_INFINITY };
   });
   observeGet(deps, address, outcome);
   if (outcome.kind === "not_found") return { found: false };

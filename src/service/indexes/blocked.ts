@@ -1,6 +1,6 @@
 import { OncewardError } from "../../base/errors.ts";
 import { type Blockage, hasMoved, parseBlockedRow } from "../../domain/operator/blocked.ts";
-import type { StreamStanding } from "../../domain/standing.ts";
+import type { StreamStatus } from "../../domain/stream-status.ts";
 import { readMerged } from "../../store/indexes/merge.ts";
 import type { IdempotencyStore } from "../../store/port.ts";
 
@@ -10,7 +10,7 @@ const ROWS_MAX = 200;
 export interface BlockedStream {
   readonly blockage: Blockage;
   /** Undefined if the stream is unknown or unreadable. Reset repairs both. */
-  readonly standing: StreamStanding | undefined;
+  readonly status: StreamStatus | undefined;
 }
 
 interface BlockedQuery {
@@ -29,8 +29,8 @@ export async function readBlocked(
   const checked = await Promise.all(
     rows.map(async ({ part, row }) => {
       const blockage = parseBlockedRow(row);
-      const standing = blockage && (await sequences.read({ namespace, stream: blockage.stream }).catch(unlessDamaged));
-      return { part, row, blocked: blockage && !hasMoved(blockage, standing) ? { blockage, standing } : undefined };
+      const status = blockage && (await sequences.read({ namespace, stream: blockage.stream }).catch(unlessDamaged));
+      return { part, row, blocked: blockage && !hasMoved(blockage, status) ? { blockage, status } : undefined };
     }),
   );
   const moved = checked.filter(({ blocked }) => blocked === undefined);
@@ -47,8 +47,8 @@ export async function readBlocked(
   return { streams, next };
 }
 
-function isRunning({ standing }: BlockedStream): boolean {
-  return (standing?.reservation?.leaseLeftMs ?? 0) > 0;
+function isRunning({ status }: BlockedStream): boolean {
+  return (status?.reservation?.leaseLeftMs ?? 0) > 0;
 }
 
 function unlessDamaged(error: unknown): undefined {

@@ -11,7 +11,7 @@ const USABLE_SHARE = 5 / 6;
 const USABLE_HEAP_SHARE = 3 / 5;
 const MIB = 1024 * 1024;
 
-/** Returns a function that reports whether the process is close to its memory or heap limit, and logs a warning if so. */
+/** Returns a function that reports whether the memory or the heap is near its limit, and logs a warning if so. */
 export function memoryCheck(logger: Logger): () => boolean {
   const warn = throttledWarnings(logger);
   return () => {

@@ -1,6 +1,6 @@
 import type { SequenceServiceGetRequest__Output } from "../../api/gen/onceward/v1/SequenceServiceGetRequest.ts";
 import type { SequenceServiceGetResponse } from "../../api/gen/onceward/v1/SequenceServiceGetResponse.ts";
-import type { StreamStanding } from "../../domain/standing.ts";
+import type { StreamStatus } from "../../domain/stream-status.ts";
 import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { observe } from "../observe.ts";
@@ -15,14 +15,14 @@ export async function getSequence(
   const fields = new FieldChecks();
   const address = readStreamAddress(fields, request);
   fields.check();
-  const standing = await deps.store.sequences.read(address);
-  observe(deps, address, "SequenceGet", standing === undefined ? "not_found" : "found");
-  return standingMessage(standing);
+  const status = await deps.store.sequences.read(address);
+  observe(deps, address, "SequenceGet", status === undefined ? "not_found" : "found");
+  return statusMessage(status);
 }
 
-export function standingMessage(standing: StreamStanding | undefined): SequenceServiceGetResponse {
-  if (standing === undefined) return { found: false };
-  const { epoch, last, tiebreak, reservation: held, updatedAt } = standing;
+export function statusMessage(status: StreamStatus | undefined): SequenceServiceGetResponse {
+  if (status === undefined) return { found: false };
+  const { epoch, last, tiebreak, reservation: held, updatedAt } = status;
   return {
     found: true,
     ...lastMessage(last),

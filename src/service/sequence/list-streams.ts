@@ -5,7 +5,7 @@ import type { ServiceDeps } from "../context.ts";
 import { FieldChecks } from "../field-checks.ts";
 import { readBlocked } from "../indexes/blocked.ts";
 import { timestamp } from "../record-message.ts";
-import { standingMessage } from "./get.ts";
+import { statusMessage } from "./get.ts";
 
 /** Longest wait until this sidecar's latest notes are in the index, ms. */
 const FLUSH_MS = 3000;
@@ -23,8 +23,8 @@ export async function listStreams(
   if (request.pageToken === "") await within(deps.indexer.flush(), FLUSH_MS);
   const { streams, next } = await readBlocked(deps.store, { namespace, limit, cursor: request.pageToken });
   return {
-    streams: streams.map(({ blockage: { stream, cause, at, next, sequence, operation, key }, standing }) => ({
-      ...{ stream, cause: CAUSE[cause], blockedAt: timestamp(at), position: standingMessage(standing) },
+    streams: streams.map(({ blockage: { stream, cause, at, next, sequence, operation, key }, status }) => ({
+      ...{ stream, cause: CAUSE[cause], blockedAt: timestamp(at), position: statusMessage(status) },
       ...{ nextSequence: next, sequence, operation, key },
     })),
     nextPageToken: next,

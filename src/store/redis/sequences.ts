@@ -2,7 +2,7 @@ import { durationMs, epochMs } from "../../base/units.ts";
 import { type StreamAddress, streamLocationOf } from "../../domain/address.ts";
 import { ADVANCE_INITIAL, type AdvanceCommand, type AdvanceOutcome } from "../../domain/advance.ts";
 import type { ResetCommand, ResetOutcome } from "../../domain/reset.ts";
-import { type StreamStanding, streamStanding } from "../../domain/standing.ts";
+import { type StreamStatus, streamStatus } from "../../domain/stream-status.ts";
 import { packOrdering } from "../format/sections.ts";
 import { unpackStream } from "../format/stream.ts";
 import { describeSlot, type SequenceStore } from "../port.ts";
@@ -64,16 +64,16 @@ export class RedisSequences implements SequenceStore {
     return { ...outcomeIn(answer.reply, answer, ["reset", "conflict", "not_found"]), last: lastIn(answer) };
   }
 
-  async read(at: StreamAddress): Promise<StreamStanding | undefined> {
-    const answer = await this.#run("standing", at, []);
+  async read(at: StreamAddress): Promise<StreamStatus | undefined> {
+    const answer = await this.#run("stream-status", at, []);
     const { reply, source } = answer;
     if (outcomeIn(reply, answer, ["known", "unknown"]).kind === "unknown") return undefined;
-    const stream = unpackStream(reply[2] as Buffer, source); // what standing.lua says under Returns
-    return streamStanding(stream, epochMs(Number(reply[1])));
+    const stream = unpackStream(reply[2] as Buffer, source); // what stream-status.lua says under Returns
+    return streamStatus(stream, epochMs(Number(reply[1])));
   }
 
   async #run(
-    script: "advance" | "reset" | "standing",
+    script: "advance" | "reset" | "stream-status",
     at: StreamAddress,
     args: Argument[],
     extraKeys: AuditCall["keys"] = () => [],

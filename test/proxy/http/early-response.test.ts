@@ -30,7 +30,7 @@ describe.each(Object.entries(SERVERS))("a server that responds early and %s", (_
     const upstream = new Upstream((await rawUpstream(respond)).address);
     onTestFinished(() => upstream.close());
     for (const path of ["/first", "/second"]) {
-      const response = await send(upstream, { method: "POST", path, headers: [] }, { body, answerMax: 100 });
+      const response = await send(upstream, { method: "POST", path, headers: [] }, { body, responseBytesMax: 100 });
       expect(response).toMatchObject({ status: 413, body: Buffer.from("no"), complete: true });
     }
   });

@@ -22,7 +22,7 @@ describe("sending a buffered request", () => {
     const received = Promise.withResolvers<ServerResponse>();
     const upstream = await open((_, response) => received.resolve(response));
     const abort = new AbortController();
-    const sending = send(upstream, HEAD, { body: Buffer.from("a"), answerMax: 10, signal: abort.signal });
+    const sending = send(upstream, HEAD, { body: Buffer.from("a"), responseBytesMax: 10, signal: abort.signal });
     const closed = once(await received.promise, "close");
     abort.abort();
     expect(await sending).toMatchObject({ sent: true, error: { name: "AbortError" } });
@@ -31,7 +31,7 @@ describe("sending a buffered request", () => {
 
   it("reports a request as not sent if it is invalid or already aborted", async () => {
     const upstream = await open((_, response) => response.end());
-    const options = { body: Buffer.alloc(0), answerMax: 10 };
+    const options = { body: Buffer.alloc(0), responseBytesMax: 10 };
     expect(await send(upstream, { ...HEAD, path: "/a b" }, options)).toMatchObject({ sent: false });
     expect(await send(upstream, HEAD, { ...options, signal: AbortSignal.abort() })).toMatchObject({ sent: false });
   });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { begin } from "../../../src/service/idempotency/begin.ts";
-import { isAnswering } from "../../../src/service/readiness.ts";
+import { canServe } from "../../../src/service/readiness.ts";
 import { HEADER_KEY } from "../../../src/store/redis/scripts/keys.ts";
 import { shardTable } from "../../../src/store/redis/shards/shard-table.ts";
 import { address } from "../../support/commands.ts";
@@ -35,7 +35,7 @@ describe("with fail_open, a Begin", () => {
     const original = (await redis.getBuffer(HEADER_KEY)) as Buffer;
     await redis.set(HEADER_KEY, header);
     await expect(retry()).rejects.toMatchObject(REJECTED);
-    expect(isAnswering(store.status(), { fail_open: true })).toBe(false);
+    expect(canServe(store.status(), { fail_open: true })).toBe(false);
     await expect(retry()).rejects.toMatchObject(REJECTED);
 
     await redis.set(HEADER_KEY, original);

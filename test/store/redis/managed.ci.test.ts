@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { durationMs } from "../../../src/base/units.ts";
 import { begin } from "../../../src/service/idempotency/begin.ts";
-import { isAnswering } from "../../../src/service/readiness.ts";
+import { canServe } from "../../../src/service/readiness.ts";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { address } from "../../support/commands.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
@@ -32,7 +32,7 @@ function beginFailingOpen(store: IdempotencyStore) {
 
 async function expectNotReady(store: IdempotencyStore, command: string) {
   await expect.poll(() => store.status().reason.toUpperCase(), SOON).toContain(command);
-  expect(isAnswering(store.status(), { fail_open: true })).toBe(false);
+  expect(canServe(store.status(), { fail_open: true })).toBe(false);
   const error = await beginFailingOpen(store).catch((cause: unknown) => cause);
   expect(error).toMatchObject({ code: "STORE_UNAVAILABLE" });
   expect(String(error).toUpperCase()).toContain(command);
@@ -64,7 +64,7 @@ describe("a server that cannot run the scripts", () => {
     await redis.acl("SETUSER", "default", "-set");
     await expect(beginFailingOpen(store)).rejects.toMatchObject({ refusal: "NOPERM" });
     await expect.poll(() => store.status().reason, SOON).toContain("+set");
-    expect(isAnswering(store.status(), { fail_open: true })).toBe(false);
+    expect(canServe(store.status(), { fail_open: true })).toBe(false);
     await redis.acl("SETUSER", "default", "+set");
     await expect.poll(() => store.status().serving, SOON).toBe(true);
     await server.kill();

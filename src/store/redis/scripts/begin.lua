@@ -120,7 +120,7 @@ end
 local lease_until
 if ordering ~= '' then
   -- @include lib/stream.lua
-  -- @include lib/check-turn.lua
+  -- @include lib/check-order.lua
   -- One instant for record and reservation: else the lease of one could be over while the other's is not.
   now = s_now
   lease_until = now + unpack('>I4', first, 47)

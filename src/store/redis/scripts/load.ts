@@ -14,7 +14,7 @@ const TRANSITIONS = [
   "get",
   "advance",
   "reset",
-  "standing",
+  "stream-status",
   "indexes/write",
 ] as const;
 /** Scripts that look after a shard and its index. */

@@ -18,7 +18,7 @@ import type { ReleaseOutcome } from "../../../domain/release.ts";
 import type { RenewOutcome } from "../../../domain/renew.ts";
 import type { ResolveCommand, ResolveOutcome } from "../../../domain/resolve.ts";
 import { withSmallBodyInline } from "../../../domain/result.ts";
-import type { OutOfTurn } from "../../../domain/stream.ts";
+import type { OutOfOrder } from "../../../domain/stream.ts";
 import { dataViewOf } from "../../format/byte-writer.ts";
 import { ByteReader, unpackFingerprint, unpackTrace } from "../../format/sections.ts";
 import { damagedRecord } from "../../format/unpack-record.ts";
@@ -126,7 +126,7 @@ export function readFirstStart(
   return { kind: "started", takeover: false, resumed: false, record, now };
 }
 
-function isOutOfTurn(kind: string): kind is OutOfTurn["kind"] {
+function isOutOfTurn(kind: string): kind is OutOfOrder["kind"] {
   return kind === "stale" || kind === "gap" || kind === "conflict" || kind === "stream_busy";
 }
 

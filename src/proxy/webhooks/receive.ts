@@ -17,25 +17,25 @@ import { formValues, isUrlencoded, parseJsonBody } from "../http/content.ts";
 import { forward } from "../http/forward.ts";
 import { endToEnd, without } from "../http/headers.ts";
 import { type Problem, sendProblem } from "../http/problem.ts";
-import type { ServiceAnswer } from "../http/send.ts";
+import type { UpstreamResponse } from "../http/send.ts";
 import { proxyCaller } from "../http/trace.ts";
 import type { Upstream } from "../http/upstream.ts";
-import { DIGEST_METADATA, deliver, digestOf, wasTaken } from "./deliver.ts";
+import { DIGEST_METADATA, deliver, digestOf, wasAccepted } from "./deliver.ts";
 import { enqueueWebhook, eventRequestOf } from "./enqueue.ts";
 import { hasCustomId, needsPayload, readEvent, type WebhookEvent } from "./event.ts";
 import { idInHeaders } from "./event-id.ts";
 import { respondToHandshake } from "./handshake.ts";
+import { beginInOrder, isTie, type StreamWaiters } from "./order.ts";
 import { isReadOnly, queryOf } from "./paths.ts";
 import { type ParsedBody, parseBody } from "./payload.ts";
-import { refusalProblem, type WebhookRefusal } from "./refusals.ts";
+import { rejectionProblem, type WebhookRejection } from "./rejections.ts";
 import type { Delivery } from "./schemes.ts";
 import type { SecretFiles } from "./secrets.ts";
 import { challengeFor, removeToken, type StoredRequest } from "./token.ts";
-import { beginInTurn, isTie, type StreamWaiters } from "./turn.ts";
 import { type Verification, verifyDelivery } from "./verify.ts";
 import { reportMaskedBody, reportMissingId, reportUnordered, reportUntypedDuplicate } from "./warnings.ts";
 
-interface Intake {
+interface DeliveryTools {
   readonly deps: ServiceDeps;
   readonly upstream: Upstream;
   readonly memory: BodyMemory;
@@ -52,7 +52,7 @@ interface Exchange {
   readonly source: SourceSettings | undefined;
 }
 
-interface Read extends Exchange {
+interface ReadExchange extends Exchange {
   readonly body: Buffer;
   /** When the path's `wait` is used up, on the monotonic clock. */
   readonly waitUntil: number;
@@ -68,10 +68,10 @@ const NOT_PARSED: ParsedBody = { payload: undefined, isPlain: false };
 const OWN_LENGTH: ReadonlySet<string> = new Set(["content-length", "trailer"]);
 
 /** Responds to a delivery, and counts its result. It never rejects. */
-export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<void> {
-  const { deps, memory } = intake;
+export async function handleDelivery(tools: DeliveryTools, exchange: Exchange): Promise<void> {
+  const { deps, memory } = tools;
   const { request, response, webhook } = exchange;
-  const unauthorized = rejectWithoutToken(intake, exchange);
+  const unauthorized = rejectWithoutToken(tools, exchange);
   if (unauthorized !== undefined) return deps.webhooks.count(webhook.path, unauthorized);
   const waitUntil = monotonicMs() + webhook.wait;
   const limits = { max: webhookBodyMax(deps.settings.http, webhook), memory, waitUntil };
@@ -80,7 +80,7 @@ export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<
   if ("name" in body) return deps.webhooks.count(webhook.path, rejectBody(deps, exchange, body));
   const { length } = body;
   try {
-    deps.webhooks.count(webhook.path, await answer(intake, { ...exchange, body, waitUntil }));
+    deps.webhooks.count(webhook.path, await verifyAndDeliver(tools, { ...exchange, body, waitUntil }));
   } catch (error) {
     deps.logger.error({ err: error, ...logFields(exchange) }, "failed to process a webhook");
     deps.webhooks.count(webhook.path, "unavailable");
@@ -92,16 +92,16 @@ export async function takeDelivery(intake: Intake, exchange: Exchange): Promise<
 }
 
 /** A token is checked before the body is read, so that a request without it takes no memory. */
-function rejectWithoutToken(intake: Intake, exchange: Exchange): WebhookResult | undefined {
+function rejectWithoutToken(tools: DeliveryTools, exchange: Exchange): WebhookResult | undefined {
   const { request, response, webhook } = exchange;
   const { layout } = webhook.sender;
   if (layout.kind !== "token") return undefined;
-  const verified = verify(intake, webhook, deliveryOf(request, Buffer.alloc(0)));
+  const verified = verify(tools, webhook, deliveryOf(request, Buffer.alloc(0)));
   if (verified.kind === "genuine") return undefined;
   const challenge = challengeFor(layout);
   if (challenge !== undefined) response.setHeader("www-authenticate", challenge);
-  if (layout.place !== "basic" || verified.kind !== "unsigned") return refuse(intake.deps, exchange, verified);
-  sendProblem(response, refusalProblem(verified, webhook));
+  if (layout.location !== "basic" || verified.kind !== "unsigned") return reject(tools.deps, exchange, verified);
+  sendProblem(response, rejectionProblem(verified, webhook));
   return "challenged";
 }
 
@@ -109,18 +109,18 @@ function deliveryOf({ headers, url = "" }: IncomingMessage, body: Buffer): Deliv
   return { headers, body, query: queryOf(url) };
 }
 
-async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
-  const { deps, upstream } = intake;
+async function verifyAndDeliver(tools: DeliveryTools, read: ReadExchange): Promise<WebhookResult> {
+  const { deps, upstream } = tools;
   const { request, response, webhook, source, body } = read;
   const delivery = deliveryOf(request, body);
-  const verified = verify(intake, webhook, delivery);
+  const verified = verify(tools, webhook, delivery);
   if (verified.kind !== "genuine") {
-    if (!isSlackSslCheck(webhook, delivery)) return refuse(deps, read, verified);
+    if (!isSlackSslCheck(webhook, delivery)) return reject(deps, read, verified);
     response.end();
     return "unrecorded";
   }
   const isFiltered = source !== undefined && deps.inbox.isFiltered(source);
-  const parsed = isReadOnly(request) ? NOT_PARSED : parse(intake, webhook, delivery, isFiltered);
+  const parsed = isReadOnly(request) ? NOT_PARSED : parse(tools, webhook, delivery, isFiltered);
   if ("name" in parsed) return rejectBody(deps, read, parsed);
   const id = source !== undefined && webhook.sender.id.kind === "none" ? uniqueId() : verified.id;
   // The inbox cannot respond to a GET, which is often a handshake.
@@ -128,7 +128,7 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
     ? ({ kind: "no_event", isExpected: webhook.sender.id.kind === "none" && source === undefined } as const)
     : readEvent(webhook, delivery, parsed, id);
   if (parsed.decoded !== undefined) releaseBody(parsed.decoded);
-  if (event.kind === "no_event" && !event.isExpected) reportMissingId(intake, webhook, isReadOnly(request));
+  if (event.kind === "no_event" && !event.isExpected) reportMissingId(tools, webhook, isReadOnly(request));
   if (event.kind === "no_event" && deps.settings.http_upstream === "") {
     if (respondToHandshake(response, webhook, delivery, verified.key)) return "unrecorded";
     const detail = "This request is not an event, so only an upstream can respond to it. Set ONCEWARD_HTTP_UPSTREAM.";
@@ -139,31 +139,31 @@ async function answer(intake: Intake, read: Read): Promise<WebhookResult> {
   }
   if (event.kind === "no_event") {
     const { status } = await forward(request, response, upstream, {
-      path: servicePath(webhook, request.url ?? ""),
+      path: upstreamPath(webhook, request.url ?? ""),
       body,
     });
     return status === undefined ? "failed" : "unrecorded";
   }
-  if (event.kind !== "event") return refuse(deps, read, event);
+  if (event.kind !== "event") return reject(deps, read, event);
   deps.webhooks.countWithId(webhook.path);
-  reportUnordered(intake, webhook, event);
+  reportUnordered(tools, webhook, event);
   if (isFiltered && event.type === undefined) {
-    intake.warn(`${webhook.path} type`, logFields(read), "a webhook has no event type; sending it to every target");
+    tools.warn(`${webhook.path} type`, logFields(read), "a webhook has no event type; sending it to every target");
   }
   const result = await (source === undefined
-    ? deliverNow(intake, read, event)
-    : queue(intake, { ...read, source }, event, verified.key));
-  if (result === "duplicate") reportUntypedDuplicate(intake, webhook, event);
+    ? deliverNow(tools, read, event)
+    : queue(tools, { ...read, source }, event, verified.key));
+  if (result === "duplicate") reportUntypedDuplicate(tools, webhook, event);
   return result;
 }
 
 async function queue(
-  intake: Intake,
-  read: Read & { readonly source: SourceSettings },
+  tools: DeliveryTools,
+  read: ReadExchange & { readonly source: SourceSettings },
   event: WebhookEvent,
   key: Buffer | undefined,
 ): Promise<WebhookResult> {
-  const { deps, secrets } = intake;
+  const { deps, secrets } = tools;
   const { request, webhook, source, body } = read;
   const { layout } = webhook.sender;
   const original: StoredRequest = { request: eventRequestOf(request), body };
@@ -172,21 +172,21 @@ async function queue(
       ? removeToken(layout, secrets.secretsOf(webhook), original, webhookBodyMax(deps.settings.http, webhook))
       : original;
   if ("name" in stored) return rejectBody(deps, read, stored);
-  if (stored.isMasked) reportMaskedBody(intake, webhook);
+  if (stored.isMasked) reportMaskedBody(tools, webhook);
   const outcome = await enqueueWebhook(deps, source, { request, stored, event, key });
   // After a timeout, a write to the store may still be reading the body.
   if (outcome.kind !== "unavailable") releaseBody(body);
-  return answerFromInbox(deps, read, event, outcome);
+  return respondFromInbox(deps, read, event, outcome);
 }
 
 async function deliverNow(
-  { deps, upstream, waiters }: Intake,
-  read: Read,
+  { deps, upstream, waiters }: DeliveryTools,
+  read: ReadExchange,
   event: WebhookEvent,
 ): Promise<WebhookResult> {
   const { response, webhook } = read;
   const caller = proxyCaller(deps, read);
-  const begun = await beginInTurn(deps, { webhook, event, waiters, until: read.waitUntil }, caller);
+  const begun = await beginInOrder(deps, { webhook, event, waiters, until: read.waitUntil }, caller);
   if ("error" in begun) {
     const { reason, retryAfterMs } = begun.error;
     const isBusy = reason === "OVERLOADED";
@@ -195,9 +195,9 @@ async function deliverNow(
     postpone(response, { name: isBusy ? "busy" : "store_unavailable", detail, retryAfterMs });
     return "unavailable";
   }
-  if (begun.attempt === undefined) return answerWithoutService(deps, read, { event, begun });
+  if (begun.attempt === undefined) return respondWithoutDelivery(deps, read, { event, begun });
   try {
-    return await passOn(upstream, read, begun.attempt);
+    return await deliverAndRespond(upstream, read, begun.attempt);
   } finally {
     if (event.sequence !== undefined) waiters.wake(event.address.stream);
   }
@@ -210,7 +210,7 @@ function isSlackSslCheck({ scheme }: WebhookSettings, { headers, body }: Deliver
 }
 
 function parse(
-  { deps, warn }: Intake,
+  { deps, warn }: DeliveryTools,
   webhook: WebhookSettings,
   delivery: Delivery,
   isFiltered: boolean,
@@ -228,35 +228,39 @@ function parse(
   return parsed;
 }
 
-function verify({ deps, secrets }: Intake, webhook: WebhookSettings, delivery: Delivery): Verification {
+function verify({ deps, secrets }: DeliveryTools, webhook: WebhookSettings, delivery: Delivery): Verification {
   const now = deps.clock.now();
   const verified = verifyDelivery({ ...webhook, secrets: secrets.secretsOf(webhook) }, delivery, now);
   const newer = verified.kind === "wrong_signature" ? secrets.newerOf(webhook) : undefined;
   return newer === undefined ? verified : verifyDelivery({ ...webhook, secrets: newer }, delivery, now);
 }
 
-async function passOn(upstream: Upstream, read: Read, attempt: GuardedAttempt): Promise<WebhookResult> {
+async function deliverAndRespond(
+  upstream: Upstream,
+  read: ReadExchange,
+  attempt: GuardedAttempt,
+): Promise<WebhookResult> {
   const { request, response, webhook, body } = read;
   const { method = "POST", url = "", rawHeaders: headers } = request;
   // Not aborted when the lease is lost: a late 2xx can still restore a record that the store has lost.
   const options = { attempt, digest: digestOf(body), rememberMs: webhook.remember, timeoutMs: UPSTREAM_MS_MAX };
-  const path = servicePath(webhook, url);
-  const said = await deliver(upstream, { method, path, headers, body, inbound: request }, options);
-  if (said === undefined) {
+  const path = upstreamPath(webhook, url);
+  const upstreamResponse = await deliver(upstream, { method, path, headers, body, inbound: request }, options);
+  if (upstreamResponse === undefined) {
     const detail = "The upstream service did not respond. Check that it is running.";
     sendProblem(response, { name: "service_unreachable", detail, retryAfterMs: POSTPONED_MS });
     return "failed";
   }
-  sendAnswer(response, said);
-  return wasTaken(said) ? "taken" : "failed";
+  sendUpstreamResponse(response, upstreamResponse);
+  return wasAccepted(upstreamResponse) ? "taken" : "failed";
 }
 
 /** The upstream's path, with the sender's query. */
-function servicePath({ upstream }: WebhookSettings, url: string): string {
+function upstreamPath({ upstream }: WebhookSettings, url: string): string {
   return upstream + queryOf(url);
 }
 
-function answerFromInbox(
+function respondFromInbox(
   deps: ServiceDeps,
   exchange: Exchange & { readonly source: SourceSettings },
   { address }: WebhookEvent,
@@ -271,7 +275,7 @@ function answerFromInbox(
       acknowledge(exchange, "This event was already received.");
       return "duplicate";
     case "mismatch":
-      return refuse(deps, exchange, { kind: "id_reused" });
+      return reject(deps, exchange, { kind: "id_reused" });
     case "full": {
       const detail = describeFull(stored, source);
       deps.logger.warn({ ...logFields(exchange, address.key), detail }, "rejected a webhook because the inbox is full");
@@ -293,18 +297,18 @@ interface Unstarted {
 }
 
 /** Responds to an event that started no attempt: it is a duplicate, is stale, or must be retried later. */
-async function answerWithoutService(
+async function respondWithoutDelivery(
   deps: ServiceDeps,
-  read: Read,
+  read: ReadExchange,
   { event, begun }: Unstarted,
 ): Promise<WebhookResult> {
   const { response, webhook, body } = read;
   const { outcome, record, retryAfterMs = 0 } = begun.response;
   const { namespace, key } = record?.address ?? event.address;
-  if (outcome === "MISMATCH") return refuse(deps, read, { kind: "id_reused" });
+  if (outcome === "MISMATCH") return reject(deps, read, { kind: "id_reused" });
   if (outcome === "REPLAY") {
     const digest = webhook.scheme === "standard" ? record?.result?.metadata?.[DIGEST_METADATA] : undefined;
-    if (digest !== undefined && digest !== digestOf(body)) return refuse(deps, read, { kind: "id_reused" });
+    if (digest !== undefined && digest !== digestOf(body)) return reject(deps, read, { kind: "id_reused" });
     acknowledge(read, "This event was already delivered.");
     return "duplicate";
   }
@@ -323,13 +327,13 @@ async function answerWithoutService(
   return "postponed";
 }
 
-function refuse(deps: ServiceDeps, exchange: Exchange, refusal: WebhookRefusal): WebhookResult {
-  const problem = refusalProblem(refusal, exchange.webhook);
-  deps.logger.info({ ...logFields(exchange), result: refusal.kind, detail: problem.detail }, "rejected a webhook");
+function reject(deps: ServiceDeps, exchange: Exchange, rejection: WebhookRejection): WebhookResult {
+  const problem = rejectionProblem(rejection, exchange.webhook);
+  deps.logger.info({ ...logFields(exchange), result: rejection.kind, detail: problem.detail }, "rejected a webhook");
   // The store has already counted a reused id.
-  if (refusal.kind !== "id_reused") countForInbox(deps, exchange, "invalid");
+  if (rejection.kind !== "id_reused") countForInbox(deps, exchange, "invalid");
   sendProblem(exchange.response, problem);
-  return refusal.kind;
+  return rejection.kind;
 }
 
 /** It is logged as a warning, because the event may be genuine and its sender may not retry. */
@@ -372,7 +376,7 @@ function contentTypeOf(ack: string): string {
   return ack.startsWith("{") && parseJsonBody(ack) !== undefined ? "application/json" : "text/plain; charset=utf-8";
 }
 
-function sendAnswer(response: ServerResponse, { status, headers, body }: ServiceAnswer): void {
+function sendUpstreamResponse(response: ServerResponse, { status, headers, body }: UpstreamResponse): void {
   if (response.closed) return;
   const length = status === 204 || status === 304 ? [] : ["Content-Length", String(body.length)];
   response.sendDate = false;

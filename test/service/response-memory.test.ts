@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { AnswerMemory, StreamRoom } from "../../src/service/answer-memory.ts";
+import { ResponseMemory, StreamBudget } from "../../src/service/response-memory.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -8,11 +8,11 @@ const LONGEST = 256 * KIB;
 const ALL = 32 * MIB;
 
 /** Lets calls begin that bring one result each, until one has to wait; says how many did. */
-function begin(memory: AnswerMemory, results = 1): number {
+function begin(memory: ResponseMemory, results = 1): number {
   for (let count = 0; ; count++) {
-    const turn = memory.enter(memory.expect(results));
-    if (turn === undefined) continue;
-    turn.catch(() => {});
+    const reserved = memory.enter(memory.expect(results));
+    if (reserved === undefined) continue;
+    reserved.catch(() => {});
     return count;
   }
 }
@@ -22,25 +22,25 @@ describe("the memory of answers", () => {
   afterEach(() => void vi.useRealTimers());
 
   it("lets as many calls run as have room if all results are as long as they may be", () => {
-    expect(begin(new AnswerMemory(LONGEST))).toBe(ALL / LONGEST);
-    expect(begin(new AnswerMemory(LONGEST), 10)).toBe(12);
+    expect(begin(new ResponseMemory(LONGEST))).toBe(ALL / LONGEST);
+    expect(begin(new ResponseMemory(LONGEST), 10)).toBe(12);
   });
 
   it("lets many thousands run where results are short, and few again once a long one has passed", () => {
-    const memory = new AnswerMemory(LONGEST);
-    for (let count = 0; count < 2000; count++) memory.learn(100);
+    const memory = new ResponseMemory(LONGEST);
+    for (let count = 0; count < 2000; count++) memory.observe(100);
     expect(memory.expect(1)).toBeLessThan(KIB);
-    memory.learn(LONGEST);
-    for (let count = 0; count < 10; count++) memory.learn(100);
+    memory.observe(LONGEST);
+    for (let count = 0; count < 10; count++) memory.observe(100);
     expect(memory.expect(1)).toBeGreaterThan(LONGEST / 2);
   });
 
   it("expects of no answer more than a message", () => {
-    expect(new AnswerMemory(LONGEST).expect(500)).toBe(4 * MIB);
+    expect(new ResponseMemory(LONGEST).expect(500)).toBe(4 * MIB);
   });
 
   it("lets the next begin, in their order, when one has ended or an answer was taken", async () => {
-    const memory = new AnswerMemory(LONGEST);
+    const memory = new ResponseMemory(LONGEST);
     for (let count = 0; count < ALL / LONGEST; count++) expect(memory.enter(LONGEST)).toBeUndefined();
     const begun: string[] = [];
     const turns = ["first", "second", "third"].map((name) => memory.enter(LONGEST)?.then(() => begun.push(name)));
@@ -56,7 +56,7 @@ describe("the memory of answers", () => {
   });
 
   it("waits as long as calls run or answers are taken, and turns calls away when neither happens", async () => {
-    const memory = new AnswerMemory(LONGEST);
+    const memory = new ResponseMemory(LONGEST);
     void memory.enter(LONGEST);
     memory.hold(ALL);
     const outcome = Promise.allSettled([memory.enter(LONGEST)]);
@@ -81,24 +81,24 @@ describe("the memory of answers", () => {
 
 describe("the room of a stream", () => {
   it("is full at a quarter of what is left, so that something is left when many are not read from", () => {
-    const memory = new AnswerMemory(LONGEST);
+    const memory = new ResponseMemory(LONGEST);
     for (let streams = 0; streams < 10; streams++) {
-      const room = new StreamRoom(memory);
-      expect(room.full).toBe(false);
-      while (!room.full) room.hold(LONGEST);
+      const budget = new StreamBudget(memory);
+      expect(budget.full).toBe(false);
+      while (!budget.full) budget.hold(LONGEST);
     }
     expect(memory.enter(LONGEST)).toBeUndefined();
   });
 
   it("counts calls that run, and gives everything back when it is closed", () => {
-    const memory = new AnswerMemory(LONGEST);
-    const room = new StreamRoom(memory);
-    while (!room.full) void room.enter(LONGEST);
-    room.leave(LONGEST);
-    expect(room.full).toBe(false);
-    room.hold(ALL);
-    room.close();
-    room.free(ALL);
+    const memory = new ResponseMemory(LONGEST);
+    const budget = new StreamBudget(memory);
+    while (!budget.full) void budget.enter(LONGEST);
+    budget.leave(LONGEST);
+    expect(budget.full).toBe(false);
+    budget.hold(ALL);
+    budget.close();
+    budget.free(ALL);
     expect(memory.streamMax).toBe(ALL / 4);
   });
 });

@@ -15,8 +15,8 @@ import { beginForSubscription } from "./subscription.ts";
  * The first pause before a blocked event is tried again, ms. It doubles. Polling is needed because other sidecars send
  * no notification.
  */
-const ASK_AGAIN_MS = 50;
-const ASK_AGAIN_MS_MAX = 1000;
+const RETRY_MS = 50;
+const RETRY_MS_MAX = 1000;
 /** Maximum length of a lease, ms. If a sidecar crashes, its events are blocked for this long. */
 export const LEASE_MS_MAX = 10_000;
 const MAY_CHANGE: ReadonlySet<unknown> = new Set(["IN_PROGRESS", "BACKING_OFF", "GAP", "CONFLICT"]);
@@ -26,25 +26,25 @@ export class StreamWaiters {
   readonly #waiting = new Map<string, Set<AbortController>>();
 
   /** Waits until another event of the stream ends in this process, `ms` have passed, or the sender disconnects. */
-  async wait(stream: string, ms: number, gone: AbortSignal): Promise<void> {
-    const over = new AbortController();
+  async wait(stream: string, ms: number, disconnected: AbortSignal): Promise<void> {
+    const wakeUp = new AbortController();
     const others = this.#waiting.get(stream) ?? new Set();
-    this.#waiting.set(stream, others.add(over));
-    await sleep(ms, AbortSignal.any([over.signal, gone]));
-    others.delete(over);
+    this.#waiting.set(stream, others.add(wakeUp));
+    await sleep(ms, AbortSignal.any([wakeUp.signal, disconnected]));
+    others.delete(wakeUp);
     if (others.size === 0 && this.#waiting.get(stream) === others) this.#waiting.delete(stream);
   }
 
   /** Makes all waiting events of the stream try again. */
   wake(stream: string): void {
-    for (const over of this.#waiting.get(stream) ?? []) over.abort();
+    for (const wakeUp of this.#waiting.get(stream) ?? []) wakeUp.abort();
   }
 }
 
 type Ordered = Pick<WebhookSettings, "order">;
 type Sequenced = Pick<WebhookEvent, "sequence">;
 
-interface Turn {
+interface OrderedEvent {
   readonly webhook: WebhookSettings;
   readonly event: WebhookEvent;
   readonly waiters: StreamWaiters;
@@ -56,25 +56,25 @@ interface Turn {
  * Begins an event. A lapsed attempt is taken over: its sidecar has crashed, so its sender got no response and is
  * retrying.
  */
-export async function beginInTurn(
+export async function beginInOrder(
   deps: ServiceDeps,
-  { webhook, event, waiters, until }: Turn,
+  { webhook, event, waiters, until }: OrderedEvent,
   caller: Caller,
 ): Promise<BeginResult> {
   const { namespace, stream } = event.address;
   const leaseMs = Math.min(policiesOf(deps.settings, namespace).lease, LEASE_MS_MAX);
-  let isOfRecord = true;
-  for (let pauseMs = ASK_AGAIN_MS; ; pauseMs = Math.min(2 * pauseMs, ASK_AGAIN_MS_MAX)) {
+  let isBlockedByOwnRecord = true;
+  for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
     const leftMs = Math.max(0, Math.floor(until - monotonicMs()));
     const ordering = orderingOf(webhook, event, deps.clock.nowUs());
-    const waitMs = isOfRecord ? leftMs : 0;
+    const waitMs = isBlockedByOwnRecord ? leftMs : 0;
     const request = { event, digest: event.typeDigest, order: webhook.order, waitMs, leaseMs, ordering };
     const result = await beginForSubscription(deps, request, caller);
     const mayChange =
       "response" in result && (MAY_CHANGE.has(result.response.outcome) || (await isTie(deps, webhook, event, result)));
     if (!mayChange || leftMs === 0 || caller.signal().aborted) return result;
     // With `wait_ms`, a Begin waits only for another attempt of its own record, and not for earlier events.
-    isOfRecord = result.response.record !== null && result.response.record !== undefined;
+    isBlockedByOwnRecord = result.response.record !== null && result.response.record !== undefined;
     await waiters.wait(stream, Math.min(leftMs, pauseMs), caller.signal());
     // Do not begin after the sender has disconnected: the event would be delivered, but the sender would not know.
     if (caller.signal().aborted) return result;

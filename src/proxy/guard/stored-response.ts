@@ -15,7 +15,7 @@ import { corsHeadersForError, EXPOSED_HEADERS } from "../http/cors.ts";
 import { type RawHeaders, valuesOf, without } from "../http/headers.ts";
 import { withoutRetry } from "../http/presets.ts";
 import { PROBLEM_TYPE, presetText } from "../http/problem.ts";
-import { brokenOff } from "./refusals.ts";
+import { upstreamAborted } from "./rejections.ts";
 
 const STATUS = "status";
 /** Marks a response whose body was streamed to the client and not stored. */
@@ -43,7 +43,7 @@ const UNPACK: Readonly<Record<string, (body: Buffer, options: { maxOutputLength:
 
 type HttpResult = Pick<Result__Output, "body" | "contentType" | "metadata">;
 
-interface EndedAnswer {
+interface EndedResponse {
   readonly status: number;
   /** Without the hop-by-hop headers. */
   readonly headers: RawHeaders;
@@ -55,7 +55,7 @@ interface EndedAnswer {
  * Converts a response to a result, with lowercase header names. If the headers exceed a record's metadata limit, the
  * longest are left out.
  */
-export function toHttpResult({ status, headers, body }: EndedAnswer): HttpResult {
+export function toHttpResult({ status, headers, body }: EndedResponse): HttpResult {
   const values = new Map<string, string[]>();
   let contentType = "";
   for (let n = 0; n + 1 < headers.length; n += 2) {
@@ -90,8 +90,8 @@ function storedHeader(name: string, text: string): readonly [string, string] {
 }
 
 /** What `ambiguous: store` records if the upstream did not send a complete response. */
-export function brokenOffResult(request: IncomingMessage, { preset }: HttpRoute): HttpResult {
-  const { status, contentType, text } = presetText(request, brokenOff("store"), preset);
+export function upstreamAbortedResult(request: IncomingMessage, { preset }: HttpRoute): HttpResult {
+  const { status, contentType, text } = presetText(request, upstreamAborted("store"), preset);
   const result = toHttpResult({ status, headers: ["Content-Type", contentType], body: Buffer.from(text) });
   return { ...result, metadata: { ...result.metadata, [OWN_ERROR]: "true" } };
 }
@@ -116,13 +116,13 @@ export function storedRedirect(result: RecordMessage["result"]): string | undefi
 }
 
 /** Replays a stored response. Returns false, and sends nothing, if the response was not stored. */
-export async function replayAnswer(
+export async function replayResponse(
   request: IncomingMessage,
   response: ServerResponse,
   record: RecordMessage,
   route: HttpRoute,
 ): Promise<boolean> {
-  const result = isReleasedOwnError(record.result) ? brokenOffResult(request, route) : record.result;
+  const result = isReleasedOwnError(record.result) ? upstreamAbortedResult(request, route) : record.result;
   const { metadata = {}, body = "", contentType = "" } = result ?? {};
   // An operator's result may have only a body.
   const isPlain = record.state === "SUCCEEDED" && body.length > 0 && !record.result?.omitted?.includes("metadata");
@@ -152,13 +152,13 @@ function addHeader(headers: string[], name: string, text: string): void {
 
 /** Decompresses a stored body if the retry does not accept the encoding that the first request accepted. */
 async function readableBody(request: IncomingMessage, headers: string[], body: Buffer) {
-  const at = headers.findIndex((name, n) => n % 2 === 0 && name.toLowerCase() === "content-encoding");
-  const coding = headers[at + 1]?.trim().toLowerCase() ?? "";
-  const unpack = at >= 0 && Object.hasOwn(UNPACK, coding) ? UNPACK[coding] : undefined;
+  const index = headers.findIndex((name, n) => n % 2 === 0 && name.toLowerCase() === "content-encoding");
+  const coding = headers[index + 1]?.trim().toLowerCase() ?? "";
+  const unpack = index >= 0 && Object.hasOwn(UNPACK, coding) ? UNPACK[coding] : undefined;
   if (unpack === undefined || body.length === 0 || accepts(request, coding)) return { headers, body };
   try {
     const plain = await unpack(body, { maxOutputLength: UNPACKED_BYTES_MAX });
-    return { headers: headers.toSpliced(at, 2), body: plain };
+    return { headers: headers.toSpliced(index, 2), body: plain };
   } catch {
     return { headers, body };
   }

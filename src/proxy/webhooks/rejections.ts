@@ -3,41 +3,45 @@ import { formatJsonPointer } from "../../base/json-pointer.ts";
 import type { TokenLayout } from "../../config/webhook-senders.ts";
 import type { WebhookSettings } from "../../config/webhooks.ts";
 import type { Problem } from "../http/problem.ts";
-import type { Distrust } from "./verify.ts";
+import type { VerificationFailure } from "./verify.ts";
 import { showSource } from "./warnings.ts";
 
-export type WebhookRefusal =
-  | Distrust
+export type WebhookRejection =
+  | VerificationFailure
   | { readonly kind: "id_missing"; readonly header: string }
   | { readonly kind: "id_reused" | "unordered" };
 
-const BAD_SIGNATURE: ReadonlySet<WebhookRefusal["kind"]> = new Set(["unsigned", "malformed", "wrong_signature"]);
+const BAD_SIGNATURE: ReadonlySet<WebhookRejection["kind"]> = new Set(["unsigned", "malformed", "wrong_signature"]);
 
 /** Describes the rejection and its fix, without anything that helps to forge a signature. */
-export function refusalProblem(refusal: WebhookRefusal, webhook: WebhookSettings): Problem {
-  const problem: Problem = { name: `webhook_${refusal.kind}`, detail: detailOf(refusal, webhook) };
-  return BAD_SIGNATURE.has(refusal.kind) ? { ...problem, status: webhook.sender.unauthorizedStatus } : problem;
+export function rejectionProblem(rejection: WebhookRejection, webhook: WebhookSettings): Problem {
+  const problem: Problem = { name: `webhook_${rejection.kind}`, detail: detailOf(rejection, webhook) };
+  return BAD_SIGNATURE.has(rejection.kind) ? { ...problem, status: webhook.sender.unauthorizedStatus } : problem;
 }
 
-function detailOf(refusal: WebhookRefusal, { tolerance, sequence = [], sender }: WebhookSettings): string {
+function detailOf(rejection: WebhookRejection, { tolerance, sequence = [], sender }: WebhookSettings): string {
   const token = sender.layout.kind === "token" && describeToken(sender.layout);
-  switch (refusal.kind) {
+  switch (rejection.kind) {
     case "unsigned":
       if (token) return `The request has no ${token}. Configure the sender to present this endpoint's secret.`;
-      return `${refusal.header} is missing. Configure the sender to sign its webhooks with this endpoint's secret.`;
+      return `${rejection.header} is missing. Configure the sender to sign its webhooks with this endpoint's secret.`;
     case "malformed": {
-      const { header, form, fix = "Check that the scheme matches the sender and no proxy changes headers." } = refusal;
+      const {
+        header,
+        form,
+        fix = "Check that the scheme matches the sender and no proxy changes headers.",
+      } = rejection;
       return `${header} must be ${form}. ${fix}`;
     }
     case "wrong_signature":
       if (token) return `The request has the wrong ${token}. Check that the secret matches the sender's.`;
       return "The signature is invalid. Check that the secret matches the sender's and no proxy changes the body.";
     case "too_old":
-      return `${apart(refusal.byMs, "ago", tolerance)}. Check the receiver's clock, or redeliver the event.`;
+      return `${describeAge(rejection.byMs, "ago", tolerance)}. Check the receiver's clock, or redeliver the event.`;
     case "too_new":
-      return `${apart(refusal.byMs, "in the future", tolerance)}. Check the receiver's clock.`;
+      return `${describeAge(rejection.byMs, "in the future", tolerance)}. Check the receiver's clock.`;
     case "id_missing":
-      return `${refusal.header} is missing. It identifies the event, so every proxy must forward it.`;
+      return `${rejection.header} is missing. It identifies the event, so every proxy must forward it.`;
     case "id_reused":
       if (sender.isCustom) {
         return (
@@ -54,11 +58,11 @@ function detailOf(refusal: WebhookRefusal, { tolerance, sequence = [], sender }:
   }
 }
 
-function describeToken({ place, name }: TokenLayout): string {
+function describeToken({ location, name }: TokenLayout): string {
   const header = `${name} header`;
-  return { header, bearer: "bearer token", basic: "Basic credentials", query: `query parameter ${name}` }[place];
+  return { header, bearer: "bearer token", basic: "Basic credentials", query: `query parameter ${name}` }[location];
 }
 
-function apart(byMs: number, when: string, toleranceMs: number): string {
+function describeAge(byMs: number, when: string, toleranceMs: number): string {
   return `The webhook was signed ${Math.ceil(byMs / 1000)} s ${when}, but the tolerance is ${toleranceMs / 1000} s`;
 }

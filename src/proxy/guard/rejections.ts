@@ -3,7 +3,7 @@ import type { ServerResponse } from "node:http";
 import type { BeginResponse } from "../../api/gen/onceward/v1/BeginResponse.ts";
 import type { HttpRoute } from "../../config/http-routes.ts";
 import type { ErrorStatus } from "../../service/status.ts";
-import type { HttpAnswers } from "../../telemetry/http-answers.ts";
+import type { HttpCounters } from "../../telemetry/http-counters.ts";
 import { countedAs, type Problem, sendProblem } from "../http/problem.ts";
 
 /** The shortest retry delay, ms, because `Retry-After` counts whole seconds. */
@@ -55,20 +55,20 @@ export function problemOfError({ reason, retryAfterMs }: ErrorStatus): Problem {
 }
 
 /** The upstream received the request and did not send a complete response. */
-export function brokenOff(ambiguous: HttpRoute["ambiguous"]): Problem {
+export function upstreamAborted(ambiguous: HttpRoute["ambiguous"]): Problem {
   const retry = ambiguous === "retry";
   const cause = "The upstream connection closed before the response was complete, so the outcome is unknown.";
   const next = retry ? "Retry the request." : "The request will not be executed again. Contact the service's operator.";
   return { name: "service_broke_off", detail: `${cause} ${next}`, retry };
 }
 
-interface Refused {
+interface Rejected {
   readonly response: ServerResponse;
-  readonly answers: HttpAnswers;
+  readonly counters: HttpCounters;
 }
 
 /** Responds with a problem, and counts it. */
-export function refuse({ response, answers }: Refused, problem: Problem): void {
-  answers.count(countedAs(problem.name));
+export function reject({ response, counters }: Rejected, problem: Problem): void {
+  counters.count(countedAs(problem.name));
   sendProblem(response, problem);
 }

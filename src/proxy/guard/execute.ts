@@ -6,27 +6,27 @@ import type { HttpRoute } from "../../config/http-routes.ts";
 import { causeName } from "../../domain/cause.ts";
 import type { GuardedAttempt } from "../../service/attempt.ts";
 import type { ServiceDeps } from "../../service/context.ts";
-import type { HttpAnswers } from "../../telemetry/http-answers.ts";
+import type { HttpCounters } from "../../telemetry/http-counters.ts";
 import { contain } from "../http/contain.ts";
 import { ATTEMPT_HEADER, endToEnd, TOKEN_HEADER, without } from "../http/headers.ts";
 import { endWith, passInformational } from "../http/pass-on.ts";
 import { withoutRetry } from "../http/presets.ts";
-import { NO_ANSWER, type ServiceSilence, tryRequest, wasSent } from "../http/send.ts";
+import { NO_RESPONSE, tryRequest, type UpstreamFailure, wasSent } from "../http/send.ts";
 import type { Upstream } from "../http/upstream.ts";
-import { brokenOff, refuse } from "./refusals.ts";
-import { AnswerRelay, type RelayedAnswer } from "./relay.ts";
-import { brokenOffResult, repeatsRequest, toHttpResult } from "./stored-answer.ts";
+import { reject, upstreamAborted } from "./rejections.ts";
+import { type RelayedResponse, ResponseRelay } from "./relay.ts";
+import { repeatsRequest, toHttpResult, upstreamAbortedResult } from "./stored-response.ts";
 
 /** How long the end of a response is held back while its outcome cannot be stored, ms. */
 const RECORDING_MS_MAX = 5000;
 /** How long an event stream is read after its client has left, ms. If it has not ended, its outcome is unknown. */
 const ABANDONED_STREAM_MS_MAX = 60_000;
 /** Statuses that mean that the upstream did not execute the request. */
-const NOTHING_DONE: ReadonlySet<number> = new Set([401, 408, 425, 429]);
+const NOT_EXECUTED: ReadonlySet<number> = new Set([401, 408, 425, 429]);
 const REPLACED: ReadonlySet<string> = new Set(["content-length", "expect", "trailer"]);
 const EVENTS = /^text\/event-stream\b/i;
 
-export interface ServiceTools {
+export interface UpstreamTools {
   readonly deps: ServiceDeps;
   readonly upstream: Upstream;
   readonly completes: TurnBatch;
@@ -35,7 +35,7 @@ export interface ServiceTools {
 export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  readonly answers: HttpAnswers;
+  readonly counters: HttpCounters;
 }
 
 interface Work {
@@ -47,25 +47,25 @@ interface Work {
 /**
  * Sends the request, even if its client disconnects. The outcome is stored before the client gets the response's end.
  */
-export async function carryOut(tools: ServiceTools, exchange: Exchange, work: Work): Promise<void> {
+export async function execute(tools: UpstreamTools, exchange: Exchange, work: Work): Promise<void> {
   try {
-    await answerOnce(tools, exchange, work);
+    await sendAndRecord(tools, exchange, work);
   } catch (error) {
     await hold(exchange, work, "the guard failed");
     throw error;
   }
 }
 
-async function answerOnce(tools: ServiceTools, exchange: Exchange, work: Work): Promise<void> {
-  const { response, answers } = exchange;
+async function sendAndRecord(tools: UpstreamTools, exchange: Exchange, work: Work): Promise<void> {
+  const { response, counters } = exchange;
   const { route } = work;
-  const answer = await ask(tools, exchange, work);
-  if ("error" in answer) return withoutAnswer(exchange, work, answer);
-  const status = answer.statusCode ?? 502;
-  const headers = endToEnd(answer.rawHeaders);
-  const isStream = EVENTS.test(answer.headers["content-type"] ?? "") && status < 300;
-  if (isStream) limitAbandonedStream(answer, response);
-  const relay = new AnswerRelay(answer, response, {
+  const upstreamResponse = await sendUpstream(tools, exchange, work);
+  if ("error" in upstreamResponse) return endWithoutResponse(exchange, work, upstreamResponse);
+  const status = upstreamResponse.statusCode ?? 502;
+  const headers = endToEnd(upstreamResponse.rawHeaders);
+  const isStream = EVENTS.test(upstreamResponse.headers["content-type"] ?? "") && status < 300;
+  if (isStream) limitAbandonedStream(upstreamResponse, response);
+  const relay = new ResponseRelay(upstreamResponse, response, {
     // A retry of a held key gets 409, which would hide this error from the SDK's caller.
     headers: endingOf(route, status) === "hold" ? withoutRetry(headers, route.preset) : headers,
     keepMax: isStream ? 0 : tools.deps.settings.result_inline,
@@ -74,25 +74,25 @@ async function answerOnce(tools: ServiceTools, exchange: Exchange, work: Work): 
   });
   const relayed = await relay.read();
   if (!relayed.complete) {
-    if (!relay.breakOff()) refuse(exchange, brokenOff(route.ambiguous));
-    return unknownEnd(exchange, work, `the ${status} response was incomplete`);
+    if (!relay.abort()) reject(exchange, upstreamAborted(route.ambiguous));
+    return endUnknown(exchange, work, `the ${status} response was incomplete`);
   }
   await tools.completes.join();
   const recorded = await within(
     record(exchange, work, isStream ? { ...relayed, body: undefined } : relayed),
     RECORDING_MS_MAX,
   );
-  if (recorded === true) answers.count(isStream ? "streamed" : "carried_out");
-  else answers.count("not_recorded");
+  if (recorded === true) counters.count(isStream ? "streamed" : "carried_out");
+  else counters.count("not_recorded");
   relay.finish();
 }
 
-function limitAbandonedStream(answer: IncomingMessage, response: ServerResponse): void {
+function limitAbandonedStream(upstreamResponse: IncomingMessage, response: ServerResponse): void {
   const limit = () => {
-    if (!answer.closed)
-      answer.once(
+    if (!upstreamResponse.closed)
+      upstreamResponse.once(
         "close",
-        runAfter(ABANDONED_STREAM_MS_MAX, () => answer.destroy()),
+        runAfter(ABANDONED_STREAM_MS_MAX, () => upstreamResponse.destroy()),
       );
   };
   if (response.closed) limit();
@@ -100,11 +100,11 @@ function limitAbandonedStream(answer: IncomingMessage, response: ServerResponse)
 }
 
 /** Sends the request, and resolves when the response's headers arrive or the request fails. */
-function ask(
-  { upstream }: ServiceTools,
+function sendUpstream(
+  { upstream }: UpstreamTools,
   { request, response }: Exchange,
   { body, attempt }: Work,
-): Promise<IncomingMessage | ServiceSilence> {
+): Promise<IncomingMessage | UpstreamFailure> {
   const { method = "POST", url: path = "/" } = request;
   const headers = without(endToEnd(request.rawHeaders), REPLACED);
   if (request.headers.host === undefined) headers.push("Host", upstream.host);
@@ -119,21 +119,21 @@ function ask(
     outgoing.on("information", contain(response, onInformation));
     outgoing.once("response", resolve);
     outgoing.on("error", (error) => resolve({ sent: wasSent(error), error }));
-    outgoing.once("close", () => resolve(NO_ANSWER));
+    outgoing.once("close", () => resolve(NO_RESPONSE));
     endWith(outgoing, body);
   });
 }
 
 /** What a complete response with this status means for its key. */
 function endingOf(route: HttpRoute, status: number): HttpRoute["ambiguous"] {
-  if (NOTHING_DONE.has(status) || route.retry_on.includes(status)) return "retry";
+  if (NOT_EXECUTED.has(status) || route.retry_on.includes(status)) return "retry";
   return status < 500 ? "store" : route.ambiguous;
 }
 
 /** Stores the outcome of a complete response. Returns false if that failed. */
-async function record(exchange: Exchange, work: Work, answer: RelayedAnswer): Promise<boolean> {
+async function record(exchange: Exchange, work: Work, upstreamResponse: RelayedResponse): Promise<boolean> {
   const { route, attempt } = work;
-  const { status, headers, body, length } = answer;
+  const { status, headers, body, length } = upstreamResponse;
   const why = `the upstream returned ${status}`;
   const ending = endingOf(route, status);
   if (ending === "store") {
@@ -148,21 +148,21 @@ function hold({ request }: Exchange, { attempt }: Work, why: string): Promise<vo
   return attempt.hold(causeName(request.method ?? "", request.url ?? "", why));
 }
 
-async function withoutAnswer(exchange: Exchange, work: Work, { sent, error }: ServiceSilence): Promise<void> {
+async function endWithoutResponse(exchange: Exchange, work: Work, { sent, error }: UpstreamFailure): Promise<void> {
   const { route, attempt } = work;
   if (sent) {
-    refuse(exchange, brokenOff(route.ambiguous));
-    return unknownEnd(exchange, work, `the upstream did not respond: ${error.code ?? "unknown"}`);
+    reject(exchange, upstreamAborted(route.ambiguous));
+    return endUnknown(exchange, work, `the upstream did not respond: ${error.code ?? "unknown"}`);
   }
   await attempt.release();
   const detail = `The upstream service is unreachable (${error.code}), so the request was not executed. Retry it.`;
-  refuse(exchange, { name: "service_unreachable", detail, retryAfterMs: 1000 });
+  reject(exchange, { name: "service_unreachable", detail, retryAfterMs: 1000 });
 }
 
 /** Ends an attempt without a complete response, as the route's `ambiguous` setting requires. */
-async function unknownEnd(exchange: Exchange, work: Work, why: string): Promise<void> {
+async function endUnknown(exchange: Exchange, work: Work, why: string): Promise<void> {
   const { route, attempt } = work;
   if (route.ambiguous === "hold") await hold(exchange, work, why);
   else if (route.ambiguous === "retry") await attempt.letRetry(why);
-  else await attempt.succeed(brokenOffResult(exchange.request, route));
+  else await attempt.succeed(upstreamAbortedResult(exchange.request, route));
 }

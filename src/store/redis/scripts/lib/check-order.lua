@@ -1,4 +1,4 @@
--- Whether a record may start now, by its sequence in the stream: the twin of `checkTurn` in domain/stream.ts.
+-- Whether a record may start now, by its sequence in the stream: the twin of `checkOrder` in domain/stream.ts.
 -- Needs the locals of stream.lua; count_duplicate: a Begin that starts nothing is counted
 -- Returns {why, lease_left_ms, expected, epoch} if it may not, after writing the stream if its epoch was raised.
 local below = epoch_h < s_epoch_h or (epoch_h == s_epoch_h and epoch_l < s_epoch_l)

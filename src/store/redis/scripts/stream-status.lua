@@ -1,5 +1,5 @@
 --[[
-standing: reads a stream as of now; changes nothing.
+stream-status: reads a stream as of now; changes nothing.
 Returns  {"known", now_ms, stream} | {"unknown"}
 Writes   nothing
 ]]

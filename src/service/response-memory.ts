@@ -9,18 +9,18 @@ const BYTES_MAX = 32 * 1024 * 1024;
 /** The share of the free memory that one gRPC stream may use. */
 const STREAM_SHARE = 1 / 4;
 /** Waiting calls are rejected if no caller has read a response for this long, ms. */
-const PATIENCE_MS = 1000;
+const UNREAD_MS_MAX = 1000;
 /** The retry delay of a rejected call, ms. */
 const RETRY_AFTER_MS = 100;
 /** The size estimate shrinks by one part in this many with each smaller result. */
-const REMEMBERED = 256;
+const DECAY_RESULTS = 256;
 
 /** The memory that calls reserve for their responses: either all of it, or one gRPC stream's part. */
-export interface AnswerRoom {
+export interface ResponseBudget {
   /** Estimates the bytes of a response with this many results, from the largest recent result. */
   expect(results: number): number;
   /** Updates the estimate with the size of a result that was stored or returned, bytes. */
-  learn(bytes: number): void;
+  observe(bytes: number): void;
   /**
    * Reserves memory for a call. Returns undefined if the call may start immediately, or else a promise to wait for.
    * Unless this method throws, call {@link leave} afterwards, even if the promise rejects.
@@ -34,10 +34,10 @@ export interface AnswerRoom {
   free(bytes: number): void;
 }
 
-interface InLine {
+interface Waiter {
   readonly bytes: number;
   readonly start: () => void;
-  readonly refuse: (why: OncewardError) => void;
+  readonly reject: (why: OncewardError) => void;
 }
 
 /**
@@ -45,15 +45,15 @@ interface InLine {
  * reserves an estimate, and waits if that does not fit. A response keeps its memory until its caller has read it. If
  * unread responses fill the memory, calls are rejected.
  */
-export class AnswerMemory implements AnswerRoom {
+export class ResponseMemory implements ResponseBudget {
   /** Bytes of the finished responses that their callers have not read yet. */
-  #untaken = 0;
+  #unread = 0;
   /** Bytes that running calls have reserved. */
   #expected = 0;
   /** The largest recent result, bytes. */
   #longest: number;
-  readonly #line: InLine[] = [];
-  #callOff: (() => void) | undefined;
+  readonly #line: Waiter[] = [];
+  #cancelTimer: (() => void) | undefined;
   #stuck = false;
 
   /** @param resultMax The largest allowed result, bytes. It is the estimate until real results have been seen. */
@@ -63,15 +63,15 @@ export class AnswerMemory implements AnswerRoom {
 
   /** The most that one gRPC stream may use now, bytes. Streams that are not read always leave some for the next one. */
   get streamMax(): number {
-    return (BYTES_MAX - this.#untaken) * STREAM_SHARE;
+    return (BYTES_MAX - this.#unread) * STREAM_SHARE;
   }
 
   expect(results: number): number {
     return Math.min(results * Math.ceil(this.#longest), MESSAGE_BYTES_MAX);
   }
 
-  learn(bytes: number): void {
-    this.#longest = Math.max(bytes, this.#longest * (1 - 1 / REMEMBERED));
+  observe(bytes: number): void {
+    this.#longest = Math.max(bytes, this.#longest * (1 - 1 / DECAY_RESULTS));
   }
 
   enter(bytes: number): Promise<void> | undefined {
@@ -81,66 +81,67 @@ export class AnswerMemory implements AnswerRoom {
     }
     if (this.#stuck) throw overloaded();
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    this.#line.push({ bytes, start: resolve, refuse: reject });
-    this.#moveOn();
+    this.#line.push({ bytes, start: resolve, reject });
+    this.#startWaiters();
     return promise;
   }
 
   leave(bytes: number): void {
     this.#expected -= bytes;
-    this.#moveOn();
+    this.#startWaiters();
   }
 
   hold(bytes: number): void {
-    this.#untaken += bytes;
+    this.#unread += bytes;
   }
 
   free(bytes: number): void {
     if (bytes === 0) return;
-    this.#untaken -= bytes;
+    this.#unread -= bytes;
     this.#stuck = false;
-    this.#callOff?.();
-    this.#callOff = undefined;
-    this.#moveOn();
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
+    this.#startWaiters();
   }
 
   #fits(bytes: number): boolean {
-    return this.#untaken + this.#expected + bytes <= BYTES_MAX;
+    return this.#unread + this.#expected + bytes <= BYTES_MAX;
   }
 
-  #moveOn(): void {
+  #startWaiters(): void {
     for (let next = this.#line[0]; next !== undefined && this.#fits(next.bytes); next = this.#line[0]) {
       this.#line.shift();
       this.#expected += next.bytes;
       next.start();
     }
     // Running calls end within the store's timeout, but a caller may never read its response.
-    if (this.#line.length > 0 && this.#expected === 0) this.#callOff ??= runAfter(PATIENCE_MS, () => this.#giveUp());
+    if (this.#line.length > 0 && this.#expected === 0)
+      this.#cancelTimer ??= runAfter(UNREAD_MS_MAX, () => this.#rejectWaiters());
   }
 
-  #giveUp(): void {
-    this.#callOff = undefined;
+  #rejectWaiters(): void {
+    this.#cancelTimer = undefined;
     this.#stuck = true;
-    for (const { bytes, refuse } of this.#line.splice(0)) {
+    for (const { bytes, reject } of this.#line.splice(0)) {
       this.#expected += bytes; // `leave` subtracts it again
-      refuse(overloaded());
+      reject(overloaded());
     }
   }
 }
 
 /** One gRPC stream's part of the response memory. */
-export class StreamRoom implements AnswerRoom {
-  readonly #all: AnswerMemory;
+export class StreamBudget implements ResponseBudget {
+  readonly #all: ResponseMemory;
   #expected = 0;
-  #untaken = 0;
+  #unread = 0;
 
-  constructor(all: AnswerMemory) {
+  constructor(all: ResponseMemory) {
     this.#all = all;
   }
 
   /** True if no more calls should be read from the stream. A stream that uses no memory is never full. */
   get full(): boolean {
-    const taken = this.#expected + this.#untaken;
+    const taken = this.#expected + this.#unread;
     return taken > 0 && taken >= this.#all.streamMax;
   }
 
@@ -148,14 +149,14 @@ export class StreamRoom implements AnswerRoom {
     return this.#all.expect(results);
   }
 
-  learn(bytes: number): void {
-    this.#all.learn(bytes);
+  observe(bytes: number): void {
+    this.#all.observe(bytes);
   }
 
   enter(bytes: number): Promise<void> | undefined {
-    const turn = this.#all.enter(bytes);
+    const reserved = this.#all.enter(bytes);
     this.#expected += bytes;
-    return turn;
+    return reserved;
   }
 
   leave(bytes: number): void {
@@ -164,19 +165,19 @@ export class StreamRoom implements AnswerRoom {
   }
 
   hold(bytes: number): void {
-    this.#untaken += bytes;
+    this.#unread += bytes;
     this.#all.hold(bytes);
   }
 
   free(bytes: number): void {
-    const held = Math.min(bytes, this.#untaken); // the stream may have been closed meanwhile
-    this.#untaken -= held;
+    const held = Math.min(bytes, this.#unread); // the stream may have been closed meanwhile
+    this.#unread -= held;
     this.#all.free(held);
   }
 
   /** Releases the responses that the caller will never read. */
   close(): void {
-    this.free(this.#untaken);
+    this.free(this.#unread);
   }
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { toHttpResult } from "../../../src/proxy/guard/stored-answer.ts";
+import { toHttpResult } from "../../../src/proxy/guard/stored-response.ts";
 
 it("is stored with its headers in lower case, as clients/conformance/README.md has it for the middlewares", () => {
   const headers = ["Content-Type", "text/plain", "Link", "</a>", "link", "</b>", "X-Name", "\xff", "Set-Cookie", "a=1"];

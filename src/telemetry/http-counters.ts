@@ -15,21 +15,21 @@ export const HTTP_ANSWERS = {
   unavailable: "503: the store is unavailable, or there is no memory for the body",
 } as const;
 
-export type HttpAnswer = keyof typeof HTTP_ANSWERS;
+export type HttpOutcome = keyof typeof HTTP_ANSWERS;
 
 /** The proxy's counters, since the process started. */
-export class HttpAnswers {
+export class HttpCounters {
   /** Open connections of clients. */
   connections = 0;
   /** Connections, from clients or to the upstream, for which there was no room. */
   rejectedConnections = 0;
-  readonly #counts = new Map<HttpAnswer, number>();
+  readonly #counts = new Map<HttpOutcome, number>();
 
-  count(answer: HttpAnswer): void {
+  count(answer: HttpOutcome): void {
     this.#counts.set(answer, (this.#counts.get(answer) ?? 0) + 1);
   }
 
-  countOf(answer: HttpAnswer): number {
+  countOf(answer: HttpOutcome): number {
     return this.#counts.get(answer) ?? 0;
   }
 }
