@@ -3,7 +3,7 @@ import { OncewardError } from "../../base/errors.ts";
 import { runEvery } from "../../base/wait.ts";
 import { type DriverDeps, newDriver } from "./driver.ts";
 import { type Argument, EncodedCommand, encode, encodeScript } from "./encoded.ts";
-import { Refusal, refusalOf, type ServerRef, whyDown } from "./refusal.ts";
+import { LOGIN_CODES, Refusal, refusalOf, type ServerRef, whyDown } from "./refusal.ts";
 import { ReplyTimeout, ReplyTimer } from "./reply-timer.ts";
 import type { Script } from "./script.ts";
 
@@ -175,7 +175,8 @@ export class Connection {
    */
   refused(message: string, isFromScript = false): OncewardError {
     const cause = refusalOf(message, this.#server);
-    const neverFailOpen = cause.isUnsupported || (isFromScript && !cause.isTransient);
+    const neverFailOpen =
+      cause.isUnsupported || LOGIN_CODES.includes(cause.code) || (isFromScript && !cause.isTransient);
     const details = { cause, shard: this.#name, retryAfterMs: RETRY_AFTER_MS, refusal: cause.code, neverFailOpen };
     return new OncewardError("STORE_UNAVAILABLE", `shard ${this.#name} rejected the call: ${cause.message}`, details);
   }

@@ -19,6 +19,9 @@ const HUNG_UP: readonly string[] = ["ECONNRESET", "EPIPE"];
 
 const UNSUPPORTED: readonly string[] = ["NOPERM", "CROSSSLOT"];
 
+/** Codes with which a server rejects a connection's login, or its lack of one. */
+export const LOGIN_CODES: readonly string[] = ["WRONGPASS", "NOAUTH", "DENIED"];
+
 /** The message is the sentence. It never has a key, payload or password, whatever the server repeats of a command. */
 export class Refusal extends Error {
   /** Error code of the server, such as OOM, or of the system, such as ECONNREFUSED; empty = there is none. */
@@ -45,6 +48,12 @@ export class Refusal extends Error {
 
   get isUnreachable(): boolean {
     return this.saysNothing || UNREACHABLE.test(this.code);
+  }
+
+  /** True if a connection failed because the server is unavailable, and not because of its login or settings. */
+  get isOutage(): boolean {
+    const isBusy = this.isTransient ? !LOGIN_CODES.includes(this.code) : this.message.includes("max number of clients");
+    return isBusy || this.isUnreachable || this.code in constants.errno;
   }
 }
 

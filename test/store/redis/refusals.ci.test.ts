@@ -112,6 +112,28 @@ describe("a Redis that refuses the login", () => {
     await isNotServed(none, missing, "NOAUTH");
     expect(JSON.stringify([wrong.said, wrong.store.status()])).not.toContain("wr0ng");
   });
+
+  it("never fails open, unlike one that is down or has too many clients", async () => {
+    const server = await lab.server({ tcp: true, args: ["--requirepass", "right"] });
+    const address = `127.0.0.1:${server.port}`;
+    const urls = [":wrong@ADDRESS", "ADDRESS", "nobody:right@ADDRESS", ":right@ADDRESS/99"];
+    const stores = await Promise.all(
+      urls.map(async (url) => (await opened(`redis://${url.replace("ADDRESS", address)}`)).store),
+    );
+    const expectAll = async (some: readonly IdempotencyStore[], reason: RegExp, neverFailOpen: boolean) => {
+      for (const store of some) {
+        await expect.poll(() => store.status().reason, SOON).toMatch(reason);
+        expect(store.status().isUnsupported).toBe(neverFailOpen);
+        await expect(on(store).begin()).rejects.toMatchObject({ code: "STORE_UNAVAILABLE", neverFailOpen });
+      }
+    };
+    await expectAll(stores, /WRONGPASS|NOAUTH|rejected database/, true);
+    await server.stop();
+    await expectAll(stores, /ECONNREFUSED/, false);
+    const full = await lab.server();
+    await lab.client(full).config("SET", "maxclients", "1");
+    await expectAll([(await opened(full.url())).store], /max number of clients/, false);
+  });
 });
 
 describe("a Redis that wants no password", () => {

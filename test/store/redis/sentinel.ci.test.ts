@@ -153,10 +153,13 @@ describe("authentication with Sentinel", () => {
     const files = { ...NO_FILES, sentinelPassword: passwordFile(sentinel, "data") };
     const store = await open(sentinel.url(), { files });
     await reasonOf(store).toContain(`authentication failed (WRONGPASS): check ${setting}`);
+    expect(store.status().isUnsupported).toBe(true);
     passwordFile(sentinel, "sentinels");
     await serving(store);
+    expect(store.status().isUnsupported).toBe(false);
     const wrong = await open(sentinel.url().replace(":data@", ":sentinels@"), { files });
     await reasonOf(wrong).toContain("(WRONGPASS): check the user and password in ONCEWARD_STORE");
+    expect(wrong.status().isUnsupported).toBe(true);
   });
 });
 

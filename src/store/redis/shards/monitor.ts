@@ -99,9 +99,9 @@ export class ShardMonitor implements NodeListener {
     return this.#tracker.notServed();
   }
 
-  /** True if the server is up but cannot run the scripts. `fail_open` would then run every effect unguarded. */
+  /** True if the server rejects the login or the scripts. `fail_open` would then run every effect unguarded. */
   get isUnsupported(): boolean {
-    return this.#tracker.unsupported !== undefined;
+    return this.#tracker.isMisconfigured;
   }
 
   /** Replaces an error that does not name the rejected command by the probe's reason, which does. */

@@ -4,7 +4,7 @@ import type { EpochMs } from "../../../base/units.ts";
 import type { Logger } from "../../../telemetry/logger.ts";
 import type { Warning } from "../../port.ts";
 import { RETRY_AFTER_MS } from "../../redis-client/connection.ts";
-import type { Refusal } from "../../redis-client/refusal.ts";
+import { LOGIN_CODES, type Refusal } from "../../redis-client/refusal.ts";
 import type { ShardIdentity } from "./marker.ts";
 
 export interface ShardState {
@@ -57,6 +57,7 @@ export class StateTracker {
   /** The state that was logged last; undefined = none was. */
   #logged: { readonly state: ShardState; readonly since: EpochMs } | undefined;
   #unsupported: ShardState | undefined;
+  #isLoginRejected = false;
   #closed = false;
 
   constructor(deps: StateTrackerDeps) {
@@ -70,6 +71,11 @@ export class StateTracker {
   /** The state of the last probe, if the server could not run the scripts. A reconnection does not clear it. */
   get unsupported(): ShardState | undefined {
     return this.#unsupported;
+  }
+
+  /** True if the server is up, but rejects the login or cannot run the scripts. */
+  get isMisconfigured(): boolean {
+    return this.#isLoginRejected || this.#unsupported !== undefined;
   }
 
   /** The logged reason as a warning for operators; empty when nothing is wrong. */
@@ -93,7 +99,10 @@ export class StateTracker {
     if (this.#closed) return false;
     const before = this.#state;
     this.#state = state;
-    if (state.kind !== "down" && state.kind !== "probing") this.#unsupported = state.isUnsupported ? state : undefined;
+    if (state.kind !== "down" && state.kind !== "probing") {
+      this.#unsupported = state.isUnsupported ? state : undefined;
+      this.#isLoginRejected = LOGIN_CODES.includes(state.code ?? "");
+    }
     // A lost connection is mostly back at once, so only what comes of the next one is logged.
     const wasInUse = before.kind === "serving" && state.kind === "down";
     if (!wasInUse && state.kind !== "probing" && state.reason !== this.#logged?.state.reason) this.#log(state);
@@ -101,7 +110,8 @@ export class StateTracker {
   }
 
   /** Notes a lost connection. A known reason stays if the connection ended without one. Returns as {@link set} does. */
-  setDown({ message, code, saysNothing }: Refusal): boolean {
+  setDown({ message, code, saysNothing, isOutage }: Refusal): boolean {
+    if (!saysNothing) this.#isLoginRejected = !isOutage;
     const known = this.#logged?.state;
     const staysKnown = saysNothing && known !== undefined && known.kind !== "serving";
     return this.set({ ...(staysKnown ? known : { reason: message, code }), kind: "down" });
@@ -115,8 +125,7 @@ export class StateTracker {
 
   unavailable(what: string, refusal?: string): OncewardError {
     const { name } = this.#deps;
-    const neverFailOpen = this.#unsupported !== undefined;
-    const details = { shard: name, retryAfterMs: RETRY_AFTER_MS, refusal, neverFailOpen };
+    const details = { shard: name, retryAfterMs: RETRY_AFTER_MS, refusal, neverFailOpen: this.isMisconfigured };
     return new OncewardError("STORE_UNAVAILABLE", `shard ${name} ${what}`, details);
   }
 

@@ -41,7 +41,8 @@ describe("credentials", () => {
     expect([await queue.add("event"), await queue.claim()]).toEqual(["accepted", ["event"]]);
     expect(await store.census({ namespace: "default", limit: 10, cursor: "" })).toMatchObject({ next: "" });
     for (const node of cluster.nodes) expect(await cluster.client(node).acl("LOG")).toEqual([]);
-    await expectReason(cluster.url(), "set ONCEWARD_REDIS_CA");
+    const untrusting = await expectReason(cluster.url(), "set ONCEWARD_REDIS_CA");
+    expect(untrusting.status().isUnsupported).toBe(true);
     await expectReason(cluster.url().replace("rediss", "redis"), "rediss-cluster://");
   });
 
@@ -49,8 +50,9 @@ describe("credentials", () => {
     const cluster = await startCluster({ masters: 1, password: "p@ss/w,rd:%" });
     await expectWorking(cluster.url());
     const seed = `127.0.0.1:${firstNode(cluster).port}`;
-    await expectReason(`redis-cluster://:wrong@${seed}`, "check the user and password in ONCEWARD_STORE");
-    await expectReason(`redis-cluster://${seed}`, "requires a password");
+    const wrong = await expectReason(`redis-cluster://:wrong@${seed}`, "check the user and password in ONCEWARD_STORE");
+    const missing = await expectReason(`redis-cluster://${seed}`, "requires a password");
+    expect([wrong.status().isUnsupported, missing.status().isUnsupported]).toEqual([true, true]);
   });
 
   it("name each missing permission, and work once it is granted", async () => {
