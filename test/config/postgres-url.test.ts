@@ -39,6 +39,7 @@ describe("a PostgreSQL URL", () => {
     ["postgres://app@db/shop?keepalives_idle=30&gssencmode=disable&prepared_statements=false&TimeZone=UTC", at("db")],
     ["postgres://app:pw@/shop?host=/cloudsql/p:r:i", at("/cloudsql/p:r:i")],
     ["postgres://app@%2Frun%2Fpostgresql/shop", at("/run/postgresql")],
+    ["postgres://app@db/shop?sslrootcert=ca.pem", { sslmode: "require", sslrootcert: "ca.pem" }],
     ["postgres://app@db/shop?sslrootcert=system", { sslmode: "verify-full", sslrootcert: "" }],
     [
       "postgres://app@a:1,b/shop?target_session_attrs=read-write",

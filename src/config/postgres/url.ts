@@ -132,7 +132,8 @@ function parseHosts(list: string, given: ReadonlyMap<string, string>): PostgresH
 
 function parseTls(given: ReadonlyMap<string, string>, isJdbc: boolean) {
   const [root = "", sslcert = "", sslkey = ""] = ["sslrootcert", "sslcert", "sslkey"].map((name) => given.get(name));
-  const named = given.get("sslmode") ?? given.get("ssl") ?? (root === SYSTEM ? "verify-full" : "prefer");
+  const withRoot = root === SYSTEM ? "verify-full" : "require";
+  const named = given.get("sslmode") ?? given.get("ssl") ?? (root === "" ? "prefer" : withRoot);
   // For libpq, ssl=true only encrypts. For JDBC it also verifies the server.
   const on = isJdbc && given.get("verify") !== "false" ? "verify-full" : "require";
   const aliases: Record<string, string> = { true: on, 1: on, "no-verify": "require", false: "disable", 0: "disable" };
