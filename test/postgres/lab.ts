@@ -1,6 +1,7 @@
 /** Stores on the real clock, and effects on them. */
 import { expect, onTestFinished, vi } from "vitest";
 import type { IdempotencyStore } from "../../src/store/port.ts";
+import { treeOf } from "../contract/tree.ts";
 import { address, beginCommand, completeCommand, HOUR } from "../support/commands.ts";
 import { openPostgresAt, type PostgresParts } from "../support/postgres-harness.ts";
 import { PostgresServer, type PostgresServerParts } from "../support/postgres-server.ts";
@@ -50,4 +51,33 @@ export async function countKept(store: IdempotencyStore, prefix: string, count: 
 
 export function isInGap(store: IdempotencyStore, time: number): boolean {
   return store.status().gaps.some(({ from, to }) => from <= time && time <= to);
+}
+
+export async function replicaOf(primary: PostgresServer, isSynchronous = false): Promise<PostgresServer> {
+  const replica = owned(await primary.baseBackup({ asReplica: true }));
+  await replica.resume();
+  if (isSynchronous) primary.configure("synchronous_standby_names = standby");
+  await primary.reload();
+  const state = async () => (await primary.sql("SELECT sync_state FROM pg_stat_replication"))[0]?.sync_state;
+  await expect.poll(state, POLL).toBe(isSynchronous ? "sync" : "async");
+  return replica;
+}
+
+export const promote = (replica: PostgresServer) => replica.sql("SELECT pg_promote()");
+
+/** Like {@link storeAt}, with the code of 0.2.0. Undefined if the clone has no history. */
+export async function releasedStoreAt(url: string, parts?: PostgresParts): Promise<IdempotencyStore | undefined> {
+  const tree = treeOf({ commit: "cbf7019" });
+  if (tree === undefined) return undefined;
+  const released: { openPostgresAt: typeof openPostgresAt } = await import(
+    `${tree.path}/test/support/postgres-harness.ts`
+  );
+  const store = await released.openPostgresAt(url, parts);
+  onTestFinished(() => store.close());
+  return store;
+}
+
+/** The statements that a message tells an administrator to run. */
+export function statementsIn(message: string): string {
+  return /run ((?:GRANT|ALTER) .*)/.exec(message)?.[1] ?? `no statement in: ${message}`;
 }

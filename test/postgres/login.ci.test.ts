@@ -4,13 +4,15 @@ import { type AddressInfo, createServer } from "node:net";
 import { TLSSocket } from "node:tls";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { StoreOpenError } from "../../src/store/port.ts";
+import { grantsFor } from "../../src/store/postgres/grants.ts";
+import { schemaScript } from "../../src/store/postgres/schema.ts";
 import { onceward } from "../cli/process.ts";
 import { authority } from "../support/certificates.ts";
 import { reservePort } from "../support/ports.ts";
 import { openPostgresAt } from "../support/postgres-harness.ts";
 import { PASSWORD, PostgresServer, ROLE, startPooler } from "../support/postgres-server.ts";
 import { killAll, startProcess } from "../support/sidecar.ts";
-import { begin, effect, owned, POLL, server, serving, storeAt } from "./lab.ts";
+import { begin, effect, owned, POLL, server, serving, statementsIn, storeAt } from "./lab.ts";
 
 let db: PostgresServer;
 beforeAll(async () => {
@@ -52,9 +54,53 @@ describe("a first start", () => {
     await serving(store);
     await effect(store, "k");
     await db.sql(`REVOKE DELETE ON onceward.entries FROM ${ROLE}`, "shop");
-    expect(await reasonAt(db.url("shop"))).toMatch(/lacks DELETE on onceward.entries: run GRANT/);
+    expect(await reasonAt(db.url("shop"))).toMatch(/lacks DELETE on onceward.entries: .* run GRANT/);
     await db.sql(`GRANT DELETE ON onceward.entries TO ${ROLE}; DROP FUNCTION onceward.swap`, "shop");
     await expect.poll(() => store.status().reason, POLL).toMatch(/onceward.swap.*the schema onceward is incomplete/);
+  });
+
+  it.each([
+    ["no grant in the schema", ""],
+    ["no grant on the tables", `GRANT USAGE ON SCHEMA onceward TO ${ROLE}`],
+    ["no right to connect", `${grantsFor(ROLE).join(";")}; REVOKE CONNECT ON DATABASE :name FROM PUBLIC`],
+    [
+      "no right to call functions",
+      `${grantsFor(ROLE)[0]}; ${grantsFor(ROLE)[1]}; REVOKE ALL ON FUNCTION onceward.fence FROM PUBLIC`,
+    ],
+  ])("prints the statements that help a role with %s", async (what, sql) => {
+    const database = what.replaceAll(" ", "_");
+    await db.sql(`CREATE DATABASE ${database}`);
+    await db.sql(schemaScript(undefined) + sql.replace(":name", database), database);
+    const store = await storeAt(db.url(database));
+    expect(store.status()).toMatchObject({ serving: false, isUnsupported: true });
+    await db.sql(statementsIn(store.status().reason), database);
+    await serving(store);
+    await effect(store, "k");
+  });
+
+  it("ignores an administrator's own tables and functions in the schema", async () => {
+    const database = await db.newDatabase();
+    await db.sql(
+      `${schemaScript(ROLE)} CREATE TABLE onceward.records_copy AS TABLE onceward.records;
+      CREATE FUNCTION onceward.report() RETURNS int RETURN 1; REVOKE ALL ON FUNCTION onceward.report FROM PUBLIC`,
+      database,
+    );
+    expect(await reasonAt(db.url(database))).toBe("");
+  });
+
+  it("treats the empty tables of a schema dump as a new store, but not those of a running restore", async () => {
+    const [source, database] = [await db.newDatabase(), await db.newDatabase()];
+    await effect(await storeAt(db.url(source)), "k");
+    const load = async (section: string) =>
+      db.client("psql", "-f", db.file("dump", await db.client("pg_dump", `--section=${section}`, source)), database);
+    await load("pre-data");
+    expect(await reasonAt(db.url(database))).toMatch(/onceward.meta is empty/);
+    await load("post-data");
+    const store = await storeAt(db.url(database));
+    await effect(store, "k");
+    expect(store.status()).toMatchObject({ serving: true, gaps: [] });
+    await db.sql("DELETE FROM onceward.meta", database);
+    expect(await reasonAt(db.url(database))).toMatch(/onceward.meta is empty/);
   });
 
   it("rejects a newer schema, also while it runs", async () => {
@@ -102,6 +148,39 @@ describe("a login", () => {
     }
   });
 
+  it.each(["-c work_mem=much", "-c no_such_setting=1", "-c log_statement=all"])(
+    "never fails open with the options %s",
+    async (options) => {
+      const store = await storeAt(`${db.url(await db.newDatabase())}?options=${encodeURIComponent(options)}`);
+      await expect(begin(store, "k")).rejects.toMatchObject({
+        neverFailOpen: true,
+        message: expect.stringContaining("options in the URL"),
+      });
+      expect(store.status().isUnsupported).toBe(true);
+    },
+  );
+
+  it.each([
+    ["XX000", "Tenant or user not found", true],
+    ["08P01", "bouncer config error", true],
+    ["08004", "rejected", true],
+    ["ZZ999", "a code of the future", true],
+    ["57P03", "the database system is starting up", false],
+    ["53300", "sorry, too many clients already", false],
+    ["08006", "connection failure", false],
+    ["08P01", "no more connections allowed (max_client_conn)", false],
+    ["08P01", "pgbouncer cannot connect to server", false],
+  ])("that a pooler rejects with %s, %s, has neverFailOpen = %s", async (code, message, neverFailOpen) => {
+    const fields = Buffer.from(`SFATAL\0C${code}\0M${message}\0\0`);
+    const reply = Buffer.concat([Buffer.from([0x45, 0, 0, 0, 4 + fields.length]), fields]);
+    const mock = createServer((socket) => socket.on("error", () => {}).once("data", () => socket.end(reply)));
+    onTestFinished(() => void mock.close());
+    await once(mock.listen(0, "127.0.0.1"), "listening");
+    const store = await storeAt(`postgres://app@127.0.0.1:${(mock.address() as AddressInfo).port}/db?sslmode=disable`);
+    await expect(begin(store, "k")).rejects.toMatchObject({ refusal: code, neverFailOpen });
+    expect(store.status().isUnsupported).toBe(neverFailOpen);
+  });
+
   it("reads its password file again for each connection", async () => {
     await db.sql("CREATE ROLE rotating LOGIN PASSWORD 'first'");
     await db.sql("CREATE DATABASE rotating OWNER rotating");
@@ -126,6 +205,25 @@ describe("a login", () => {
     expect(await reasonAt(replica.url(database))).toMatch(/use the primary's address/);
     const both = db.url(database).replace("@", `@${encodeURIComponent(replica.folder)}:5432,`);
     expect((await begin(await storeAt(both), "k")).kind).toBe("replay");
+
+    await replica.sql("SELECT pg_promote()");
+    await replica.sql(`ALTER DATABASE ${database} SET default_transaction_read_only = on`);
+    await effect(await storeAt(`${both}?target_session_attrs=read-write`), "written");
+    expect((await begin(await storeAt(db.url(database)), "written")).kind).toBe("replay");
+    const readOnly = both.replace(encodeURIComponent(db.folder), encodeURIComponent(`${db.folder}/down`));
+    expect(await reasonAt(readOnly)).toMatch(/check that default_transaction_read_only is off/);
+    await replica.sql(`ALTER DATABASE ${database} RESET default_transaction_read_only`);
+    expect(await reasonAt(readOnly)).toBe("");
+  });
+
+  it("does not fail open if one host is a replica and the other rejects the password", async () => {
+    const own = await server({ settings: ["fsync = off"] });
+    const replica = owned(await own.baseBackup({ asReplica: true }));
+    replica.allow("local all all trust");
+    await replica.resume();
+    const both = own.url().replace("@", `@${encodeURIComponent(replica.folder)}:5432,`);
+    const store = await storeAt(both.replace(PASSWORD, "wrong-pw"));
+    await expect(begin(store, "k")).rejects.toMatchObject({ refusal: "28P01", neverFailOpen: true });
   });
 
   it("uses TLS as libpq does", async () => {
@@ -136,6 +234,9 @@ describe("a login", () => {
       `postgres://${ROLE}:${PASSWORD}@${host}:${port}/${database}?${options}`;
     expect(await reasonAt(tcp(""))).toBe("");
     expect(await reasonAt(tcp("sslmode=require"))).toMatch(/enable TLS on the server/);
+    const anyRoot = `sslrootcert=${own.file("any.pem", ca.certificate)}`;
+    expect(await reasonAt(tcp(anyRoot))).toMatch(/enable TLS on the server, or set sslmode=prefer/);
+    expect(await reasonAt(tcp(`${anyRoot}&sslmode=prefer`))).toBe("");
     expect(await reasonAt(tcp("channel_binding=require"))).toMatch(/no SCRAM login with channel binding/);
 
     const [identity, client] = [ca.issue("localhost"), ca.issue(ROLE)];
@@ -177,6 +278,19 @@ describe("a login", () => {
     const [cert, key] = [own.file("client.pem", client.certificate), own.file("client.key", client.privateKey)];
     expect(await reasonAt(tcp("sslmode=require"))).toMatch(/requires a valid client certificate/);
     expect(await reasonAt(tcp(`sslmode=require&sslcert=${cert}&sslkey=${key}`))).toBe("");
+
+    // The server would now also accept a login without TLS.
+    own.allow("local all admin trust", "hostssl all all 127.0.0.1/32 cert", "host all all 127.0.0.1/32 scram-sha-256");
+    await own.reload();
+    const clientOf = ({ certificate, privateKey }: typeof client, name: string) =>
+      `sslcert=${own.file(`${name}.pem`, certificate)}&sslkey=${own.file(`${name}.key`, privateKey)}`;
+    for (const options of [`sslrootcert=${wrongRoot}`, `sslmode=prefer&sslrootcert=${wrongRoot}`]) {
+      expect(await reasonAt(tcp(options)), options).toMatch(/set sslrootcert/);
+    }
+    for (const options of [clientOf(stranger.issue(ROLE), "unknown"), clientOf(ca.issue("other"), "misnamed")]) {
+      expect((await storeAt(tcp(options))).status(), options).toMatchObject({ serving: false });
+    }
+    expect(await reasonAt(tcp(`sslrootcert=${root}&sslcert=${cert}&sslkey=${key}`))).toBe("");
   });
 
   it("sends no password to a server that offers channel binding and then asks for clear text", async () => {

@@ -1,17 +1,23 @@
 /** Locked tables, bursts of calls and a lack of connections. */
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { randomBytes } from "node:crypto";
+import { renameSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { systemClock } from "../../src/base/clock.ts";
 import { durationMs } from "../../src/base/units.ts";
 import { parsePostgresUrl } from "../../src/config/postgres/url.ts";
+import { CHUNK_BYTES } from "../../src/domain/inbox/event.ts";
 import type { IdempotencyStore } from "../../src/store/port.ts";
 import { DatabaseClock } from "../../src/store/postgres/clock.ts";
 import { Session } from "../../src/store/postgres/session.ts";
 import { Sweep } from "../../src/store/postgres/sweep.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
+import { page } from "../docs/followed.ts";
 import { completeCommand, resultOf } from "../support/commands.ts";
+import { TestQueue } from "../support/inbox-queue.ts";
 import { PostgresServer, ROLE } from "../support/postgres-server.ts";
 import { narrow } from "../support/subject.ts";
-import { at, begin, effect, POLL, serving, storeAt } from "./lab.ts";
+import { at, begin, effect, POLL, server, serving, storeAt } from "./lab.ts";
 
 const NEVER = 2 ** 30;
 
@@ -74,6 +80,9 @@ describe("a Begin that fails", () => {
     await expect(begin(store, "k")).rejects.toMatchObject({ refusal, isNotStored: true });
     expect(store.status().warnings.find(({ code }) => code === "CALLS_REJECTED")?.message).toContain("bad disk");
     expect(await store.get(at("k"))).toMatchObject({ kind: "not_found" });
+    await expect
+      .poll(() => store.status(), POLL)
+      .toMatchObject({ serving: false, reason: expect.stringContaining("bad disk") });
   });
 
   it.each([
@@ -92,6 +101,62 @@ describe("a Begin that fails", () => {
     await db.sql(`SELECT pg_terminate_backend(pid, 60000) ${backends(database)}`);
     await expect.poll(() => begin(store, "k").catch((error) => error.isNotStored), POLL).toBe(true);
   });
+});
+
+describe("at a connection limit", () => {
+  it("a sidecar with one connection is not ready, logs why, and serves once the limit is raised", async () => {
+    const database = await db.newDatabase();
+    await db.sql(`ALTER DATABASE ${database} CONNECTION LIMIT 3`);
+    const first = await storeAt(db.url(database));
+    await effect(first, "done");
+    const warn = vi.fn();
+    const second = await storeAt(db.url(database), { logger: { ...silentLogger, warn } });
+    const need = "two connections, and uses up to five more for the inbox";
+    const reason = expect.stringContaining(need);
+    expect([first.status().serving, second.status()]).toMatchObject([true, { serving: false, reason }]);
+    expect(warn).toHaveBeenCalledWith(expect.objectContaining({ reason }), "PostgreSQL cannot be used");
+    expect(page("docs/postgres.md")).toContain(need);
+    await db.sql(`ALTER DATABASE ${database} CONNECTION LIMIT 4`);
+    await serving(second);
+    expect((await begin(second, "done")).kind).toBe("replay");
+  });
+
+  it.each([2, 4, 100])("the inbox accepts every event with a limit of %i", async (limit) => {
+    const database = await db.newDatabase();
+    await db.sql(`ALTER DATABASE ${database} CONNECTION LIMIT ${limit}`);
+    const store = await storeAt(db.url(database));
+    const inbox = await store.inbox.open();
+    const queues = Array.from({ length: 6 }, () => new TestQueue(inbox));
+    const connections = async () => (await db.sql(`SELECT ${backends(database)}`)).length;
+    await Promise.all(queues.map((queue) => queue.claim()));
+    await expect.poll(connections, POLL).toBe(Math.min(limit, 3));
+    const add = (queue: TestQueue, n: number) =>
+      queue.add(`e${n}`, n === 0 ? { body: randomBytes(CHUNK_BYTES + 1) } : {});
+    for (let n = 0; n < 10; n++) {
+      expect(await Promise.all(queues.map((queue) => add(queue, n)))).toEqual(queues.map(() => "accepted"));
+    }
+    expect(await connections()).toBeLessThanOrEqual(limit);
+    if (limit > 7) expect(await connections()).toBe(7);
+    expect(store.status().serving).toBe(true);
+  });
+});
+
+it("a sidecar is not ready while the server cannot read the file of the records", async () => {
+  const own = await server({ settings: ["fsync = off"] });
+  const database = await own.newDatabase();
+  const store = await storeAt(own.url(database));
+  await effect(store, "done");
+  const [{ path } = {}] = await own.sql("SELECT pg_relation_filepath('onceward.records') AS path", database);
+  const file = join(own.data, String(path));
+  await own.stop("SIGINT");
+  renameSync(file, `${file}.away`);
+  await own.resume();
+  await expect.poll(() => store.status().reason, POLL).toMatch(/could not open file.*check the server's disk/);
+  await expect(begin(store, "new")).rejects.toThrow(/could not open file/);
+  expect(store.status().serving).toBe(false);
+  renameSync(`${file}.away`, file);
+  await serving(store);
+  expect([(await begin(store, "done")).kind, (await begin(store, "new")).kind]).toEqual(["replay", "started"]);
 });
 
 describe("replays of large results", () => {

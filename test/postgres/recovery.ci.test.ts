@@ -7,19 +7,21 @@ import { eventually } from "../support/eventually.ts";
 import { TestQueue } from "../support/inbox-queue.ts";
 import { type PostgresServer, startPooler } from "../support/postgres-server.ts";
 import { narrow } from "../support/subject.ts";
-import { at, begin, countKept, effect, effects, isInGap, owned, POLL, server, serving, storeAt } from "./lab.ts";
-
-async function replicaOf(primary: PostgresServer, isSynchronous = false): Promise<PostgresServer> {
-  const replica = owned(await primary.baseBackup({ asReplica: true }));
-  await replica.resume();
-  if (isSynchronous) primary.configure("synchronous_standby_names = standby");
-  await primary.reload();
-  const state = async () => (await primary.sql("SELECT sync_state FROM pg_stat_replication"))[0]?.sync_state;
-  await expect.poll(state, POLL).toBe(isSynchronous ? "sync" : "async");
-  return replica;
-}
-
-const promote = (replica: PostgresServer) => replica.sql("SELECT pg_promote()");
+import {
+  at,
+  begin,
+  countKept,
+  effect,
+  effects,
+  isInGap,
+  owned,
+  POLL,
+  promote,
+  replicaOf,
+  server,
+  serving,
+  storeAt,
+} from "./lab.ts";
 
 /** Waits until every sidecar has checked its commits after a recovery. */
 async function settled(db: PostgresServer, database: string, ...stores: IdempotencyStore[]): Promise<void> {
@@ -249,6 +251,22 @@ describe("strict mode", () => {
     expect((await storeAt(url)).status()).toMatchObject({ serving: true, warnings: [{ code: "NO_PERSISTENCE" }] });
     expect((await storeAt(url, { strict: true })).status().reason).toMatch(/set fsync = on/);
   });
+
+  it("serves without fsync if Neon's storage layer confirms each commit", async () => {
+    const db = await server({ settings: ["fsync = off"] });
+    const url = db.url(await db.newDatabase());
+    await effect(await storeAt(url), "k0");
+    const storage = await replicaOf(db, true);
+    expect((await storeAt(url, { strict: true })).status().reason).toMatch(/set fsync = on/);
+    await storage.sql(
+      `ALTER SYSTEM SET primary_conninfo = 'host=${db.folder} user=admin application_name=walproposer'`,
+    );
+    db.configure("synchronous_standby_names = walproposer");
+    await Promise.all([storage.reload(), db.reload()]);
+    const store = await storeAt(url, { strict: true });
+    await effect(store, "k1");
+    expect(store.status()).toMatchObject({ serving: true, warnings: [] });
+  });
 });
 
 describe("a database that rejects writes", () => {
@@ -267,12 +285,20 @@ describe("a database that rejects writes", () => {
     const database = await db.newDatabase();
     const store = await storeAt(db.url(database), { timeoutMs: 6000, periods: { sweepMs: 2 ** 30 } });
     await effect(store, "done");
-    await (await db.connect(database)).query(sql);
+    const admin = await db.connect(database);
+    await admin.query(sql);
     const [replay, fresh] = await Promise.allSettled([begin(store, "done"), begin(store, "new")]);
     expect([replay, fresh]).toMatchObject([
       { value: { kind: "replay" } },
       { reason: { message: expect.stringMatching(fix) } },
     ]);
     expect(store.status().warnings).toMatchObject([{ code: "CALLS_REJECTED", message: expect.stringMatching(fix) }]);
+    await expect
+      .poll(() => store.status(), POLL)
+      .toMatchObject({ serving: false, reason: expect.stringMatching(/rejects writes/) });
+    expect((await begin(store, "done")).kind).toBe("replay");
+    await admin.query("DROP FUNCTION IF EXISTS full_disk CASCADE; COMMIT");
+    await serving(store);
+    await effect(store, "new");
   });
 });

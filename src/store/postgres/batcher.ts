@@ -9,7 +9,7 @@ import type { OncewardError } from "../../base/errors.ts";
 import { type EpochUs, type FencingToken, fencingToken } from "../../base/units.ts";
 import type { Connection, Query } from "./connection.ts";
 import { Draft } from "./draft.ts";
-import { isAborted, isRolledBack, storeClosed, timedOut, unavailable } from "./errors.ts";
+import { isAborted, storeClosed, timedOut, unavailable } from "./errors.ts";
 import type { IndexRow } from "./index-rows.ts";
 import { readWriters } from "./meta.ts";
 import { RowCache } from "./row-cache.ts";
@@ -79,7 +79,7 @@ export class Batcher {
   /** @param onRow gets every row that the database has returned or stored */
   constructor(session: Session, onRow: (id: string, row: Row | undefined) => void) {
     this.#session = session;
-    this.#connection = session.newConnection();
+    this.#connection = session.calls;
     this.#onRow = onRow;
   }
 
@@ -244,8 +244,8 @@ export class Batcher {
       for (const group of this.#groups.values()) this.#reject(group, group.calls.length, error);
       return;
     }
-    // A full disk or a locked row must not stop replays: with `fail_open`, their effects would run again.
-    const response = isRolledBack(error.cause) ? await this.#readOnly(plans).catch(() => undefined) : undefined;
+    // A full or failing disk, or a locked row, must not stop replays: with `fail_open`, their effects would run again.
+    const response = isAborted(error.cause) ? await this.#readOnly(plans).catch(() => undefined) : undefined;
     for (const plan of plans) {
       this.#raiseToken(plan.steps); // they may be stored
       this.#reject(plan.group, response ? this.#respondToReads(plan, response) : plan.steps.length, error);

@@ -4,8 +4,8 @@
  */
 import type { Client, QueryResult } from "pg";
 import { monotonicMs } from "../../base/clock.ts";
-import { afterRunning } from "../../base/wait.ts";
-import { Busy, isContention, isRolledBack, timedOut, UnconfirmedCommit } from "./errors.ts";
+import { afterRunning, within } from "../../base/wait.ts";
+import { Busy, isAborted, isContention, timedOut, UnconfirmedCommit } from "./errors.ts";
 import { connect, type Login } from "./login.ts";
 
 /** Returns the rows of the last statement before any COMMIT. A `bigint` is read as a string. */
@@ -14,10 +14,23 @@ export type Query = <Row = unknown>(text: string, values?: readonly unknown[]) =
 /** It may end with `commit`, which sends one statement without parameters along with COMMIT, and returns its rows. */
 type Work<Result, Row> = (query: Query, rows: Row[], commit: <Last>(sql: string) => Promise<Last[]>) => Promise<Result>;
 
+/**
+ * Goes before a background write, and fails if that would wait for a table. It has no lock timeout, so it would keep
+ * its connection on the server long after the sidecar has opened a new one.
+ */
+export const UNLESS_LOCKED = "LOCK onceward.records, onceward.writers IN ROW EXCLUSIVE MODE NOWAIT;";
+
+/** A connection, or a pool of them. */
+export type Channel = Pick<Connection, "query" | "transaction">;
+
+/** How long a new connection waits for the old one to end, so that both do not count against a limit, ms. */
+const END_MS = 100;
+
 export class Connection {
   readonly #login: Login;
   #client: Client | undefined;
   #last: Promise<unknown> = Promise.resolve();
+  #ended: Promise<unknown> | undefined;
   #callers = 0;
   #isOutdated = false;
   #mayConnect = true;
@@ -26,9 +39,12 @@ export class Connection {
     this.#login = login;
   }
 
-  /** How many callers use it or wait for it. */
-  get callers(): number {
-    return this.#callers;
+  get isOpen(): boolean {
+    return this.#client !== undefined;
+  }
+
+  open(): Promise<void> {
+    return this.#inTurn(async () => {});
   }
 
   /** Runs one statement in a transaction of its own. It is sent again only if the server says that it wrote nothing. */
@@ -38,7 +54,7 @@ export class Connection {
         try {
           return await this.#send<Row>(client, text, values);
         } catch (error) {
-          if (!isRolledBack(error)) this.#drop(client);
+          if (!isAborted(error)) this.#drop(client);
           if (!isContention(error) || monotonicMs() > deadline) throw error;
         }
       }
@@ -82,9 +98,10 @@ export class Connection {
     this.#mayConnect = false;
   }
 
-  /** Makes the next caller connect again, because the address may lead to another server by now. */
+  /** Disconnects without failing a statement. The next caller connects again. */
   renew(): void {
     this.#isOutdated = true;
+    if (this.#callers === 0 && this.#client !== undefined) this.#drop(this.#client);
   }
 
   /** Fails the running statement, if any. */
@@ -113,6 +130,8 @@ export class Connection {
     if (this.#isOutdated && this.#client !== undefined) this.#drop(this.#client);
     this.#isOutdated = false;
     if (this.#client === undefined && this.#mayConnect) {
+      if (this.#ended !== undefined) await within(this.#ended, END_MS);
+      this.#ended = undefined;
       const client = await connect(this.#login);
       this.#client = client.on("error", () => this.#drop(client));
       if (!this.#mayConnect) this.#drop(client);
@@ -146,6 +165,6 @@ export class Connection {
 
   #drop(client: Client): void {
     if (this.#client === client) this.#client = undefined;
-    void client.end();
+    this.#ended = client.end();
   }
 }

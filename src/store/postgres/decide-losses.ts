@@ -1,10 +1,11 @@
 /**
  * Decides whether the database has lost commits. A running sidecar knows that from its own `seq`. After a recovery,
  * nothing was lost if every sidecar that wrote shortly before the last surviving commit finds its `seq`.
+ * If one of them is late, a gap window is reported, and withdrawn when the last one has found its `seq`.
  */
 import { utcText } from "../../base/clock.ts";
 import { type DurationMs, epochUs, toEpochMs } from "../../base/units.ts";
-import { withLoss } from "../../domain/loss.ts";
+import { type Loss, withLoss } from "../../domain/loss.ts";
 import { relevantLosses } from "../losses.ts";
 import type { Found, Meta, Writer } from "./meta.ts";
 
@@ -12,6 +13,11 @@ import type { Found, Meta, Writer } from "./meta.ts";
 export const CHECK_IN_US = 5_000_000;
 /** A sidecar whose last surviving commit is this close to the last one of all may have committed later too, µs. */
 const ACTIVE_US = 60_000_000;
+/**
+ * An empty period that is appended to a window that may be withdrawn. `withLoss` never leaves it last, so every later
+ * loss changes the list, even one that lies within the window and is found by a sidecar of 0.2.0.
+ */
+const SEAL: Loss = { from: epochUs(0), to: epochUs(0), what: "" };
 
 export interface Evidence extends Found {
   readonly writers: readonly Writer[];
@@ -33,19 +39,53 @@ export function decideLosses(evidence: Evidence): Meta {
     const from = row?.at ?? latest(writers.filter(({ at }) => at < own.at));
     return lose(evidence, meta, { from, what: `it has lost the commits since ${timeText(from)}` });
   }
-  const { recovery } = meta;
+  meta = withLateConfirmations(evidence, meta);
+  let { recovery } = meta;
   if (recovery === undefined) return meta;
   if (recovery.waitingFor.includes(own.writer)) {
     const waitingFor = recovery.waitingFor.filter((writer) => writer !== own.writer);
-    meta = { ...meta, recovery: waitingFor.length === 0 ? undefined : { ...recovery, waitingFor } };
-    if (meta.recovery === undefined) return meta;
+    if (waitingFor.length === 0) return { ...meta, recovery: undefined };
+    recovery = { ...recovery, waitingFor, hasConfirmation: true };
+    meta = { ...meta, recovery };
   }
   const isWaiting = recovery.waitingFor.length > 0 && Math.abs(nowUs - recovery.noticedAt) < CHECK_IN_US;
   if (isWaiting) return meta;
+  const late = writers.filter(({ writer }) => recovery.waitingFor.includes(writer));
+  // If no sidecar was in time, all may have been cut off while others, which the database has forgotten, were writing.
+  const mayWithdraw = recovery.hasConfirmation === true && late.length === recovery.waitingFor.length;
   const what =
-    "it was restored, failed over or restarted after a crash, and not every sidecar that used it is still running: " +
-    `commits since ${timeText(recovery.from)} may be lost`;
-  return lose(evidence, meta, { from: recovery.from, what });
+    "it was restored, failed over or restarted after a crash, and not every sidecar that used it " +
+    `${mayWithdraw ? "has reconnected" : "is still running"}: commits since ${timeText(recovery.from)} may be lost` +
+    (mayWithdraw ? ". This is withdrawn if all reconnect and find their commits, so do not restart them" : "");
+  const lost = lose(evidence, meta, { from: recovery.from, what });
+  return mayWithdraw ? withUnconfirmed(meta, lost, late) : lost;
+}
+
+/** Makes the window that `lost` adds to `meta` one that can be withdrawn, together with an earlier one of that kind. */
+function withUnconfirmed(meta: Meta, lost: Meta, late: readonly Writer[]): Meta {
+  const { waitingFor = [], before = meta } = meta.unconfirmed ?? {};
+  const losses = [...(lost.losses ?? []), SEAL];
+  const unconfirmed = {
+    waitingFor: [...waitingFor, ...late.map(({ writer, seq }) => ({ writer, seq }))],
+    reported: JSON.stringify(losses),
+    before: { losses: before.losses, unaccepted: meta.unaccepted && before.unaccepted },
+  };
+  return { ...lost, losses, unconfirmed };
+}
+
+/**
+ * Withdraws a window once all its writers have checked their commits. A writer of any version raises its `seq` only
+ * after that check, and changes `losses` in the same transaction if a commit is missing.
+ * This sidecar must have found its own commits.
+ */
+function withLateConfirmations({ writers, own }: Evidence, meta: Meta): Meta {
+  const { unconfirmed, ...rest } = meta;
+  if (unconfirmed === undefined) return meta;
+  const { waitingFor, reported, before } = unconfirmed;
+  const seqs = new Map(writers.map(({ writer, seq }) => [writer, seq]));
+  if (JSON.stringify(meta.losses) !== reported || waitingFor.some(({ writer }) => !seqs.has(writer))) return rest;
+  if (waitingFor.some(({ writer, seq }) => writer !== own.writer && (seqs.get(writer) ?? 0) <= seq)) return meta;
+  return { ...rest, losses: before.losses, unaccepted: meta.unaccepted && before.unaccepted };
 }
 
 /** The losses that a reader of the data must assume, who cannot wait for the sidecars. */
@@ -71,7 +111,7 @@ function lose(evidence: Evidence, meta: Meta, { from, what }: { readonly from: n
   const start = Math.max(0, Math.min(from, meta.recovery?.from ?? from) - timeoutMs * 1000);
   const loss = { from: epochUs(start), to: epochUs(Math.max(nowUs, lastToken)), what };
   const losses = withLoss(relevantLosses(meta.losses ?? [], toEpochMs(epochUs(nowUs)), retentionMax), loss);
-  return { ...meta, losses, recovery: undefined, unaccepted: strict ? what : meta.unaccepted };
+  return { ...meta, losses, recovery: undefined, unconfirmed: undefined, unaccepted: strict ? what : meta.unaccepted };
 }
 
 function latest(writers: readonly Writer[]): number {

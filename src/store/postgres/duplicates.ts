@@ -1,9 +1,9 @@
 import type { StoredRecord } from "../../domain/record.ts";
 import { CREATED_OFFSET, DUPLICATES_OFFSET } from "../format/record.ts";
 import { bytesArray, longArray } from "./arrays.ts";
-import type { Query } from "./connection.ts";
+import { type Query, UNLESS_LOCKED } from "./connection.ts";
 import { idBytes, newRevision } from "./rows.ts";
-import { IN_BACKGROUND, UNLESS_LOCKED } from "./sweep.ts";
+import { IN_BACKGROUND } from "./sweep.ts";
 
 /** Most records with unwritten counts. Duplicates of further records are not counted. */
 const PENDING_RECORDS_MAX = 1000;

@@ -1,7 +1,9 @@
 /** Explains a failure of PostgreSQL to an operator. No explanation contains a password. */
-import { DatabaseError } from "pg";
+import { constants } from "node:os";
+import { DatabaseError, escapeIdentifier } from "pg";
 import { OncewardError } from "../../base/errors.ts";
 import type { PostgresUrl } from "../../config/postgres/url.ts";
+import { grantAdvice } from "./grants.ts";
 
 /** The name of the only shard, in statuses and errors. */
 export const SHARD = "main";
@@ -13,6 +15,7 @@ export const CODE = {
   checkAgain: "OW001",
   notAuthorized: "28000",
   readOnly: "25006",
+  tooManyConnections: "53300",
   lockTimeout: "55P03",
   noPrivilege: "42501",
   noTable: "42P01",
@@ -22,6 +25,16 @@ export const CODE = {
 /** A failure that the sidecar itself found. Its message names the fix. */
 export class Rejection extends Error {}
 
+/** The server was reached, and the login failed for a reason that is not a known outage. */
+export class LoginRejected extends Rejection {
+  readonly code: string;
+
+  constructor(cause: unknown) {
+    super(cause instanceof Error ? cause.message : String(cause), { cause });
+    this.code = codeOf(cause);
+  }
+}
+
 /** Like PostgreSQL's own error for a write on a replica. A failover may end it. */
 export class OnReplica extends Error {
   readonly code = CODE.readOnly;
@@ -30,6 +43,9 @@ export class OnReplica extends Error {
     super("the server is a replica");
   }
 }
+
+/** The server did not respond in time, or closed the connection without a reason. */
+export class NoResponse extends Error {}
 
 /** The commit is on the primary, but no synchronous replica has confirmed it. */
 export class UnconfirmedCommit extends Error {}
@@ -61,7 +77,25 @@ export function isAborted(error: unknown): boolean {
 
 /** True if the server is up, but will reject every call until the login, the privileges or the schema are fixed. */
 export function isMisconfigured(error: unknown): boolean {
-  return error instanceof Rejection || /^(28|3D|42)|CERT|SIGNATURE/.test(codeOf(error)) || isPoolerMismatch(error);
+  return error instanceof Rejection || /^(28|3D|42)/.test(codeOf(error)) || isPoolerMismatch(error);
+}
+
+/** A lost connection, a lack of resources, a server that starts or stops, and a failure of its storage. */
+const OUTAGE_CODES = /^(0800[0136]|25006|53|55|57|58|XX00[12])/;
+/** PgBouncer's messages for a server that it cannot reach, and for its own limits. */
+const POOLER_OUTAGES =
+  /cannot connect|connect failed|been failing|conn crashed|no more connections|time ?out|shutting down|disabled/i;
+/** The errors of `pg` for a connection that ends or stalls. They have no code. */
+const DRIVER_OUTAGES = /^(Connection terminated|timeout expired)/;
+
+/** True if a login failed because the server is unavailable. Only then may `fail_open` apply. */
+export function isOutage(error: unknown): boolean {
+  if (!(error instanceof Error) || isMisconfigured(error)) return false;
+  const code = codeOf(error);
+  if (error instanceof DatabaseError)
+    return code === "08P01" ? POOLER_OUTAGES.test(error.message) : OUTAGE_CODES.test(code);
+  const isNetworkError = "syscall" in error || Object.hasOwn(constants.errno, code);
+  return isNetworkError || error instanceof NoResponse || DRIVER_OUTAGES.test(error.message);
 }
 
 /** A pooler does not know the login or the database, or rejects the URL's `options`. */
@@ -90,21 +124,32 @@ const PASSWORD = "correct the password in the URL or in ONCEWARD_POSTGRES_PASSWO
 const INCOMPLETE = 'the schema onceward is incomplete: create what is missing, as "onceward schema" prints it';
 const TIMEOUT = "ONCEWARD_POSTGRES_TIMEOUT";
 
+/** Failures of a login whose fix is not that of a statement with the same code. */
+function fixForLogin({ code }: LoginRejected, { user, database }: PostgresUrl): string {
+  if (code === CODE.noPrivilege) {
+    const grant = `GRANT CONNECT ON DATABASE ${escapeIdentifier(database)} TO ${escapeIdentifier(user)}`;
+    return `check the options in the URL, or as an administrator run ${grant}`;
+  }
+  if (code.startsWith("ERR_SSL")) return "check sslcert and sslkey in the URL, and the server's TLS settings";
+  return "check the user, password, database and options in the URL";
+}
+
 function fixFor(error: Error, { user, database }: PostgresUrl): string | undefined {
   const code = codeOf(error);
-  const fixes: Readonly<Record<string, string>> = {
+  const fixes: Readonly<Record<string, string | undefined>> = {
     "28P01": PASSWORD,
     [CODE.notAuthorized]: `create the role ${user}, and allow its host, sslmode and certificate in pg_hba.conf`,
     "3D000": `create the database ${database}, or correct its name in the URL`,
-    [CODE.noPrivilege]:
-      `grant ${user} CONNECT and CREATE on the database ${database}, ` +
-      `or let an administrator run the output of "onceward schema --role ${user}"`,
+    [CODE.noPrivilege]: error instanceof LoginRejected ? undefined : grantAdvice(user, database),
     [CODE.noTable]: INCOMPLETE,
     [CODE.noFunction]: INCOMPLETE,
-    [CODE.readOnly]: "use the primary's address, and check that the database is not read-only because its disk is full",
+    [CODE.readOnly]:
+      "use the primary's address, and check that default_transaction_read_only is off. " +
+      "A provider may turn it on when the disk is full",
     "53100": "the disk is full: add disk space, or shorten the retention",
-    "58030": "check the server's disk and log",
-    "53300": "raise max_connections or use PgBouncer; a sidecar needs up to four connections",
+    [CODE.tooManyConnections]:
+      "raise max_connections or the CONNECTION LIMIT of the role or database, or use PgBouncer. " +
+      "A sidecar needs two connections, and uses up to five more for the inbox",
     [CODE.lockTimeout]:
       "look in pg_stat_activity for a commit that waits for a replica, a VACUUM FULL or REINDEX, " +
       "or a transaction that locks our rows",
@@ -112,6 +157,7 @@ function fixFor(error: Error, { user, database }: PostgresUrl): string | undefin
     ERR_TLS_CERT_ALTNAME_INVALID: "use a host name that is in the server's certificate, or sslmode=verify-ca",
   };
   if (Object.hasOwn(fixes, code)) return fixes[code];
+  if (/^(58|XX)(?!000)/.test(code)) return "check the server's disk and log";
   if (isPoolerLogin(error)) return PASSWORD;
   if (code === "08P01") return "check that the pooler reaches the server, and its databases and users";
   const isUntrusted = /CERT|SIGNATURE/.test(code);
@@ -120,13 +166,15 @@ function fixFor(error: Error, { user, database }: PostgresUrl): string | undefin
 
 export function explain(error: unknown, url: PostgresUrl): string {
   if (!(error instanceof Error)) return String(error);
-  const fix = fixFor(error, url);
+  const fix = fixFor(error, url) ?? (error instanceof LoginRejected ? fixForLogin(error, url) : undefined);
   const message = error.message || codeOf(error);
   return fix === undefined ? message : `${message}: ${fix}`;
 }
 
 export function timedOut(ms: number): Error {
-  return new Error(`no response within ${ms} ms (${TIMEOUT}): check the server's load and its synchronous replicas`);
+  return new NoResponse(
+    `no response within ${ms} ms (${TIMEOUT}): check the server's load and its synchronous replicas`,
+  );
 }
 
 export function storeClosed(): OncewardError {
@@ -136,11 +184,12 @@ export function storeClosed(): OncewardError {
 /** The error for a caller. */
 export function unavailable(cause: unknown, url: PostgresUrl): OncewardError {
   if (cause instanceof OncewardError) return cause;
+  const reply = cause instanceof LoginRejected ? cause.cause : cause;
   return new OncewardError("STORE_UNAVAILABLE", `PostgreSQL: ${explain(cause, url)}`, {
     cause,
     shard: SHARD,
     retryAfterMs: RETRY_AFTER_MS,
-    refusal: cause instanceof DatabaseError ? cause.code : undefined,
+    refusal: reply instanceof DatabaseError ? reply.code : undefined,
     neverFailOpen: cause instanceof UnconfirmedCommit || isMisconfigured(cause),
   });
 }

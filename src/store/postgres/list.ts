@@ -1,11 +1,12 @@
 import { invalidArgument } from "../../base/errors.ts";
 import { latestOf, toEpochMs } from "../../base/units.ts";
 import { isFinished, isPresent, type RecordAsOf, type UnfinishedRecord } from "../../domain/record.ts";
-import { matchesQuery } from "../census.ts";
+import { censusByList, matchesQuery } from "../census.ts";
 import { readRecord } from "../copy/records.ts";
-import type { ListPage, ListQuery } from "../port.ts";
+import type { CensusPage, CensusQuery, ListPage, ListQuery } from "../port.ts";
+import { longArray } from "./arrays.ts";
 import { idText } from "./rows.ts";
-import type { Session } from "./session.ts";
+import type { CreationTimes, Session } from "./session.ts";
 
 /** Most rows examined for one page. A page that found too few records by then returns a cursor. */
 const EXAMINED_MAX = 1000;
@@ -17,8 +18,56 @@ const SLICE = `
   SELECT id, created, data FROM onceward.records
   WHERE namespace = $1 AND (created, id) > ($2, $3) AND created <= $4 ORDER BY created, id LIMIT ${SLICE_ROWS}`;
 
+/** Like SLICE, but before $5 it reads only the rows of the creation times in $6. */
+const KNOWN_SLICE = `
+  SELECT r.*
+  FROM (SELECT time, time FROM unnest($6::bigint[]) time UNION ALL SELECT $5::bigint, $4::bigint) t (low, high),
+  LATERAL (SELECT id, created, data FROM onceward.records
+    WHERE namespace = $1 AND (created, id) > (greatest(low, $2), CASE WHEN low > $2 THEN '' ELSE $3::bytea END)
+      AND created <= high ORDER BY created, id LIMIT ${SLICE_ROWS}) r
+  ORDER BY created, id LIMIT ${SLICE_ROWS}`;
+
+/** With more creation times than this, a census reads the whole index. */
+const TIMES_MAX = 100_000;
+/** A record is stored within a sidecar's timeout after its creation time, and that is at most a minute, ms. */
+const STORED_WITHIN_MS = 65_000;
+
+/** BETWEEN keeps the ORDER BY in effect, which makes the planner use the index. */
+const TIMES = `
+  SELECT time AS created FROM unnest($2::bigint[]) time,
+    LATERAL (SELECT FROM onceward.records
+      WHERE namespace = $1 AND created BETWEEN time AND time ORDER BY created LIMIT 1) r
+  WHERE time < $4
+  UNION (SELECT created FROM onceward.records WHERE namespace = $1 AND created >= $3 AND created < $4
+    ORDER BY created LIMIT ${TIMES_MAX})`;
+
+/**
+ * Counts a page of unfinished records. Under an old snapshot the index also keeps every record that has finished since
+ * it began. A finished record stays finished, so a census then reads only where the last one found any, and newer rows.
+ */
+export async function countUnfinished(session: Session, query: CensusQuery): Promise<CensusPage> {
+  const { namespace, cursor } = query;
+  const known = session.memo?.unfinished;
+  if (known !== undefined && cursor === "") {
+    const before = known.get(namespace) ?? { times: [], until: 0 };
+    const until = toEpochMs(session.deps.time.nowUs()) - STORED_WITHIN_MS;
+    const rows = await session.read<{ created: string }>(TIMES, [
+      namespace,
+      longArray(before.times),
+      before.until,
+      until,
+    ]);
+    const times = rows.map(({ created }) => Number(created)).sort((a, b) => a - b);
+    if (times.length < TIMES_MAX) known.set(namespace, { times, until });
+    else known.delete(namespace);
+  }
+  // That read may have caused a check, which replaces the memo.
+  const times = session.memo?.unfinished.get(namespace);
+  return censusByList({ list: (page) => listUnfinished(session, page, times) }, query);
+}
+
 /** Lists the unfinished records of a namespace, the oldest first. */
-export async function listUnfinished(session: Session, query: ListQuery): Promise<ListPage> {
+export async function listUnfinished(session: Session, query: ListQuery, known?: CreationTimes): Promise<ListPage> {
   const records: RecordAsOf<UnfinishedRecord>[] = [];
   let after = parseCursor(query.cursor);
   if (session.obstacle !== undefined) throw session.obstacle.error;
@@ -27,7 +76,9 @@ export async function listUnfinished(session: Session, query: ListQuery): Promis
   const createdMax = query.olderThan === 0 ? Number.MAX_SAFE_INTEGER : clockNow - query.olderThan;
   for (let examined = 0; examined < EXAMINED_MAX; examined += SLICE_ROWS) {
     const values = [query.namespace, after.created, after.id, createdMax];
-    const rows = await session.read<{ id: Buffer; created: string; data: Buffer }>(SLICE, values);
+    const rows = await (known === undefined
+      ? session.read<SliceRow>(SLICE, values)
+      : readKnown(session, values, { ...known, times: known.times.filter((time) => time >= after.created) }));
     for (const { id, created, data } of rows) {
       after = { id, created: Number(created) };
       const record = readRecord({ id: idText(id), bytes: data })?.record;
@@ -38,6 +89,21 @@ export async function listUnfinished(session: Session, query: ListQuery): Promis
     if (rows.length < SLICE_ROWS) return { records, next: "" };
   }
   return { records, next: formatCursor(after) };
+}
+
+type SliceRow = { readonly id: Buffer; readonly created: string; readonly data: Buffer };
+
+/** @param values those of SLICE */
+async function readKnown(session: Session, values: readonly unknown[], { times, until }: CreationTimes) {
+  const rows: SliceRow[] = [];
+  for (let at = 0; at <= times.length && rows.length < SLICE_ROWS; at += SLICE_ROWS) {
+    const isLast = at + SLICE_ROWS > times.length;
+    const some = longArray(times.slice(at, at + SLICE_ROWS));
+    rows.push(
+      ...(await session.read<SliceRow>(KNOWN_SLICE, [...values, isLast ? until : Number.MAX_SAFE_INTEGER, some])),
+    );
+  }
+  return rows.slice(0, SLICE_ROWS);
 }
 
 interface Cursor {

@@ -8,7 +8,7 @@ import { showSecretPath } from "../../base/pasted-secret.ts";
 import { runAfter } from "../../base/wait.ts";
 import type { PostgresHost, PostgresUrl } from "../../config/postgres/url.ts";
 import { BYTEA, parseBytea } from "./bytea.ts";
-import { CODE, codeOf, OnReplica, Rejection, timedOut } from "./errors.ts";
+import { CODE, codeOf, isOutage, LoginRejected, OnReplica, Rejection, timedOut } from "./errors.ts";
 import { NoTls, openSocket, requireChannelBinding } from "./socket.ts";
 
 export interface Login {
@@ -22,22 +22,43 @@ const PASSWORD_FILE = "ONCEWARD_POSTGRES_PASSWORD_FILE";
 /** NAT gateways forget an idle connection after a few minutes, and the system's default is two hours. */
 const KEEP_ALIVE_MS = 30_000;
 
-/** Connects to the first host that is a primary. A single host is not checked, because every statement does that. */
+/**
+ * Connects to the first host that accepts writes. If there is none, a read-only primary will do, because a copy may
+ * only read. A single host is not checked, because every statement does that.
+ */
 export async function connect(login: Login): Promise<Client> {
-  const { hosts } = login.url;
   const secrets = readSecrets(login);
   const failures: unknown[] = [];
-  for (const host of hosts) {
+  let { url } = login;
+  let readOnlyHost: PostgresHost | undefined;
+  for (const host of url.hosts) {
     try {
-      const client = await connectTo(host, login, secrets);
-      if (hosts.length === 1 || (await isPrimary(client, login))) return client;
+      const client = await connectTo(host, { ...login, url }, secrets);
+      const role = url.hosts.length === 1 ? "writable" : await roleOf(client, login);
+      if (role === "writable") return client;
       void client.end();
-      failures.push(new OnReplica());
+      if (role === "read-only") readOnlyHost ??= host;
+      else failures.push(new OnReplica());
     } catch (error) {
-      failures.push(error);
+      const isKnown = error instanceof Rejection || isOutage(error);
+      failures.push(isKnown ? error : new LoginRejected(error));
+      if (!isKnown && isCertificateFailure(error, url) && /^(allow|prefer)$/.test(url.sslmode))
+        url = { ...url, sslmode: "require" };
     }
   }
-  throw mostSpecific(failures);
+  // Another host's outage must not hide a wrong login.
+  const rejection = failures.find((error) => error instanceof Rejection);
+  if (rejection !== undefined || readOnlyHost === undefined) throw rejection ?? mostSpecific(failures);
+  return connect({ ...login, url: { ...url, hosts: [readOnlyHost] } });
+}
+
+/** True if a login with TLS may have failed because of the server's certificate or the client's. */
+function isCertificateFailure(error: unknown, { sslrootcert, sslcert }: PostgresUrl): boolean {
+  if ((sslrootcert === "" && sslcert === "") || error instanceof Rejection) return false;
+  // A server that rejects a certificate may just close the connection.
+  if (!(error instanceof DatabaseError)) return true;
+  // A server that has no rule for TLS connections names that file in every language.
+  return error.code === CODE.notAuthorized && !error.message.includes("pg_hba");
 }
 
 /** Reads the files that the login names. They may be renewed at any time. @throws {Rejection} */
@@ -66,7 +87,7 @@ function readText(name: string, path: string): string | undefined {
   return text;
 }
 
-/** `prefer` and `allow` try with and without TLS, in opposite orders. */
+/** `prefer` and `allow` try with and without TLS, in opposite orders, but not after a certificate was rejected. */
 async function connectTo(host: PostgresHost, login: Login, secrets: Secrets): Promise<Client> {
   const { sslmode, sslrootcert } = login.url;
   const checksName = sslmode === "verify-full";
@@ -86,9 +107,10 @@ async function connectTo(host: PostgresHost, login: Login, secrets: Secrets): Pr
   for (const options of tries) {
     try {
       return await logIn(await openSocket(host, options, signal), login, secrets);
-    } catch (error) {
-      if (!(error instanceof NoTls && tries.length > 1))
-        failures.push(signal.aborted && codeOf(error) === "ABORT_ERR" ? timedOut(login.timeoutMs) : error);
+    } catch (thrown) {
+      const error = signal.aborted && codeOf(thrown) === "ABORT_ERR" ? timedOut(login.timeoutMs) : thrown;
+      if (options !== undefined && isCertificateFailure(error, login.url)) throw error;
+      if (!(error instanceof NoTls && tries.length > 1)) failures.push(error);
       if (signal.aborted || (error instanceof Error && "syscall" in error && error.syscall !== "read")) break;
     }
   }
@@ -127,10 +149,14 @@ async function logIn(socket: Socket, { url, timeoutMs }: Login, { password }: Se
   }
 }
 
-async function isPrimary(client: Client, { timeoutMs }: Login): Promise<boolean> {
+type Role = "writable" | "read-only" | "replica";
+
+async function roleOf(client: Client, { timeoutMs }: Login): Promise<Role | undefined> {
   const stopTimer = runAfter(timeoutMs, () => void client.end());
   try {
-    return (await client.query("SELECT WHERE NOT pg_is_in_recovery()")).rowCount === 1;
+    const { rows } = await client.query<{ role: Role }>(`SELECT CASE WHEN pg_is_in_recovery() THEN 'replica'
+      WHEN current_setting('transaction_read_only')::boolean THEN 'read-only' ELSE 'writable' END AS role`);
+    return rows[0]?.role;
   } finally {
     stopTimer();
   }

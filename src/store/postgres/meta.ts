@@ -4,7 +4,7 @@ import { type Loss, withLoss } from "../../domain/loss.ts";
 import type { SourceMark, TargetMark } from "../copy/port.ts";
 import type { Connection, Query } from "./connection.ts";
 import { CODE, codeOf, OnReplica, Rejection } from "./errors.ts";
-import { createSchema, SCHEMA_VERSION } from "./schema.ts";
+import { createSchema, SCHEMA_VERSION, TABLES } from "./schema.ts";
 
 /** Fields that a newer version adds are preserved. */
 export interface Meta {
@@ -12,6 +12,7 @@ export interface Meta {
   readonly isNew?: boolean | undefined;
   readonly losses?: readonly Loss[] | undefined;
   readonly recovery?: Recovery | undefined;
+  readonly unconfirmed?: Unconfirmed | undefined;
   /** A loss that an operator has to accept before strict sidecars serve. */
   readonly unaccepted?: string | undefined;
   /** The first nodes that gave out leases, if any did. */
@@ -40,6 +41,18 @@ interface Recovery {
   readonly noticedAt: number;
   /** The writers that have not yet confirmed that their commits survived. */
   readonly waitingFor: readonly string[];
+  /** Set once a writer has confirmed them. */
+  readonly hasConfirmation?: boolean;
+}
+
+/** A gap window that exists only because some writers did not confirm their commits in time. */
+interface Unconfirmed {
+  /** Those writers, each with the `seq` that it had. */
+  readonly waitingFor: ReadonlyArray<Pick<Writer, "writer" | "seq">>;
+  /** `losses` with the window, as JSON. If they have changed since, the window stays. */
+  readonly reported: string;
+  /** The state without the window. */
+  readonly before: Pick<Meta, "losses" | "unaccepted">;
 }
 
 export interface Found {
@@ -78,20 +91,45 @@ export async function withMeta<Result>(
 ): Promise<Result> {
   const lock = `SELECT set_config('synchronous_commit', 'on', true)
     WHERE current_setting('synchronous_commit') IN ('off', 'local'); SELECT FROM onceward.meta FOR UPDATE`;
+  const locked = async (query: Query) => {
+    const found = await readMeta(query);
+    if (!found.isBlank) return work(query, found);
+    await query(`INSERT INTO onceward.meta VALUES (${SCHEMA_VERSION}, '${NEW_STATE}') ON CONFLICT DO NOTHING; ${lock}`);
+    return work(query, await readMeta(query));
+  };
   try {
-    return await connection.transaction(async (query) => work(query, await readMeta(query)), lock);
+    return await connection.transaction(locked, lock);
   } catch (error) {
     if (onCreated === undefined || codeOf(error) !== CODE.noTable) throw error;
-    if (await createSchema(connection)) onCreated();
+    const created = await createSchema(connection);
+    if (typeof created === "string") throw new Rejection(created);
+    if (created) onCreated();
     return withMeta(connection, work);
   }
 }
 
+const NEW_STATE = JSON.stringify({ isNew: true } satisfies Meta);
+
+/**
+ * The row of `meta`, or that of a new store if all tables are empty, as after `pg_dump --schema-only`. A running
+ * restore does not count, because it creates the primary keys after it has loaded the rows.
+ */
+async function readMetaRow(query: Query) {
+  type Row = { version: number; state: string; is_blank?: boolean };
+  const [row] = await query<Row>("SELECT * FROM onceward.meta ORDER BY version DESC");
+  if (row !== undefined) return row;
+  const [blank] = await query<Row>(`
+    SELECT version, state, false AS is_blank FROM onceward.meta
+    UNION ALL SELECT ${SCHEMA_VERSION}, '${NEW_STATE}', true WHERE to_regclass('onceward.meta_pkey') IS NOT NULL
+      AND ${TABLES.map((table) => `NOT EXISTS (SELECT FROM ${table})`).join(" AND ")}`);
+  if (blank === undefined) throw new Rejection("onceward.meta is empty: restore it, or drop the schema onceward");
+  return blank;
+}
+
 /** @throws {NewerSchema} */
-export async function readMeta(query: Query): Promise<Found> {
+export async function readMeta(query: Query): Promise<Found & { readonly isBlank: boolean }> {
   if ((await query("SELECT WHERE pg_is_in_recovery()")).length > 0) throw new OnReplica();
-  const [row] = await query<{ version: number; state: string }>("SELECT * FROM onceward.meta ORDER BY version DESC");
-  if (row === undefined) throw new Rejection("onceward.meta is empty: restore it, or drop the schema onceward");
+  const row = await readMetaRow(query);
   if (row.version > SCHEMA_VERSION) {
     const versions = `has version ${row.version}, and this onceward supports ${SCHEMA_VERSION}`;
     throw new NewerSchema(`the schema onceward ${versions}: update onceward`);
@@ -99,7 +137,8 @@ export async function readMeta(query: Query): Promise<Found> {
   const [run] = await query<{ now: string; is_same: boolean }>(
     "SELECT onceward.now_us() AS now, EXISTS (SELECT FROM onceward.run WHERE xid = xmin) AS is_same",
   );
-  return { meta: JSON.parse(row.state), nowUs: Number(run?.now), isSameRun: run?.is_same === true };
+  const isBlank = row.is_blank === true;
+  return { meta: JSON.parse(row.state), nowUs: Number(run?.now), isSameRun: run?.is_same === true, isBlank };
 }
 
 /** Stores `meta` without notifying the sidecars. */

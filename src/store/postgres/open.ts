@@ -44,5 +44,10 @@ export async function openPostgresStore(options: PostgresOptions): Promise<Idemp
     },
     load: async () => new (await import("./inbox/store.ts")).PostgresInbox(session),
   });
-  return new PostgresStore(session, inbox, { sweepMs: 1000, duplicatesMs: 1000, ...options.periods });
+  return new PostgresStore(session, inbox, {
+    sweepMs: 1000,
+    duplicatesMs: 1000,
+    inspectMs: 30_000,
+    ...options.periods,
+  });
 }

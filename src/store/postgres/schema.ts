@@ -1,6 +1,7 @@
-/** Creates the schema. An ordinary start runs no DDL, so a sidecar needs no privilege for it. */
+/** Creates the schema. A sidecar that finds one needs no privilege for DDL. */
 import { readFileSync } from "node:fs";
-import type { Connection } from "./connection.ts";
+import type { Connection, Query } from "./connection.ts";
+import { grantsFor } from "./grants.ts";
 
 /** The highest `onceward.meta.version` that this version supports. */
 export const SCHEMA_VERSION = 1;
@@ -9,36 +10,58 @@ const CREATION_LOCK = 0x6f6e_6365_7761_7264n;
 
 const OBJECTS = readFileSync(new URL("schema.sql", import.meta.url), "utf8");
 
+const namesOf = (pattern: RegExp): string[] => [...OBJECTS.matchAll(pattern)].map(([, name = ""]) => name);
+/** An administrator may keep others in the schema. */
+export const TABLES = namesOf(/^CREATE (?:UNLOGGED )?TABLE (onceward\.\w+)/gm);
+export const FUNCTIONS = namesOf(/^CREATE FUNCTION (onceward\.\w+)/gm);
+
+/** The columns that hold results, event bodies and other data of users, as [table, column]. */
+const PACKED_COLUMNS = [
+  ["records", "data"],
+  ["records", "body"],
+  ["heads", "head"],
+  ["chunks", "bytes"],
+  ["index_rows", "rest"],
+] as const;
+
+/**
+ * ANALYZE copies values into pg_stats, where they outlive an erase. Setting the same type drops them, and rewrites
+ * no table.
+ */
+export const DROP_SAMPLES = PACKED_COLUMNS.map(
+  ([table, column]) => `ALTER TABLE onceward.${table} ALTER ${column} TYPE bytea, ALTER ${column} SET STATISTICS 0`,
+);
+
+/** An expression that is true if {@link DROP_SAMPLES} has yet to run, as in a schema of 0.2.0. */
+export const IS_SAMPLED = `EXISTS (SELECT FROM pg_attribute WHERE attstattarget IS DISTINCT FROM 0
+  AND (attrelid, attname) IN (
+    ${PACKED_COLUMNS.map(([table, column]) => `(to_regclass('onceward.${table}'), '${column}')`).join()}))`;
+
+const CREATION = `${OBJECTS}
+-- Keeps results and event bodies out of pg_stats.
+${DROP_SAMPLES.join(";\n")};
+`;
+
 /** The SQL for an administrator. With a role, it also grants what a sidecar needs. */
 export function schemaScript(role: string | undefined): string {
   const grants = role === undefined ? "" : `\n${grantsFor(role).join(";\n")};\n`;
-  return `BEGIN;\nCREATE SCHEMA IF NOT EXISTS onceward;\n\n${OBJECTS}${grants}COMMIT;\n`;
+  return `BEGIN;\nCREATE SCHEMA IF NOT EXISTS onceward;\n\n${CREATION}${grants}COMMIT;\n`;
 }
 
-/** A statement that fails if a table or function is missing. */
-export function objectCheck(): string {
-  const names = OBJECTS.matchAll(/^CREATE (?:UNLOGGED )?(TABLE|FUNCTION) (onceward\.\w+)/gm);
-  const casts = [...names].map(([, kind, name]) => `'${name}'::${kind === "TABLE" ? "regclass" : "regproc"}`);
-  return `SELECT ${casts.join()}`;
+/** Why the role cannot create the store, with the fix. Undefined if it can. */
+export async function creationProblem(query: Query): Promise<string | undefined> {
+  const [role] = await query<{ name: string; database: string; may: boolean }>(`
+    SELECT current_user AS name, current_database() AS database,
+      coalesce(has_schema_privilege(to_regnamespace('onceward'), 'CREATE'),
+        has_database_privilege(current_database(), 'CREATE')) AS may`);
+  if (role === undefined || role.may) return undefined;
+  const script = `the output of "onceward schema --role ${role.name}"`;
+  const fix = `let an administrator run ${script} in the database ${role.database}`;
+  return `${role.name} may not create the schema onceward: ${fix}`;
 }
 
-/** Statements that wait while any table or index cannot be read. */
-export function lockCheck(): string {
-  const tables = OBJECTS.matchAll(/^CREATE (?:UNLOGGED )?TABLE (onceward\.\w+)/gm);
-  return [...tables].map(([, name]) => `SELECT FROM ${name} LIMIT 0`).join(";");
-}
-
-export function grantsFor(role: string): string[] {
-  const to = `TO "${role.replaceAll('"', '""')}"`;
-  return [
-    `GRANT USAGE ON SCHEMA onceward ${to}`,
-    `GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA onceward ${to}`,
-    `GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA onceward ${to}`,
-  ];
-}
-
-/** Returns false if another process was faster. */
-export function createSchema(connection: Connection): Promise<boolean> {
+/** Returns false if another process was faster, and a {@link creationProblem} if there is one. */
+export function createSchema(connection: Connection): Promise<boolean | string> {
   return connection.transaction(async (query) => {
     await query(`SELECT pg_advisory_xact_lock(${CREATION_LOCK})`);
     // IF NOT EXISTS would need the privilege to create a schema even if it exists.
@@ -46,7 +69,9 @@ export function createSchema(connection: Connection): Promise<boolean> {
       SELECT EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid AND relname = 'meta') AS has_meta
       FROM pg_namespace n WHERE nspname = 'onceward'`);
     if (schema?.has_meta) return false;
-    await query(`${schema === undefined ? "CREATE SCHEMA onceward;" : ""}${OBJECTS}`);
+    const problem = await creationProblem(query);
+    if (problem !== undefined) return problem;
+    await query(`${schema === undefined ? "CREATE SCHEMA onceward;" : ""}${CREATION}`);
     return true;
   });
 }

@@ -1,6 +1,5 @@
 /** This sidecar's standing with the database: whether it may serve, and its last acknowledged commit. */
-
-import { randomInt } from "node:crypto";
+import { randomBytes, randomInt } from "node:crypto";
 import { type Clock, monotonicMs } from "../../base/clock.ts";
 import { OncewardError } from "../../base/errors.ts";
 import { type DurationMs, epochUs, type FencingToken, fencingToken } from "../../base/units.ts";
@@ -9,9 +8,9 @@ import type { Loss } from "../../domain/loss.ts";
 import type { Logger } from "../../telemetry/logger.ts";
 import { CONFIRM, EMPTY_STORE, MERGE_FIRST, movedReason } from "../advice.ts";
 import type { DatabaseClock } from "./clock.ts";
-import { Connection, type Query } from "./connection.ts";
+import { type Channel, Connection, type Query, UNLESS_LOCKED } from "./connection.ts";
 import { CHECK_IN_US, decideLosses } from "./decide-losses.ts";
-import { Busy, explain, isAborted, isRolledBack, needsCheck, RETRY_AFTER_MS, SHARD, unavailable } from "./errors.ts";
+import { Busy, CODE, codeOf, explain, isAborted, needsCheck, RETRY_AFTER_MS, SHARD, unavailable } from "./errors.ts";
 import { Inspector, NO_PERSISTENCE, requireUsableSchema, type ServerFacts } from "./inspect.ts";
 import type { Login } from "./login.ts";
 import {
@@ -60,6 +59,20 @@ export interface Fenced<Result> {
   readonly seq: string | undefined;
 }
 
+/** The creation times of all unfinished records of a namespace that were created before `until`, ms. */
+export interface CreationTimes {
+  readonly times: readonly number[];
+  readonly until: number;
+}
+
+/** What polls remember, so that they skip the deleted rows that an old snapshot keeps. */
+interface Memo {
+  /** By namespace. */
+  readonly unfinished: Map<string, CreationTimes>;
+  /** The inbox's, by statement and values. */
+  readonly polls: Map<string, { readonly rows: readonly unknown[]; readonly check: readonly unknown[] }>;
+}
+
 /** Several sidecars may change `meta` one after the other, and each change rolls a transaction back. */
 const TRIES_MAX = 5;
 
@@ -67,11 +80,17 @@ export class Session {
   readonly deps: SessionDeps;
   /** For everything but batches of records and the inbox's transactions. */
   readonly upkeep: Connection;
+  /** For batches of records. */
+  readonly calls: Connection;
   /** The highest token that this process has minted or seen. */
   lastToken: FencingToken = fencingToken(0n);
   meta: Meta = {};
-  facts: ServerFacts = { durability: "unknown", findings: [] };
+  facts: ServerFacts = { durability: "unknown", findings: [], snapshotAgeMs: 0 };
   obstacle: Obstacle | undefined;
+  /** Why no record can be written, such as for a full disk. The sidecar is not ready, but still replays. */
+  writeProblem: string | undefined;
+  /** Set while an old snapshot is open. A check empties it, because a merge or a recovery may have changed any row. */
+  memo: Memo | undefined;
   /** The last statement that the server rejected while it served others, such as for a full disk. */
   lastRejection: { readonly reason: string; readonly at: number } | undefined;
   /** When the last commit was acknowledged, by {@link monotonicMs}. */
@@ -80,11 +99,15 @@ export class Session {
   readonly #inspector = new Inspector();
   readonly #own = { writer: String(randomInt(2 ** 48 - 1)), seq: 0, at: 0 };
   #checking: Promise<void> | undefined;
+  /** The row of `onceward.run` when the sidecar last began to serve. */
+  #run: string | undefined;
+  #isTrying = false;
   #isClosed = false;
 
   constructor(deps: SessionDeps) {
     this.deps = deps;
     this.upkeep = this.newConnection();
+    this.calls = this.newConnection();
     this.obstacle = this.#failure(new Error("connecting"));
   }
 
@@ -118,10 +141,8 @@ export class Session {
     for (let tries = 1; ; tries++) {
       if (this.#checking !== undefined && this.obstacle === undefined) await within(this.#checking, timeoutMs);
       if (this.obstacle !== undefined) throw this.obstacle.error;
-      const { writer, seq: acked } = this.#own;
-      const sql = (writes: boolean) => `onceward.fence(${writer}, ${acked}, 0, ${Math.ceil(timeoutMs / 2)}, ${writes})`;
       try {
-        const { result, seq } = await transaction({ sql, args: [writer, acked] });
+        const { result, seq } = await transaction(this.#fence());
         this.#acknowledge(Number(seq ?? 0));
         return result;
       } catch (error) {
@@ -134,13 +155,29 @@ export class Session {
 
   /** Must get the error of every statement. */
   noteFailure(error: unknown): void {
-    if (needsCheck(error) || !(isRolledBack(error) || error instanceof Busy)) void this.check();
-    if (needsCheck(error) || !(isAborted(error) || error instanceof Busy)) return;
+    if (!isRejection(error) && !(error instanceof Busy)) {
+      void this.check();
+      return;
+    }
     this.lastRejection = { reason: explain(error, this.deps.login.url), at: monotonicMs() };
+    if (isRejection(error) && this.writeProblem === undefined) this.checkWrites();
+  }
+
+  /** Updates {@link writeProblem} in the background. Unlike {@link check}, it never stops replays if a write fails. */
+  checkWrites(): void {
+    if (this.#isTrying || this.obstacle !== undefined) return;
+    this.#isTrying = true;
+    void this.#tryWrite()
+      .catch(() => this.check())
+      .finally(() => (this.#isTrying = false));
   }
 
   /** Runs one statement that only reads. Its rows are from the primary, and have all that this sidecar wrote. */
-  readonly read = <Row>(text: string, values: readonly unknown[] = [], connection = this.upkeep): Promise<Row[]> =>
+  readonly read = <Row>(
+    text: string,
+    values: readonly unknown[] = [],
+    connection: Channel = this.upkeep,
+  ): Promise<Row[]> =>
     this.run(async (fence) => {
       // The join returns one row even if the statement has none, so the fence is always evaluated.
       const rows = await connection.query<Row & { is_row: true | null }>(
@@ -154,7 +191,7 @@ export class Session {
   /** Runs a transaction of several statements that write. `first` is that of {@link Connection.transaction}. */
   write<Result, Row = never>(
     work: (query: Query, rows: Row[]) => Promise<Result>,
-    { connection = this.upkeep, first = "" }: { readonly connection?: Connection; readonly first?: string } = {},
+    { connection = this.upkeep, first = "" }: { readonly connection?: Channel; readonly first?: string } = {},
   ): Promise<Result> {
     return this.run((fence) =>
       connection.transaction<Fenced<Result>, Row>(async (query, rows, commit) => {
@@ -170,7 +207,11 @@ export class Session {
   check(): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     this.#checking ??= this.#join()
-      .catch((error: unknown) => this.#failure(error))
+      .catch((error: unknown) => {
+        // Otherwise several sidecars could each hold a part of the connections that one needs.
+        if (codeOf(error) === CODE.tooManyConnections) for (const connection of this.#connections) connection.renew();
+        return this.#failure(error);
+      })
       .then((obstacle) => {
         this.#checking = undefined;
         if (!this.#isClosed) this.#setObstacle(obstacle);
@@ -178,8 +219,10 @@ export class Session {
     return this.#checking;
   }
 
-  async inspect(query: Query = this.upkeep.query): Promise<void> {
-    this.facts = await this.#inspector.inspect(query, monotonicMs());
+  /** @param oldSnapshotMs the age from which a snapshot is old */
+  async inspect(oldSnapshotMs: number): Promise<void> {
+    this.facts = await this.#inspector.inspect(this.upkeep.query, monotonicMs());
+    this.memo = this.facts.snapshotAgeMs < oldSnapshotMs ? undefined : (this.memo ?? newMemo());
   }
 
   /** Changes `meta` for all sidecars, and returns what it was before. */
@@ -206,6 +249,32 @@ export class Session {
     for (const connection of this.#connections) connection.close();
   }
 
+  #fence(): Fence {
+    const { writer, seq } = this.#own;
+    const lockMs = Math.ceil(this.deps.login.timeoutMs / 2);
+    return { sql: (writes) => `onceward.fence(${writer}, ${seq}, 0, ${lockMs}, ${writes})`, args: [writer, seq] };
+  }
+
+  /** Inserts and deletes a record on the connection of the calls. A rejected write does not throw. */
+  async #tryWrite(): Promise<void> {
+    const { logger, login } = this.deps;
+    const id = `decode('${randomBytes(16).toString("hex")}', 'hex')`;
+    let problem: string | undefined;
+    try {
+      await this.calls.query(`${UNLESS_LOCKED} SET LOCAL enable_seqscan = off;
+        INSERT INTO onceward.records VALUES (1, 0, 0, 0, ${id}, '', '');
+        DELETE FROM onceward.records WHERE id = ${id}; SELECT ${this.#fence().sql(true)}`);
+    } catch (error) {
+      if (error instanceof Busy) return;
+      if (!isRejection(error)) throw error;
+      problem = explain(error, login.url);
+    }
+    if (problem === this.writeProblem) return;
+    if (problem === undefined) logger.info({ shard: SHARD }, "PostgreSQL accepts writes again");
+    else logger.warn({ shard: SHARD, reason: problem }, "PostgreSQL rejects writes");
+    this.writeProblem = problem;
+  }
+
   #acknowledge(seq: number): void {
     if (seq <= this.#own.seq) return;
     Object.assign(this.#own, { seq, at: this.deps.time.nowUs() });
@@ -220,17 +289,25 @@ export class Session {
     time.sample(joined.nowUs, sentAt);
     this.meta = joined.meta;
     this.#acknowledge(joined.seq);
-    if (joined.isRecovered) for (const connection of this.#connections) connection.renew();
-    return joined.obstacle;
+    this.memo &&= newMemo();
+    if (joined.obstacle !== undefined) return joined.obstacle;
+    // The other connections may still lead to a former primary, also if another sidecar was first to see the new one.
+    if (joined.run !== this.#run || this.obstacle !== undefined) {
+      for (const connection of this.#connections) if (connection !== this.upkeep) connection.renew();
+    }
+    this.#run = joined.run;
+    // If meta has changed again, the next call checks again.
+    await this.#tryWrite().catch((error: unknown) => codeOf(error) === CODE.checkAgain || Promise.reject(error));
+    return undefined;
   }
 
   async #joinLocked(query: Query, found: Found) {
     const { strict, retentionMax, login } = this.deps;
     const { nowUs, isSameRun } = found;
     await requireUsableSchema(query);
-    await this.inspect(query);
+    this.facts = await this.#inspector.inspect(query, monotonicMs());
     const copy = copyObstacle(found.meta);
-    if (copy !== undefined) return { meta: found.meta, nowUs, seq: 0, obstacle: copy, isRecovered: false };
+    if (copy !== undefined) return { meta: found.meta, nowUs, seq: 0, obstacle: copy, run: undefined };
     // A copy, because a commit that is acknowledged after the next read would look lost.
     const own = { ...this.#own };
     const { writers, token } = await readWriters(query);
@@ -246,12 +323,13 @@ export class Session {
     // Lost tokens may be ahead of this server's clock.
     const highest = Math.max(lastToken, ...(meta.losses ?? []).map(({ to }) => (to > nowUs ? to : 0)));
     if (highest > this.lastToken) this.lastToken = fencingToken(BigInt(highest));
-    const [row] = await query<{ seq: string }>(
+    const [row] = await query<{ seq: string; run: string }>(
       `WITH old AS (DELETE FROM onceward.writers WHERE writer = $1 RETURNING seq)
-      INSERT INTO onceward.writers SELECT $1, greatest(max(seq), $2) + 1, $3, $4, $5, false FROM old RETURNING seq`,
+      INSERT INTO onceward.writers SELECT $1, greatest(max(seq), $2) + 1, $3, $4, $5, false FROM old
+      RETURNING seq, (SELECT min(xid::text) FROM onceward.run) AS run`,
       [own.writer, own.seq, nowUs, highest, obstacle !== undefined],
     );
-    return { meta, nowUs, seq: Number(row?.seq), obstacle, isRecovered: hasLost || !isSameRun };
+    return { meta, nowUs, seq: Number(row?.seq), obstacle, run: row?.run };
   }
 
   #failure(cause: unknown): Obstacle {
@@ -269,6 +347,15 @@ export class Session {
     }
     this.obstacle = obstacle;
   }
+}
+
+/** True if the server has rejected a statement, and the sidecar's standing is not in doubt. */
+function isRejection(error: unknown): boolean {
+  return isAborted(error) && !needsCheck(error);
+}
+
+function newMemo(): Memo {
+  return { unfinished: new Map(), polls: new Map() };
 }
 
 function copyObstacle({ exporting, importing }: Meta): Obstacle | undefined {

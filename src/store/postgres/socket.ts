@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createConnection, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls, TLSSocket } from "node:tls";
 import type { PostgresHost } from "../../config/postgres/url.ts";
-import { Rejection } from "./errors.ts";
+import { NoResponse, Rejection } from "./errors.ts";
 
 const SSL_REQUEST = Buffer.from("0000000804d2162f", "hex");
 /** The first bytes of the server's messages. */
@@ -31,7 +31,7 @@ export async function openSocket(
       if (String(reply) === "N")
         throw new NoTls("the server has no TLS: enable TLS on the server, or set sslmode=prefer");
       // A byte after the S would not be encrypted.
-      if (String(reply) !== "S") throw new Error("the server rejected the connection before the TLS handshake");
+      if (String(reply) !== "S") throw new NoResponse("the server rejected the connection before the TLS handshake");
       socket = connectTls({ ...tls, socket: plain }).on("error", () => {});
       await once(socket, "secureConnect", { signal });
     }

@@ -1,13 +1,15 @@
 import { monotonicMs } from "../../base/clock.ts";
 import { SLOT_COUNT } from "../../base/units.ts";
 import { describePostgresUrl } from "../../config/postgres/url.ts";
-import { lossReport, relevantLosses } from "../losses.ts";
+import { DATA_LOST, lossReport, relevantLosses } from "../losses.ts";
 import type { RemovalCounts, StoreStatus, Warning } from "../port.ts";
 import { isMisconfigured, SHARD } from "./errors.ts";
 import type { Session } from "./session.ts";
 
 /** How long a rejected statement is reported, ms. */
 const REJECTION_MS = 30_000;
+
+const isLoss = ({ code }: Warning): boolean => code === DATA_LOST;
 
 /** Builds the store's status, and logs each warning when it first appears. */
 export class StatusReporter {
@@ -19,7 +21,7 @@ export class StatusReporter {
   }
 
   status(removed: RemovalCounts): StoreStatus {
-    const { obstacle, facts, meta, lastRejection, deps } = this.#session;
+    const { obstacle, facts, meta, lastRejection, writeProblem, deps } = this.#session;
     const { clock, logger, retentionMax, login } = deps;
     const losses = lossReport(relevantLosses(meta.losses ?? [], clock.now(), retentionMax), SHARD);
     const isRejecting = lastRejection !== undefined && monotonicMs() - lastRejection.at < REJECTION_MS;
@@ -37,11 +39,12 @@ export class StatusReporter {
       if (!before.some((known) => known.code === code && known.since === since))
         logger.warn({ shard: SHARD, code }, message);
     }
-    const { state = "serving", reason = "" } = obstacle ?? {};
+    if (before.some(isLoss) && losses.gaps.length === 0) logger.info({ shard: SHARD }, "no gap window remains");
+    const { state = "serving", reason = writeProblem ? `it rejects writes: ${writeProblem}` : "" } = obstacle ?? {};
     const address = describePostgresUrl(login.url).slice("postgres://".length);
     return {
       kind: "postgres",
-      serving: obstacle === undefined,
+      serving: reason === "",
       reason: reason && `PostgreSQL: ${reason}`,
       wrongTable: meta.exporting?.isMoved === true,
       isUnsupported: isMisconfigured(obstacle?.error.cause),

@@ -2,7 +2,6 @@ import { monotonicMs } from "../../base/clock.ts";
 import { runEvery } from "../../base/wait.ts";
 import { locationOf, type RecordAddress, type StreamAddress } from "../../domain/address.ts";
 import { LATEST_FORMAT } from "../../domain/store-format.ts";
-import { censusByList } from "../census.ts";
 import type { LazyInbox } from "../inbox/access.ts";
 import type {
   CensusPage,
@@ -22,8 +21,9 @@ import { DuplicateCounter } from "./duplicates.ts";
 import { SHARD } from "./errors.ts";
 import { PostgresIndexes } from "./index-rows.ts";
 import { LargeBodies } from "./large-bodies.ts";
-import { listUnfinished } from "./list.ts";
+import { countUnfinished, listUnfinished } from "./list.ts";
 import { inUse, mayHaveLeases } from "./meta.ts";
+import { dropSamples } from "./samples.ts";
 import type { Session } from "./session.ts";
 import { StatusReporter } from "./status.ts";
 import { Sweep } from "./sweep.ts";
@@ -33,12 +33,12 @@ import { Waiters } from "./waiters.ts";
 const CHECK_MS = 500;
 /** A sidecar without calls reads this often, and commits this often, ms. A lost commit shows a loss of others too. */
 const [PROBE_MS, HEARTBEAT_MS] = [1000, 5000];
-const INSPECT_MS = 30_000;
 
 /** How often the background work runs, ms. */
 export interface Periods {
   readonly sweepMs: number;
   readonly duplicatesMs: number;
+  readonly inspectMs: number;
 }
 
 /** Stores records in PostgreSQL. The domain decides in this process, and SQL only compares and writes. */
@@ -67,9 +67,10 @@ export class PostgresStore extends TransitionStore implements IdempotencyStore {
   readonly #sweep: Sweep;
   readonly #reporter: StatusReporter;
   readonly #timers: ReadonlyArray<() => void>;
+  #mayHaveSamples = true;
   #closed: Promise<void> | undefined;
 
-  constructor(session: Session, inbox: LazyInbox, { sweepMs, duplicatesMs }: Periods) {
+  constructor(session: Session, inbox: LazyInbox, { sweepMs, duplicatesMs, inspectMs }: Periods) {
     super();
     this.inbox = inbox;
     this.indexes = new PostgresIndexes(session);
@@ -87,7 +88,7 @@ export class PostgresStore extends TransitionStore implements IdempotencyStore {
     this.#timers = [
       runEvery(CHECK_MS, () => this.#monitor()),
       runEvery(duplicatesMs, () => this.#writeDuplicates()),
-      this.#whileServing(INSPECT_MS, () => session.inspect().then(() => this.#sweep.deleteOldWriters())),
+      this.#whileServing(inspectMs, () => this.#inspect(inspectMs)),
       this.#whileServing(sweepMs, async () => {
         while (session.obstacle === undefined && (await this.#sweep.step()));
       }),
@@ -99,7 +100,7 @@ export class PostgresStore extends TransitionStore implements IdempotencyStore {
   }
 
   census(query: CensusQuery): Promise<CensusPage> {
-    return censusByList(this, query);
+    return countUnfinished(this.#session, query);
   }
 
   watch(at: RecordAddress, wake: () => void): Watch {
@@ -144,7 +145,20 @@ export class PostgresStore extends TransitionStore implements IdempotencyStore {
     if (this.#session.needsCheck) void this.#session.check();
     else if (now - this.#session.committedAt >= HEARTBEAT_MS) this.#batcher.probe("heartbeat");
     else if (now - this.#batcher.sentAt >= PROBE_MS) this.#batcher.probe("read");
+    if (this.#session.writeProblem !== undefined) this.#session.checkWrites();
     this.status(); // logs new warnings
+  }
+
+  async #inspect(inspectMs: number): Promise<void> {
+    const session = this.#session;
+    await session.inspect(inspectMs / 2);
+    // The rest reads whole tables, and with them every deleted row that an old snapshot keeps.
+    if (session.memo !== undefined) return;
+    this.#sweep.rewind();
+    await this.#sweep.deleteOldWriters();
+    // A sidecar of 0.2.0 that confirms its commits late does not withdraw the window itself.
+    if (session.meta.unconfirmed !== undefined) await session.check();
+    this.#mayHaveSamples &&= await dropSamples(session);
   }
 
   #writeDuplicates(): void {

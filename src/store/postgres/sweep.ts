@@ -7,17 +7,12 @@ import { packRecord } from "../format/record.ts";
 import { storedSlot } from "../format/record-slot.ts";
 import type { RemovalCounts } from "../port.ts";
 import { bytesArray, longArray } from "./arrays.ts";
+import { UNLESS_LOCKED } from "./connection.ts";
 import { idText, newRevision } from "./rows.ts";
 import type { Session } from "./session.ts";
 
 /** A condition for statements whose loss is harmless. Their commit then waits for no disk or replica. */
 export const IN_BACKGROUND = "(SELECT set_config('synchronous_commit', 'off', true)) = 'off'";
-
-/**
- * Goes before a background write, and fails if that would wait for a table. It has no lock timeout, so it would keep
- * its connection on the server long after the sidecar has opened a new one.
- */
-export const UNLESS_LOCKED = "LOCK onceward.records, onceward.writers IN ROW EXCLUSIVE MODE NOWAIT;";
 
 const ROWS_MAX = 1000;
 /** One step deletes about this much at most, so that it ends within the timeout. */
@@ -25,13 +20,16 @@ const BYTES_MAX = 16 * 1024 * 1024;
 /** After this time a record is due again if it could not be reduced to its tombstone, ms. */
 const RETRY_MS = 60_000;
 
-/** A row that has not expired loses its body. Those that are to be reduced are returned. */
-const SWEEP = `${UNLESS_LOCKED}
+/**
+ * A row that has not expired loses its body. Those that are to be reduced are returned. The planner expects few rows
+ * in the range, and would read and sort all of them in each step.
+ */
+const sweepFrom = (fromMs: number) => `${UNLESS_LOCKED} SET LOCAL enable_sort = off; SET LOCAL jit = off;
   WITH now AS MATERIALIZED (SELECT onceward.now_us() / 1000 AS ms WHERE ${IN_BACKGROUND}),
   locked AS MATERIALIZED (
     SELECT ctid, due, expires <= (SELECT ms FROM now) AS is_expired,
       octet_length(data) + coalesce(octet_length(body), 0) AS bytes FROM onceward.records
-    WHERE due <= (SELECT ms FROM now) ORDER BY due LIMIT ${ROWS_MAX} FOR UPDATE SKIP LOCKED),
+    WHERE due BETWEEN ${fromMs} AND (SELECT ms FROM now) ORDER BY due LIMIT ${ROWS_MAX} FOR UPDATE SKIP LOCKED),
   due AS MATERIALIZED (
     SELECT * FROM (SELECT *, sum(bytes) OVER (ROWS UNBOUNDED PRECEDING) - bytes AS earlier FROM locked) l
     WHERE earlier < ${BYTES_MAX}),
@@ -43,9 +41,9 @@ const SWEEP = `${UNLESS_LOCKED}
     WHERE ctid = ANY (ARRAY(SELECT ctid FROM due WHERE NOT is_expired))
     RETURNING id, rev, data, due < expires AS reduces)
   SELECT count(*) = ${ROWS_MAX} OR sum(bytes) >= ${BYTES_MAX} AS more,
-    count(*) FILTER (WHERE is_expired) AS expired, (SELECT ms FROM now) - max(due) AS lag,
+    count(*) FILTER (WHERE is_expired) AS expired, (SELECT ms FROM now) AS now, max(due) AS last,
     NULL AS id, NULL AS rev, NULL AS data FROM due
-  UNION ALL SELECT NULL, NULL, NULL, id, rev, data FROM kept WHERE reduces`;
+  UNION ALL SELECT NULL, NULL, NULL, NULL, id, rev, data FROM kept WHERE reduces`;
 
 const REDUCE = `
   UPDATE onceward.records r SET rev = $4, data = t.data, due = r.expires
@@ -60,13 +58,16 @@ const DELETE_OLD_WRITERS = `${UNLESS_LOCKED}
     WHERE at < (SELECT max(at) FROM onceward.writers) - 3600e6::bigint * CASE WHEN closed THEN 1 ELSE 7 * 24 END
     FOR UPDATE SKIP LOCKED)) AND ${IN_BACKGROUND}`;
 
-type Totals = Record<"expired" | "lag", string | null> & { readonly more: boolean | null };
+type Totals = Record<"expired" | "now" | "last", string | null> & { readonly more: boolean | null };
 type Reducible = { readonly id: Buffer; readonly rev: string; readonly data: Buffer };
 
 export class Sweep {
   /** What this process has deleted, and how far behind it was last. */
   removed: RemovalCounts = { expired: 0, evicted: 0, lagMs: 0 };
   readonly #session: Session;
+  /** Where the next step begins, ms. Under an old snapshot, the index keeps the entries of all deleted rows. */
+  #from = 0;
+  #isRewound = true;
 
   constructor(session: Session) {
     this.#session = session;
@@ -74,13 +75,23 @@ export class Sweep {
 
   /** Returns true if more rows may be due. */
   async step(): Promise<boolean> {
-    const rows = await this.#session.upkeep.query<Totals & Partial<Reducible>>(SWEEP);
+    const from = this.#isRewound ? 0 : this.#from;
+    // A pass from the start that times out is not repeated until the next rewind.
+    if (this.#isRewound) this.#from ||= toEpochMs(this.#session.deps.time.nowUs());
+    this.#isRewound = false;
+    const rows = await this.#session.upkeep.query<Totals & Partial<Reducible>>(sweepFrom(from));
     const totals = rows.find(({ id }) => !id);
     const more = totals?.more === true;
     const expired = this.removed.expired + Number(totals?.expired);
-    this.removed = { expired, evicted: 0, lagMs: more ? Number(totals?.lag) : 0 };
+    this.#from = Number(more ? totals.last : totals?.now);
+    this.removed = { expired, evicted: 0, lagMs: Number(totals?.now) - this.#from };
     await this.#reduce(rows.filter((row): row is Totals & Reducible => Boolean(row.id)));
     return more;
+  }
+
+  /** Makes the next step begin at the start, to find the rows that were locked, or were already due when written. */
+  rewind(): void {
+    this.#isRewound = true;
   }
 
   async deleteOldWriters(): Promise<void> {

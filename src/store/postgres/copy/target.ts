@@ -16,6 +16,7 @@ import type { Query } from "../connection.ts";
 import { Inspector, NO_PERSISTENCE, requireUsableSchema } from "../inspect.ts";
 import type { Login } from "../login.ts";
 import { type Found, publishMeta, saveMeta, startRun } from "../meta.ts";
+import { creationProblem } from "../schema.ts";
 import { CopyDatabase } from "./database.ts";
 import { storeToken, writeItems } from "./write.ts";
 
@@ -53,11 +54,8 @@ export class PostgresTarget implements CopyTarget {
     const { query } = this.#database;
     if ((await this.#database.read()) !== undefined) await this.#database.withMeta(requireUsableSchema);
     else {
-      const [role] = await query<{ name: string; may: boolean }>(`
-        SELECT current_user AS name, coalesce(has_schema_privilege(to_regnamespace('onceward'), 'CREATE'),
-          has_database_privilege(current_database(), 'CREATE')) AS may`);
-      const fix = `let an administrator run the output of "onceward schema --role ${role?.name}"`;
-      if (!role?.may) throw new CopyError(`${this.name}: ${role?.name} may not create the schema onceward: ${fix}`);
+      const problem = await creationProblem(query);
+      if (problem !== undefined) throw new CopyError(`${this.name}: ${problem}`);
     }
     const { findings } = await new Inspector().inspect(query, 0);
     const unsafe = findings.find(({ code }) => code === NO_PERSISTENCE);

@@ -7,6 +7,7 @@ import { sourceStatus } from "../../inbox/status.ts";
 import { LAG_SCAN_MAX, type SourceStatus, UNTRIED_SCORE_MAX } from "../../inbox-port.ts";
 import { textArray } from "../arrays.ts";
 import type { Session } from "../session.ts";
+import { poll } from "./poll.ts";
 import { type EntryRow, queuesOf, readHeads, restoreEntries, sourceIn } from "./rows.ts";
 
 const SOURCES = `
@@ -32,7 +33,10 @@ export interface SourceSummary {
 
 /** Sorted by name. */
 export async function readSources(session: Session, namespace: string): Promise<SourceSummary[]> {
-  const rows = await session.read<{ record: string; now: string; kept: string | null }>(SOURCES, [namespace]);
+  const rows = await poll<{ record: string; now: string; kept: string | null }>(session, {
+    text: SOURCES,
+    values: [namespace],
+  });
   const all = rows.map(({ record, now, kept }) => ({
     source: sourceIn(record, { namespace, source: "" }),
     oldestKeptAt: kept === null ? undefined : epochMs(Number(kept)),
@@ -47,7 +51,8 @@ export async function readStatus(
 ): Promise<SourceStatus> {
   const queues = queuesOf(source).filter(({ waiting, parked, dead }) => waiting + parked + dead > 0);
   const targets = textArray(queues.map(({ target }) => target));
-  const rows = queues.length === 0 ? [] : await session.read<EntryRow>(SAMPLES, [source.id, targets]);
+  const samples = { text: SAMPLES, values: [source.id, targets], sourceId: source.id };
+  const rows = queues.length === 0 ? [] : await poll<EntryRow>(session, samples);
   restoreEntries(source, rows);
   const heads = await readHeads(
     session.read,

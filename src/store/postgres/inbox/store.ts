@@ -20,21 +20,20 @@ import {
   type TrimOutcome,
 } from "../../inbox-port.ts";
 import { intArray, textArray, withoutNul } from "../arrays.ts";
-import type { Connection, Query } from "../connection.ts";
+import type { Query } from "../connection.ts";
 import { storeClosed } from "../errors.ts";
 import { Batches } from "../job-batches.ts";
 import type { Session } from "../session.ts";
 import { addChange, applyChanges, type Change, eraseChange, pauseChange, replayChange, stepChange } from "./changes.ts";
 import { LockedSource, type LockRow, lockStatements } from "./locked-source.ts";
+import { poll } from "./poll.ts";
+import { Pool } from "./pool.ts";
 import { type EntryRow, headsOf, PARKED, readHeads, restoreEntries, sourceIn, stateOf } from "./rows.ts";
 import { readSources, readStatus } from "./status.ts";
 import { Writes } from "./writes.ts";
 
 /** One trim of a source deletes about this much at most, so that it ends within the timeout. */
 const TRIM_BYTES_MAX = 16 * 1024 * 1024;
-
-/** Sources that can work at the same time. A connection is opened only when all earlier ones are in use. */
-const CONNECTIONS_MAX = 4;
 
 interface ChunkRead {
   readonly sourceId: string;
@@ -64,9 +63,7 @@ const SETS: Readonly<Record<EntrySet, string>> = {
 /** The inbox in PostgreSQL. The calls that change a source are batched into one transaction, which locks the source. */
 export class PostgresInbox implements LoadedInbox {
   readonly #session: Session;
-  readonly #connections: readonly Connection[];
-  /** For events of several chunks, which would delay the others. */
-  readonly #uploads: Connection;
+  readonly #pool: Pool;
   /** By the id of their source. */
   readonly #changes = new Map<string, Batches<Change<unknown>, unknown>>();
   readonly #chunks: Batches<ChunkRead, Buffer | undefined>;
@@ -74,8 +71,7 @@ export class PostgresInbox implements LoadedInbox {
 
   constructor(session: Session) {
     this.#session = session;
-    this.#connections = Array.from({ length: CONNECTIONS_MAX }, () => session.newConnection());
-    this.#uploads = session.newConnection();
+    this.#pool = new Pool(session);
     this.#chunks = new Batches(session.deps.login, (reads) => this.#readChunks(reads));
   }
 
@@ -107,7 +103,7 @@ export class PostgresInbox implements LoadedInbox {
       }
       return stored;
     };
-    return this.#session.write(upload, { connection: this.#uploads });
+    return this.#session.write(upload, { connection: this.#pool.uploads });
   }
 
   replay(at: InboxSource, eventId: string, options: AddOptions & { readonly run: string }) {
@@ -203,13 +199,9 @@ export class PostgresInbox implements LoadedInbox {
     work: (locked: LockedSource, query: Query) => Promise<Result>,
   ): Promise<Result> {
     return this.#session.write<Result, LockRow>((query, rows) => work(new LockedSource(query, at, rows), query), {
-      connection: this.#leastUsed(),
+      connection: this.#pool.work,
       first: lockStatements(at, eventIds),
     });
-  }
-
-  #leastUsed(): Connection {
-    return this.#connections.reduce((least, one) => (one.callers < least.callers ? one : least));
   }
 
   /** Decides a step on the queue's next entry, without a lock. Undefined if it would claim that entry. */
@@ -219,7 +211,9 @@ export class PostgresInbox implements LoadedInbox {
         | { readonly entry: null }
       );
     const { namespace, target } = queue;
-    const [row] = await this.#session.read<Next>(NEXT, [sourceIdOf(queue), namespace, target], this.#leastUsed());
+    const sourceId = sourceIdOf(queue);
+    const values = [sourceId, namespace, target];
+    const [row] = await poll<Next>(this.#session, { text: NEXT, values, sourceId, connection: this.#pool.polls });
     const [source, nowUs] = [sourceIn(row?.record, queue), epochUs(Number(row?.now))];
     if (row?.entry) restoreEntries(source, [row]);
     const pace = { nextUs: Number(row?.pace ?? 0) };
@@ -244,7 +238,7 @@ export class PostgresInbox implements LoadedInbox {
       textArray(reads.map(({ uploadId }) => uploadId)),
       intArray(reads.map(({ index }) => index)),
     ];
-    const rows = await this.#session.read<{ n: number; bytes: Buffer | null }>(CHUNKS, values, this.#leastUsed());
+    const rows = await this.#session.read<{ n: number; bytes: Buffer | null }>(CHUNKS, values, this.#pool.work);
     return rows.sort((a, b) => a.n - b.n).map(({ bytes }) => bytes ?? undefined);
   }
 }
