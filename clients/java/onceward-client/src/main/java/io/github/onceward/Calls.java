@@ -34,7 +34,7 @@ final class Calls {
   final Transport transport;
   final ScheduledExecutorService timer;
   final Backlog backlog;
-  private final BeginWindow begins = new BeginWindow();
+  final BeginWindow begins = new BeginWindow();
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean isClosed = new AtomicBoolean();
 

@@ -8,12 +8,14 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.onceward.BeginWindow.Waiter;
+import io.github.onceward.testing.InMemory;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -22,7 +24,8 @@ import org.junit.jupiter.api.Timeout;
 class BeginWindowTest {
   private static final Duration LONG = Duration.ofHours(1);
 
-  private final BeginWindow window = new BeginWindow();
+  private final Onceward onceward = InMemory.builder().build();
+  private final BeginWindow window = onceward.calls.begins;
   private final FutureTask<Duration> call =
       new FutureTask<>(() -> window.enter(new Caller(), LONG, false));
 
@@ -31,6 +34,11 @@ class BeginWindowTest {
     for (int slot = 0; slot < 1000; slot++) {
       assertNull(window.join(LONG, false));
     }
+  }
+
+  @AfterEach
+  void close() {
+    onceward.close();
   }
 
   private Thread startWaitingCall() {
@@ -83,8 +91,17 @@ class BeginWindowTest {
   }
 
   @Test
-  void aNestedCallDoesNotWait() throws Exception {
-    assertEquals(LONG, window.enter(new Caller(), LONG, true));
+  void aNestedCallAndCompleteDoNotWait() {
+    window.leave();
+    String result =
+        onceward
+            .once("checkout", "order-1", String.class)
+            .run(
+                outer -> {
+                  window.join(LONG, true);
+                  return onceward.once("charge", "order-1", String.class).run(inner -> "charged");
+                });
+    assertEquals("charged", result);
   }
 
   @Test
@@ -99,7 +116,7 @@ class BeginWindowTest {
   @Test
   void closeFailsWaitingCalls() {
     startWaitingCall();
-    window.close();
+    onceward.close();
     assertTrue(failureOfCall().getMessage().contains("the client is closed"));
   }
 }
