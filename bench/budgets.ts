@@ -13,16 +13,6 @@ const less = (what: string, floor: number, goal: number): Budget => ({ what, bet
 const more = (what: string, floor: number, goal: number): Budget => ({ what, better: "more", floor, goal });
 
 const BUDGETS = {
-  P1: more("calls per core: Begin on Redis / empty echo", 0.7, 0.85),
-  P2: more("items per core: BeginBatch(100) / bare script with 10 keys", 0.5, 0.7),
-  /** Stricter than P2: the bare script is fastest with 100 keys. */
-  "P2-hundred": more("items per core: BeginBatch(100) / bare script with 100 keys", 0.5, 0.7),
-  P3: more("items per core: BeginBatch(100) / Begin", 6, 10),
-  P4: less("Redis CPU per pair: onceward / bare scripts", 1.8, 1.4),
-  P5: more("embedded store, durable pairs per second", 10_000, 15_000),
-  P6: less("embedded store, event-loop delay p99, ms", 20, 10),
-  P7: less("caller CPU per duplicate: client / Powertools", 0.5, 0.25),
-  P8: less("caller CPU per duplicate: client / node-idempotency", 1.4, 1),
   "P9-idle": less("resident memory when idle, MB", 90, 75),
   "P9-load": less("resident memory under load, MB", 150, 120),
   P10: less("start to ready, ms", 300, 200),

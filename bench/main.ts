@@ -1,4 +1,4 @@
-/** `npm run bench`: what onceward costs, beside what it is made of, in one run. */
+/** `npm run bench`: runs one benchmark suite, or lists them. */
 import { writeFileSync } from "node:fs";
 import { type Options, readOptions, SECTIONS, USAGE, UsageError } from "./options.ts";
 import { openProgress } from "./progress.ts";
@@ -10,18 +10,10 @@ import { Workspace } from "./support/workspace.ts";
 const EXIT = { failed: 1, usage: 2, interrupted: 130 } as const;
 
 async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult> {
-  if (options.against !== undefined && options.suite === "side-by-side") {
-    const { against } = await import("./against/suite.ts");
-    return against(options.against, options, deps);
-  }
   switch (options.suite) {
-    case "side-by-side": {
-      const { sideBySide } = await import("./side-by-side/suite.ts");
-      return sideBySide(options, deps);
-    }
-    case "embedded": {
-      const { embedded } = await import("./embedded/suite.ts");
-      return embedded(options, deps);
+    case "against": {
+      const { against } = await import("./against/suite.ts");
+      return against(options.against ?? "", options, deps);
     }
     case "growth": {
       const { growth } = await import("./embedded/growth.ts");

@@ -2,12 +2,10 @@ import { randomInt } from "node:crypto";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { LANGUAGES } from "./clients/languages.ts";
-import { BUILD_VARIANT_NAMES, buildVariants, QUICK_NAMES, VARIANT_NAMES } from "./side-by-side/variants.ts";
+import { BUILD_VARIANT_NAMES, SIDECAR_VARIANT_NAMES } from "./side-by-side/variants.ts";
 import { AGAINST, AGAINST_QUICK, CLIENTS, CLUSTER, FULL, GUARD, KAFKA, LATENCY, QUICK, type RunSize } from "./size.ts";
 
 const SUITES = [
-  "side-by-side",
-  "embedded",
   "growth",
   "scale",
   "process",
@@ -21,7 +19,8 @@ const SUITES = [
   "overload",
   "soak",
 ] as const;
-type SuiteName = (typeof SUITES)[number];
+/** `against` is selected by `--against` without a suite. */
+type SuiteName = (typeof SUITES)[number] | "against";
 
 /** The comparison, and the backlog on each store. */
 export const INBOX_PARTS = ["bullmq", "redis", "embedded"] as const;
@@ -91,10 +90,9 @@ export class UsageError extends Error {}
 
 const WARM = FULL.warmUp;
 
-export const USAGE = `npm run bench -- [suite] [options]
+export const USAGE = `npm run bench -- SUITE [options]
+npm run bench -- --against DIR [options]
 
-  side-by-side    compare all variants within one run (the default, 15 minutes)
-  embedded        durable throughput of the embedded store in process, with ${FULL.records} existing records
   growth          bytes written, CPU and p99 on a large embedded store, and latency by load on it and on Redis;
                   accepts --against; --only accepts parts: ${GROWTH_PARTS.join(", ")}
   scale           latency and record size with ${FULL.scaleRecords.join(", ")} records, and
@@ -118,11 +116,10 @@ export const USAGE = `npm run bench -- [suite] [options]
 
   --against DIR   compare this build with the built checkout in DIR, and that build with itself to show the noise.
                   Takes ${minutes(AGAINST)} minutes, ${minutes(AGAINST_QUICK)} with --quick, longer on a busy machine.
-                  Default variants: ${BUILD_VARIANT_NAMES.join(", ")}
-  --quick         about a minute: fewer and shorter rounds, ${QUICK.records} records (embedded),
-                  ${QUICK.scaleRecords.join(" and ")} records (scale), and only these side-by-side variants:
-                  ${wrapNames(QUICK_NAMES)}
-  --only a,b      run only these variants, and the echo baseline
+                  By default ${BUILD_VARIANT_NAMES.join(", ")}; --only accepts
+                  ${SIDECAR_VARIANT_NAMES.join(", ")}
+  --quick         fewer and shorter rounds, and ${QUICK.scaleRecords.join(" and ")} records (scale)
+  --only a,b      run only these parts of the suite
   --records a,b   record counts for scale and postgres, in ascending order; 10000000 is slow
   --stores DIR    keep the stores that growth fills in DIR, and reuse them
   --rate N        calls per second for open-loop latency (default: half the slowest variant's throughput)
@@ -134,31 +131,17 @@ export const USAGE = `npm run bench -- [suite] [options]
   --burst N       length of a burst in ms (${FULL.burstMs})
   --warm-up N     items per process before the first round
                   (${WARM.batches} batched, ${WARM.single} unary, ${WARM.embedded} embedded)
-  --loops N       concurrent callers (64; 128 for embedded)
+  --loops N       concurrent callers (64)
   --no-pin        do not pin processes to cores
   --seed N        repeat the burst order of an earlier run
   --json FILE     write all measurements as JSON
-  --save          update docs/performance.md, README.md and bench/RESULTS.md; not for side-by-side, embedded
-                  or postgres
+  --save          update docs/performance.md, README.md and bench/RESULTS.md; not for postgres
   --cpu-prof DIR  write a CPU profile of each sidecar; this distorts the measurements
   --help
-
-Variants: ${wrapNames(VARIANT_NAMES)}
 `;
 
 function minutes({ secondsMax }: RunSize): number {
   return Math.round(secondsMax / 60);
-}
-
-/** No line of the usage text is wider than a terminal. */
-function wrapNames(names: readonly string[]): string {
-  const lines = [""];
-  for (const name of names) {
-    const line = lines[lines.length - 1] ?? "";
-    if (line.length + name.length < 90) lines[lines.length - 1] = `${line} ${name}`.trim();
-    else lines.push(name);
-  }
-  return lines.join("\n                  ");
 }
 
 /** What `--only` chooses from. */
@@ -168,17 +151,18 @@ function namesOf(suite: SuiteName): readonly string[] {
   if (suite === "growth") return GROWTH_PARTS;
   if (suite === "soak") return SOAK_STORES;
   if (suite === "overload") return [...OVERLOAD_STORES, ...OVERLOAD_PATHS];
-  return suite === "clients" ? LANGUAGES : VARIANT_NAMES;
+  if (suite === "against") return SIDECAR_VARIANT_NAMES;
+  return suite === "clients" ? LANGUAGES : [];
 }
 
-/** Undefined when only help is asked for. */
+/** Returns undefined if the usage text should be shown. */
 export function readOptions(args: readonly string[]): Options | undefined {
   const { values, positionals } = parse(args);
-  if (values.help) return undefined;
-  const [name = SUITES[0], ...more] = positionals;
-  const suite = SUITES.find((one) => one === name);
-  if (suite === undefined || more.length > 0) throw new UsageError(`there is no suite ${[name, ...more].join(" ")}`);
   const { against } = values;
+  const [name, ...more] = positionals;
+  if (values.help || (name === undefined && against === undefined)) return undefined;
+  const suite = name === undefined ? "against" : SUITES.find((one) => one === name);
+  if (suite === undefined || more.length > 0) throw new UsageError(`there is no suite ${positionals.join(" ")}`);
   const size = sizeOf(suite, against !== undefined, values.quick);
   const only = values.only?.split(",").map((one) => one.trim());
   const unknown = only?.filter((one) => !namesOf(suite).includes(one)) ?? [];
@@ -193,7 +177,10 @@ export function readOptions(args: readonly string[]): Options | undefined {
   if (memoryLimitMiB !== undefined && (suite !== "overload" || values.save))
     throw new UsageError("--limit-mib is only for overload, without --save");
   if (against === "") throw new UsageError("--against needs the folder of a checkout");
-  if (against !== undefined && suite !== "growth") checkAgainst({ suite, only, sets });
+  if (against !== undefined && suite !== "growth" && suite !== "against")
+    throw new UsageError(`--against works alone or with growth, and not with ${suite}`);
+  if (suite === "against" && sets < SETS_MIN)
+    throw new UsageError(`--against needs at least ${SETS_MIN} sets of processes (--sets)`);
   return {
     suite,
     size: {
@@ -206,7 +193,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
     },
     against: against && resolve(against),
     seed: integer("seed", values.seed) ?? randomInt(2 ** 31),
-    only: only ?? (values.quick && suite === "side-by-side" && against === undefined ? QUICK_NAMES : undefined),
+    only,
     loops: integer("loops", values.loops),
     rate: integer("rate", values.rate),
     minutes: integer("minutes", values.minutes) ?? SOAK_MINUTES[values.quick ? "quick" : "full"],
@@ -227,19 +214,6 @@ function sizeOf(suite: SuiteName, builds: boolean, quick = false): RunSize {
   if (suite === "kafka") return KAFKA;
   if (suite === "cluster") return CLUSTER;
   return suite === "clients" ? CLIENTS : FULL;
-}
-
-interface Against extends Pick<Options, "suite" | "only"> {
-  readonly sets: number;
-}
-
-/** @throws {UsageError} where two builds cannot be compared like that. */
-function checkAgainst({ suite, only = [], sets }: Against): void {
-  if (suite !== "side-by-side") throw new UsageError(`--against compares builds side by side, and not ${suite}`);
-  if (sets < SETS_MIN) throw new UsageError(`--against needs at least ${SETS_MIN} sets of processes (--sets)`);
-  const compared = buildVariants(only).map(({ name }) => name);
-  const others = only.filter((name) => !compared.includes(name));
-  if (others.length > 0) throw new UsageError(`--against compares sidecars, which ${others.join(", ")} is not`);
 }
 
 function parse(args: readonly string[]) {

@@ -22,17 +22,10 @@ export interface RunSize {
   readonly sets: number;
   readonly burstMs: number;
   readonly warmUp: WarmUp;
-  /** How often and how long load is offered to each variant at a fixed rate. */
-  readonly offerRounds: number;
-  readonly offerMs: number;
   /** Once this has passed no further round is begun but for the first three, s: a slow machine gets fewer rounds. */
   readonly secondsMax: number;
   /** Room that a Redis has beforehand for the keys of the run, as a share of what the whole needs; a power of two. */
   readonly redisRoom: number;
-  /** Records that are present before the embedded store is measured. */
-  readonly records: number;
-  /** How long the embedded store is measured, s. */
-  readonly embeddedSeconds: number;
   /** How many records there are when the cost of one is looked at, rising. */
   readonly scaleRecords: readonly number[];
   /** Bursts of each kind at each of these sizes. */
@@ -53,12 +46,8 @@ export const QUICK: RunSize = {
   burstMs: 300,
   // Enough for the batches; a minute is too short for single calls, which are measured before they settle.
   warmUp: { batches: 200_000, single: 5000, embedded: 5000 },
-  offerRounds: 1,
-  offerMs: 700,
   secondsMax: 40,
   redisRoom: 1 / 4,
-  records: 50_000,
-  embeddedSeconds: 10,
   scaleRecords: [1000, 50_000],
   scaleRounds: 4,
   growth: { records: 100_000, effects: 12_000, seconds: 3 },
@@ -72,12 +61,8 @@ export const FULL: RunSize = {
   sets: 1,
   burstMs: 800,
   warmUp: WARM,
-  offerRounds: 3,
-  offerMs: 1000,
   secondsMax: 900,
   redisRoom: 1,
-  records: 500_000,
-  embeddedSeconds: 30,
   scaleRecords: [1000, 100_000, 1_000_000],
   scaleRounds: 10,
   growth: { records: 2_000_000, effects: 180_000, seconds: 54 },

@@ -6,8 +6,8 @@ import { commitOf, describeMachine, machineLines } from "../machine.ts";
 import type { Options } from "../options.ts";
 import { resultsOf } from "../results.ts";
 import { type Measurement, runRounds } from "../side-by-side/run.ts";
-import { redisOf, startVariants } from "../side-by-side/running-variants.ts";
-import { buildVariants, type Variant } from "../side-by-side/variants.ts";
+import { startVariants } from "../side-by-side/running-variants.ts";
+import { BUILD_VARIANT_NAMES, type Variant, variantsNamed } from "../side-by-side/variants.ts";
 import { describeWarmUp, warmUpAll } from "../side-by-side/warm-up.ts";
 import type { SuiteDeps, SuiteResult } from "../suite.ts";
 import { buildBundle, checkBuilt, copyBundle } from "../support/bundle.ts";
@@ -47,7 +47,7 @@ export async function compareBuilds(
   const { workspace, progress } = deps;
   const { size, seed, loops = LOOPS } = options;
   const machine = describeMachine(workspace.directory);
-  const variants = buildVariants(options.only);
+  const variants = variantsNamed(options.only ?? BUILD_VARIANT_NAMES);
   const sets: (readonly Measurement[])[] = [];
   while (sets.length < size.sets) {
     if (sets.length > 0) await workspace.reset();
@@ -95,7 +95,7 @@ async function measureSet(
   const setEndsAt = shareOfTime(size.secondsMax * 1000, size.sets - before);
   const sides = variants.flatMap((variant) =>
     SIDES.map((side, database): Variant => {
-      const shared = `${side}-${["embedded", "guard"].includes(variant.serves) ? variant.serves : redisOf(variant)}`;
+      const shared = `${side}-${["embedded", "guard"].includes(variant.serves) ? variant.serves : "redis"}`;
       return { ...variant, name: nameOf(side, variant.name), shared, database, program: programs[side] };
     }),
   );

@@ -29,17 +29,18 @@ export function summarizePaths(
   variants: readonly Variant[],
   { alone, loaded }: Readonly<Record<"alone" | "loaded", readonly Measurement[]>>,
 ): PathSummary[] {
-  return variants.flatMap((variant) => {
+  return variants.map((variant) => {
     const calls = makesPairs(variant) ? 2 : 1;
-    const latency = summarize([variant], alone)[0]?.latencies[WHOLE_STEP];
-    return summarize([variant], loaded).map((summary) => ({
+    const latency = summarize(alone, variant.name).latencies[WHOLE_STEP];
+    const summary = summarize(loaded, variant.name);
+    return {
       name: variant.name,
       p50Ms: latency?.p50 ?? Number.NaN,
       p99Ms: latency?.p99 ?? Number.NaN,
       perSecond: summary.callsPerSecond.median / calls,
       serverUs: summary.serverUsPerCall.median * calls,
       redisUs: summary.redisUsPerCall.median * calls,
-    }));
+    };
   });
 }
 

@@ -19,9 +19,7 @@ import {
 } from "./payloads.ts";
 import { type Calls, itemsOf, kindOf } from "./protocol.ts";
 
-const ECHO = "/onceward.bench.EchoService/Echo";
 const SERVICE = "/onceward.v1.IdempotencyService/";
-const NOTHING = Buffer.alloc(0);
 
 const sheet = { checks: new Checks(), writer: new ProtobufWriter() };
 
@@ -30,11 +28,7 @@ export function grpcWork(address: string, calls: Calls): Work {
   const connection = new Http2Connection(address);
   const kind = kindOf(calls);
   const items = itemsOf(calls);
-  if (kind === "echoes") return { step: (stopwatch) => stopwatch.time("Echo", () => connection.call(ECHO, NOTHING)) };
-  if (kind !== "begins")
-    return items === 1 ? guardWork(unary(connection), kind) : guardWork(batches(connection, items), kind, items);
-  if (items === 1) return { step: (stopwatch) => begin(connection, stopwatch, newRequest(), "started") };
-  return { step: (stopwatch) => beginBatch(connection, stopwatch, newRequests(items), "started") };
+  return items === 1 ? guardWork(unary(connection), kind) : guardWork(batches(connection, items), kind, items);
 }
 
 /** Duplicates of finished records, whichever `next` names. */

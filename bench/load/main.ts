@@ -11,10 +11,6 @@ async function open(workload: Workload): Promise<Work> {
       const { grpcWork } = await import("./grpc-work.ts");
       return grpcWork(workload.address, workload.calls);
     }
-    case "session": {
-      const { sessionWork } = await import("./session-work.ts");
-      return sessionWork(workload.address, workload.calls);
-    }
     case "library": {
       const { libraryWork } = await import("./library-work.ts");
       return libraryWork(workload.address, workload.calls);
@@ -22,26 +18,6 @@ async function open(workload: Workload): Promise<Work> {
     case "http": {
       const { httpWork } = await import("./http-work.ts");
       return httpWork(workload.address, workload.calls);
-    }
-    case "store": {
-      const { openStoreOf, storeWork } = await import("./store-work.ts");
-      return storeWork(await openStoreOf(workload.store));
-    }
-    case "script": {
-      const { scriptWork } = await import("./script-work.ts");
-      return scriptWork(workload.socket, workload.calls);
-    }
-    case "packed": {
-      const { packedWork } = await import("./packed-work.ts");
-      return packedWork(workload.socket, workload.keys);
-    }
-    case "powertools": {
-      const { powertoolsWork } = await import("./powertools-work.ts");
-      return powertoolsWork(workload.socket, workload.calls);
-    }
-    case "node-idempotency": {
-      const { nodeIdempotencyWork } = await import("./node-idempotency-work.ts");
-      return nodeIdempotencyWork(workload.socket, workload.calls);
     }
   }
 }

@@ -1,7 +1,8 @@
-/** What one caller does again and again. Names that end in a number go in batches of that many. */
-export type Calls = "echoes" | "begins" | "begins-100" | GuardCalls | Batches;
+/** What one caller repeats. */
+export type Calls = GuardCalls | Batches;
 
-export type Batches = `${GuardCalls}-${10 | 100}`;
+/** The same in batches of 100. */
+export type Batches = `${GuardCalls}-100`;
 
 /** What can be asked of anything that keeps an effect from running twice; a mix holds 5 % duplicates. */
 export type GuardCalls = "pairs" | "replays" | "mix";
@@ -9,36 +10,19 @@ export type GuardCalls = "pairs" | "replays" | "mix";
 /** Whom it calls, and with what. */
 export type Workload =
   | { readonly client: "grpc"; readonly address: string; readonly calls: Calls }
-  /** One stream, all callers on it. */
-  | { readonly client: "session"; readonly address: string; readonly calls: GuardCalls }
   /** Our TypeScript client, which sends the calls of one event-loop turn together. */
   | { readonly client: "library"; readonly address: string; readonly calls: GuardCalls }
   /** POST requests with an `Idempotency-Key`. */
-  | { readonly client: "http"; readonly address: string; readonly calls: GuardCalls }
-  /** The store that ONCEWARD_STORE would name, opened by the load process itself. */
-  | { readonly client: "store"; readonly store: string; readonly calls: "pairs" }
-  | { readonly client: "script"; readonly socket: string; readonly calls: GuardCalls }
-  /** `keys`: of one command. */
-  | { readonly client: "packed"; readonly socket: string; readonly keys: 10 | 100; readonly calls: "begins-100" }
-  | { readonly client: Peer; readonly socket: string; readonly calls: GuardCalls };
+  | { readonly client: "http"; readonly address: string; readonly calls: GuardCalls };
 
-/** Libraries of others that do in process what we do in a sidecar. */
-export type Peer = "powertools" | "node-idempotency";
-
-/** What is called, whatever it carries; begins are of new keys, and nothing else. */
-export function kindOf(calls: Calls): "echoes" | "begins" | GuardCalls {
+/** The kind of calls, without the size of their batches. */
+export function kindOf(calls: Calls): GuardCalls {
   return calls.replace(/-\d+$/, "") as ReturnType<typeof kindOf>;
 }
 
 /** Items that one call carries. */
 export function itemsOf(calls: Calls): number {
   return Number(/\d+$/.exec(calls)?.[0] ?? 1);
-}
-
-/** Answers that one step of a caller brings; a mix brings a little less. */
-export function answersOf(calls: Calls): number {
-  const kind = kindOf(calls);
-  return (kind === "pairs" || kind === "mix" ? 2 : 1) * itemsOf(calls);
 }
 
 /** To a load process. Every order gets one answer, with its id. */

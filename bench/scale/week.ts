@@ -12,7 +12,7 @@ import type { IdempotencyStore } from "../../src/store/port.ts";
 import { silentLogger } from "../../src/telemetry/logger.ts";
 import { expectAnswer, repeat } from "../load/loops.ts";
 import { RETENTION_MS, randomFingerprint, randomKey, randomResult, randomTextResult } from "../load/payloads.ts";
-import { CONTEXT, withPowertools } from "../load/powertools-work.ts";
+import { CONTEXT, withPowertools } from "../load/powertools.ts";
 import { beginCommand, completeCommand, openStoreOf, RETENTION } from "../load/store-work.ts";
 import type { SuiteDeps } from "../suite.ts";
 import { bytesIn } from "../support/files.ts";

@@ -21,9 +21,7 @@ export interface Measurement {
   readonly burst: Burst;
   /** CPU that the burst cost each process, µs; NaN = has no such process, or it is not known. */
   readonly serverUs: number;
-  /** CPU of all Redis processes together, µs. */
   readonly redisUs: number;
-  readonly clientUs: number;
 }
 
 export interface RunOptions {
@@ -67,26 +65,17 @@ export async function runRounds(
 
 /** One burst; calls in batches have fewer callers than `loops`. */
 export async function measure(
-  { variant, loader, server, redis, cleanUp }: RunningVariant,
+  { variant, loader, server, redis }: RunningVariant,
   { round, loops, burstMs, signal }: Pick<RunOptions, "loops" | "burstMs" | "signal"> & { readonly round: number },
 ): Promise<Measurement> {
-  const before = { server: usedUs(server), redis: redis.map(cpuUsedUs), client: cpuUsedUs(loader.pid) };
+  const before = { server: usedUs(server), redis: usedUs(redis) };
   const burst = await loader.burst(variant.name, {
     loops: isSingle(variant) ? loops : BATCH_LOOPS,
     ms: burstMs,
   });
   await pause(SETTLE_MS, undefined, { signal });
-  const redisUs = redis.map((pid, index) => cpuUsedUs(pid) - (before.redis[index] ?? Number.NaN));
-  const measurement = {
-    round,
-    variant: variant.name,
-    burst,
-    serverUs: usedUs(server) - before.server,
-    redisUs: redis.length === 0 ? Number.NaN : redisUs.reduce((sum, us) => sum + us, 0),
-    clientUs: cpuUsedUs(loader.pid) - before.client,
-  };
-  await cleanUp(burst.calls);
-  return measurement;
+  const serverUs = usedUs(server) - before.server;
+  return { round, variant: variant.name, burst, serverUs, redisUs: usedUs(redis) - before.redis };
 }
 
 function usedUs(pid: number | undefined): number {

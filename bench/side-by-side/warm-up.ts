@@ -21,7 +21,7 @@ interface WarmUpOptions {
 /** Calls every variant until V8 has optimized what an item takes: all processes at once, so that no core waits. */
 export async function warmUpAll(runningVariants: readonly RunningVariant[], options: WarmUpOptions): Promise<void> {
   options.progress.show(`warming up ${runningVariants.length} variants`);
-  const processes = Map.groupBy(runningVariants, ({ server, loader }) => server ?? loader.pid);
+  const processes = Map.groupBy(runningVariants, ({ server }) => server);
   await Promise.all([...processes.values()].map((all) => warmUpProcess(all, options)));
 }
 

@@ -108,7 +108,7 @@ function profileFlags(directory: string, name: string): string[] {
 /** Starts one of the programs in bench/servers. */
 export async function startProgram(
   workspace: Workspace,
-  name: "echo" | "proxy" | "service",
+  name: "proxy" | "service",
   role: Role,
   ...args: readonly string[]
 ): Promise<Server> {

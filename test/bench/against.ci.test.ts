@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { compare, comparisonTable, nameOf, type Side } from "../../bench/against/compare.ts";
 import type { Measurement } from "../../bench/side-by-side/run.ts";
-import { buildVariants } from "../../bench/side-by-side/variants.ts";
+import { variantsNamed } from "../../bench/side-by-side/variants.ts";
 import { checkBuilt } from "../../bench/support/bundle.ts";
 
 const CALLS = 1000;
@@ -24,7 +24,7 @@ function measuredSet(variant: string, us: Readonly<Record<Side, number>>): Measu
 }
 
 describe("two builds", () => {
-  const variants = buildVariants(["embedded"]);
+  const variants = variantsNamed(["embedded"]);
   const compared = (these: readonly number[], copies: readonly number[]) => {
     const sets = these.map((own, set) => measuredSet("embedded", { this: own, other: 10, copy: copies[set] ?? 10 }));
     return compare(variants, sets);

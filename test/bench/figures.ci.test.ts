@@ -9,7 +9,7 @@ import { variantsNamed } from "../../bench/side-by-side/variants.ts";
 
 function burst(variant: string, { calls = 2, ms = 99 }): Measurement {
   const latencies = { [WHOLE_STEP]: Float64Array.of(ms) };
-  return { round: 1, variant, burst: { calls, seconds: 1, latencies }, serverUs: 1e6, redisUs: 1e5, clientUs: 1 };
+  return { round: 1, variant, burst: { calls, seconds: 1, latencies }, serverUs: 1e6, redisUs: 1e5 };
 }
 
 describe("the figures that the docs quote", () => {

@@ -17,49 +17,49 @@ const MACHINE: Machine = {
 };
 
 function results(budgets: readonly Checked[]) {
-  return resultsOf({ suite: "side-by-side", machine: MACHINE, budgets, variants: [{ name: "echo" }], run: {} });
+  return resultsOf({ suite: "kafka", machine: MACHINE, budgets, variants: [{ name: "plain" }], run: {} });
 }
 
 describe("the results as JSON", () => {
   it("say what was measured, on what, and by how much copies of one thing differ", () => {
     const { machine, ...rest } = results([]);
     expect(rest).toEqual({
-      suite: "side-by-side",
+      suite: "kafka",
       date: "2026-11-22T00:00:00.000Z",
       commit: "abc1234",
       node: "v26.0.0",
       noise: null,
       budgets: {},
-      variants: [{ name: "echo" }],
+      variants: [{ name: "plain" }],
       run: {},
     });
     expect(Object.keys(machine).sort()).toEqual(["cores", "cpu", "disk", "load", "memoryGib", "system"]);
   });
 
   it("hold a budget against its floor and its goal", () => {
-    const { budgets } = results([{ id: "P1", measured: spread([0.6, 0.7, 0.9]) }]);
-    expect(budgets.P1).toMatchObject({ value: 0.7, floor: 0.7, goal: 0.85, held: true, better: "more" });
-    expect(budgets.P1?.iqr).toEqual([0.6 + 0.05, 0.7 + 0.1].map((value) => expect.closeTo(value)));
+    const { budgets } = results([{ id: "P15", measured: spread([0.6, 0.7, 0.9]) }]);
+    expect(budgets.P15).toMatchObject({ value: 0.7, floor: 0.5, goal: 0.7, held: true, better: "more" });
+    expect(budgets.P15?.iqr).toEqual([0.6 + 0.05, 0.7 + 0.1].map((value) => expect.closeTo(value)));
   });
 
   it.each([
-    ["P1", 0.69, false],
-    ["P1", 0.95, true],
-    ["P7", 0.51, false],
-    ["P7", 0.1, true],
+    ["P15", 0.49, false],
+    ["P15", 0.95, true],
+    ["P16", 1.51, false],
+    ["P16", 0.1, true],
   ] as const)("say whether %s holds at %f", (id, value, held) => {
     expect(results([{ id, measured: spread([value]) }]).budgets[id]?.held).toBe(held);
   });
 
   it("leave out what was not measured", () => {
-    const checked: Checked[] = [{ id: "P2", measured: spread([]) }];
+    const checked: Checked[] = [{ id: "P10", measured: spread([]) }];
     expect(results(checked).budgets).toEqual({});
     expect(budgetTable(checked)).toBe("");
   });
 
   it("name the mark that a budget reaches", () => {
     const table = budgetTable([
-      { id: "P4", measured: spread([1.3]) },
+      { id: "P16", measured: spread([1.3]) },
       { id: "P10", measured: spread([250]) },
       { id: "P12", measured: spread([9]) },
     ]);
