@@ -1,4 +1,4 @@
-/** `npm run test:postgres`: the PostgreSQL store's tests on the newest version that conda-forge has. */
+/** `npm run test:postgres-newest`: the PostgreSQL store's tests on the newest version that conda-forge has. */
 import { chmodSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

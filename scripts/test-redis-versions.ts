@@ -1,4 +1,4 @@
-/** `npm run test:redis [-- redis-6.2 …]`: the store's tests on other versions of Redis and on Valkey. */
+/** `npm run test:redis-versions [-- redis-6.2 …]`: the store's tests on other versions of Redis and on Valkey. */
 import { installRedisVersion, REDIS_VERSIONS, toRedisVersion } from "./support/redis-versions.ts";
 import { run } from "./support/run.ts";
 

@@ -7,7 +7,7 @@ import { run } from "./run.ts";
 
 /** The only tests that `npm run test:all` and `test:long` may skip, by the start of their path and by their title. */
 const ALLOWED_SKIPS = [
-  // Needs Redis 8.8 or Valkey 9.1, on which `npm run test:redis` runs it.
+  // Needs Redis 8.8 or Valkey 9.1, on which `npm run test:redis-versions` runs it.
   { file: "test/store/redis/cluster/routing.", title: /migrated atomically under load$/ },
   // Needs a mount namespace, which an unprivileged container does not allow.
   { file: "test/app/disk.", title: /^a sidecar on a disk of its own/ },
