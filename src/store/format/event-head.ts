@@ -1,6 +1,6 @@
 /**
  * The stored form of an inbox event's head, the same in both stores. Numbers are big-endian.
- * `redis/scripts/inbox/lib/head.lua` uses the same offsets.
+ * The Lua scripts get these offsets through lua-constants.ts.
  *
  * | offset | bytes | field |
  * |---|---|---|
@@ -22,7 +22,7 @@ import { type Entry, entryOf, POSITION_LENGTH, positionOf } from "../../domain/i
 import type { EventHead } from "../../domain/inbox/event.ts";
 
 const VERSION = 1;
-const AT = {
+export const HEAD_OFFSETS = {
   openEntries: 1,
   payloadBytes: 5,
   acceptedAt: 9,
@@ -34,6 +34,7 @@ const AT = {
   digestLength: 141,
   digest: 142,
 } as const;
+const AT = HEAD_OFFSETS;
 const TIME_BYTES = 6;
 const POSITION = /^[\w-]{32}[0-9a-f]{28}[\w-]{32}$/;
 

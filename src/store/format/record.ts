@@ -42,6 +42,17 @@ export const CREATED_OFFSET = 34;
 export const CHECKSUM_OFFSET = 46;
 /** Offset of the number of duplicates, which stores update separately. */
 export const DUPLICATES_OFFSET = 56;
+/** The offsets that the Lua scripts use too: see lua-constants.ts. */
+export const RECORD_OFFSETS = {
+  state: 1,
+  flags: 2,
+  token: TOKEN_OFFSET,
+  deadline: 16,
+  started: 40,
+  leaseLength: CHECKSUM_OFFSET,
+  duplicates: DUPLICATES_OFFSET,
+  lengths: 60,
+} as const;
 
 /** States in the order of their numbers on disk, which start at 1. */
 export const STATES = ["in_progress", "succeeded", "failed", "retryable", "dead_lettered", "forgotten"] as const;
@@ -146,20 +157,20 @@ function packHeader(record: StoredRecord, resultFlags: number, hasResult: boolea
   const running = record.state === "in_progress" ? record : undefined;
   const hold = running?.lapsePolicy === "hold";
   const recordFlags = (record.maybeExecuted ? FLAG.maybeExecuted : 0) | (hold ? FLAG.hold : 0);
-  out.uint8At(1, STATES.indexOf(record.state) + 1);
-  out.uint8At(2, recordFlags | resultFlags | (hasResult ? FLAG.result : 0));
+  out.uint8At(RECORD_OFFSETS.state, STATES.indexOf(record.state) + 1);
+  out.uint8At(RECORD_OFFSETS.flags, recordFlags | resultFlags | (hasResult ? FLAG.result : 0));
   out.uint8At(
     3,
     "endedBy" in record ? ENDED_BY.indexOf(record.endedBy) : isFinished(record) ? compactionByte(record) : 0,
   );
   out.uint32At(4, record.attempts);
   out.uint64At(TOKEN_OFFSET, record.token);
-  out.uint48At(16, deadlineOf(record));
+  out.uint48At(RECORD_OFFSETS.deadline, deadlineOf(record));
   out.uint48At(22, record.updatedAt);
   out.uint48At(28, record.expiresAt);
   out.uint48At(CREATED_OFFSET, record.createdAt);
-  out.uint48At(40, "finishedAt" in record ? record.finishedAt : (running?.startedAt ?? 0));
-  out.uint32At(46, running?.leaseMs ?? 0);
+  out.uint48At(RECORD_OFFSETS.started, "finishedAt" in record ? record.finishedAt : (running?.startedAt ?? 0));
+  out.uint32At(RECORD_OFFSETS.leaseLength, running?.leaseMs ?? 0);
   out.uint48At(50, record.retentionMs);
   out.uint32At(DUPLICATES_OFFSET, Math.min(record.duplicates, 0xffffffff));
 }

@@ -1,5 +1,7 @@
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { invariant } from "../../base/assert.ts";
+import { LUA_CONSTANTS } from "../format/lua-constants.ts";
 
 export interface Script {
   readonly text: string;
@@ -13,6 +15,7 @@ const HEADER_COMMENT = /^--\[\[\n[\s\S]*?\n\]\]\n/;
 /** Comments are a third of a script, and would take memory here and in Redis. */
 const COMMENT_LINE = /^[ ]*-- (?!@).*\n/gm;
 const INCLUDE = /^[ ]*-- @include (\S+)$/gm;
+const CONSTANT = /\$([A-Z_]+)/g;
 
 export function scriptOf(text: string): Script {
   return { text, sha: hash("sha1", text) };
@@ -34,11 +37,14 @@ export class ScriptLoader {
     this.#clock = clockSnippet ?? this.#read(CLOCK);
   }
 
-  /** Returns a file without its comments. The code is ASCII, and Latin-1 strings take half the memory. */
+  /** Returns a file with its constants filled in and without its comments. Latin-1 strings take half the memory. */
   #read(path: string): string {
     const text =
       this.#texts.get(path) ??
-      readFileSync(new URL(path, this.#folder), "latin1").replace(HEADER_COMMENT, "").replace(COMMENT_LINE, "");
+      readFileSync(new URL(path, this.#folder), "latin1")
+        .replace(HEADER_COMMENT, "")
+        .replace(COMMENT_LINE, "")
+        .replace(CONSTANT, constantValue);
     this.#texts.set(path, text);
     return text;
   }
@@ -49,4 +55,10 @@ export class ScriptLoader {
       this.composed(piece),
     );
   }
+}
+
+function constantValue(_match: string, name: string): string {
+  const value = LUA_CONSTANTS.get(name);
+  invariant(value !== undefined, `the Lua constant ${name} is defined`);
+  return String(value);
 }

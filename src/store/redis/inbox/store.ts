@@ -40,7 +40,7 @@ export class RedisInbox implements LoadedInbox {
   readonly #adder = new Adder();
 
   constructor(shardSet: ShardSet, deps: RedisInboxDeps) {
-    const scripts = readScripts(deps.clockSnippet);
+    const scripts = readInboxScripts(deps.clockSnippet);
     this.#shardSet = shardSet;
     this.#shards = shardSet.all.map((shard) => new InboxShard(shard, { scripts, stamp: shardSet.table.stamp }));
     this.#checks = new InboxChecks(this.#shards, deps);
@@ -168,7 +168,7 @@ function members(shard: InboxShard, key: string, { after, before, limit }: Index
   return shard.range(key, `(${after}`, `(${before}`, "BYLEX", "LIMIT", 0, limit);
 }
 
-function readScripts(clockSnippet: string | undefined): InboxScripts {
+export function readInboxScripts(clockSnippet: string | undefined): InboxScripts {
   const lua = new ScriptLoader(new URL("../scripts/", import.meta.url), clockSnippet);
   const read = (name: keyof InboxScripts) => scriptOf(lua.composed(`inbox/${name}.lua`));
   return {

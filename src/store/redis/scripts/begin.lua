@@ -18,11 +18,11 @@ Writes   record, index, stream and the shard's last token on a start; record, in
 if damaged then return { 'damaged' } end
 -- @include lib/next-token.lua
 local first, takeover, never_executed, ordering, record = ARGV[1], 0, false, '', nil
-local unfinished, attempts_max, options = unpack('>I6I4B', first, 9)
+local unfinished, attempts_max, options = unpack('>I6I4B', first, $TOKEN_OFFSET + 1)
 local count_duplicate = options >= 2
 if stream_key then
   -- The ordering of this Begin, else the record's.
-  local a, b, c, new_ordering = unpack('>BBI2B', first, 61)
+  local a, b, c, new_ordering = unpack('>BBI2B', first, $LENGTHS_OFFSET + 1)
   local at_new_ordering = HEADER_BYTES + 1 + a + b + c
   ordering = sub(first, at_new_ordering, at_new_ordering + new_ordering - 1)
   if ordering == '' and present then ordering = sub(bytes, at_ordering, at_owner - 1) end
@@ -109,7 +109,7 @@ if present then
     -- Counted in place, so that the record keeps its time to live. The reply has the count before. A Redis that is full
     -- still answers, since the count is for people only.
     if count_duplicate and duplicates < 4294967295 and not is_compact then
-      redis.pcall('SETRANGE', record_key, '56', pack('>I4', duplicates + 1))
+      redis.pcall('SETRANGE', record_key, '$DUPLICATES_OFFSET', pack('>I4', duplicates + 1))
     end
     -- @include lib/read-body.lua
     if body then return { kind, now, bytes, body } end
@@ -123,11 +123,11 @@ if ordering ~= '' then
   -- @include lib/check-order.lua
   -- One instant for record and reservation: else the lease of one could be over while the other's is not.
   now = s_now
-  lease_until = now + unpack('>I4', first, 47)
+  lease_until = now + unpack('>I4', first, $LEASE_LENGTH_OFFSET + 1)
   local attempt_token = new_token
   -- @include lib/extend-reservation.lua
 else
-  lease_until = now + unpack('>I4', first, 47)
+  lease_until = now + unpack('>I4', first, $LEASE_LENGTH_OFFSET + 1)
 end
 local record_until = lease_until + unfinished
 if present then
@@ -147,7 +147,8 @@ if present then
     .. sub(bytes, at_error, at_result - 1)
 else
   -- Token and instants are adjacent, from offset 8 up to offset 46.
-  record = pack('>c8I8I6I6I6I6I6c0', first, new_token, lease_until, now, record_until, now, now, sub(first, 47))
+  record = pack('>c8I8I6I6I6I6I6c0', first, new_token, lease_until, now, record_until, now, now,
+    sub(first, $LEASE_LENGTH_OFFSET + 1))
   if slot_entry ~= '' then
     record = '\2' .. sub(record, 2, HEADER_BYTES) .. pack('>I4', #slot_entry) .. slot_entry .. sub(record, AT_SECTIONS)
   end

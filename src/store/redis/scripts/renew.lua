@@ -13,7 +13,7 @@ if damaged then return { 'damaged' } end
 local caller_token = tonumber(ARGV[1])
 -- @include lib/find-held-attempt.lua
 if tonumber(ARGV[5]) == 1 then
-  call('SETRANGE', record_key, '16', pack('>I6I6', math.min(deadline, now), now))
+  call('SETRANGE', record_key, '$DEADLINE_OFFSET', pack('>I6I6', math.min(deadline, now), now))
   -- @include lib/add-to-index.lua
   -- @include lib/wake.lua
   return { 'renewed', 0 }
@@ -32,7 +32,7 @@ else
   -- @include lib/extend-lease.lua
 end
 -- The three adjacent instants are written in place, so that a heartbeat does not write the checkpoint again.
-call('SETRANGE', record_key, '16', pack('>I6I6I6', lease_until, now, record_until))
+call('SETRANGE', record_key, '$DEADLINE_OFFSET', pack('>I6I6I6', lease_until, now, record_until))
 call('PEXPIREAT', record_key, text_of(record_until + sweep_after))
 -- @include lib/add-to-index.lua
 return { 'renewed', math.max(0, lease_until - now) }

@@ -17,7 +17,8 @@ if call('GET', head_key) then return 'present' end
 local counts, chunks = read_counts(counts_key), tonumber(ARGV[6])
 if counts.arrival == 0 then counts.keep_ms, counts.keep_bytes = tonumber(ARGV[3]), tonumber(ARGV[4]) end
 counts.arrival = counts.arrival + 1
-local head = sub(ARGV[2], 1, 63) .. format('%012x', counts.arrival) .. sub(ARGV[2], 76)
+local head = sub(ARGV[2], 1, $EVENT_POSITION_OFFSET + $ENTRY_ARRIVAL_OFFSET) .. format('%012x', counts.arrival)
+  .. sub(ARGV[2], $EVENT_POSITION_OFFSET + $ENTRY_EVENT_ID_OFFSET + 1)
 local position, open, size, accepted_at = position_in(head), head_numbers(head)
 for n = 1, chunks do call('SET', KEYS[7 + n], ARGV[6 + n]) end
 call('SET', head_key, head)

@@ -7,5 +7,7 @@ Writes   the last token in the header, if it was lower
 ]]
 -- @include merge-start.lua
 local token = tonumber(ARGV[2])
-if header and unpack('>I8', header, 17) < token then call('SETRANGE', KEYS[1], '16', pack('>I8', token)) end
+if header and unpack('>I8', header, $SHARD_TOKEN_OFFSET + 1) < token then
+  call('SETRANGE', KEYS[1], '$SHARD_TOKEN_OFFSET', pack('>I8', token))
+end
 return 1

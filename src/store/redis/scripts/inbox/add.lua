@@ -39,7 +39,7 @@ local function exceeded_limit(head, entry, queues, is_short)
   if not limit or not stream then return limit end
   for _, queue in ipairs(queues) do
     if next_in_stream(KEYS[queue + PARKED], stream, entry) then
-      return exceeded(GAP_ENTRIES, body_max + size - unpack('>I4', head, 130))
+      return exceeded(GAP_ENTRIES, body_max + size - unpack('>I4', head, $EVENT_BODY_BYTES_OFFSET + 1))
     end
   end
   return limit
@@ -55,7 +55,8 @@ local function add_entries(head, entry, queues)
     local first = stream and next_in_stream(KEYS[queue + LINE], stream, stream) or entry
     if first == entry then
       call('ZADD', KEYS[queue + DUE], untried_score(entry), entry)
-    elseif order == 'newer' and sub(first, 33, 48) ~= sub(entry, 33, 48) then
+    elseif order == 'newer' and sub(first, $ENTRY_SEQUENCE_OFFSET + 1, $ENTRY_ARRIVAL_OFFSET)
+      ~= sub(entry, $ENTRY_SEQUENCE_OFFSET + 1, $ENTRY_ARRIVAL_OFFSET) then
       hurry(KEYS[queue + DUE], first)
     end
   end
@@ -80,7 +81,9 @@ local function reopen_event(head_key, head, is_short)
 end
 
 local function add_event(head_at, head, chunks, is_short)
-  local entry = sub(head, 16, 63) .. format('%012x', counts.arrival + 1) .. sub(head, 76, 107)
+  local entry = sub(head, $EVENT_POSITION_OFFSET + 1, $EVENT_POSITION_OFFSET + $ENTRY_ARRIVAL_OFFSET)
+    .. format('%012x', counts.arrival + 1)
+    .. sub(head, $EVENT_POSITION_OFFSET + $ENTRY_EVENT_ID_OFFSET + 1, $EVENT_UPLOAD_ID_OFFSET)
   local limit = exceeded_limit(head, entry, all_queues, is_short)
   if limit then return limit end
   if chunks == 0 then return 'upload' end
@@ -88,8 +91,9 @@ local function add_event(head_at, head, chunks, is_short)
     if call('PERSIST', KEYS[at]) == 0 then return 'expired' end
   end
   counts.arrival = counts.arrival + 1
-  local numbers = pack('>BI4c4I6', 1, #all_queues, sub(head, 6, 9), now_ms)
-  call('SET', KEYS[head_at], numbers .. entry .. sub(head, 108))
+  local numbers = pack('>BI4c4I6', 1, #all_queues,
+    sub(head, $EVENT_PAYLOAD_BYTES_OFFSET + 1, $EVENT_ACCEPTED_AT_OFFSET), now_ms)
+  call('SET', KEYS[head_at], numbers .. entry .. sub(head, $EVENT_UPLOAD_ID_OFFSET + 1))
   call('ZADD', events_key, '0', entry)
   if without_entries then
     counts.kept_bytes, wrote = counts.kept_bytes + select(2, head_numbers(head)), true
@@ -100,8 +104,10 @@ local function add_event(head_at, head, chunks, is_short)
   return 'accepted'
 end
 
-local function digest_in(head) return sub(head, 143, 142 + byte(head, 142)) end
-local function upload_in(head) return sub(head, 108, 129) end
+local function digest_in(head)
+  return sub(head, $EVENT_DIGEST_OFFSET + 1, $EVENT_DIGEST_OFFSET + byte(head, $EVENT_DIGEST_LENGTH_OFFSET + 1))
+end
+local function upload_in(head) return sub(head, $EVENT_UPLOAD_ID_OFFSET + 1, $EVENT_BODY_BYTES_OFFSET) end
 
 local function decide(head_at, head, chunks, is_short)
   local stored = read_head(KEYS[head_at])

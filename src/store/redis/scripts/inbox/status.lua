@@ -20,9 +20,9 @@ local function oldest_scheduled(line, due)
   local candidates = call('ZRANGE', due, '+inf', UNTRIED_SCORE_MAX, 'BYSCORE', 'REV', 'LIMIT', '0', LAG_SCAN_MAX)
   local unordered = next_in_stream(line, NO_STREAM, NO_STREAM)
   if unordered and call('ZSCORE', due, unordered) then candidates[#candidates + 1] = unordered end
-  local lowest = tonumber(sub(oldest, 49, 60), 16)
+  local lowest = tonumber(sub(oldest, $ENTRY_ARRIVAL_OFFSET + 1, $ENTRY_EVENT_ID_OFFSET), 16)
   for _, entry in ipairs(candidates) do
-    local arrival = tonumber(sub(entry, 49, 60), 16)
+    local arrival = tonumber(sub(entry, $ENTRY_ARRIVAL_OFFSET + 1, $ENTRY_EVENT_ID_OFFSET), 16)
     if arrival < lowest then oldest, lowest = entry, arrival end
   end
   return oldest

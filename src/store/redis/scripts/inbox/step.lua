@@ -35,7 +35,7 @@ local function close_entry(entry, head_key)
   counts = counts or read_counts(counts_key)
   counts.backlog_entries = counts.backlog_entries - 1
   local head = read_head(head_key, entry)
-  if not head then return call('ZREM', events_key, sub(entry, 1, 92)) end
+  if not head then return call('ZREM', events_key, sub(entry, 1, $ENTRY_RUN_OFFSET)) end
   local open, size, accepted_at = head_numbers(head)
   set_open_entries(head_key, math.max(0, open - 1))
   if open ~= 1 then return end

@@ -95,7 +95,7 @@ for i = 1, calls do
   arg_offset = arg_offset + args
 end
 if last_token ~= token_before then
-  call('SETRANGE', KEYS[1], '16', pack('>I8', last_token))
+  call('SETRANGE', KEYS[1], '$SHARD_TOKEN_OFFSET', pack('>I8', last_token))
   wrote = true
 end
 -- An index that cannot be written fails the calls of its own namespace. The 1 says that their transitions have run.

@@ -25,7 +25,7 @@ if why then
     -- @include lib/write-stream.lua
   end
   if bytes and present and count_duplicate and duplicates < 4294967295 then
-    redis.pcall('SETRANGE', record_key, '56', pack('>I4', duplicates + 1))
+    redis.pcall('SETRANGE', record_key, '$DUPLICATES_OFFSET', pack('>I4', duplicates + 1))
   end
   return { why, left, pack('>I4I4', next_h, next_l), pack('>I4I4', s_epoch_h, s_epoch_l) }
 end

@@ -3,7 +3,7 @@
 -- Needs record_key, stream_key, now_ms, and the constants of record.lua
 -- Sets  bytes, bucket, field, declared before
 if not bytes or (#bytes >= HEADER_BYTES and byte(bytes, 2) == SUCCEEDED and byte(bytes, 4) == COMPACTION_PENDING
-  and unpack('>I6', bytes, 17) <= now_ms) then
+  and unpack('>I6', bytes, $DEADLINE_OFFSET + 1) <= now_ms) then
   -- @include record/bucket.lua
   local value = call('HGET', bucket, field)
   if value and #value ~= 24 and #value ~= 40 then

@@ -14,14 +14,14 @@ local records, oldest, not_unfinished = { 0, 0, 0, 0 }, { 0, 0, 0, 0 }, {}
 local RUNNING, PLACES = 1, { [1] = 2, [4] = 3, [5] = 4 }
 for which = 1, #KEYS do
   -- A key of another type must not end the count of the others.
-  local head = redis.pcall('GETRANGE', KEYS[which], 0, 39)
+  local head = redis.pcall('GETRANGE', KEYS[which], 0, $STARTED_OFFSET - 1)
   local readable = type(head) == 'string'
   local version, state = string.byte(readable and head or '', 1, 2)
   local place = PLACES[state]
   if readable and state == nil or state == 2 or state == 3 or state == 6 then
     not_unfinished[#not_unfinished + 1] = which
   elseif place and (version == 1 or version == 2) and #head == 40 then
-    local deadline, updated_at, expires_at, created_at = struct.unpack('>I6I6I6I6', head, 17)
+    local deadline, updated_at, expires_at, created_at = struct.unpack('>I6I6I6I6', head, $DEADLINE_OFFSET + 1)
     local now = math.max(now_ms, updated_at)
     if now < expires_at then
       if state == RUNNING and now >= deadline then place = 1 end

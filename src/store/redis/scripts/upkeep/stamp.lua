@@ -14,9 +14,13 @@ Returns  "stamped" | "changed"
 Writes   marker, header and losses, on "stamped"; nothing otherwise
 ]]
 local function changed(key, seen) return (redis.call('GET', key) or '') ~= seen end
-if changed(KEYS[1], ARGV[2]) or changed(KEYS[4], ARGV[4]) then return 'changed' end
+if changed(KEYS[1], ARGV[2]) or changed(KEYS[4], ARGV[4]) then
+  return 'changed'
+end
 local header = redis.call('GET', KEYS[3])
-if header and string.sub(header, 1, 16) ~= string.sub(ARGV[1], 1, 16) then return 'changed' end
+if header and string.sub(header, 1, $SHARD_TOKEN_OFFSET) ~= string.sub(ARGV[1], 1, $SHARD_TOKEN_OFFSET) then
+  return 'changed'
+end
 if not header then redis.call('SET', KEYS[3], ARGV[1]) end
 if ARGV[3] ~= ARGV[2] then
   redis.call('SET', KEYS[1], ARGV[3])

@@ -9,7 +9,7 @@ ARGV[4]  the marker to set
 Returns  "upgraded", also if the shard had the new format | "changed"
 Writes   the header's stamp and the marker, on "upgraded"; nothing otherwise
 ]]
-local stamp = redis.call('GETRANGE', KEYS[1], 0, 15)
+local stamp = redis.call('GETRANGE', KEYS[1], 0, $SHARD_TOKEN_OFFSET - 1)
 if (stamp ~= ARGV[1] and stamp ~= ARGV[2]) or redis.call('GET', KEYS[2]) ~= ARGV[3] then return 'changed' end
 -- The marker comes first: without it, an older version that meets the new stamp would advise flushing the database.
 redis.call('SET', KEYS[2], ARGV[4])

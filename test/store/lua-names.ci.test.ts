@@ -1,0 +1,39 @@
+/** Redis finds a misspelled name only when its branch runs, and the pieces of a script share their locals. */
+import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { readNodeScripts } from "../../src/store/quorum/scripts/load.ts";
+import { SCRIPTS as COPY_SCRIPTS } from "../../src/store/redis/copy/side.ts";
+import { readInboxScripts } from "../../src/store/redis/inbox/store.ts";
+import { readStoreScripts } from "../../src/store/redis/scripts/load.ts";
+import { freshFolder } from "../support/sidecar.ts";
+
+const REDIS_GLOBALS = ["redis", "struct", "bit", "cjson", "KEYS", "ARGV"];
+
+/** Returns luacheck's warnings about global names, which Redis does not allow. */
+function undefinedNames(scripts: Readonly<Record<string, { readonly text: string }>>): string {
+  const folder = freshFolder();
+  onTestFinished(() => folder.remove());
+  for (const [name, { text }] of Object.entries(scripts)) {
+    writeFileSync(join(folder.path, `${name.replace("/", "-")}.lua`), text);
+  }
+  const options = ["--no-config", "--formatter=plain", "--std=lua51", "--only=0", "--only=1"];
+  const run = spawnSync("luacheck", [".", ...options, "--read-globals", ...REDIS_GLOBALS], { cwd: folder.path });
+  if (run.error !== undefined) throw run.error;
+  return `${run.stdout}${run.stderr}`;
+}
+
+it.each([
+  ["records", readStoreScripts()],
+  ["the inbox", readInboxScripts(undefined)],
+  ["leases", readNodeScripts()],
+  ["copies", COPY_SCRIPTS],
+])("the expanded Lua scripts for %s use no undefined name", (_, scripts) => {
+  expect(undefinedNames(scripts)).toBe("");
+});
+
+it("a misspelled name in a Lua script is found", () => {
+  const text = readStoreScripts().begin.text.replace("pack('>I4', duplicates + 1)", "pack('>I4', duplicats + 1)");
+  expect(undefinedNames({ begin: { text } })).toContain("accessing undefined variable 'duplicats'");
+});
