@@ -6,24 +6,27 @@ import { Lease, type Resource } from "./lease.ts";
 import { type CallRpc, type RpcRequest, type RpcResponse, splitOptions } from "./rpc.ts";
 
 export interface AcquireOptions extends CallOptions {
-  /** Length of the lease, ms. Make it longer than the holder's longest pause, not than the work. Left out = 30 s. */
+  /**
+   * The lease duration, in ms. It must exceed the holder's longest pause, but need not cover the work. Default: the
+   * sidecar's `lease_ttl`, normally 30 s.
+   */
   readonly ttlMs?: number | undefined;
-  /** How long to wait while somebody else holds it, ms. */
+  /** How long to wait while another caller holds the lease, in ms. Default: 0. */
   readonly waitMs?: number | undefined;
-  /** Who asks, for people. */
+  /** Names the holder for operators and other callers. Default: none. */
   readonly owner?: string | undefined;
 }
 
 export type AcquireOutcome =
   | { readonly kind: "acquired"; readonly lease: Lease }
-  /** Somebody else holds it; `owner` is empty where that is not known. */
+  /** Another caller holds the lease. `owner` is empty if it is unknown. */
   | { readonly kind: "busy"; readonly owner: string; readonly retryAfterMs: number }
   | { readonly kind: "unknown" };
 
-/** Longest that the first renewal of a lease may take that was waited for, ms. */
+/** The timeout of the first renewal after waiting for a lease, ms. */
 const FIRST_RENEWAL_MS = 5000;
 
-/** Takes the lease of a resource and begins to renew it. */
+/** Acquires the lease of a resource and starts renewing it. */
 export async function acquire(call: CallRpc, resource: Resource, options: AcquireOptions): Promise<AcquireOutcome> {
   const { limits, fields } = splitOptions(options);
   const message = { ...resource, ...fields, attemptId: randomUUID() };
@@ -39,7 +42,7 @@ export async function acquire(call: CallRpc, resource: Resource, options: Acquir
       validUntil: sentAt + validMs,
       renew: (timeoutMs, signal) => renew(call, lease, { timeoutMs, signal }),
     });
-    // An answer that was waited for does not say when it was made: another call does.
+    // After a wait, the start of the lease is unknown. A renewal gives it a known end.
     const isHeld = !options.waitMs || (await heartbeat.renew(FIRST_RENEWAL_MS)).kind === "renewed";
     if (!isHeld) return busy({ owner: "", retryAfterMs: "1" });
     heartbeat.start();
@@ -61,11 +64,11 @@ async function renew(call: CallRpc, lease: RpcRequest<"LeaseService/Renew">, lim
   return { kind: "lost", why: "the lease expired or was revoked" } as const;
 }
 
-/** The lease may be held for nobody: asks for it once more, and gives it back, rather than let it run out. */
+/** An Acquire without a response may have succeeded. Repeats it and releases the lease, to free the resource early. */
 async function abandon(call: CallRpc, message: RpcRequest<"LeaseService/Acquire">): Promise<void> {
   const { namespace, resource } = message;
   try {
     const { outcome, leaseId, fencingToken } = await call("LeaseService/Acquire", message);
     if (outcome === "ACQUIRED") await call("LeaseService/Release", { namespace, resource, leaseId, fencingToken });
-  } catch {} // it runs out by itself
+  } catch {} // the lease will expire
 }

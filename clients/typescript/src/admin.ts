@@ -7,11 +7,11 @@ import { partsOf } from "./result.ts";
 import { type CallRpc, type RpcRequest, type RpcResponse, splitOptions } from "./rpc.ts";
 
 export interface GroupOptions extends CallOptions {
-  /** Left out or empty = `default`. */
+  /** Default: `default`. */
   readonly namespace?: string | undefined;
-  /** Only records in one of these states; left out = all four. */
+  /** Only records in one of these states. Default: all four. */
   readonly states?: readonly ("inProgress" | "unknown" | "retryable" | "deadLettered")[] | undefined;
-  /** Only records that have not changed for so long, ms. */
+  /** Only records that have not changed for this long, in ms. Default: any age. */
   readonly olderThanMs?: number | undefined;
   /** Only records of exactly this operation. */
   readonly operation?: string | undefined;
@@ -28,12 +28,12 @@ export interface ListOptions extends GroupOptions {
 export type FindOptions = CallOptions & Omit<RpcRequest<"AdminService/FindRecords">, "key">;
 
 export interface FoundRecords extends Omit<RpcResponse<"AdminService/FindRecords">, "records"> {
-  /** Without results and checkpoint data. Empty does not prove that the effect did not run. */
+  /** The records, without results and checkpoint data. An empty list does not prove that the effect did not run. */
   readonly records: readonly ListedRecord[];
 }
 
 export interface ReadResultOptions extends CallOptions {
-  /** Why, for the audit log. */
+  /** The reason, for the audit log. */
   readonly reason: string;
   readonly actor?: string | undefined;
 }
@@ -45,56 +45,56 @@ export type AuditEntry = Plain<RpcResponse<"AdminService/ListAudit">["entries"][
 export type RecordGroup = Plain<RpcResponse<"AdminService/GroupRecords">["groups"][number]>;
 export type NamespaceSummary = Plain<RpcResponse<"AdminService/ListNamespaces">["namespaces"][number]>;
 
-/** What an operator says of a decision, for the audit log, and what it is about. */
+/** The options of an operator's action on a record. */
 interface DecisionOptions extends CallOptions {
-  /** Why. */
+  /** The reason, for the audit log. */
   readonly reason?: string | undefined;
-  /** Who decides. */
+  /** The person or tool that acts, for the audit log. */
   readonly actor?: string | undefined;
-  /** The token of the record that was looked at: another one is left alone (`fenced`). Left out = whatever it has. */
+  /** Acts only if the record still has this token, and returns `fenced` otherwise. Default: no check. */
   readonly token?: bigint | undefined;
 }
 
 export interface ResolveOptions extends DecisionOptions {
-  /** `retry`: the effect did not happen, and the next `begin` starts it. */
+  /** The outcome to store. `retry` means that the effect did not happen, so the next `begin` starts it. */
   readonly resolution: "succeeded" | "failed" | "retry";
-  /** What later callers get. Not read with `retry`. */
+  /** The result that retries receive. Ignored with `retry`. */
   readonly result?: ResultInput | undefined;
-  /** How long a second run is prevented, ms. Not read with `retry`. */
+  /** How long a second run is prevented, in ms. Ignored with `retry`. Default: the namespace's, normally 7 days. */
   readonly tombstoneRetentionMs?: number | undefined;
 }
 
 export interface ForgetOptions extends DecisionOptions {
-  /** A record that has finished is left alone (`fenced`). */
+  /** Returns `fenced` instead of deleting a finished record. Default: false. */
   readonly onlyUnfinished?: boolean | undefined;
 }
 
 export interface ForgetOutcome {
   readonly kind: KindOf<RpcResponse<"AdminService/Forget">["outcome"]>;
-  /** The record as it is, when it is `fenced`. */
+  /** The current record, if the outcome is `fenced`. */
   readonly record: ListedRecord | undefined;
 }
 
-/** Configuration and condition of the sidecar that answers. */
+/** The sidecar's configuration and status. */
 export type ServerInfo = Plain<RpcResponse<"AdminService/GetServerInfo">>;
-/** What the sidecar that answers has decided since it started, and how many records are unfinished. */
+/** The sidecar's counts of outcomes since it started, and the number of unfinished records. */
 export type ServerStats = Plain<RpcResponse<"AdminService/GetStats">>;
 
-/** What operators need. */
+/** Calls for operators: inspect, resolve and delete records. */
 export interface Admin {
-  /** All unfinished records of a namespace, page by page, in no order. Read a finished one with `get`. */
+  /** Lists the unfinished records of a namespace, in no particular order. Read a finished record with `get`. */
   list(options?: ListOptions): AsyncGenerator<ListedRecord, void>;
   /** Groups the unfinished records of a namespace by operation and error, the largest group first. */
   groups(options?: GroupOptions): Promise<RecordGroup[]>;
   /** Finds the records that have a key, under every known operation. */
   find(key: string, options?: FindOptions): Promise<FoundRecords>;
-  /** Reads a record with its result, and notes that in the audit log. Undefined = there is no record. */
+  /** Reads a record with its result, and adds an audit entry. Resolves to undefined if there is no record. */
   readResult(address: Address, options: ReadResultOptions): Promise<ListedRecord | undefined>;
   /** The namespaces of the store, with counts of their unfinished records. */
   namespaces(options?: CallOptions & { readonly recount?: boolean }): Promise<readonly NamespaceSummary[]>;
   /** The operator actions of a namespace, the newest first. */
   audit(options?: AuditOptions): AsyncGenerator<AuditEntry, void>;
-  /** Settles a record that no attempt is going to settle, by what was found out about its effect. */
+  /** Sets the outcome of an unfinished record, after an operator has checked whether its effect happened. */
   resolve(
     address: Address,
     options: ResolveOptions,

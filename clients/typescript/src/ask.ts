@@ -1,4 +1,4 @@
-/** Settles by the target what nobody else knows. */
+/** Resolves an unknown outcome by querying the effect's target. */
 import type { Address, BeginOptions } from "./arguments.ts";
 import { completed } from "./complete.ts";
 import type { IdempotencyCalls } from "./idempotency-calls.ts";
@@ -10,17 +10,17 @@ import { type Encoding, toJson } from "./once-json.ts";
 import type { BeginOutcome } from "./outcomes.ts";
 import type { RunError } from "./run.ts";
 
-/** What a target knows of an effect. */
+/** What the target reports about an effect. */
 export type Fate<Result> =
-  /** It has happened, and `result` is what the effect would have returned. */
+  /** The effect happened. `result` is what it would have returned. */
   | { readonly happened: true; readonly result: Result }
   /**
-   * It has not happened and cannot any more: it runs. A request of the crashed attempt may still be on its way: say
-   * this only where the target would refuse it, or take it for the next one, as it does with the same key.
+   * The effect did not happen, so it runs now. A request of the crashed attempt may still be in flight: return this
+   * only if the target would reject or deduplicate that request, for example by its idempotency key.
    */
   | { readonly happened: false };
 
-/** Resolves to nothing where the target does not know. */
+/** Checks with the target whether an effect happened. Returns undefined if the target cannot determine that. */
 export type Ask<Result> = (attempt: OnceAttempt) => Maybe<Fate<Result> | undefined>;
 
 interface Asking {
@@ -30,12 +30,12 @@ interface Asking {
   readonly options: BeginOptions & { readonly tombstoneRetentionMs?: number | undefined };
 }
 
-/** How long the next attempt has to wait after an effect that has not happened, ms: 0 would leave it to the sidecar. */
+/** The backoff after an effect that did not happen, ms. 0 would select the sidecar's default backoff. */
 const RUNS_AFTER_MS = 1;
 
 /**
- * Completes an attempt of unknown fate by what the target says. False where that is not what a run has ended with, or
- * the sidecar does not say which attempt it is.
+ * Completes an unresolved attempt with the outcome that `ask` reports. Returns false if the error is not `unresolved`,
+ * or if the sidecar did not provide the attempt's token.
  */
 export async function isSettled({ client, address, options, encoding }: Asking, error: RunError, ask: Ask<unknown>) {
   const outcome = error.outcome as BeginOutcome | undefined;

@@ -18,26 +18,31 @@ import { DELAY_MS_MIN, type Handled, handled, type Later, later, ofNotRun } from
 type Id = string | number | bigint;
 type Shared = "namespace" | "repeatable" | "owner" | "leaseMs" | "retentionMs" | "timeoutMs";
 
-/** Options that `once` also has mean the same. If a function of the message throws, the message is dead-lettered. */
+/**
+ * Options shared with `once` have the same meaning. If a callback throws on a message, that message is dead-lettered.
+ */
 export interface ConsumerOptions<Message> extends Pick<OnceOptions, Shared> {
-  /** Default: the attribute `idempotency-key` in any letter case, or else the broker's id of the message. */
+  /** Returns the idempotency key. Default: the attribute `idempotency-key` in any case, or the broker's message id. */
   readonly key?: ((message: Message) => Id) | undefined;
-  /** Default: the name of the queue. */
+  /** The operation of the records. Default: the name of the queue. */
   readonly operation?: string | undefined;
-  /** Default: the raw body, without an SNS envelope. Return undefined for no fingerprint. */
+  /** Returns the fingerprint, or undefined for none. Default: the raw body, without an SNS envelope. */
   readonly fingerprint?: ((message: Message) => unknown) | undefined;
+  /** The stream that `ordering` applies to. Default: none. */
   readonly stream?: string | ((message: Message) => Id) | undefined;
+  /** Returns the message's position in its stream. Requires `stream`. Default: unordered. */
   readonly ordering?: ((message: Message) => Ordering) | undefined;
+  /** Checks with the target whether the effect happened, when an earlier attempt's outcome is unknown. */
   readonly ask?: ((message: Message, ...rest: Parameters<Ask<unknown>>) => ReturnType<Ask<unknown>>) | undefined;
-  /** Default: 10. */
+  /** How many attempts may start before the message is dead-lettered. Default: 10. */
   readonly maxAttempts?: number | undefined;
-  /** Default: 30 days. */
+  /** How long a redelivered message is recognized as a duplicate, in ms. Default: 30 days. */
   readonly tombstoneRetentionMs?: number | undefined;
 }
 
 export type Apply<Message> = (message: Message, attempt: OnceAttempt) => unknown;
 
-/** Why a message is given up. */
+/** Why a message is dead-lettered. */
 export interface DeadLetter {
   /** Its idempotency key. Empty if it has none. */
   readonly key: string;
@@ -63,7 +68,7 @@ export interface Delivery<Message> {
   header(name: string): string | undefined;
 }
 
-/** How an adapter holds a message. */
+/** How an adapter controls a message while it is being processed. */
 export interface Holding {
   /** Ends the retries, but not a running effect or the retries of its Complete. */
   readonly signal: AbortSignal;
@@ -102,7 +107,7 @@ interface Setup<Message> {
   readonly warn: (text: string) => void;
 }
 
-/** One message on its way through `handle`. */
+/** The arguments of `handle` for one message. */
 interface Call<Message> {
   readonly message: Message;
   readonly key: string;
@@ -136,7 +141,7 @@ export class Consumer<Message> {
     this.#fixed = { ...fixed, maxAttempts, tombstoneRetentionMs };
   }
 
-  /** What is wrong with the options, as far as the client can tell without the sidecar. */
+  /** Returns the problems with the options that can be detected without the sidecar. */
   async problems(): Promise<string[]> {
     const { onceward, apply, options } = this.#setup;
     const { key, fingerprint, ordering, ask, stream } = options;
@@ -263,7 +268,7 @@ export class Consumer<Message> {
   #optionsOf({ message, body }: Delivery<Message>): OnceOptions {
     const { fingerprint: fingerprintOf, stream, ordering: orderingOf, ask } = this.#setup.options;
     const fingerprint = fingerprintOf ? fingerprintOf(message) : body;
-    if (fingerprint !== undefined) fingerprintsOf(fingerprint); // Throws here, where the message gets the blame.
+    if (fingerprint !== undefined) fingerprintsOf(fingerprint); // If it throws here, the message is dead-lettered.
     const ordering = orderingOf?.(message);
     return {
       ...this.#fixed,

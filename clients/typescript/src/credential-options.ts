@@ -1,19 +1,19 @@
-/** Resolves the options and variables that say how to reach a sidecar and how to authenticate. */
+/** Resolves the options and environment variables for TLS and authentication. */
 import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
 import type { Checks } from "./checks.ts";
 
 export interface CredentialOptions {
-  /** A bearer token. Left out, with `tokenFile` = ONCEWARD_TOKEN or ONCEWARD_TOKEN_FILE. */
+  /** A bearer token. Default, unless `tokenFile` is set: ONCEWARD_TOKEN. */
   readonly token?: string | undefined;
-  /** Path of a file with the token. It is reloaded when it changes. */
+  /** Path of a token file, which is reloaded when it changes. Default, unless `token` is set: ONCEWARD_TOKEN_FILE. */
   readonly tokenFile?: string | undefined;
-  /** Path of a PEM file with the CAs to trust. Left out = ONCEWARD_CALLER_CA, or Node's default CAs. */
+  /** Path of a PEM file with the CAs to trust. Default: ONCEWARD_CALLER_CA, or else Node's default CAs. */
   readonly ca?: string | undefined;
-  /** Path of a PEM file with the client certificate. Left out = ONCEWARD_CALLER_CERTIFICATE. */
+  /** Path of a PEM file with the client certificate. Default: ONCEWARD_CALLER_CERTIFICATE. */
   readonly certificate?: string | undefined;
-  /** Path of a PEM file with its private key. Left out = ONCEWARD_CALLER_PRIVATE_KEY. */
+  /** Path of a PEM file with the certificate's private key. Default: ONCEWARD_CALLER_PRIVATE_KEY. */
   readonly privateKey?: string | undefined;
-  /** Allows a token without TLS to another host, as in a service mesh. Left out = ONCEWARD_CALLER_PLAINTEXT. */
+  /** Allows a token without TLS to another host, as in a service mesh. Default: ONCEWARD_CALLER_PLAINTEXT, or false. */
   readonly plaintext?: boolean | undefined;
   /** Channel credentials of your own. They replace `ca`, `certificate` and `privateKey`. */
   readonly credentials?: ChannelCredentials | undefined;
@@ -46,7 +46,7 @@ export interface TlsFiles {
 }
 
 export interface CredentialSources {
-  /** The address as gRPC takes it. */
+  /** The address in gRPC's format. */
   readonly target: string;
   readonly token: Sourced | undefined;
   readonly tokenFile: Sourced | undefined;
@@ -106,6 +106,6 @@ function allowsPlaintext({ plaintext }: CredentialOptions, checks: Checks): bool
 function httpsTarget(address: string, checks: Checks): string {
   const [, host, port = "443"] = HTTPS.exec(address) ?? [];
   if (host === undefined) checks.refuse("address", "must be https://host:port, without a user or a path");
-  // Without the scheme, gRPC would take a host named `unix` or `dns` for one.
+  // Without the prefix, gRPC would parse a host named `unix` or `dns` as a scheme.
   return `dns:${host}:${port}`;
 }

@@ -1,10 +1,14 @@
-/** What an effect throws that knows more of its end than that something went wrong. */
+/** The errors that an effect throws when it knows its outcome. */
 
 import type { ResultInput } from "./arguments.ts";
 import { brand } from "./shared.ts";
 
-/** Thrown by an effect that did **not** happen, or is idempotent: it may be tried again. Never after a time-out. */
+/**
+ * Throw this if the effect did **not** happen, or is idempotent, so that it may be retried. Never throw it after a
+ * timeout, because the outcome is then unknown.
+ */
 export class Retryable extends Error {
+  /** The delay before the next attempt may start, in ms. Default: exponential backoff. */
   readonly retryAfterMs: number | undefined;
 
   constructor(message: string, options: ErrorOptions & { readonly retryAfterMs?: number } = {}) {
@@ -15,8 +19,11 @@ export class Retryable extends Error {
 }
 brand(Retryable, "Retryable");
 
-/** Thrown by an effect that failed for good: later callers are told so, and it does not run again. */
+/**
+ * Throw this if the effect failed permanently. The failure is replayed to retries, and the effect does not run again.
+ */
 export class Fatal extends Error {
+  /** An optional result to store with the failure. */
   readonly result: ResultInput | undefined;
 
   constructor(message: string, options: ErrorOptions & { readonly result?: ResultInput } = {}) {
@@ -29,7 +36,7 @@ brand(Fatal, "Fatal");
 
 const unrecorded = new WeakSet<Fatal>();
 
-/** Notes that the sidecar has not heard of a failure: later callers are not told of it. */
+/** Marks a failure that the sidecar did not confirm storing, so retries may not receive it. */
 export function noteUnrecorded(failure: Fatal): void {
   unrecorded.add(failure);
 }

@@ -44,9 +44,11 @@ const REFUSALS: ReadonlySet<Code> = new Set([
 /** A call failed or was invalid. Expected results, such as a duplicate, are returned as outcomes instead. */
 export class OncewardError extends Error {
   readonly code: Code;
+  /** An error code of the sidecar (docs/errors.md) or of this client. Undefined if the transport failed. */
   readonly reason: string | undefined;
   /** All invalid arguments of the call. */
   readonly violations: readonly Violation[];
+  /** How long to wait before a retry, in ms, if known. */
   readonly retryAfterMs: number | undefined;
   readonly shard: string | undefined;
   /**

@@ -8,11 +8,11 @@ import type { OnceAttempt } from "./once-attempt.ts";
 import type { Onceward } from "./onceward.ts";
 
 /**
- * Makes a middleware for POST and PATCH requests with a header `Idempotency-Key`: what stands behind it runs once for
- * each key, and later requests get its answer. Others pass. After an answer of 401, 408, 425 or 429 the next request
- * runs it, so answer so only if nothing has happened.
+ * Returns a middleware for POST and PATCH requests with an `Idempotency-Key` header. The handlers after it run once per
+ * key, and retries get the stored response. Other requests pass through. A 401, 408, 425 or 429 lets a retry run the
+ * handlers again, so return those only if nothing has happened.
  *
- * With `node:http` call it with the handler in place of `next`.
+ * With `node:http`, pass the handler as `next`.
  */
 export function idempotencyKey<Request extends IncomingMessage>(
   onceward: Onceward,
@@ -43,16 +43,14 @@ export function idempotencyKey<Request extends IncomingMessage>(
     try {
       await serveNode({ onceward, scope, options }, exchange);
     } catch (error) {
-      // A handler in place of `next` takes no error, and would run unguarded.
+      // A handler passed as `next` has no error parameter, and would run unguarded.
       if (isHandled || next.length === 0) throw error;
       next(error);
     }
   };
 }
 
-/**
- * The attempt that a handler runs for, with `firstTime`, `inTx` and `downstreamKey`. Undefined where there is no key.
- */
+/** The request's attempt, with `inTx` and `downstreamKey`. Undefined if the request has no key. */
 export function attemptOf(request: IncomingMessage): OnceAttempt | undefined {
   return attempts.get(request);
 }
@@ -71,7 +69,7 @@ export function idempotencyErrors(
   next(error);
 }
 
-/** Keeps the bytes of a body that is parsed before it is guarded: `express.json({ verify: keepBody })`. */
+/** Keeps the raw body if a parser runs before `idempotencyKey`: `express.json({ verify: keepBody })`. */
 export function keepBody(request: IncomingMessage, _response: ServerResponse, body: Buffer): void {
   Object.assign(request, { rawBody: body });
 }

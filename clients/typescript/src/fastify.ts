@@ -8,12 +8,11 @@ import type { OnceAttempt } from "./once-attempt.ts";
 import type { Onceward } from "./onceward.ts";
 
 /**
- * Makes a plugin for POST and PATCH requests with a header `Idempotency-Key`, in the context where it is registered:
- * the handler of a route runs once for each key, and later requests get its answer. Others pass. After an answer of
- * 401, 408, 425 or 429 the next request runs it, so answer so only if nothing has happened.
+ * Returns a plugin for POST and PATCH requests with an `Idempotency-Key` header, in the context that registers it. A
+ * route's handler runs once per key, and retries get the stored response. Other requests pass through. A 401, 408, 425
+ * or 429 lets a retry run the handler again, so return those only if nothing has happened.
  *
- * The scope is asked for after the body is parsed, by a hook `preHandler`. Register the plugin after those that say who
- * is asking.
+ * `scope` is called in a `preHandler` hook, after the body is parsed. Register the plugin after authentication.
  */
 export function idempotencyKey(
   onceward: Onceward,
@@ -51,12 +50,10 @@ export function idempotencyKey(
   return Object.assign(plugin, FOR_ALL_ROUTES);
 }
 
-/** Fastify keeps the hooks of a plugin to its own routes unless it says this. */
+/** Without `skip-override`, Fastify applies a plugin's hooks only to the plugin's own routes. */
 const FOR_ALL_ROUTES = { [Symbol.for("skip-override")]: true, [Symbol.for("fastify.display-name")]: "onceward" };
 
-/**
- * The attempt that a handler runs for, with `firstTime`, `inTx` and `downstreamKey`. Undefined where there is no key.
- */
+/** The request's attempt, with `inTx` and `downstreamKey`. Undefined if the request has no key. */
 export function attemptOf(request: FastifyRequest): OnceAttempt | undefined {
   return attempts.get(request.raw);
 }

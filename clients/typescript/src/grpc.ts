@@ -7,9 +7,9 @@ import type { OnceAttempt } from "./once-attempt.ts";
 import type { Onceward } from "./onceward.ts";
 
 /**
- * Makes an interceptor for the unary methods that are listed: the handler runs once for each key, and later calls get
- * its answer. Other methods pass. After `UNAUTHENTICATED`, `ABORTED` and `RESOURCE_EXHAUSTED` the next call runs the
- * handler, so answer so only if nothing has happened.
+ * Returns an interceptor for the listed unary methods. A handler runs once per key, and retries get the stored
+ * response. Other methods pass through. `UNAUTHENTICATED`, `ABORTED` and `RESOURCE_EXHAUSTED` let a retry run the
+ * handler again, so return those only if nothing has happened.
  */
 export function idempotencyKey(
   onceward: Onceward,
@@ -38,12 +38,10 @@ export function keyIn<Request, Response>(
   }
   const responseType = options.responseType ?? responseTypeOf(definition);
   const method = { definition, keyOf, options: { ...options, responseType } };
-  return method as unknown as GuardedMethod; // its requests are those of the definition
+  return method as unknown as GuardedMethod; // keyOf only receives requests of this definition
 }
 
-/**
- * The attempt that a handler runs for, with `firstTime`, `inTx` and `downstreamKey`. Undefined where it is not guarded.
- */
+/** The call's attempt, with `inTx` and `downstreamKey`. Undefined if the call is not guarded. */
 export function attemptOf({ metadata }: { readonly metadata: Metadata }): OnceAttempt | undefined {
   return attemptAt(metadata);
 }

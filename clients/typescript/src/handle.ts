@@ -1,4 +1,4 @@
-/** Runs the effect of a queue message, and retries it in process on request. */
+/** Runs the effect of a queue message, with optional in-process retries. */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RetryComplete } from "./complete.ts";
@@ -12,7 +12,7 @@ import { DELAY_MS_MIN, type Handled, handled, type Later, later, ofEffect, ofNot
 
 export interface HandleOptions extends OnceOptions {
   /**
-   * Retries in process instead of returning `later`, for this long (`Infinity` is allowed) or until `signal` aborts.
+   * Retries in process instead of returning `later`, for this many ms (`Infinity` is allowed) or until `signal` aborts.
    * A `gap` is returned immediately. An effect that throws is retried with backoff if it is `repeatable` or has `ask`,
    * and is `dead` otherwise. Once the outcome is known, only the call that stores it is retried. Default: no retries.
    */
@@ -22,7 +22,7 @@ export interface HandleOptions extends OnceOptions {
 /** The longest pause after an effect threw, ms. */
 const BACKOFF_MS_MAX = 60_000;
 
-/** `once` for a message. What the effect returns is not kept. */
+/** `once` for a message. The effect's return value is not stored. */
 export async function handle(client: IdempotencyCalls, call: OnceCall<unknown>): Promise<Handled> {
   const { retryForMs = 0, ...options }: HandleOptions = call.options ?? {};
   if (typeof retryForMs !== "number" || !(retryForMs >= 0)) {
@@ -38,7 +38,7 @@ export async function handle(client: IdempotencyCalls, call: OnceCall<unknown>):
 
 /** One try of `handle`. */
 export async function handleOnce(client: IdempotencyCalls, call: OnceCall<unknown>): Promise<Handled> {
-  /** The error of the effect, and whether that of a `once` within it. */
+  /** The effect's error, and whether it came from a nested `once`. */
   let thrown: { readonly error: unknown; readonly isInner: boolean } | undefined;
   const effect: OnceCall<void>["effect"] = async (attempt) => {
     try {
@@ -93,7 +93,7 @@ export function completeRetries(wait: Wait): RetryComplete {
   };
 }
 
-/** A long delay is taken in steps: the sidecar reports what is left, and an operator may have ended it. */
+/** Caps a long delay: the next try gets the remainder from the sidecar, unless an operator has ended the backoff. */
 export function pauseFor(delayMs: number, signal: AbortSignal | undefined): Promise<boolean> {
   return pause(Math.min(delayMs, BACKOFF_MS_MAX), signal);
 }

@@ -1,28 +1,28 @@
 import { OncewardError } from "./errors.ts";
 import { brand } from "./shared.ts";
 
-/** A lease is renewed when this share of what was told of it is over. */
+/** A lease is renewed after this fraction of its last reported validity. */
 const RENEW_SHARE = 1 / 3;
-/** Longest that one renewal waits for its answer, as a share of the length: a stopped sidecar does not refuse. */
+/** The timeout of a renewal, as a fraction of the validity. A frozen sidecar returns no error, so it needs one. */
 const ANSWER_SHARE = 1 / 5;
-/** Pause after a renewal that got no answer, as a share of the length. */
+/** The pause after a failed renewal, as a fraction of the lease duration. */
 const RETRY_SHARE = 1 / 40;
-/** Shortest pause between two renewals, ms, however little is left to renew. */
+/** The minimum pause between renewals, ms. */
 const PAUSE_MS_MIN = 10;
-/** The signal comes so long before the end, as a share of the length: whoever holds it needs time to stop. */
+/** The signal aborts this fraction of the lease duration before expiry, because the holder needs time to stop. */
 const MARGIN_SHARE = 1 / 20;
-/** A renewal that moves the end by less than this share of the length has met the longest there is. */
+/** A renewal that adds less than this fraction of the lease duration has reached the maximum hold time. */
 const GAIN_SHARE = 1 / 10;
 
 const SILENT = "the sidecar did not respond in time";
 const USED_UP = "the maximum hold time was reached";
 
-/** What the sidecar says to a renewal: how long it is certain to hold, or why it is lost. */
+/** The result of a renewal: how long the lease is guaranteed, in ms, or why it is lost. */
 export type Renewal =
   | { readonly kind: "renewed"; readonly validMs: number }
   | { readonly kind: "lost"; readonly why: string };
 
-/** Why the signal of a lease or an attempt was aborted: somebody else has it, or may have it soon. */
+/** The abort reason of a lease's or attempt's signal. Another caller holds the lease, or may acquire it soon. */
 export class LeaseLost extends Error {
   constructor(message: string) {
     super(message);
@@ -32,31 +32,32 @@ export class LeaseLost extends Error {
 brand(LeaseLost, "LeaseLost");
 
 export interface HeartbeatOptions {
-  /** Length of the lease, ms. */
+  /** The lease duration, in ms. */
   readonly lengthMs: number;
   /**
-   * Until when it is certainly held, by `performance.now()`. Infinity = until a renewal says otherwise, however long
-   * there is no answer.
+   * The `performance.now()` time until which the lease is guaranteed. With `Infinity`, it counts as held until a
+   * renewal reports that it is lost, however long the sidecar is unreachable.
    */
   readonly validUntil: number;
-  /** Asks the sidecar for a renewal. The signal is aborted when nobody needs it any more. */
+  /** Sends one renewal to the sidecar. The signal aborts when the heartbeat is closed. */
   renew(timeoutMs: number, signal: AbortSignal): Promise<Renewal>;
 }
 
 /**
- * Renews a lease or an attempt that this process holds, and knows until when it does. That instant is counted from
- * before the call that told it was sent, on the monotonic clock: the true end lies behind it, however long the answer
- * was under way and however long this process was stopped. This is why it asks by itself and listens to no stream,
- * where an old answer looks new. It keeps no process running.
+ * Renews a lease or an attempt, and tracks how long it is guaranteed. It does not keep the process alive.
+ *
+ * The validity is counted on the monotonic clock from before each request was sent, so the real expiry is always later,
+ * even if the response was delayed or the process was paused. That is why it polls: on a stream, a delayed message
+ * would look fresh.
  */
 export class Heartbeat {
   readonly #options: HeartbeatOptions;
   readonly #lost = new AbortController();
-  /** Made with the first renewal: aborting one takes more than all else that a short effect needs of its heartbeat. */
+  /** Created on the first renewal, because aborting a controller is the main cost of a short effect's heartbeat. */
   #renewing: AbortController | undefined;
   #isClosed = false;
   #validUntil: number;
-  /** What the last renewal gave, ms. */
+  /** The validity that the last renewal returned, ms. */
   #validMs: number;
   #trouble = SILENT;
   #nextRenewal: NodeJS.Timeout | undefined;
@@ -68,7 +69,7 @@ export class Heartbeat {
     this.#validMs = options.lengthMs;
   }
 
-  /** Aborted when the lease is lost, before anybody else can have it. The reason is a {@link LeaseLost}. */
+  /** Aborts when the lease is lost, before another caller can acquire it. The reason is a {@link LeaseLost}. */
   get signal(): AbortSignal {
     return this.#lost.signal;
   }
@@ -77,23 +78,23 @@ export class Heartbeat {
     return this.#options.lengthMs;
   }
 
-  /** Until when the lease is certainly held, by `performance.now()`. */
+  /** The `performance.now()` time until which the lease is guaranteed. */
   get validUntil(): number {
     return this.#validUntil;
   }
 
-  /** Why the lease ends unless a renewal succeeds, for people. */
+  /** The message of the `LeaseLost` error if no further renewal succeeds. */
   get trouble(): string {
     return this.#trouble;
   }
 
-  /** Renews until it is closed or the lease is lost. */
+  /** Renews in the background until `close` is called or the lease is lost. */
   start(): void {
     this.#watchEnd();
     this.#renewAfter(this.#validMs * RENEW_SHARE);
   }
 
-  /** Renews once. Rejects when there is no answer in time. */
+  /** Renews once. Rejects if there is no response within `timeoutMs`. */
   async renew(timeoutMs: number): Promise<Renewal> {
     const sentAt = performance.now();
     this.#renewing ??= new AbortController();
@@ -103,7 +104,7 @@ export class Heartbeat {
     return renewal;
   }
 
-  /** Takes what the sidecar has said to a call that was sent at `sentAt`, by `performance.now()`. */
+  /** Applies the result of a renewal that was sent at `sentAt`, a `performance.now()` time. */
   heed(renewal: Renewal, sentAt: number): void {
     if (this.#isClosed) return;
     if (renewal.kind === "lost") {
@@ -117,7 +118,7 @@ export class Heartbeat {
     if (this.#end !== undefined) this.#watchEnd();
   }
 
-  /** Renews no more. Gives nothing back. Safe to call twice. */
+  /** Stops renewing, without releasing the lease. Safe to call twice. */
   close(): void {
     clearTimeout(this.#nextRenewal);
     clearTimeout(this.#end);
@@ -148,7 +149,7 @@ export class Heartbeat {
       await this.renew(Math.max(1, Math.ceil(this.#validMs * ANSWER_SHARE)));
       this.#renewAfter(this.#validMs * RENEW_SHARE - (performance.now() - sentAt));
     } catch (error) {
-      // What is said of a deadline is of no use to people.
+      // The text of a deadline error adds nothing to the message.
       const isLate = error instanceof OncewardError && error.code === "DEADLINE_EXCEEDED";
       this.#trouble = isLate || !(error instanceof Error) ? SILENT : `${SILENT} (${error.message})`;
       this.#renewAfter(this.lengthMs * RETRY_SHARE);

@@ -16,18 +16,18 @@ import type {
   RenewOutcome,
 } from "./outcomes.ts";
 
-/** The single calls about one effect, which `run` is made of. */
+/** The low-level calls that `once` and `run` are built on. */
 export interface IdempotencyCalls {
-  /** May I run this effect now? Only `started` says yes. */
+  /** Tries to start an attempt. Run the effect only if the outcome is `started`. */
   begin(address: Address, options?: BeginOptions): Promise<BeginOutcome>;
-  /** My attempt ended. */
+  /** Ends an attempt and stores its outcome. Safe to retry. */
   complete(address: Address, options: CompleteOptions): Promise<CompleteOutcome>;
-  /** What is known about this effect? */
+  /** Reads a record, optionally waiting until it is finished. */
   get(address: Address, options?: GetOptions): Promise<GetOutcome>;
-  /** I am still at it. */
+  /** Extends the lease of a running attempt. */
   renew(address: Address, options: RenewOptions): Promise<RenewOutcome>;
-  /** I have got this far. */
+  /** Saves the attempt's progress for the next attempt, and renews its lease. */
   checkpoint(address: Address, options: CheckpointOptions): Promise<CheckpointOutcome>;
-  /** I did not run it. */
+  /** Releases an attempt whose effect did not run, so that the next `begin` starts immediately. */
   release(address: Address, options: ReleaseOptions): Promise<ReleaseOutcome>;
 }

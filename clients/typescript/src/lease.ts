@@ -3,14 +3,14 @@ import type { Heartbeat } from "./heartbeat.ts";
 import { type KindOf, kindOf } from "./native-values.ts";
 import type { CallRpc, RpcResponse } from "./rpc.ts";
 
-/** What a lease is for: a job, an account, a file. */
+/** What a lease protects, such as a job, an account or a file. */
 export interface Resource {
-  /** Left out or empty = `default`. */
+  /** Default: `default`. */
   readonly namespace?: string | undefined;
   readonly resource: string;
 }
 
-/** `lost`: the lease was not the caller's any more. */
+/** The result of releasing a lease. `lost` means that the caller no longer held it. */
 export interface ReleaseLeaseOutcome {
   readonly kind: KindOf<RpcResponse<"LeaseService/Release">["outcome"]>;
 }
@@ -20,19 +20,19 @@ interface LeaseOptions {
   readonly resource: Resource;
   readonly leaseId: string;
   readonly token: bigint;
-  /** Has been started. */
+  /** Already started. */
   readonly heartbeat: Heartbeat;
 }
 
 /**
- * A lease that this process holds, renewed until it is released or lost. It is no permission to write: pass `token`
- * with every write, so that the resource can refuse a holder that was paused for too long.
+ * A lease that this process holds. It is renewed until it is released or lost. Holding it does not make a write safe:
+ * pass `token` with every write, so that the resource can reject a holder that was paused for too long.
  */
 export class Lease {
   readonly resource: Resource;
-  /** Rises with every lease of the resource. */
+  /** The fencing token. It increases with every lease of the resource. */
   readonly token: bigint;
-  /** What the sidecar knows the lease by. A secret of the holder's. */
+  /** Identifies the lease to the sidecar. Keep it secret. */
   readonly leaseId: string;
   readonly #call: CallRpc;
   readonly #heartbeat: Heartbeat;
@@ -45,17 +45,17 @@ export class Lease {
     this.#heartbeat = heartbeat;
   }
 
-  /** Aborted before anybody else can have the lease, with a `LeaseLost` as its reason: stop touching the resource. */
+  /** Aborts with `LeaseLost` before another caller can acquire the lease. Stop using the resource when it does. */
   get signal(): AbortSignal {
     return this.#heartbeat.signal;
   }
 
-  /** Until when the lease is certainly held, by `performance.now()`. Each renewal moves it. */
+  /** The `performance.now()` time until which the lease is guaranteed. Each renewal extends it. */
   get validUntil(): number {
     return this.#heartbeat.validUntil;
   }
 
-  /** Gives the lease back, so that the next one need not wait for its end. Safe to call twice. */
+  /** Releases the lease, so that the next caller need not wait for it to expire. Safe to call twice. */
   async release(options: CallOptions = {}): Promise<ReleaseLeaseOutcome> {
     this.#heartbeat.close();
     const message = { ...this.resource, leaseId: this.leaseId, fencingToken: this.token };
@@ -63,7 +63,7 @@ export class Lease {
     return { kind: kindOf(outcome) };
   }
 
-  /** For `await using`. A lease that cannot be given back runs out by itself. */
+  /** Releases the lease at the end of `await using`. Errors are ignored, because the lease will expire anyway. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release().catch(() => undefined);
   }

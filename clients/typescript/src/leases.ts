@@ -5,41 +5,41 @@ import type { Resource } from "./lease.ts";
 import { type KindOf, kindOf, toEpochMs } from "./native-values.ts";
 import { type CallRpc, type RpcResponse, splitOptions } from "./rpc.ts";
 
-/** A lease that somebody holds, for people: by the time the answer arrives it may be untrue. */
+/** A snapshot of a held lease, for display only. It may already be outdated when it arrives. */
 export interface LeaseInfo {
   readonly namespace: string;
   readonly resource: string;
   readonly owner: string;
   readonly token: bigint;
-  /** What is left of it unless it is renewed, ms. */
+  /** The time until the lease expires unless it is renewed, in ms. */
   readonly ttlMs: number;
-  /** By the store's clock, ms since 1970. */
+  /** Unix time in ms, by the store's clock. */
   readonly acquiredAt: number | undefined;
 }
 
 export interface ForceReleaseOptions extends CallOptions {
-  /** Why, for the audit log. */
+  /** The reason, for the audit log. */
   readonly reason: string;
-  /** Who decides, for the audit log. */
+  /** The person or tool that acts, for the audit log. */
   readonly actor?: string | undefined;
-  /** The token of the lease that was looked at: another one is left alone (`fenced`). Left out = whoever holds it. */
+  /** Revokes the lease only if it has this token, and returns `fenced` otherwise. Default: no check. */
   readonly token?: bigint | undefined;
 }
 
 /** Exclusive leases on named resources. */
 export interface Leases {
-  /** Takes the lease of a resource and renews it, until it is released or lost. */
+  /** Acquires the lease of a resource, and renews it until it is released or lost. */
   acquire(resource: Resource, options?: AcquireOptions): Promise<AcquireOutcome>;
-  /** Who holds the lease of a resource? Undefined = nobody. */
+  /** Returns the current lease of a resource, or undefined if it is free. */
   inspect(resource: Resource, options?: CallOptions): Promise<LeaseInfo | undefined>;
-  /** All leases that are held in a namespace, page by page. */
+  /** Lists the held leases of a namespace. */
   list(options?: CallOptions & { readonly namespace?: string | undefined }): AsyncGenerator<LeaseInfo, void>;
-  /** Takes a lease away from its holder. */
+  /** Revokes a lease from its holder. */
   forceRelease(
     resource: Resource,
     options: ForceReleaseOptions,
   ): Promise<{ readonly kind: KindOf<RpcResponse<"LeaseService/ForceRelease">["outcome"]> }>;
-  /** Is this token the latest of its resource? A condition in the resource's own database is always better. */
+  /** Checks whether a token is the resource's latest. Prefer a conditional write in the resource's own database. */
   checkFence(
     resource: Resource,
     options: CallOptions & { readonly token: bigint },

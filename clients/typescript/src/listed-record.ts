@@ -2,7 +2,7 @@ import type { Messages } from "./gen/messages.ts";
 import { kindOf, toBytes, toEpochMs } from "./native-values.ts";
 import type { OncewardRecord, RecordState } from "./outcomes.ts";
 
-/** A record as operators see it. */
+/** A record as the admin calls return it. */
 export interface ListedRecord extends OncewardRecord {
   /** The current token, for `resolve` and `forget`. */
   readonly token: bigint;
@@ -41,7 +41,7 @@ export function listedRecord(record: Messages["Record"]): ListedRecord {
   };
 }
 
-/** The contract has a state that is called unknown: the lease lapsed. */
+/** Distinguishes the real state `UNKNOWN` (the lease expired) from a state that this client does not recognize. */
 function stateOf(state: Messages["Record"]["state"]): RecordState {
   const kind = kindOf(state);
   return kind === "unknown" && state !== "UNKNOWN" ? "unrecognized" : kind;

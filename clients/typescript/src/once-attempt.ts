@@ -1,4 +1,4 @@
-/** What an effect of `once` is given. */
+/** The argument that `once` passes to an effect. */
 import { createHash } from "node:crypto";
 import type { Address, CheckpointOptions } from "./arguments.ts";
 import { CAUSE_PREFIX } from "./cause.ts";
@@ -7,25 +7,27 @@ import type { Checkpoint } from "./outcomes.ts";
 import type { EffectContext } from "./run.ts";
 import { openTransactions, type TransactionScope, type Transactions } from "./sql/transactions.ts";
 
-/** One try at an effect. */
+/** One attempt to run an effect. */
 export interface OnceAttempt extends Transactions {
   /** 1 for the first attempt. */
   readonly number: number;
-  /** Rises with each attempt of the key. It says who is newer, not whether the effect has happened. */
+  /** The fencing token. It increases with each attempt of the key, and does not show whether the effect happened. */
   readonly token: bigint;
-  /** An earlier attempt was lost, so that the effect may have happened: `firstTime` knows, or ask the target. */
+  /** An earlier attempt was lost, so the effect may have happened. Check with `firstTime`, or query the target. */
   readonly maybeExecuted: boolean;
-  /** The sidecar's store cannot answer, and the namespace runs effects all the same. */
+  /** The sidecar's store is unavailable and `fail_open` applies, so duplicates are not detected. */
   readonly unguarded: boolean;
-  /** Where an earlier attempt had got to. */
+  /** The last checkpoint of an earlier attempt. */
   readonly reached: Checkpoint | undefined;
-  /** Aborted when the attempt is lost to another one, and with the caller's own signal: stop if possible. */
+  /** Aborts when the attempt loses its lease or the caller's signal aborts. Stop the effect if possible. */
   readonly signal: AbortSignal;
-  /** The same for every attempt of the effect, and for no other: give it to a provider as its idempotency key. */
+  /**
+   * A key that is unique to this effect and equal in all its attempts. Pass it to a provider as the idempotency key.
+   */
   readonly downstreamKey: string;
-  /** The same for one part of an effect that calls several providers. */
+  /** Like `downstreamKey`, for one part of an effect that makes several provider calls. */
   downstreamKeyOf(part: string): string;
-  /** Saves where the effect has got to, for the attempt after a crash. Rejects with `LeaseLost` where that one runs. */
+  /** Saves progress, which the next attempt gets as `reached`. Rejects with `LeaseLost` if this attempt was lost. */
   checkpoint(name: string, data?: CheckpointOptions["data"]): Promise<void>;
 }
 
@@ -53,7 +55,7 @@ export function onceAttempt(address: Address, context: EffectContext, scope: Tra
   };
 }
 
-/** SHA-256 of the address's parts, each behind its length in 4 bytes: the same in every language. */
+/** The SHA-256 of the address's parts, each prefixed with its 4-byte length. All clients compute the same value. */
 function keyOf({ namespace, operation = "", stream = "", key }: Address, part?: string): string {
   const digest = createHash("sha256");
   for (const text of [namespace || "default", operation, stream, key, ...(part === undefined ? [] : [part])]) {

@@ -1,4 +1,4 @@
-/** What an effect returns, as it is kept. */
+/** Converts an effect's return value to and from its stored JSON. */
 import { inheritedFields, isPlain, kindOf } from "./objects.ts";
 import { warnOnce } from "./warnings.ts";
 
@@ -16,7 +16,7 @@ export interface Encoding {
   readonly codec?: Codec<unknown> | undefined;
 }
 
-/** Nothing becomes an empty text. @throws {TypeError} where JSON cannot write it. */
+/** Encodes `undefined` as an empty string. @throws {TypeError} if the value cannot be written as JSON. */
 export function toJson(value: unknown, { operation, codec }: Encoding): string {
   if (value === undefined) return "";
   if (codec?.stringify !== undefined) return codec.stringify(value);
@@ -29,7 +29,7 @@ export function toJson(value: unknown, { operation, codec }: Encoding): string {
   return text ?? "";
 }
 
-/** T is whatever the effect returned: nobody can check it here. */
+/** The cast is unchecked, because the effect's return type is not available at run time. */
 export function fromJson<T>(text: string, { codec }: Encoding): T {
   return (text === "" ? undefined : (codec ?? JSON).parse(text)) as T;
 }

@@ -12,28 +12,26 @@ import type { Sequences } from "./sequences.ts";
 import type { Handled } from "./verdict.ts";
 import type { Workflow } from "./workflow.ts";
 
-/** What a sidecar says of itself; `unknownService`: it has no service of that name. */
+/** The health that a sidecar reports. `unknownService` means that it has no service of that name. */
 export type Health = "serving" | "notServing" | "unknownService";
 
 export interface HealthOptions extends CallOptions {
-  /** A service's full name, as `onceward.v1.LeaseService`; left out = the sidecar as a whole. */
+  /** The full name of a service, such as `onceward.v1.LeaseService`. Default: the whole sidecar. */
   readonly service?: string | undefined;
 }
 
-/**
- * A client of one sidecar. Every call but `once`, `run` and the steps of a workflow rejects with `OncewardError` and
- * nothing else.
- */
+/** A client of one sidecar. Except for `once`, `run` and workflow steps, calls reject only with `OncewardError`. */
 export interface Onceward extends IdempotencyCalls {
   readonly leases: Leases;
   readonly sequences: Sequences;
   readonly admin: Admin;
   /**
-   * Runs the effect if nobody has run it for this operation and key, and resolves to what it returned, as JSON gives it
-   * back. Whoever asks later gets the same, and the effect does not run.
+   * Runs the effect once for this operation and key, and resolves to its return value after a JSON round trip. Later
+   * calls get the same value without running the effect.
    *
-   * An effect that throws may have happened, unless it throws `Retryable` or `Fatal`. Rejects with what it threw, with
-   * `NotRun` where there is no result, or with `NotStored` where another attempt has taken its place.
+   * If the effect throws anything but `Retryable` or `Fatal`, its outcome is unknown. Rejects with the effect's error,
+   * with `NotRun` if the effect did not run and there is no result to replay, or with `NotStored` if the effect ran but
+   * storing its result failed or was not confirmed.
    */
   once<T>(
     operation: string,
@@ -42,8 +40,8 @@ export interface Onceward extends IdempotencyCalls {
     options?: OnceOptions<NoInfer<T>>,
   ): Promise<T>;
   /**
-   * Runs the effect of a message once, whatever its queue delivers again, and resolves to what to do with the message.
-   * The key is the message's id. Does not wait for another consumer of the same message, unless `waitMs` says so.
+   * Runs the effect of a queue message once, even if it is redelivered, and resolves to what to do with the message.
+   * Use the message's id as the key. It waits for another consumer of the same message only if `waitMs` is set.
    */
   handle(
     operation: string,
@@ -51,7 +49,7 @@ export interface Onceward extends IdempotencyCalls {
     effect: (attempt: OnceAttempt) => unknown,
     options?: HandleOptions,
   ): Promise<Handled>;
-  /** A run of several steps, such as the checkout of one order. The options hold for all of its steps. */
+  /** Returns one instance of a workflow, such as the checkout of an order. The options apply to all its steps. */
   workflow(name: string, instance: string, options?: OnceOptions): Workflow;
   /**
    * Stores an event, which the sidecar then delivers to the topic's targets. Safe to repeat with the same key. Bytes
@@ -60,13 +58,13 @@ export interface Onceward extends IdempotencyCalls {
    * Rejects with the reason `MISMATCH` if the key was used with another body, or `INBOX_FULL` if the backlog is full.
    */
   enqueue(topic: string, key: string, body: unknown, options?: EnqueueOptions): Promise<Enqueued>;
-  /** What `once` is made of: takes and gives results as they are stored, and says what the sidecar said. */
+  /** The low-level form of `once`: the effect returns an encoded result, and errors carry the sidecar's outcome. */
   run(address: Address, options: RunOptions, effect: Effect): Promise<RunResult>;
-  /** Does the sidecar serve? Rejects when nobody answers. */
+  /** Returns the sidecar's health. Rejects if the sidecar does not respond. */
   health(options?: HealthOptions): Promise<Health>;
   /**
-   * The door below all other calls: sends a message of the contract and gives its answer, both as the JSON that
-   * `onceward --json` prints. For what has no method of its own.
+   * Calls any unary RPC, for those that have no method of their own. The request and the response use the JSON form
+   * that `onceward --json` prints.
    */
   readonly call: CallRpc;
   /**

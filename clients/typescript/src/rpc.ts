@@ -5,26 +5,28 @@ import type { ProtobufReader } from "./gen/protobuf-reader.ts";
 import { type Given, readMessage, writeMessage } from "./json-messages.ts";
 import { UnaryQueue } from "./queues.ts";
 
-/** A call of the contract that has one message and one answer, as `LeaseService/Acquire`. */
+/** The name of a unary RPC, such as `LeaseService/Acquire`. */
 export type Rpc = keyof typeof RPCS;
-/** What a call takes: every member may be left out, and 64-bit numbers may be `bigint`, `number` or decimal text. */
+/**
+ * The request of an RPC. Every field is optional, and a 64-bit integer may be a `bigint`, `number` or decimal string.
+ */
 export type RpcRequest<Name extends Rpc> = Given<Messages[(typeof RPCS)[Name][1]]>;
-/** What a call answers, as `onceward --json` prints it. */
+/** The response of an RPC, as `onceward --json` prints it. */
 export type RpcResponse<Name extends Rpc> = Messages[(typeof RPCS)[Name][2]];
 
 export interface RpcOptions extends CallOptions {
-  /** False = one try. Left out = the call is sent again while no sidecar takes it, until its time is over. */
+  /** Whether to retry until the timeout while the sidecar is unavailable. Default: true. */
   readonly retry?: boolean | undefined;
 }
 
-/** Sends a message of the contract as it is, and gives its answer as it came. */
+/** Calls a unary RPC with the given request, and resolves to its response. */
 export type CallRpc = <Name extends Rpc>(
   rpc: Name,
   message: RpcRequest<Name>,
   options?: RpcOptions,
 ) => Promise<RpcResponse<Name>>;
 
-/** Divides the options of a call from what is sent, so that a misspelt one is refused there. */
+/** Separates the call options from the request fields. A misspelled option stays among the fields and is rejected. */
 export function splitOptions<Options extends CallOptions>({ timeoutMs, signal, ...fields }: Options) {
   return { limits: { timeoutMs, signal }, fields };
 }

@@ -1,4 +1,4 @@
-/** The whole course of one effect: Begin, the effect with its heartbeat, Complete. */
+/** The lifecycle of one effect: Begin, the effect with its heartbeat, and Complete. */
 
 import { randomUUID } from "node:crypto";
 import type { Address, BeginOptions, CheckpointOptions, ResultInput } from "./arguments.ts";
@@ -15,37 +15,40 @@ import { resultOf } from "./result.ts";
 import { brand } from "./shared.ts";
 
 export interface RunOptions extends BeginOptions {
-  /** `hold` unless said otherwise: after a crash an operator decides, rather than the effect running twice. */
+  /**
+   * What happens if the lease expires without a completion. `hold` (the default) blocks the key until it is resolved.
+   * `takeOver` lets the next call run the effect again.
+   */
   readonly lapsePolicy?: BeginOptions["lapsePolicy"];
-  /** How long a second run is prevented, up to a year; left out = the namespace's, 7 days by default. */
+  /** How long a second run is prevented, in ms, up to a year. Default: the namespace's value, normally 7 days. */
   readonly tombstoneRetentionMs?: number | undefined;
 }
 
-/** What an effect is given. */
+/** The argument that `run` passes to an effect. */
 export interface EffectContext {
-  /** Tells the sidecar which attempt this is. It says nothing about whether the effect has happened. */
+  /** The attempt's fencing token. It does not show whether the effect happened. */
   readonly token: bigint;
   /**
-   * With `maybeExecuted` or `takeover` it may have happened: ask the target first, unless a row in the effect's own
-   * transaction says so (docs/guarantees.md). `checkpoint` is where the last attempt had got to.
+   * If `maybeExecuted` or `takeover` is set, the effect may already have happened. Query the target first, or check for
+   * a row that the effect's transaction writes (docs/guarantees.md). `checkpoint` is an earlier attempt's progress.
    */
   readonly attempt: Attempt;
-  /** Aborted when the attempt is lost to another one, and with the caller's own signal: stop if possible. */
+  /** Aborts when the attempt loses its lease or the caller's signal aborts. Stop the effect if possible. */
   readonly signal: AbortSignal;
-  /** Saves where the effect has got to, numbered for it. */
+  /** Saves progress for the next attempt. Step numbers are assigned automatically. */
   checkpoint(name: string, data?: CheckpointOptions["data"]): Promise<CheckpointOutcome>;
 }
 
-/** What it returns is stored and replayed; nothing = an empty result. */
+/** An effect of `run`. Its return value is stored and replayed. `undefined` is stored as an empty result. */
 export type Effect = (context: EffectContext) => Promise<ResultInput | undefined> | ResultInput | undefined;
 
 export interface RunResult {
   readonly result: Result;
-  /** The effect ran before, not now. */
+  /** The result comes from an earlier call, and this call did not run the effect. */
   readonly replayed: boolean;
-  /** Later callers get no body: it was too large to keep, or its retention is over. */
+  /** Retries get no body, because it was too large to store or has expired. */
   readonly resultOmitted: boolean;
-  /** What the sidecar said to the completion; undefined when `replayed` or unguarded. */
+  /** The outcome of Complete. Undefined if the result was replayed or the attempt was unguarded. */
   readonly completion: CompleteOutcome | undefined;
 }
 
@@ -61,11 +64,11 @@ export interface RunHooks extends Pick<Ending, "retryComplete"> {
   defer: ((complete: () => Promise<void>) => void) | undefined;
 }
 
-/** A run without a result that counts: `outcome` says why. */
+/** `run` could not start the effect, or could not store its result. `outcome` has the reason. */
 export class RunError extends Error {
-  /** Of Begin when the effect did not run, of Complete when it did; undefined = no answer to Complete, see `cause`. */
+  /** The outcome of Begin, or of Complete if the effect ran. Undefined if Complete failed: see `cause`. */
   readonly outcome: BeginOutcome | CompleteOutcome | undefined;
-  /** What the effect returned, when it ran. */
+  /** The effect's result, if it ran. */
   readonly result: Result | undefined;
 
   constructor(message: string, given: ErrorOptions & Partial<Pick<RunError, "outcome" | "result">>) {
@@ -81,21 +84,21 @@ export class RunError extends Error {
 }
 brand(RunError, "RunError");
 
-/** Longest wait for another live attempt that the caller did not set, ms. */
+/** The default wait for another running attempt, ms. */
 const WAIT_MS = 10_000;
 
 /**
- * Runs `effect` if this caller may, and returns its result; or the stored one when it has run before.
+ * Runs `effect` and returns its result, or returns the stored result if the effect has already run.
  *
- * | the effect | recorded | here |
+ * | The effect | The record | This call |
  * |---|---|---|
- * | returns | SUCCEEDED with the result | returns it |
- * | throws {@link Retryable} | RETRYABLE: did not happen | throws it |
- * | throws {@link Fatal} | FAILED, replayed | throws it |
- * | throws anything else | nothing: nobody knows whether it happened; the lease lapses under `hold` | throws it |
+ * | returns | SUCCEEDED, with the result | returns the result |
+ * | throws {@link Retryable} | RETRYABLE | rethrows |
+ * | throws {@link Fatal} | FAILED | rethrows |
+ * | throws anything else | not completed: the outcome is unknown, and the lease expires | rethrows |
  *
- * Throws {@link RunError} where the effect may not run, or its result does not count; {@link OncewardError} where Begin
- * got no answer.
+ * Throws {@link RunError} if the effect may not run or its result was not stored, and {@link OncewardError} if Begin
+ * failed.
  */
 export async function run(
   client: IdempotencyCalls,
@@ -172,8 +175,8 @@ interface Running extends Ending {
 }
 
 /**
- * Asks without waiting first, since that is cheap and mostly the end of it. A sidecar that stops, or has too many who
- * wait, ends a wait early, and says when to ask again.
+ * Calls Begin without a wait first, which is cheaper and usually enough. A sidecar that is shutting down or has too
+ * many waiting calls ends a wait early, and returns a retry delay.
  */
 async function begun(client: IdempotencyCalls, address: Address, { waitMs = WAIT_MS, ...options }: RunOptions) {
   const until = performance.now() + waitMs;
@@ -230,7 +233,7 @@ async function perform(running: Running, effect: Effect): Promise<RunResult> {
   }
 }
 
-/** The caller has all of its result; what later ones will miss is named. */
+/** The caller gets its whole result. `omitted` lists the fields that retries will not get. */
 function done(result: Result, completion: Extract<CompleteOutcome, { readonly resultOmitted: boolean }>): RunResult {
   const { resultOmitted, record } = completion;
   const omitted = record?.result?.omitted ?? (resultOmitted ? ["body"] : []);
@@ -251,7 +254,7 @@ async function performed(running: Running, effect: Effect): Promise<ResultInput 
     return isLazy(given) ? await force(given) : given;
   } catch (error) {
     heartbeat.hasEffectEnded = true;
-    // The caller gets what the effect threw. If this is not recorded, the lease lapses: still the safe side.
+    // The caller gets the effect's error. If storing the outcome fails, the lease expires, which is safe.
     const isOwn = !isOfInnerRun(error);
     if (isOwn && error instanceof Retryable) {
       const { message, retryAfterMs } = error;
@@ -269,5 +272,5 @@ async function performed(running: Running, effect: Effect): Promise<ResultInput 
   }
 }
 
-/** The effect's own error, or the lapse of the lease, says more. */
+/** Discards an error that is less useful than the effect's own error or the expiry of the lease. */
 function ignore(_error: unknown): void {}

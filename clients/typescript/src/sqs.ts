@@ -9,13 +9,16 @@ import { type DeadLetters, receiveAll } from "./sqs/receiver.ts";
 
 export interface SqsOptions extends ConsumerOptions<Message> {
   readonly queueUrl: string;
-  /** The URL of another queue, a function, or "stop", which rejects with `ConsumerStopped` and keeps the message. */
+  /**
+   * Where dead letters go: another queue's URL, a function, or "stop", which keeps the message and rejects with
+   * `ConsumerStopped`.
+   */
   readonly deadLetters: DeadLetters;
   /** Stops the consumer. It starts nothing new, and waits up to 10 s for running effects without aborting them. */
   readonly signal?: AbortSignal | undefined;
   /** How many effects run at a time. A message that waits for a retry does not count. Default: 16. */
   readonly concurrency?: number | undefined;
-  /** How long a message is retried in process before it returns to the queue. Default: 20 minutes. */
+  /** How long a message is retried in process before it returns to the queue, in ms. Default: 20 minutes. */
   readonly holdForMs?: number | undefined;
   /** Receives reports of retries, dead letters and failed SQS calls. Default: `process.emitWarning`. */
   readonly onWarning?: ((text: string) => void) | undefined;

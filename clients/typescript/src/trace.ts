@@ -1,17 +1,15 @@
-/** The trace that a call belongs to. */
+/** Propagates W3C trace context. */
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { shared } from "./shared.ts";
 
-/** Says the W3C trace context of the call that is being made, as `traceparent` has it; undefined = there is none. */
+/** Returns the W3C `traceparent` value for the current call, or undefined if there is none. */
 export type Traceparent = () => string | undefined;
 
-/** A trace that is recorded has an odd last digit. */
+/** A sampled trace has an odd last digit. */
 const SAMPLED = /^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f][13579bdf]$/;
 
-/**
- * The trace context of a call at hand, if its trace is recorded. What goes wrong with it is no reason to make no call.
- */
+/** Returns the current trace context if it is sampled. Errors are ignored, because tracing must not fail a call. */
 export function sampledTrace(get: Traceparent): string | undefined {
   try {
     const traceparent = get();
@@ -21,7 +19,7 @@ export function sampledTrace(get: Traceparent): string | undefined {
   }
 }
 
-/** What a process registers with `@opentelemetry/api`, whichever of its versions 1 and wherever that lies. */
+/** The global object that every 1.x copy of `@opentelemetry/api` registers. */
 interface OpenTelemetry {
   readonly context?: { active(): unknown; with<T>(context: unknown, work: () => T): T };
   readonly propagation?: {
@@ -47,7 +45,7 @@ const GETTER = { keys: Object.keys, get: (carrier: Carrier, name: string): strin
 
 const openTelemetry = () => (globalThis as { readonly [REGISTERED]?: OpenTelemetry })[REGISTERED] ?? {};
 
-/** The trace context of the span that is active, where the process uses OpenTelemetry. */
+/** Returns the trace context of the active span, if the process uses OpenTelemetry. */
 export function activeTrace(): string | undefined {
   const { context, propagation } = openTelemetry();
   if (context === undefined || propagation === undefined) return undefined;

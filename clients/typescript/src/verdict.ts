@@ -3,13 +3,13 @@
 import { Fatal, isRecorded, Retryable } from "./effect-errors.ts";
 import type { NotRun, NotRunOutcome, NotStored, NotStoredOutcome } from "./once-errors.ts";
 
-/** What to do with a message. `error` says why. */
+/** What to do with a message. `error` has the reason. */
 export type Verdict =
-  /** It is done with: its effect has happened, now or before, has failed for good, or is stale. */
+  /** Acknowledge the message: its effect succeeded now or earlier, failed permanently, or is stale. */
   | { readonly action: "ack"; readonly error?: unknown }
-  /** It has to be delivered again, after the delay. */
+  /** Redeliver the message after `delayMs`. */
   | { readonly action: "later"; readonly delayMs: number; readonly error: unknown }
-  /** Delivering it again does not help: put it where somebody looks. */
+  /** Dead-letter the message, because a redelivery would not help. */
   | { readonly action: "dead"; readonly error: unknown };
 
 /** The reason for a verdict. Besides these, it can be the outcome of a `NotRun` or `NotStored`. */
@@ -30,7 +30,7 @@ export type Handled = Verdict & { readonly outcome: VerdictOutcome };
 
 export type Later = Extract<Handled, { readonly action: "later" }>;
 
-/** The delay where nothing better is known, ms. The next delivery is told how long the attempt may take. */
+/** The minimum redelivery delay, ms. If an attempt is still running, the next delivery gets its remaining lease. */
 export const DELAY_MS_MIN = 1000;
 
 export function handled(outcome: VerdictOutcome, verdict: Verdict): Handled {
@@ -41,14 +41,14 @@ export function later(outcome: VerdictOutcome, error: unknown, delayMs = 0): Lat
   return handled(outcome, { action: "later", delayMs: Math.max(delayMs, DELAY_MS_MIN), error }) as Later;
 }
 
-/** A failure that is not recorded would hold up those behind it in a stream. */
+/** A `Fatal` that was not stored is redelivered, because it would block the later events of its stream. */
 export function ofEffect(error: unknown): Handled {
   if (error instanceof Retryable) return later("retryable", error, error.retryAfterMs);
   if (!(error instanceof Fatal)) return later("unknown", error);
   return isRecorded(error) ? handled("failed", { action: "ack", error }) : later("noAnswer", error);
 }
 
-/** Without an answer nobody else would end the attempt, and those behind it in a stream wait for that. */
+/** An unconfirmed Complete is redelivered: nothing else would end the attempt, which blocks the rest of its stream. */
 export function ofStoring(error: NotStored): Handled {
   const { outcome } = error;
   if (outcome === "noAnswer" || outcome === "denied") return later(outcome, error);

@@ -3,11 +3,11 @@ import { type OnceOptions, once } from "./once.ts";
 import type { OnceAttempt } from "./once-attempt.ts";
 import { NotRun } from "./once-errors.ts";
 
-/** One run of several steps, each of which happens once. */
+/** One instance of a workflow. Each of its steps runs once. */
 export interface Workflow {
   /**
-   * Runs one step, or resolves to what it returned before: a workflow that is started again goes on where it had got
-   * to. It is `once` with the operation `workflow/step` and the instance as its key.
+   * Runs a step, or resolves to its stored result, so a restarted workflow resumes where it stopped. It calls `once`
+   * with the operation `<workflow>/<step>` and the instance as the key.
    */
   step<T>(
     name: string,

@@ -3,13 +3,16 @@ import { shared } from "../shared.ts";
 import { BadRequest } from "./request.ts";
 
 export interface BodyLimits {
-  /** Memory for all buffered request bodies of the process; beyond it, 503. Default 32 MiB, at least 10 MiB. */
+  /**
+   * The memory limit for all buffered request bodies of the process, in bytes. Above it, requests get 503. Default: 32
+   * MiB. The minimum is 10 MiB.
+   */
   readonly bodyMemoryBytes?: number | undefined;
-  /** Longest wait for the next part of a request body; after it, 408. Default 30 s. */
+  /** How long to wait for the next part of a request body before responding with 408, in ms. Default: 30 s. */
   readonly bodyTimeoutMs?: number | undefined;
 }
 
-/** Longest request that is guarded, bytes: it is read before the handler runs. */
+/** The maximum size of a guarded request body, which is read in full before the handler runs. */
 const BODY_BYTES_MAX = 10 * 1024 * 1024;
 /** The same defaults as the sidecar's HTTP guard. */
 const MEMORY_BYTES = 32 * 1024 * 1024;
