@@ -33,6 +33,11 @@ export function onceward(args: readonly string[], given: Given = {}): Promise<En
 export function follow(text: string, words: string, address: string, folder = tmpdir()): Promise<Ended> {
   const line = new RegExp(`onceward ${words}\\b[^\`"\\n]*`).exec(text)?.[0];
   if (line === undefined) throw new Error(`there is no command "onceward ${words}" in: ${text}`);
+  return paste(line, address, folder);
+}
+
+/** Runs a command line in a shell, against the sidecar at this address. */
+export function paste(line: string, address: string, folder = tmpdir()): Promise<Ended> {
   const script = `onceward() { '${process.execPath}' '${MAIN}' "$@"; }; cd '${folder}' && ${line}`;
   return execute("sh", ["-c", script], { env: { ONCEWARD_ADDRESS: address } });
 }

@@ -11,7 +11,7 @@ import { type Onceward, openOnceward } from "../../clients/typescript/src/index.
 import { IN_NAMESPACE } from "../../monitoring/source/expressions.ts";
 import { RULES } from "../../monitoring/source/rules.ts";
 import { downstreamKeyOf } from "../../src/reconcile/downstream-key.ts";
-import { follow, labels, onceward } from "../cli/process.ts";
+import { follow, labels, onceward, paste } from "../cli/process.ts";
 import { startPrometheus } from "../support/prometheus.ts";
 import { RedisServer } from "../support/redis-server.ts";
 import { freshFolder, killAll, startProcess } from "../support/sidecar.ts";
@@ -110,6 +110,15 @@ it("leads from the guard's alert to a retry, which is not given the cause as its
   const { outcome, attempt } = await client.call("IdempotencyService/Begin", { address });
   expect([outcome, attempt?.checkpoint]).toEqual(["STARTED", undefined]);
   expect((await client.call("IdempotencyService/Get", { address })).record?.checkpoint?.name).toContain("/refunds");
+});
+
+it("stores a result that a client can replay with the example of resolve --help", SLOW, async () => {
+  const address = { operation: "charge", key: "order-17" };
+  const { attempt } = await client.call("IdempotencyService/Begin", { address, lapsePolicy: "HOLD" });
+  await client.call("IdempotencyService/Renew", { address, fencingToken: attempt?.fencingToken, endLease: true });
+  const example = /\$ (onceward resolve order-17 .*)/.exec((await onceward(["resolve", "--help"])).stdout)?.[1] ?? "";
+  expect(await paste(example, sidecar.listen)).toMatchObject({ code: 0 });
+  expect(await client.once("charge", "order-17", () => "ran again")).toEqual({ receipt: "r-17" });
 });
 
 const commands = RULES.flatMap(({ remedy }) => remedy.match(/(?<=`)onceward [^`]*/g) ?? []);
