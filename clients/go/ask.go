@@ -7,15 +7,16 @@ import (
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 )
 
-// Ask finds out what nobody knows, so that no operator has to: whether the effect of an attempt that crashed, or ended with
-// an error, has happened. It asks the target, such as a provider by the attempt's [Attempt.DownstreamKey], and returns
+// Ask sets the function to call when an earlier attempt crashed or failed with an unknown outcome. By default, an
+// operator must resolve such a record. The function checks with the target whether the effect happened, usually by
+// [Attempt.DownstreamKey], and returns:
 //
-//   - the result and true where the effect has happened: it is stored and returned, as if the attempt had returned it;
-//   - false where it has not happened and cannot any more: it runs;
-//   - an error where that is still not known: the call ends as [Unresolved].
+//   - the result and true if it happened. The result is stored and returned as if the attempt had returned it.
+//   - false if it did not happen. The effect then runs.
+//   - an error if the outcome is still unknown. The call then fails with [Unresolved].
 //
-// A request of the crashed attempt may still be on its way to the target. Say false only if the target would then refuse
-// it or take it for the next one, as it does with the same key.
+// A request of the crashed attempt may still be in flight. Return false only if the target would reject or deduplicate
+// that request, for example by its idempotency key.
 func Ask[T any](ask func(ctx context.Context, attempt *Attempt) (result T, happened bool, err error)) Option {
 	return func(s *settings) {
 		s.ask = func(ctx context.Context, attempt *Attempt) (Result, bool, error) {
@@ -29,18 +30,17 @@ func Ask[T any](ask func(ctx context.Context, attempt *Attempt) (result T, happe
 	}
 }
 
-// runsAfter is how long the next attempt has to wait after an effect that has not happened: 0 would leave it to the
-// sidecar.
+// runsAfter is the backoff after an effect that did not happen. 0 would select the sidecar's default backoff.
 const runsAfter = time.Millisecond
 
-// settle completes an attempt whose fate nobody knows by what the target says of it, and begins again: what the record
-// then says holds, whoever has settled it.
+// settle completes an unresolved attempt with the outcome that Ask reports, and calls Begin again. The record then
+// decides, even if another caller resolved it first.
 func (c *Client) settle(
 	ctx context.Context, s *settings, unresolved *oncewardv1.BeginResponse,
 ) (*oncewardv1.BeginResponse, error) {
 	record := unresolved.Record
 	if record.GetFencingToken() == 0 {
-		return unresolved, nil // A sidecar of an earlier version does not say which attempt it is.
+		return unresolved, nil // An older sidecar does not return the attempt's token.
 	}
 	attempt := newAttempt(c, s, &oncewardv1.Attempt{
 		Number: record.Attempts, FencingToken: record.FencingToken, MaybeExecuted: true, Checkpoint: record.Checkpoint,

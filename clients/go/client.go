@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 )
 
-// Client asks a sidecar. It is safe for use by several goroutines.
+// Client is a client of one sidecar. It is safe for concurrent use.
 type Client struct {
 	calls     *transport
 	leases    oncewardv1.LeaseServiceClient
@@ -20,12 +20,12 @@ type Client struct {
 	backlog   backlog
 	defaults  []Option
 	close     func() error
-	// cleaning is read-locked by whoever stores how an effect ended, or gives back what a caller has left behind.
+	// cleaning is read-locked while an outcome is being stored, or an abandoned attempt or lease is being released.
 	cleaning sync.RWMutex
 }
 
-// New returns a client on a connection of the caller's own, which the caller closes. The options hold for every call of
-// the client, unless the call says otherwise. TLS and tokens are up to that connection.
+// New returns a client that uses an existing connection. The caller configures TLS and tokens on the connection, and
+// closes it. The options are defaults that each call can override.
 func New(conn grpc.ClientConnInterface, defaults ...Option) *Client {
 	return &Client{
 		calls:     newTransport(oncewardv1.NewIdempotencyServiceClient(conn)),
@@ -37,9 +37,9 @@ func New(conn grpc.ClientConnInterface, defaults ...Option) *Client {
 	}
 }
 
-// Close ends the client, and its connection if Dial made it. Let every effect end first: what has run and is not stored
-// counts as unknown. Results on their way are stored before, and attempts whose callers have left are given up, for 5 s at
-// most.
+// Close closes the client, and its connection if [Dial] created it. It waits up to 5 s to store pending results and
+// release abandoned attempts. Let all effects finish first: an effect whose result is not stored has an unknown
+// outcome.
 func (c *Client) Close() error {
 	c.calls.begins.close()
 	ctx, cleaned := context.WithTimeout(context.Background(), callTimeout)
@@ -55,7 +55,7 @@ func (c *Client) Close() error {
 	return c.close()
 }
 
-// afterwards gives something back while its caller goes on. Close waits for it.
+// afterwards runs a cleanup in the background. Close waits for it.
 func (c *Client) afterwards(clean func()) {
 	counted := c.cleaning.TryRLock()
 	go func() {
@@ -66,7 +66,7 @@ func (c *Client) afterwards(clean func()) {
 	}()
 }
 
-// sleep reports whether the time has passed before ctx ended.
+// sleep waits for the duration, and returns false if ctx ended first.
 func sleep(ctx context.Context, duration time.Duration) bool {
 	timer := time.NewTimer(duration)
 	defer timer.Stop()

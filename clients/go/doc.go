@@ -1,8 +1,8 @@
-// Package onceward runs an effect once, however often it is asked for, with the help of a sidecar.
+// Package onceward uses a sidecar to run an effect once, however often it is requested.
 //
 //	client, err := onceward.Dial(ctx)
 //	receipt, err := onceward.Once(ctx, client, "charge", order.ID, charge)
 //
-// [Once] is for requests, [Handle] for messages of a queue, [Step] for workflows, [Client.WithLease] for jobs that may
+// Use [Once] for requests, [Handle] for queue messages, [Step] for workflows, and [Client.WithLease] for jobs that must
 // run in one process at a time.
 package onceward

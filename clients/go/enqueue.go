@@ -23,7 +23,8 @@ type Enqueued struct {
 	Duplicate bool
 }
 
-// ContentType sets the Content-Type of an event in [Client.Enqueue].
+// ContentType sets the Content-Type of an event in [Client.Enqueue]. The default is text/plain for a string, none for a
+// []byte or nil, and application/json for any other body.
 func ContentType(mediaType string) Option { return func(s *settings) { s.contentType = mediaType } }
 
 // InStream puts an event of [Client.Enqueue] into a stream without a sequence number, for a topic that delivers in

@@ -14,24 +14,24 @@ import (
 type Action int
 
 const (
-	// Ack means that the message is done with: the effect has happened, now or before, has failed for good, or is
+	// Ack means that the message should be acknowledged: its effect succeeded now or earlier, failed permanently, or is
 	// stale.
 	Ack Action = iota + 1
-	// Later means that the message has to be delivered again, after the Delay.
+	// Later means that the message must be redelivered after the verdict's Delay.
 	Later
-	// Dead means that delivering it again does not help: put it where somebody looks.
+	// Dead means that the message should be dead-lettered, because a redelivery would not help.
 	Dead
 )
 
-// Verdict says what to do with a message.
+// Verdict is the result of [Handle]: what to do with the message, and why.
 type Verdict struct {
 	Action Action
 	Delay  time.Duration
-	// Err says why. It may be set with Ack, too: the effect has failed for good, or its result was not stored.
+	// Err is the reason. With Ack, it is set if the effect failed permanently, was stale, or its result was not stored.
 	Err error
 }
 
-// Outcome says what happened to the effect: [Done], [Failed], [RetryableError], the outcome of a [*NotRun] or
+// Outcome returns what happened to the effect: [Done], [Failed], [RetryableError], the outcome of a [*NotRun] or
 // [*NotStored], or [Unknown] after any other error of the effect.
 func (v Verdict) Outcome() Outcome {
 	var notRun *NotRun
@@ -64,17 +64,19 @@ func effectEnding(err error) *ending {
 }
 
 const (
-	// laterPause is the delay where nothing better is known. The next delivery is told how long the attempt may take.
+	// laterPause is the minimum redelivery delay. If an attempt is still running, the next delivery gets its remaining
+	// lease.
 	laterPause = time.Second
 	// backoffMax limits the delay after repeated errors with an unknown outcome.
 	backoffMax = time.Minute
 )
 
-// Forever is the duration for a [RetryFor] that only the context ends.
+// Forever makes [RetryFor] retry until the context ends.
 const Forever = time.Duration(math.MaxInt64)
 
 // RetryFor makes [Handle] keep the message and retry in process instead of returning [Later], for this long or until
-// the context ends. A [Gap] is returned immediately, because the missing message may be behind this one.
+// the context ends. The default is 0, for no retries. A [Gap] is returned immediately, because the missing message may
+// be behind this one.
 //
 // After an error with an unknown outcome, the delay doubles from 1 s to 1 min. Without [Repeatable] or [Ask] no retry
 // can help, so the verdict is [Dead]. Once the outcome is known, only the call that stores it is retried. Other calls
@@ -88,8 +90,8 @@ func RetryFor(duration time.Duration) Option {
 	}
 }
 
-// Handle runs the effect of a message once, whatever the queue delivers again. The key is the message's id. Unless an
-// option says otherwise it does not wait for another consumer of the same message: see [RetryFor].
+// Handle runs the effect of a queue message once, even if it is redelivered. Use the message's ID as the key. By
+// default it does not wait for another consumer of the same message: see [Wait] and [RetryFor].
 func Handle(
 	ctx context.Context, client *Client, operation, key string,
 	effect func(ctx context.Context, attempt *Attempt) error, options ...Option,
@@ -136,14 +138,14 @@ func Handle(
 	}
 }
 
-// verdictOf judges the error of a run by what the effect said of its own, if it ran and said anything.
+// verdictOf converts the error of a run to a verdict. said is set if the effect returned Retryable or Fatal.
 func verdictOf(err error, said *ending) Verdict {
 	verdict := Verdict{Action: Later, Delay: laterPause, Err: err}
 	var notRun *NotRun
 	var notStored *NotStored
 	switch {
 	case errors.As(err, &notStored) && (notStored.Outcome == NoAnswer || notStored.Outcome == Denied):
-		// Nobody else would end the attempt, and those behind it in a stream wait for that.
+		// Redeliver: nothing else would end the attempt, which blocks the rest of its stream.
 	case err == nil, notStored != nil:
 		return Verdict{Action: Ack, Err: err}
 	case said != nil && said.fatal:

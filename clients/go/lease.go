@@ -11,15 +11,18 @@ import (
 	oncewardv1 "github.com/onceward/onceward/gen/go/onceward/v1"
 )
 
-// Lease is a lease as its holder sees it.
+// Lease is the lease that [Client.WithLease] passes to its function.
 type Lease struct {
-	// Token rises with every holder of the resource: pass it with each write, and let the resource refuse a lower one.
+	// Token is the fencing token, which increases with every holder of the resource. Pass it with each write, so that
+	// the resource can reject a lower one.
 	Token uint64
 }
 
-// WithLease runs a function while no other process holds the resource. The function's context ends with [ErrLeaseLost]
-// as its cause when the lease is lost; WithLease then returns that error. It returns a [*NotRun] where somebody else
-// holds the resource for longer than [Wait] says.
+// WithLease runs a function while it holds an exclusive lease on the resource, and renews the lease until the function
+// returns. ttl is how long the lease lasts without a renewal.
+//
+// If the lease is lost, the function's context ends with the cause [ErrLeaseLost], and WithLease returns that error. It
+// returns a [*NotRun] if another caller holds the resource for longer than [Wait], 10 s by default.
 func (c *Client) WithLease(
 	ctx context.Context, resource string, ttl time.Duration,
 	run func(ctx context.Context, lease Lease) error, options ...Option,
@@ -45,7 +48,7 @@ func (c *Client) WithLease(
 		c.keepLease(renewing, asked, acquired, until, lose)
 	}()
 	defer func() {
-		lose(nil) // What the function left running ends before somebody else holds the resource.
+		lose(nil) // Cancel the function's remaining work before another caller can acquire the lease.
 		stop()
 		<-ended
 		c.releaseLease(context.WithoutCancel(ctx), asked, acquired)
@@ -57,7 +60,7 @@ func (c *Client) WithLease(
 	return err
 }
 
-// acquire takes the lease, and waits for it where it is held. It also returns when the lease ends unless it is renewed.
+// acquire acquires the lease, waiting if it is held. It also returns when the lease expires without a renewal.
 func (c *Client) acquire(
 	ctx context.Context, asked *oncewardv1.AcquireRequest, wait time.Duration,
 ) (*oncewardv1.AcquireResponse, time.Time, error) {
@@ -86,7 +89,7 @@ func (c *Client) acquire(
 			if asked.WaitMs == 0 || time.Since(asking) < validity/renewShareAfterFailure {
 				return response, asking.Add(validity), nil
 			}
-			// It may have been read long after it was made. The same question at once says what is left.
+			// After a wait, the start of the lease is unknown. Repeating the call without a wait returns the time left.
 			late = true
 			continue
 		case err == nil:
@@ -102,7 +105,7 @@ func (c *Client) acquire(
 	}
 }
 
-// keepLease renews until ctx ends, and says that the lease is lost before it may be somebody else's.
+// keepLease renews the lease until ctx ends. It calls lose if the lease expires or is revoked.
 func (c *Client) keepLease(
 	ctx context.Context, asked *oncewardv1.AcquireRequest, acquired *oncewardv1.AcquireResponse,
 	until time.Time, lose context.CancelCauseFunc,
@@ -135,7 +138,7 @@ func (c *Client) keepLease(
 	}
 }
 
-// releaseLease gives the lease back. Without an answer it runs out.
+// releaseLease releases the lease. Errors are ignored, because the lease will expire anyway.
 func (c *Client) releaseLease(
 	ctx context.Context, asked *oncewardv1.AcquireRequest, acquired *oncewardv1.AcquireResponse,
 ) {
@@ -147,7 +150,7 @@ func (c *Client) releaseLease(
 	})
 }
 
-// giveLeaseUp asks once more for a lease that may have been taken for nobody, and releases it.
+// giveLeaseUp repeats a canceled Acquire, which may have succeeded, and releases the lease.
 func (c *Client) giveLeaseUp(ctx context.Context, asked *oncewardv1.AcquireRequest) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

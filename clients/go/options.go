@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	// defaultWait is how long a duplicate waits for the attempt of another caller.
+	// defaultWait is how long a duplicate waits for another caller's attempt.
 	defaultWait = 10 * time.Second
-	// Limits of the contract, in bytes.
+	// The sidecar's limits, in bytes.
 	namespaceMax = 63
 	keyMax       = 512
 	operationMax = 128
 	streamMax    = 256
 )
 
-// An Option changes what one call asks for, or every call of a client where New or Dial is given it.
+// An Option configures one call. Passed to [New] or [Dial], it is the default for every call of the client.
 type Option func(*settings)
 
 type settings struct {
@@ -45,24 +45,25 @@ type settings struct {
 	fingerprints [][]byte
 }
 
-// Namespace names the team, service or tenant that the keys belong to, instead of "default".
+// Namespace sets the team, service or tenant that the keys belong to. The default is "default".
 func Namespace(name string) Option {
 	return func(s *settings) { s.begin.Address.Namespace = name }
 }
 
-// Repeatable says that the effect may run again after a crash, since [Attempt.FirstTime], [Attempt.DownstreamKey] or
-// the target itself keeps it from happening twice. Without it a crash holds the key until an operator has looked.
+// Repeatable allows the effect to run again after a crash. Use it only if [Attempt.FirstTime], [Attempt.DownstreamKey]
+// or the target prevents a duplicate. By default, a crash blocks the key until an operator or [Ask] resolves it.
 func Repeatable() Option {
 	return func(s *settings) { s.begin.LapsePolicy = oncewardv1.BeginRequest_TAKE_OVER }
 }
 
-// Fingerprint says what the effect is asked to do, so that the same key with another request is refused as [Mismatch].
+// Fingerprint identifies the request, so that reusing the key for a different request is rejected as [Mismatch]. By
+// default, requests are not compared.
 //
-// Bytes and text count as they are. Any other value is taken as encoding/json writes it, with its members in order, and
-// has the same fingerprint in every language. Leave out what differs between two tries, such as the time of sending.
-// Fractions are refused, since languages write them differently: pass an amount in cents, or as text.
+// Bytes and strings are used unchanged. Any other value is encoded with encoding/json and its fields are sorted, so it
+// has the same fingerprint in every language. Omit fields that change between retries, such as a timestamp. Fractional
+// numbers are rejected, because languages format them differently: pass an amount in cents or as a string.
 //
-// A struct with only unexported fields counts by those fields, in a form that is specific to Go.
+// A struct with only unexported fields is compared by those fields, in a form that is specific to Go.
 func Fingerprint(value any) Option {
 	return func(s *settings) {
 		payloads, err := fingerprintPayloads(value)
@@ -78,25 +79,26 @@ func fingerprintOf(payload []byte) *oncewardv1.Fingerprint {
 	return &oncewardv1.Fingerprint{Source: &oncewardv1.Fingerprint_Payload{Payload: payload}}
 }
 
-// Wait is how long a duplicate waits while the attempt of another caller runs: 10 s unless said otherwise, 0 for not at
-// all. It ends with the context, too.
+// Wait sets how long a duplicate waits while another caller's attempt is running. The default is 10 s, or 0 (no wait)
+// in [Handle]. The wait also ends with the context.
 func Wait(duration time.Duration) Option {
 	return func(s *settings) { s.wait = duration }
 }
 
-// LeaseTime is how long an attempt lives without a sign of its process, 30 s unless said otherwise. It is renewed for
-// as long as the effect runs, so make it longer than the longest pause of the process, not than the effect.
+// LeaseTime sets how long an attempt stays valid without a renewal. The default is the namespace's lease, normally 30
+// s. The lease is renewed while the effect runs, so it must exceed the longest pause of the process, but need not cover
+// the effect.
 func LeaseTime(duration time.Duration) Option {
 	return func(s *settings) { s.begin.LeaseMs = s.milliseconds("LeaseTime", duration) }
 }
 
-// Retention is how long the result is replayed, 24 h unless said otherwise.
+// Retention sets how long the result is replayed. The default is the namespace's retention, normally 24 h.
 func Retention(duration time.Duration) Option {
 	return func(s *settings) { s.begin.RetentionMs = s.milliseconds("Retention", duration) }
 }
 
-// Tombstone is how long a second run is prevented, 7 days unless said otherwise, up to a year. Make it longer than any
-// queue may take to deliver again.
+// Tombstone sets how long a second run is prevented, up to a year. The default is the namespace's value, normally 7
+// days. Make it longer than the longest delay of a redelivery.
 func Tombstone(duration time.Duration) Option {
 	return func(s *settings) {
 		s.milliseconds("Tombstone", duration)
@@ -104,29 +106,34 @@ func Tombstone(duration time.Duration) Option {
 	}
 }
 
-// MaxAttempts is how many attempts there may be before an operator has to look: [Unresolved].
+// MaxAttempts limits the number of attempts. After the last one, calls fail with [Unresolved] until an operator
+// resolves the record. The default is 0, which is unlimited.
 func MaxAttempts(count uint32) Option {
 	return func(s *settings) { s.begin.MaxAttempts = count }
 }
 
-// Detached lets the effect go on when its caller leaves: its context ends only when the attempt is lost. Use it where
-// somebody who hangs up must not stop a payment half-way. The caller's deadline does not hold either, so give whatever
-// the effect calls a time-out of its own: while it hangs, the key stays in progress.
+// Detached keeps the effect running when the caller's context ends. The effect's context then ends only if the attempt
+// is lost. Use it so that a client that disconnects cannot interrupt a payment.
+//
+// The caller's deadline no longer applies, so set a timeout on each call that the effect makes. While the effect hangs,
+// the key stays in progress.
 func Detached() Option {
 	return func(s *settings) { s.detached = true }
 }
 
-// InOrder gives the effect its place in a stream: place 1 runs first, and each one after the one before it.
+// InOrder sets the effect's sequence number in a stream. Number 1 runs first, and each later number runs only after the
+// previous one.
 func InOrder(stream string, place uint64) Option {
 	return Ordered(stream, &oncewardv1.Ordering{Sequence: place, Mode: oncewardv1.Ordering_STRICT_NEXT})
 }
 
-// NewerOnly runs the effect only if its version is above all that have run in the stream. An older one is [Stale].
+// NewerOnly runs the effect only if its version is higher than every version committed in the stream. Any other version
+// is [Stale].
 func NewerOnly(stream string, version uint64) Option {
 	return Ordered(stream, &oncewardv1.Ordering{Sequence: version, Mode: oncewardv1.Ordering_MONOTONIC})
 }
 
-// Ordered is for every other way in which the contract orders a stream.
+// Ordered sets any ordering that the sidecar supports, for cases that [InOrder] and [NewerOnly] do not cover.
 func Ordered(stream string, ordering *oncewardv1.Ordering) Option {
 	return func(s *settings) {
 		s.begin.Address.Stream = stream
@@ -134,9 +141,9 @@ func Ordered(stream string, ordering *oncewardv1.Ordering) Option {
 	}
 }
 
-// Traceparent hands on the W3C trace context of a call: get is asked for it once a call, and returns "" where there is
-// none. Without it the metadata of the context is looked at. A call of a sampled trace is made by itself, which costs
-// more than one that shares a stream.
+// Traceparent sets the function that returns the W3C trace context of a call, or "" if there is none. It is called once
+// per call. By default, the trace context comes from the context's gRPC metadata. Calls of a sampled trace do not use
+// the shared stream, so they cost more.
 func Traceparent(get func(context.Context) string) Option {
 	return func(s *settings) { s.traceparent = get }
 }
@@ -149,7 +156,7 @@ func (s *settings) milliseconds(name string, duration time.Duration) uint64 {
 	return uint64(duration.Milliseconds())
 }
 
-// owner tells people which process holds an attempt.
+// owner shows operators which host holds an attempt.
 var owner, _ = os.Hostname()
 
 // apply combines the defaults, the options of the client and the options of a call.
@@ -175,7 +182,7 @@ func (c *Client) apply(operation, key string, options []Option) *settings {
 	return s
 }
 
-// settingsOf returns what a call asks for, or everything that is wrong with it.
+// settingsOf returns the settings of a call, and an error that lists every invalid argument.
 func (c *Client) settingsOf(operation, key string, options []Option) (*settings, error) {
 	s := c.apply(operation, key, options)
 	if s.dial != (access.Config{}) {
@@ -201,7 +208,7 @@ func (s *settings) check(name, text string, maximum int) {
 	}
 }
 
-// traced returns the context that the calls are made with.
+// traced returns the context for calls to the sidecar, with the trace context in its metadata.
 func (s *settings) traced(ctx context.Context) context.Context {
 	if s.traceparent == nil {
 		return ctx
@@ -213,11 +220,11 @@ func (s *settings) traced(ctx context.Context) context.Context {
 	}
 	outgoing, _ := metadata.FromOutgoingContext(ctx)
 	outgoing = metadata.Join(outgoing)
-	outgoing.Set("traceparent", traceparent) // In place of that of an effect around this one.
+	outgoing.Set("traceparent", traceparent) // Replaces the value of an enclosing effect.
 	return metadata.NewOutgoingContext(ctx, outgoing)
 }
 
-// waiting returns the same Begin for a call that waits.
+// waiting returns a copy of the Begin request with a wait.
 func (s *settings) waiting(duration time.Duration) *oncewardv1.BeginRequest {
 	begin := proto.Clone(s.begin).(*oncewardv1.BeginRequest)
 	begin.WaitMs = uint64(max(duration.Milliseconds(), 1))

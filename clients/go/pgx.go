@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// pgxLike is pgx.Tx, as far as it is used here: this module does not depend on pgx.
+// pgxLike is the part of pgx.Tx that this package uses, so that it does not depend on pgx.
 type pgxLike[Tag interface{ RowsAffected() int64 }, Row interface{ Scan(to ...any) error }] interface {
 	Exec(ctx context.Context, query string, args ...any) (Tag, error)
 	QueryRow(ctx context.Context, query string, args ...any) Row
@@ -17,7 +17,7 @@ type pgxLike[Tag interface{ RowsAffected() int64 }, Row interface{ Scan(to ...an
 	Rollback(ctx context.Context) error
 }
 
-// Pgx makes a [Tx] of a transaction of pgx: attempt.FirstTime(ctx, onceward.Pgx(tx)).
+// Pgx adapts a pgx transaction to [Tx]: attempt.FirstTime(ctx, onceward.Pgx(tx)).
 func Pgx[Tag interface{ RowsAffected() int64 }, Row interface{ Scan(to ...any) error }](tx pgxLike[Tag, Row]) Tx {
 	return pgxTx[Tag, Row]{tx}
 }

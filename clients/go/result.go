@@ -13,7 +13,7 @@ import (
 // fieldPathMax is the longest field path that is stored, in bytes.
 const fieldPathMax = 256
 
-// errUnencodable is the error of a result that cannot be stored. The effect has run all the same.
+// errUnencodable reports a result that cannot be stored, although the effect has run.
 type errUnencodable struct{ error }
 
 func encode[T any](a *Attempt, value T) (Result, error) {

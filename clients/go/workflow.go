@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// Workflow is one run of several steps, each of which happens once.
+// Workflow is one instance of a workflow. Each of its steps runs once.
 type Workflow struct {
 	client         *Client
 	name, instance string
 	options        []Option
 }
 
-// Workflow names a run, such as the checkout of one order. The options hold for all of its steps.
+// Workflow returns one instance of a workflow, such as the checkout of an order. The options apply to all its steps.
 func (c *Client) Workflow(name, instance string, options ...Option) Workflow {
 	if strings.Contains(name, "/") {
 		options = append(options, func(s *settings) {
@@ -24,8 +24,8 @@ func (c *Client) Workflow(name, instance string, options ...Option) Workflow {
 	return Workflow{client: c, name: name, instance: instance, options: options}
 }
 
-// Step runs one step of a workflow, or returns what it returned before. So a workflow that is started again goes on
-// where it had got to. It is [Once] with the operation "workflow/step" and the instance as its key.
+// Step runs a step of a workflow, or returns its stored result, so a restarted workflow resumes where it stopped. It
+// calls [Once] with the operation "<workflow>/<step>" and the instance as the key.
 func Step[T any](
 	ctx context.Context, flow Workflow, step string,
 	effect func(ctx context.Context, attempt *Attempt) (T, error), options ...Option,

@@ -1,4 +1,4 @@
-// Package oncewardgrpc answers repeated calls of a gRPC server with the answer to the first one.
+// Package oncewardgrpc is a gRPC server interceptor that runs a call once and replays its response to retries.
 package oncewardgrpc
 
 import (
@@ -17,23 +17,22 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// keyMax is the longest idempotency key, in bytes: what a record's key may have, 512, without the scope before it.
+// keyMax is the maximum length of an idempotency key, in bytes: the sidecar's limit of 512, minus the scope prefix.
 const keyMax = 479
 
-// Ambiguous says what becomes of a call whose handler ends with an error after which nobody knows whether its effect
-// has happened, such as INTERNAL.
+// Ambiguous selects what happens when a handler returns an error that leaves its outcome unknown, such as INTERNAL.
 type Ambiguous int
 
 const (
-	// Hold keeps the call from running again until an operator has looked. It is the default, and right for money.
+	// Hold blocks the key until an operator resolves it. It is the default, and the safe choice for payments.
 	Hold Ambiguous = iota
-	// Store keeps the error, and repeats it.
+	// Store stores the error and replays it to retries.
 	Store
-	// Retry lets the next call run the handler again.
+	// Retry lets a retry run the handler again.
 	Retry
 )
 
-// Method says how the calls of one kind of request are guarded.
+// Method configures the guard for one request type. Create it with [Key].
 type Method struct {
 	request   reflect.Type
 	key       func(proto.Message) string
@@ -41,8 +40,9 @@ type Method struct {
 	ambiguous Ambiguous
 }
 
-// Key guards the calls with this type of request by the key that it finds in them. The options are made of the request,
-// too: give onceward.Fingerprint where two tries of one call differ, as in the time of sending.
+// Key guards the calls that have this request type, using the idempotency key that key extracts. Each option is
+// computed from the request too. The default fingerprint is the whole request, so pass [onceward.Fingerprint] if a
+// field such as a timestamp changes between retries.
 func Key[Request proto.Message](key func(Request) string, options ...func(Request) onceward.Option) Method {
 	return Method{
 		request: reflect.TypeFor[Request](),
@@ -57,18 +57,18 @@ func Key[Request proto.Message](key func(Request) string, options ...func(Reques
 	}
 }
 
-// OnAmbiguous returns the same method with another way to treat ambiguous errors.
+// OnAmbiguous returns a copy of the method with another mode for ambiguous errors. The default is [Hold].
 func (m Method) OnAmbiguous(mode Ambiguous) Method {
 	m.ambiguous = mode
 	return m
 }
 
-// UnaryServerInterceptor runs the handler once for each key of the given methods, and gives later calls its answer.
-// Other calls pass. After UNAUTHENTICATED, ABORTED and RESOURCE_EXHAUSTED the next call runs the handler, so answer so
-// only if nothing has happened.
+// UnaryServerInterceptor runs the handler of the given methods once per key, and replays its response to retries. Other
+// calls pass through. UNAUTHENTICATED, ABORTED and RESOURCE_EXHAUSTED let a retry run the handler again, so return
+// those only if nothing has happened.
 //
-// The scope says whose keys they are, such as the id of the user or the tenant. Without it one customer would read the
-// answer of another.
+// scope returns the owner of the key, such as the ID of the user or tenant, so that clients cannot read each other's
+// responses.
 func UnaryServerInterceptor(
 	client *onceward.Client, scope func(context.Context) string, methods ...Method,
 ) grpc.UnaryServerInterceptor {
@@ -102,7 +102,7 @@ func UnaryServerInterceptor(
 		var notRun *onceward.NotRun
 		switch {
 		case call.ran && !errors.As(err, &notRun): // The effect's row may belong to a different request.
-			return call.response, call.err // Whether or not it was stored: the handler has done what it says.
+			return call.response, call.err // The handler ran, so its response is valid even if it was not stored.
 		case errors.As(err, &notRun):
 			return nil, refusalOf(notRun)
 		}

@@ -1,4 +1,4 @@
-// Package oncewardhttp answers repeated requests with the answer to the first one.
+// Package oncewardhttp is an HTTP middleware that runs a request once and replays its response to retries.
 package oncewardhttp
 
 import (
@@ -17,29 +17,29 @@ import (
 
 const keyMax = 255
 
-// Ambiguous says what becomes of a request whose handler ends with a status of 500 or above, or panics: nobody knows
-// whether its effect has happened.
+// Ambiguous selects what happens when a handler responds with a status of 500 or above, or panics. Its outcome is then
+// unknown.
 type Ambiguous int
 
 const (
-	// Hold keeps the request from running again until an operator has looked. It is the default, and right for money.
+	// Hold blocks the key until an operator resolves it. It is the default, and the safe choice for payments.
 	Hold Ambiguous = iota
-	// Store keeps the answer, and repeats it.
+	// Store stores the response and replays it to retries.
 	Store
-	// Retry lets the next request run the handler again.
+	// Retry lets a retry run the handler again.
 	Retry
 )
 
 // An Option changes how requests are guarded.
 type Option func(*guard)
 
-// Required refuses requests without a key.
+// Required rejects POST and PATCH requests without a key with 400. By default they run unguarded.
 func Required() Option { return func(g *guard) { g.required = true } }
 
-// OnAmbiguous changes what becomes of a request whose handler fails.
+// OnAmbiguous sets what happens when a handler's outcome is unknown. The default is [Hold].
 func OnAmbiguous(mode Ambiguous) Option { return func(g *guard) { g.ambiguous = mode } }
 
-// With gives options to every call of the sidecar, such as onceward.Repeatable for handlers that ask
+// With passes options to every call to the sidecar, such as [onceward.Repeatable] for handlers that use
 // onceward.AttemptFrom(r.Context()).FirstTime.
 func With(options ...onceward.Option) Option {
 	return func(g *guard) { g.options = append(g.options, options...) }
@@ -71,12 +71,12 @@ type guard struct {
 	warnings *shared.Warnings
 }
 
-// IdempotencyKey returns a middleware for POST and PATCH requests with a header Idempotency-Key: the handler runs once
-// for each key, and later requests get its answer. Others pass. After an answer of 401, 408, 425 or 429 the next
-// request runs the handler, so answer so only if nothing has happened.
+// IdempotencyKey returns a middleware for POST and PATCH requests with an Idempotency-Key header. The handler runs once
+// per key, and retries get the stored response. Other requests pass through. A 401, 408, 425 or 429 lets a retry run
+// the handler again, so return those only if nothing has happened.
 //
-// The scope says whose keys they are, such as the id of the user or the tenant. Without it one customer would read the
-// answer of another.
+// scope returns the owner of the key, such as the ID of the user or tenant, so that clients cannot read each other's
+// responses.
 func IdempotencyKey(
 	client *onceward.Client, scope func(*http.Request) string, options ...Option,
 ) func(http.Handler) http.Handler {
@@ -116,7 +116,7 @@ func newGuard(client *onceward.Client, options []Option) *guard {
 	return g
 }
 
-// identity names a guarded request. As a context key it marks the request, so that a second middleware passes it on.
+// identity names a guarded request. As a context key it marks the request, so that a second middleware skips it.
 type identity struct{ method, owner, key string }
 
 func (g *guard) serve(w http.ResponseWriter, r *http.Request, scopeOf func() string, next Handler) {
@@ -169,14 +169,14 @@ func (g *guard) serveOnce(w http.ResponseWriter, r *http.Request, id identity, b
 		return result, err
 	}
 	stored, err := g.followRedirects(r, id, func(key string) (onceward.Result, error) {
-		// The path is in the fingerprint. What a router calls it would change with the place of the middleware.
+		// The path is in the fingerprint. The route's name is not used: it depends on where the middleware is mounted.
 		return onceward.Once(r.Context(), g.client, r.Method, key, effect, options...)
 	})
 	switch notRun := (*onceward.NotRun)(nil); {
 	case answer.panicked != nil:
 		panic(answer.panicked)
 	case answer.ran && (answer.sent || !isMismatch(err)): // The effect's row may belong to a different request.
-		answer.send() // Whether or not it was stored: the handler has done what it says.
+		answer.send() // The handler ran, so its response is valid even if it was not stored.
 	case errors.As(err, &notRun):
 		refuse(w, notRun)
 	default:
@@ -184,7 +184,7 @@ func (g *guard) serveOnce(w http.ResponseWriter, r *http.Request, id identity, b
 	}
 }
 
-// readKey takes a key in quotes, as the draft of the header has it, and a bare one for the same.
+// readKey accepts a quoted key, as the IETF draft specifies, and treats an unquoted one as the same key.
 func readKey(header []string) (string, error) {
 	if len(header) != 1 {
 		return "", errors.New("the request must have exactly one Idempotency-Key header")

@@ -10,10 +10,10 @@ import (
 	"github.com/onceward/onceward/clients/go"
 )
 
-// signPause is the time between signs that a message is being worked on. Its consumer's AckWait has to be longer.
+// signPause is the interval between InProgress acknowledgements. The consumer's AckWait must be longer.
 const signPause = 500 * time.Millisecond
 
-// Message is jetstream.Msg of nats.go, as far as it is used here: this module does not depend on nats.go.
+// Message is the part of jetstream.Msg that this package uses, so that it does not depend on nats.go.
 type Message interface {
 	Ack() error
 	NakWithDelay(delay time.Duration) error
@@ -21,18 +21,18 @@ type Message interface {
 	Term() error
 }
 
-// Handle runs the effect of a message once, and tells the server what becomes of the message. The key is the message's
-// id, such as its header Nats-Msg-Id. While the effect runs the message is not delivered again, if the consumer's
-// AckWait is 2 s or longer.
+// Handle runs the effect of a message once, and then acknowledges, delays or terminates the message. Use the message's
+// ID as the key, such as its Nats-Msg-Id header. The message is not redelivered while the effect runs, provided that
+// the consumer's AckWait is at least 2 s.
 //
-// The verdict needs no action, but say somewhere that a message is [onceward.Dead]: the server does not deliver it again.
-// An error that is joined to it says that the server was not told, and delivers the message again.
+// The verdict has already been applied, but log one that is [onceward.Dead], because the server never redelivers that
+// message. If the acknowledgement fails, its error is joined to Err and the server redelivers the message.
 func Handle(
 	ctx context.Context, client *onceward.Client, operation, key string, message Message,
 	effect func(ctx context.Context, attempt *onceward.Attempt) error, options ...onceward.Option,
 ) onceward.Verdict {
 	stop := sync.OnceFunc(keepAlive(message))
-	defer stop() // An effect that panics is not worked on any more, whoever recovers from that.
+	defer stop() // Also stops the keepalive if the effect panics.
 	verdict := onceward.Handle(ctx, client, operation, key, effect, options...)
 	stop()
 	var err error
@@ -42,13 +42,13 @@ func Handle(
 	case onceward.Later:
 		err = message.NakWithDelay(verdict.Delay)
 	case onceward.Dead:
-		err = message.Term() // Servers before 2.10.4 ignore one with a reason.
+		err = message.Term() // Servers before 2.10.4 ignore a Term that has a reason.
 	}
 	verdict.Err = errors.Join(verdict.Err, err)
 	return verdict
 }
 
-// keepAlive says again and again that the message is being worked on. When stop has returned nothing more is said.
+// keepAlive sends InProgress periodically. Nothing more is sent after stop returns.
 func keepAlive(message Message) (stop func()) {
 	stopping, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -58,7 +58,7 @@ func keepAlive(message Message) (stop func()) {
 		for {
 			select {
 			case <-signs.C:
-				_ = message.InProgress() // Without it the message comes again, and finds that the effect runs.
+				_ = message.InProgress() // If this fails, the redelivery finds the effect in progress.
 			case <-stopping:
 				return
 			}

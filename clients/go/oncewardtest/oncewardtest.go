@@ -1,4 +1,4 @@
-// Package oncewardtest gives tests a client without a sidecar.
+// Package oncewardtest provides a client for tests that needs no sidecar.
 package oncewardtest
 
 import (
@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 )
 
-// New returns a client whose records are kept in the memory of the test, each client its own. They behave as those of a
-// sidecar, but for the order of streams and for leases of resources, which need a real one.
+// New returns a client with its own in-memory records, which behave like a sidecar's. Ordering, sequences, resource
+// leases and Enqueue need a real sidecar. The client is closed when the test ends.
 func New(t testing.TB, defaults ...onceward.Option) *onceward.Client {
 	t.Helper()
 	listener := bufconn.Listen(1 << 20)
