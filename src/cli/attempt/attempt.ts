@@ -1,4 +1,4 @@
-/** What is done with an attempt that this process holds. */
+/** Renews, completes or releases an attempt that this process holds. */
 import { type Messages, OncewardError, type Renewal, type RpcRequest } from "../../../clients/typescript/src/index.ts";
 import { callUntilAnswered, type RetryOptions } from "../call-until-answered.ts";
 import type { CallSidecar } from "../sidecar.ts";
@@ -6,13 +6,13 @@ import type { CallSidecar } from "../sidecar.ts";
 export interface HeldAttempt {
   readonly call: CallSidecar;
   readonly address: Messages["RecordAddress"];
-  /** "0" = nothing guards this run (`unguarded`): there is nothing to renew, to complete or to release. */
+  /** "0" if the command runs unguarded. There is then nothing to renew, complete or release. */
   readonly fencingToken: string;
 }
 
 const UNGUARDED = "0";
 
-/** Longest to try to give an attempt up, ms. */
+/** How long a Release is retried, ms. */
 const RELEASE_MS = 2000;
 
 const LOST_FOR = {
@@ -21,7 +21,7 @@ const LOST_FOR = {
   NOT_FOUND: "the record no longer exists",
 } as const satisfies Partial<Record<Messages["RenewResponse"]["outcome"], string>>;
 
-/** For a heartbeat. */
+/** Renews the lease once, for a heartbeat. */
 export async function renewAttempt(held: HeldAttempt, timeoutMs: number, signal: AbortSignal): Promise<Renewal> {
   const { call, address, fencingToken } = held;
   if (fencingToken === UNGUARDED) return { kind: "renewed", validMs: Number.POSITIVE_INFINITY };
@@ -32,8 +32,8 @@ export async function renewAttempt(held: HeldAttempt, timeoutMs: number, signal:
 }
 
 /**
- * The effect has run: says how it ended until there is an answer. Undefined when nothing guards the run. Rejects with
- * {@link OncewardError}.
+ * Reports how the command ended, and retries until the sidecar responds. Returns undefined for an unguarded run.
+ * Rejects with {@link OncewardError}.
  */
 export async function completeAttempt(
   { call, address, fencingToken }: HeldAttempt,
@@ -48,12 +48,12 @@ export async function completeAttempt(
   });
 }
 
-/** When an attempt that ran nothing could not be given up. */
+/** The message for an attempt that ran nothing but could not be released. */
 export const LEFT_BEHIND =
   "nothing was run, but an attempt may have been recorded: " +
   'if later calls return UNRESOLVED, run "onceward resolve --retry"';
 
-/** Nothing has run: gives the attempt up, so that the next one starts at once. False = there was no answer. */
+/** Releases an attempt that ran nothing, so that the next can start immediately. Returns false without a response. */
 export async function releaseAttempt({ call, address, fencingToken }: HeldAttempt): Promise<boolean> {
   if (fencingToken === UNGUARDED) return true;
   try {

@@ -7,21 +7,21 @@ import { isRefusal } from "../failure.ts";
 import type { CallSidecar } from "../sidecar.ts";
 import { releaseAttempt } from "./attempt.ts";
 
-/** Longest to look for an attempt that may have started for nobody, ms. */
+/** How long to try to find an attempt whose Begin got no response, ms. */
 const LOOK_MS = 2000;
-/** What grpc-js says when there was nobody to send the call to. */
+/** The messages of grpc-js for a call that was never sent. */
 const NOT_SENT = /No connection established|Name resolution failed/;
 
 interface Asked {
   readonly call: CallSidecar;
-  /** Its `attemptId` is a fresh one: a repeat finds the attempt that a lost answer has started. */
+  /** Its `attemptId` is unique to this run, so that a retry finds the attempt if a response was lost. */
   readonly request: RpcRequest<"IdempotencyService/Begin"> & {
     readonly address: Messages["RecordAddress"];
     readonly attemptId: string;
   };
-  /** Longest to wait for an answer, ms, besides waiting while another attempt runs. */
+  /** How long to wait for a response, ms, not counting the wait for another attempt. */
   readonly timeoutMs: number;
-  /** Aborted when there is to be no attempt any more. */
+  /** Aborted when the user interrupts, so that no attempt is wanted any more. */
   readonly signal: AbortSignal;
 }
 
@@ -29,19 +29,19 @@ export type Begun =
   | {
       readonly kind: "answered";
       readonly response: Messages["BeginResponse"];
-      /** When the call was sent that this answers, on the monotonic clock, ms. */
+      /** When the Begin that got this response was sent, ms on the monotonic clock. */
       readonly sentAt: number;
     }
   | {
       readonly kind: "unanswered";
       readonly error: OncewardError;
-      /** An attempt may have started for nobody, and could not be given up. */
+      /** True if an attempt may have started, and could not be released. */
       readonly mayBeLeft: boolean;
     };
 
 /**
- * Begins, and asks until there is an answer. When there is none, an attempt that has started all the same is given up:
- * under `HOLD` it would be left to an operator, although nothing ran.
+ * Calls Begin, and retries until it gets a response. If none comes, it tries to release an attempt that may have
+ * started. Under `HOLD`, that attempt would otherwise need an operator, although nothing ran.
  */
 export async function beginForCommand(asked: Asked): Promise<Begun> {
   const { call, timeoutMs, signal } = asked;
@@ -69,10 +69,10 @@ export async function beginForCommand(asked: Asked): Promise<Begun> {
         // An outage outlasted the lease of an attempt that an earlier try had started. The command has not run.
         request = { ...request, attemptId: uniqueId() };
       } else if (waitMs > 0 && outcome === "STARTED") {
-        // An answer that was waited for does not say when it was made: the same question does, without waiting.
+        // After a wait, it is unknown how much of the lease is left. Repeating the Begin without a wait reveals that.
         waitMs = 0;
       } else if (waitMs > 0 && outcome === "IN_PROGRESS" && retryAfterMs !== "0") {
-        // A sidecar that stops, or has too many who wait, ends a wait early, and says when to ask again.
+        // A sidecar that is stopping, or has too many waiting calls, ends a wait early and returns a retry delay.
         await sleep(Math.max(0, Math.min(Number(retryAfterMs), waitUntil - monotonicMs())), signal);
         waitMs = Math.max(0, Math.floor(waitUntil - monotonicMs()));
       } else {
@@ -86,7 +86,7 @@ export async function beginForCommand(asked: Asked): Promise<Begun> {
   }
 }
 
-/** Asks for the attempt once more and gives it up. False = there was no answer. */
+/** Repeats the Begin to find its attempt, and releases that. Returns false if the sidecar did not respond. */
 async function isGivenUp(asked: Asked): Promise<boolean> {
   const { call, request } = asked;
   const again = { ...request, waitMs: 0 };
@@ -101,7 +101,7 @@ async function isGivenUp(asked: Asked): Promise<boolean> {
   }
 }
 
-/** Releases the attempt if the response shows one of this request. False = the Release got no response. */
+/** Releases this request's attempt if the response shows one. Returns false if the Release got no response. */
 async function isReleased({ call, request }: Asked, response: Messages["BeginResponse"]): Promise<boolean> {
   const { attempt, ownAttempt, record } = response;
   const fencingToken = ownAttempt ? record?.fencingToken : attempt?.fencingToken;

@@ -20,11 +20,11 @@ const SILENCE_MS = 5000;
 export interface ConclusionOptions extends ConnectionOptions {
   /** After a lapse the next call runs the command again. */
   readonly takeOver?: true;
-  /** Statuses that mean that nothing happened. */
+  /** Exit statuses that mean that the command had no effect. */
   readonly retryOn?: readonly number[];
-  /** Left out = the namespace's. */
+  /** If unset, the namespace's value applies. */
   readonly tombstoneRetention?: DurationMs;
-  /** How long to repeat the Complete while no sidecar answers. */
+  /** How long to retry Complete while the sidecar is unreachable. */
   readonly completeTimeout: DurationMs;
 }
 
@@ -54,15 +54,15 @@ export async function conclude(
 }
 
 /**
- * Repeats it until it is answered. Undefined when nothing guards the run.
- * @throws {CommandFailed} when no sidecar answers for too long, or one refuses: it says how to make up for it.
+ * Calls Complete, and retries until it gets a response. Returns undefined for an unguarded run.
+ * @throws {CommandFailed} after the timeout or a rejection, with the command that records the result manually
  */
 async function complete(held: HeldAttempt, status: number, relay: OutputRelay, options: ConclusionOptions) {
   const isRetryable = options.retryOn?.includes(status) === true;
   const kind = status === 0 ? "SUCCEEDED" : isRetryable ? "RETRYABLE" : "FAILED";
   const result = isRetryable ? null : toResult(status, relay);
   const error = status === 0 ? "" : `exit status ${status}`;
-  // Whoever asks us to end now waits for one more answer.
+  // A signal from now on stops the retries, but waits for the current call's response.
   const interruption = new Interruption();
   const ended = `the command has run and exited with ${status}, which is not recorded`;
   const goesOn = `retrying for up to ${formatDuration(options.completeTimeout)}`;
@@ -83,7 +83,7 @@ async function complete(held: HeldAttempt, status: number, relay: OutputRelay, o
   }
 }
 
-/** Whether later callers get what the command did. */
+/** True if the result was stored, so that later callers get it. Prints a message for any unusual outcome. */
 function isKept(answer: Messages["CompleteResponse"]): boolean {
   const { exit, meaning } = completionOutcomeText(answer);
   if (exit === EXIT_CODE.done) return true;

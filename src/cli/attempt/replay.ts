@@ -7,7 +7,7 @@ import { openStdout } from "../process/stdout.ts";
 import { commandOutputFor } from "../terminal.ts";
 import { fromRecord } from "./result.ts";
 
-/** Prints what the command printed when it ran; the status that it ended with. */
+/** Prints the stored output of a command, and returns its exit status. */
 export async function replay(record: Messages["Record"]): Promise<number> {
   const { status, output } = fromRecord(record);
   if (output === undefined)
@@ -17,7 +17,9 @@ export async function replay(record: Messages["Record"]): Promise<number> {
   return statusAfter(relay, status);
 }
 
-/** That of the command, unless somebody who still reads has not got all of its output. */
+/**
+ * Returns the command's exit status, or a failure if its output could not be written to a reader that is still there.
+ */
 export async function statusAfter(relay: OutputRelay, status: number): Promise<number> {
   await relay.finish();
   if (relay.trouble === undefined) return status;

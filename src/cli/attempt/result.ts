@@ -1,4 +1,4 @@
-/** How a command ended, as it is kept in a record and replayed. */
+/** Converts a command's exit status and output to a stored result, and back. */
 
 import type { Messages } from "../../../clients/typescript/src/index.ts";
 import { RESULT_BYTES_MAX } from "../../base/limits.ts";
@@ -7,18 +7,18 @@ const STATUS = "exit-status";
 const SIZE = "output-bytes";
 
 /**
- * Most bytes of an output that are sent: one more than any sidecar keeps. The sidecar then leaves a longer output out
- * as a whole, and no later caller takes its beginning for all of it.
+ * Maximum bytes of output that are sent: one more than any sidecar stores. The sidecar then omits a longer output
+ * entirely, so that no later caller mistakes its beginning for all of it.
  */
 export const OUTPUT_BYTES_MAX = RESULT_BYTES_MAX + 1;
 
 export interface CommandResult {
   readonly status: number;
-  /** Undefined = it was too long to keep, or its retention is over. */
+  /** Undefined if the output was too long to store, or has expired. */
   readonly output: Uint8Array | undefined;
 }
 
-/** `output` is the beginning of what the command printed, and `size` the length of all of it, bytes. */
+/** `kept` is the beginning of the command's output, and `size` the length of all of it, bytes. */
 export function toResult(
   status: number,
   { kept, size }: { readonly kept: Buffer; readonly size: number },
@@ -27,7 +27,7 @@ export function toResult(
   return { body: kept, metadata };
 }
 
-/** Others than `onceward run` may have finished the record: then only its state says how. */
+/** A record that another client finished has no exit status, so its state decides between 0 and 1. */
 export function fromRecord({ state, result, resultOmitted }: Messages["Record"]): CommandResult {
   const told = result?.metadata[STATUS] ?? "";
   const status = /^\d{1,3}$/.test(told) && Number(told) <= 255 ? Number(told) : Number(state !== "SUCCEEDED");

@@ -1,4 +1,4 @@
-/** The course of one attempt: a command that runs once, renewed while it does, and how it ended. */
+/** Runs a command as one attempt: renews the lease meanwhile, and then stores the outcome. */
 import { Heartbeat } from "../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../base/exit-code.ts";
 import { printError } from "../exit.ts";
@@ -14,19 +14,19 @@ import { OUTPUT_BYTES_MAX } from "./result.ts";
 
 interface Started {
   readonly command: readonly string[];
-  /** What the command reads on its stdin. Ours, if there is none. */
+  /** The command's stdin. If undefined, it inherits this process's. */
   readonly input: Uint8Array | undefined;
-  /** How long the attempt goes without being renewed, ms. */
+  /** The length of the lease, ms. */
   readonly leaseMs: number;
-  /** Until when it is certainly ours, on the monotonic clock, ms. Infinity = until the sidecar says otherwise. */
+  /** Until when the lease is certainly valid, ms on the monotonic clock. Infinity if there is no such limit. */
   readonly validUntil: number;
   readonly maybeExecuted: boolean;
   readonly options: ConclusionOptions;
-  /** Since before the Begin. */
+  /** Has been watching for signals since before the Begin. */
   readonly interruption: Interruption;
 }
 
-/** Runs the command and completes its attempt, or gives it up when nothing ran. Returns the status to exit with. */
+/** Runs the command and completes its attempt, or releases the attempt if nothing ran. Returns the exit status. */
 export async function runAttempt(held: HeldAttempt, started: Started): Promise<number> {
   const { command, input, leaseMs, validUntil, interruption } = started;
   if (interruption.by !== undefined) return await giveUp(held, endAs(interruption.by));
@@ -49,7 +49,7 @@ export async function runAttempt(held: HeldAttempt, started: Started): Promise<n
   }
 }
 
-/** For the command's environment. */
+/** The environment variables that describe the attempt to the command. */
 function describe({ address, fencingToken }: HeldAttempt, { maybeExecuted }: Started): NodeJS.ProcessEnv {
   return {
     ONCEWARD_NAMESPACE: address.namespace,

@@ -11,14 +11,14 @@ const SIGNALLED = 128;
 export interface CommandLine {
   readonly command: readonly string[];
   readonly env: NodeJS.ProcessEnv;
-  /** What the command reads on its stdin. Ours, if there is none. */
+  /** The command's stdin. If undefined, it inherits this process's. */
   readonly input?: Uint8Array | undefined;
-  /** Is handed the command's stdout. Without it the command has ours. */
+  /** Receives the command's stdout. If unset, the command inherits this process's. */
   readonly onOutput?: (stdout: Readable) => void;
 }
 
 interface Ended {
-  /** What a shell would say: the status of the command, or 128 and the signal that ended it. */
+  /** The exit status as a shell reports it: the command's own, or 128 plus the signal that ended it. */
   readonly status: number;
   /** The signal that ended it, if one did. */
   readonly signal: NodeJS.Signals | undefined;
@@ -26,14 +26,11 @@ interface Ended {
 
 export interface Child {
   readonly ended: Promise<Ended>;
-  /**
-   * Sends a signal to the command and all that it started, as far as it stayed in the process group. False when nobody
-   * of them is left.
-   */
+  /** Sends a signal to the command's process group. Returns false if no process of the group is left. */
   signal(name: NodeJS.Signals): boolean;
 }
 
-/** What could not be started, and the status that says so. */
+/** The command could not be started. `exitCode` is what a shell would return. */
 export class NotStarted extends Error {
   readonly exitCode: number;
 
@@ -43,14 +40,13 @@ export class NotStarted extends Error {
   }
 }
 
-/** What a shell says of a command that this signal ended. */
+/** The exit status that a shell reports for a command that this signal ended. */
 export function statusOfSignal(name: NodeJS.Signals): number {
   return SIGNALLED + constants.signals[name];
 }
 
 /**
- * Starts a command in a process group of its own. Whatever way this process ends short of SIGKILL, the group ends with
- * it.
+ * Starts a command in its own process group. The group is killed when this process exits, unless by SIGKILL.
  * @throws {NotStarted}
  */
 export async function startChild(line: CommandLine): Promise<Child> {
@@ -98,7 +94,7 @@ function spawned({ command: [command = "", ...args], env, input, onOutput }: Com
   });
 }
 
-/** Not every command reads what it is given, nor all of it. */
+/** A command may exit without reading all of its input, so write errors are ignored. */
 function feed(stdin: Writable, input: Uint8Array, child: ChildProcess): void {
   stdin.on("error", () => {});
   stdin.end(input);

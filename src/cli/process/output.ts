@@ -1,16 +1,16 @@
 import type { Readable, Writable } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-/** Most that is read after a command has ended: as much as a pipe can hold. Something else may still write to it. */
+/** Maximum bytes to read after a command has exited: a pipe's capacity. A background process may keep writing to it. */
 const REST_BYTES_MAX = 1024 * 1024;
-/** First size of what is kept, bytes; doubled as it fills up. */
+/** The initial size of the buffer for the kept output, bytes. It doubles as it fills. */
 const KEPT_BYTES_FIRST = 4096;
 
-/** Errors that mean that nobody reads any more, which is a reader's right. */
+/** Errors that mean that the reader has closed its end, which is not a failure. */
 const READER_GONE = ["EPIPE", "EIO", "ECONNRESET"];
 
 /**
- * Passes a command's stdout on at the pace of its reader, and keeps the beginning. If the reader goes away, the command
+ * Forwards a command's stdout at its reader's pace, and keeps the beginning. If the reader closes its end, the command
  * does not notice: it runs to its end, and all of its output is read.
  */
 export class OutputRelay {
@@ -33,24 +33,24 @@ export class OutputRelay {
     });
   }
 
-  /** All that the command has written, bytes. */
+  /** The number of bytes that the command has written. */
   get size(): number {
     return this.#size;
   }
 
-  /** The first of it, up to the most that is kept. */
+  /** The beginning of the output, up to `keptBytesMax`. */
   get kept(): Buffer {
     return this.#kept.subarray(0, Math.min(this.#size, this.#keptMax));
   }
 
-  /** Why it could not all be passed on; undefined also when the reader had enough. */
+  /** The error that stopped the forwarding; undefined if there was none, or if the reader closed its end. */
   get trouble(): string | undefined {
     return this.#trouble;
   }
 
   readonly read = (from: Readable): void => {
     this.#from = from;
-    // A reader of a pipe whose writers were killed has read all there is.
+    // An error here means that the writers were killed, and everything they wrote has been read.
     from.on("error", () => {});
     from.on("data", (chunk: Buffer) => {
       this.#keep(chunk);
@@ -58,22 +58,22 @@ export class OutputRelay {
     });
   };
 
-  /** Passes on what is no command's. False when there is more on its way than should be. */
+  /** Writes bytes to the reader. Returns false if the writer should pause, like `Writable.write`. */
   write(bytes: Uint8Array): boolean {
     return !this.#open || this.#to.write(bytes);
   }
 
-  /** Reads what a command that has ended left in its pipe, without waiting for our own reader. */
+  /** Reads what an exited command left in its pipe, without waiting for our own reader. */
   async finish(): Promise<void> {
     const from = this.#from;
-    // Errors of a file are reported in the next turn.
+    // A write to a file reports its error in the next turn of the event loop.
     if (from === undefined) return void (await nextTurn());
     const end = this.#size + REST_BYTES_MAX;
     let before: number;
     do {
       before = this.#size;
       from.resume();
-      // What lies in the pipe comes in the next turn of the event loop. The first may have begun before.
+      // Data in the pipe arrives within one full turn of the event loop. The current turn may be partly over.
       await nextTurn();
       await nextTurn();
     } while (!from.readableEnded && this.#size > before && this.#size < end);

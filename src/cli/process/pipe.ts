@@ -4,18 +4,18 @@ import { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** One end of a pipe for a command that is to be started, and the other for us. */
+/** A pipe between this process and a command that is about to start. */
 export interface Pipe {
-  /** For `stdio` of `spawn`. */
+  /** The command's end, for the `stdio` option of `spawn`. */
   readonly theirs: number;
-  /** Closes their end here, which they have by then, and opens ours. */
+  /** Call it after `spawn`. Closes this process's copy of the command's end, and opens our end. */
   open(): Socket;
 }
 
 /**
- * Makes a pipe that the command reads from, or writes to. What Node calls a pipe is a socket, and a command that opens
- * /dev/stdin or /dev/stdout cannot do that with a socket. Undefined where there is no `mkfifo` or no folder for
- * temporary files: then a socket has to do.
+ * Makes a pipe that the command reads from or writes to. Node's own "pipe" is a socket, through which a command cannot
+ * open /dev/stdin or /dev/stdout. Returns undefined if `mkfifo` or a temporary directory is missing, and the caller
+ * then uses Node's socket.
  */
 export function makePipe(theyDo: "read" | "write"): Pipe | undefined {
   const ends = openEnds();
@@ -36,7 +36,7 @@ function openEnds(): { readonly read: number; readonly write: number } | undefin
     folder = mkdtempSync(join(tmpdir(), "onceward-"));
     const path = join(folder, "pipe");
     execFileSync("mkfifo", [path], { stdio: "ignore" });
-    // The reader comes first, and does not wait for a writer: neither opening blocks.
+    // The reading end is opened first and without blocking, so that neither call waits for the other.
     const read = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
     return { read, write: openSync(path, constants.O_WRONLY) };
   } catch {

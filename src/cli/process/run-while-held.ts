@@ -7,31 +7,36 @@ import { onSignals } from "./signals.ts";
 /** How often the remaining time is checked, ms. A single timer might fire too late. */
 const TICK_MS = 10;
 /**
- * SIGKILL is sent so long before the lease may be somebody else's: a share of its length within bounds in ms. A process
- * dies within a few milliseconds of it, and on a busy machine a tick may be late.
+ * How long before the lease ends the command gets SIGKILL: a share of the lease, within bounds in ms. A process dies
+ * within a few milliseconds, but on a busy machine a check can be late.
  */
 const KILL_MARGIN = { share: 1 / 20, min: 100, max: 5000 };
 /** How long before SIGKILL the command gets SIGTERM, by the same rule. */
 const GRACE = { share: 1 / 5, min: 200, max: 15_000 };
-/** Longest wait for what the command left behind to be gone, and between looks, ms. A container may reap no orphans. */
+/**
+ * How long to wait for the command's remaining processes to exit, and how often to check, ms. The wait is limited
+ * because a container may never reap them.
+ */
 const CLEAR_MS_MAX = 200;
 const CLEAR_LOOK_MS = 5;
 
 export interface Outcome {
-  /** False = the lease was lost before the command was started. */
+  /** False if the lease was lost before the command was started. */
   readonly hasRun: boolean;
   /** Exit status of the command, as a shell reports it. */
   readonly code: number;
-  /** The signal that ended the command, if one did; also when the command only says so by its status, as Java does. */
+  /**
+   * The signal that ended the command, if any. That includes a signal that only its exit status shows, as with Java.
+   */
   readonly signal: NodeJS.Signals | undefined;
-  /** Why the lease was lost; undefined = it was ours all the time. */
+  /** Why the lease was lost; undefined if it was not. */
   readonly lostFor: string | undefined;
 }
 
 /**
- * Runs a command for as long as we hold what the heartbeat renews, and not a moment longer. What the command leaves
- * behind in its process group ends with it, since the lease is given back then. Nothing is printed while it runs: a
- * reader that takes nothing must not hold up the signals.
+ * Runs a command, and kills it before the heartbeat's lease can expire. Any processes that it leaves in its group are
+ * killed when it exits, because the lease is then released. Nothing is printed meanwhile, because a blocked reader must
+ * not delay the signals.
  * @throws {NotStarted}
  */
 export async function runWhileHeld(heartbeat: Heartbeat, line: CommandLine): Promise<Outcome> {
@@ -57,7 +62,7 @@ export async function runWhileHeld(heartbeat: Heartbeat, line: CommandLine): Pro
   }
 }
 
-/** The command's process group, from before it is started, and what is left of its time. */
+/** The command's process group, with the deadline for killing it. It exists before the command is started. */
 class Group {
   readonly #heartbeat: Heartbeat;
   readonly #killMargin: number;
@@ -77,7 +82,7 @@ class Group {
     return this.#lostFor;
   }
 
-  /** Tells it what came while it was being started. */
+  /** Sets the started command, and sends it the signals that arrived while it was starting. */
   take(child: Child): void {
     this.#child = child;
     for (const name of this.#forwarded) child.signal(name);
@@ -89,12 +94,12 @@ class Group {
   };
 
   /**
-   * Ctrl-Z stops the command as well, so that it does not run on without its guard. Whatever was lost in the meantime
-   * ends before it does anything more.
+   * On Ctrl-Z, stops the command too, so that it does not run without renewals. If the lease is lost meanwhile, the
+   * command gets its signals before it continues.
    */
   readonly suspend = (): void => {
     this.#child?.signal("SIGSTOP");
-    // As a program that does not listen: where no shell could wake us, the system does not stop us.
+    // Raise the signal with its default action, which the system ignores if no shell could resume this process.
     process.off("SIGTSTP", this.suspend);
     process.kill(process.pid, "SIGTSTP");
     process.on("SIGTSTP", this.suspend);
@@ -102,12 +107,12 @@ class Group {
     this.#child?.signal("SIGCONT");
   };
 
-  /** The signal that was handed on and that the command gives as the reason of its end. */
+  /** The forwarded signal that corresponds to the command's exit status, if any. */
   toldBy(status: number): NodeJS.Signals | undefined {
     return [...this.#forwarded].find((name) => statusOfSignal(name) === status);
   }
 
-  /** SIGTERM now, SIGKILL after the grace, or as long before the end as it takes. */
+  /** Sends SIGTERM now, and SIGKILL after the grace period, or sooner if the lease would end first. */
   lose(reason: string): void {
     if (this.#lostFor !== undefined) return;
     this.#lostFor = reason;
@@ -122,7 +127,7 @@ class Group {
     if (now >= this.#killAt) this.#child?.signal("SIGKILL");
   }
 
-  /** Leaves nobody of it, before the lease is given back. */
+  /** Kills the remaining processes of the group, before the lease is released. */
   async clear(): Promise<void> {
     const end = monotonicMs() + CLEAR_MS_MAX;
     while (this.#child?.signal("SIGKILL") && monotonicMs() < end) await sleep(CLEAR_LOOK_MS);

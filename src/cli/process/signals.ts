@@ -1,6 +1,6 @@
 import { statusOfSignal } from "./child.ts";
 
-/** The signals that ask a program to end. With SIGHUP a closing terminal ends the command too. */
+/** The signals that request termination. SIGHUP is included so that closing the terminal ends the command too. */
 const ENDING = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
 
 /** Calls `listener` for these signals, which then do not end this process. Returns a function that stops this. */
@@ -11,7 +11,7 @@ export function onSignals(listener: (name: NodeJS.Signals) => void): () => void 
   };
 }
 
-/** Whether this process has been asked to end, from now until it is closed. */
+/** Watches for a termination signal until it is closed. */
 export class Interruption {
   readonly #asked = new AbortController();
   readonly #off: () => void;
@@ -40,8 +40,8 @@ export class Interruption {
 }
 
 /**
- * Ends this process, when all is done, as the signal would have ended it. Returns the status that a shell sees. Ctrl-C
- * ends a shell's loop only if it has ended the program that the loop was running.
+ * Makes this process end as if by the signal, and returns the exit status. SIGINT is raised again on exit, because a
+ * shell leaves its loop on Ctrl-C only if the signal ended the program.
  */
 export function endAs(name: NodeJS.Signals): number {
   if (name === "SIGINT") process.once("exit", () => void process.kill(process.pid, name));

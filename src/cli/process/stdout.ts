@@ -2,10 +2,10 @@ import { constants, openSync, write } from "node:fs";
 import { Writable } from "node:stream";
 import { sleep } from "../../base/wait.ts";
 
-/** Pause before a terminal that takes nothing is tried again, ms. */
+/** The pause before a write to a blocked terminal is retried, ms. */
 const TERMINAL_AGAIN_MS = 10;
 
-/** `onceward list | head -1` is no reason for a stack trace: whose answer nobody reads any more ends. */
+/** Exits quietly when stdout's reader closes its end, as in `onceward list | head -1`. */
 export function endWhenNobodyReads(): void {
   process.stdout.on("error", stopWhenNobodyReads);
 }
@@ -16,8 +16,8 @@ function stopWhenNobodyReads(error: NodeJS.ErrnoException): void {
 }
 
 /**
- * Our stdout, for a command that is to go on when nobody reads it or stderr any more: what went wrong is an `error` of
- * the stream. Writing never holds up this process.
+ * Returns stdout for a command that must continue even if stdout or stderr is closed. A failed write becomes an `error`
+ * event of the stream. Writing never blocks this process.
  */
 export function openStdout(): Writable {
   process.stdout.off("error", stopWhenNobodyReads);
@@ -25,7 +25,7 @@ export function openStdout(): Writable {
   return (process.stdout.isTTY && openTerminal()) || process.stdout;
 }
 
-/** Node waits inside a write for a terminal that is held with Ctrl-S. Undefined if it cannot be opened anew. */
+/** Reopens the terminal without blocking, because Node's writes block after Ctrl-S. Undefined if that fails. */
 function openTerminal(): Writable | undefined {
   try {
     const fd = openSync("/proc/self/fd/1", constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);

@@ -11,25 +11,25 @@ import type { LeaseKeys } from "./scripts/keys.ts";
 import { atLeastOne } from "./scripts/replies.ts";
 import { type AcquireTry, findHolder, findResumed, firstToken, undoVote, type Vote, voteCount } from "./vote.ts";
 
-/** Most tries while contenders split the votes. With jitter that doubles, few splits last longer than three. */
+/** Maximum number of tries while contenders split the votes. With doubling jitter, few splits last more than three. */
 const TRIES_MAX = 6;
-/** Most tries that fail because this process was held up. */
+/** Maximum number of tries that fail because this process stalled. */
 const LATE_TRIES_MAX = 3;
-/** Longest pause before the second try, ms; each one after it may take twice as long. */
+/** The upper bound of the random pause between tries is this, ms, doubled for each try so far. */
 const JITTER_MS = 8;
 
 type TryOutcome =
   | AcquireOutcome
-  /** Contenders or a proposal are in the way. `busy` is the outcome if that stays so; undefined = it is not known. */
+  /** No contender got a majority. `busy` is the outcome to report if that persists; undefined if it is unknown. */
   | { readonly kind: "split"; readonly busy: AcquireOutcome | undefined }
-  /** This process was held up during the try, and has released what it took. */
+  /** This process stalled during the try, and has released the locks that it took. */
   | { readonly kind: "late" };
 
 /**
- * Acquires a lease by Redlock with a fence: takes the lock on a majority, then has a majority accept a token. Locks of
- * a failed try are released before the next one. The outcome is busy if a majority has the lease of one holder, or if
- * every node has answered and contenders block each other: while a node is silent, a lock on a minority may be
- * nobody's.
+ * Acquires a lease by Redlock with a fencing token: takes the lock on a majority, then has a majority accept a token.
+ * The locks of a failed try are released before the next. The outcome is `busy` if one holder has a majority, or if
+ * every node has responded and contenders block each other. While a node does not respond, a lock on a minority does
+ * not prove that anyone holds the lease.
  */
 export async function acquire(quorum: Quorum, keys: LeaseKeys, command: AcquireCommand): Promise<AcquireOutcome> {
   let deadline = quorum.deadline();
@@ -65,7 +65,7 @@ async function tryOnce(quorum: Quorum, attempt: AcquireTry, deadline: Deadline):
   if (resumed !== undefined) {
     const validity = validityOf(resumed.leftMs, monotonicMs() - askedAt);
     if (validity > 0) return { kind: "acquired", token: resumed.token, validityMs: durationMs(validity) };
-    return { kind: "busy", owner, leftMs: atLeastOne(resumed.leftMs) }; // its own last moments cannot be relied on
+    return { kind: "busy", owner, leftMs: atLeastOne(resumed.leftMs) }; // too little of our own lease is left
   }
   const first = firstToken(count.answers.values(), quorum.clockFloor);
   const proposed = await propose(quorum, { ...attempt, votes: count.answers, first, deadline });
@@ -86,7 +86,7 @@ async function tryOnce(quorum: Quorum, attempt: AcquireTry, deadline: Deadline):
   }
 }
 
-/** Finds this lease if it was acquired before. Waits for the last votes only if some node has a token of it. */
+/** Finds this lease if an earlier call acquired it. Waits for the remaining votes only if some node has its token. */
 async function resumable(quorum: Quorum, { answers, all }: VoteCount<Vote>) {
   const now = findResumed(answers.values(), quorum.majority);
   const isKnown = [...answers.values()].some((vote) => vote.kind === "granted" && vote.token > 0n);
@@ -101,7 +101,7 @@ async function refusal(quorum: Quorum, { answers, all }: VoteCount<Vote>): Promi
   await all;
   quorum.assertMajority(answers);
   const holder = findHolder(answers.values(), quorum.majority);
-  if (holder === undefined) throw quorum.unavailable("too few nodes could grant it"); // a node went away in between
+  if (holder === undefined) throw quorum.unavailable("too few nodes could grant it"); // a node failed meanwhile
   if (holder.isSettled) return holder.busy;
   return { kind: "split", busy: answers.size === quorum.nodes.length ? holder.busy : undefined };
 }

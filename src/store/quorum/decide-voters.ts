@@ -1,11 +1,12 @@
 /**
- * Decides which nodes vote. Redlock's own answer to a node that restarts without its data is to keep it out for the
- * longest lease (redis.io, "Distributed Locks with Redis"); that repairs locks, but not the fence, which has no time to
- * live. So a node comes back in three steps: it waits until no lease and no call can hang on what it forgot; it takes
- * over the counters of a majority, one of which has seen every token that was ever finished (the read of ABD); it is
- * marked.
+ * Decides which lease nodes may vote, from each node's marker (see marker.ts) and token counters.
  *
- * The invariant behind it: for every finished token, fewer than a majority of the voting nodes lie below it.
+ * Redlock keeps a node that restarts without its data out for the longest lease (redis.io, "Distributed Locks with
+ * Redis"). That protects locks, but not the token counters, which never expire. So such a node returns in three steps.
+ * It waits until no lease or call can depend on what it lost. It copies the counters of a majority, of which one node
+ * has seen every issued token (the read phase of the ABD algorithm). It then gets a new marker.
+ *
+ * The invariant: for every issued token, fewer than a majority of the voting nodes have a counter below it.
  */
 
 import type { NodeMarkerKind } from "./marker.ts";
@@ -13,24 +14,26 @@ import type { NodeProbe } from "./probe.ts";
 import { NEW_KEY } from "./scripts/keys.ts";
 
 export interface NodeView {
-  /** What the node's last probe found; undefined while it gives no answer. */
+  /** The result of the node's last probe; undefined while it does not respond. */
   readonly probe: NodeProbe | undefined;
-  /** For how long run and marker have been unchanged, ms. */
+  /** How long the server's run id and marker have been unchanged, ms. */
   readonly seenForMs: number;
 }
 
 export interface QuorumState {
   /** More than half of all nodes. */
   readonly majority: number;
-  /** Longest that a lease or a call can last, ms. */
+  /** The longest that a lease or a call can last, ms. */
   readonly waitMs: number;
-  /** Generations of nodes that synced every write at first, and later did not, as far as any node knows. */
+  /**
+   * The generations (see marker.ts) of nodes that synced every write at first and later stopped, as any node reports.
+   */
   readonly weakened: ReadonlySet<string>;
-  /** True if the record store knows that no lease was ever given out. */
+  /** True if the record store knows that no lease was ever granted. */
   readonly areFirst: boolean;
-  /** True if this process has seen the nodes serve: nodes that are empty now have lost their data. */
+  /** True if this process has seen the nodes serve, so that nodes that are empty now have lost their data. */
   readonly hasServed: boolean;
-  /** True if tokens are never below the nodes' time, so that they rise even after all data is lost. */
+  /** True if tokens are never below the nodes' time, so that they keep increasing even after all data is lost. */
   readonly clockFloor: boolean;
 }
 
@@ -39,8 +42,8 @@ export type VoterDecision =
   /** The node must not vote, and there is nothing to do now. */
   | { readonly kind: "keep_out"; readonly reason: string }
   /**
-   * The node's marker has to be replaced. `copy` says whose counters it takes over first: those of a majority of other
-   * nodes that vote, or of every node that answers.
+   * The node's marker must be replaced. `copy` selects whose counters it copies first: none, those of a majority of
+   * other voting nodes, or those of every node that responds.
    */
   | {
       readonly kind: "mark";
@@ -49,16 +52,19 @@ export type VoterDecision =
       readonly reason: string;
     };
 
-/** Advice to an operator if too much was lost to go on. */
+/** Advice for an operator if too much was lost to continue. */
 const BEGIN_ANEW =
   "to reinitialize, stop every sidecar for the maximum lease duration, " +
   "delete onceward:lease:marker on every lease node, then restart";
 
-/** Advice to an operator if there is nothing to wait for. */
+/** Advice for an operator who knows that the wait is unnecessary. */
 const BEGIN_NOW = `if no lease can still be held, SET ${NEW_KEY} 1 on each node`;
 
 type Standing = "unseen" | "replica" | "twin" | "unmarked" | "first" | Marked;
-/** `weak`: it votes, but no longer syncs every write, although its marker says so. */
+/**
+ * `weak`: its marker says that it syncs every write, but it no longer does. `kept`: it was restarted with all its data.
+ * `lost`: it was restarted and may have lost data.
+ */
 type Marked = "voting" | "weak" | "kept" | "lost" | "joining";
 
 const MARKED: ReadonlySet<Standing> = new Set<Marked>(["voting", "weak", "kept", "lost", "joining"]);
@@ -82,7 +88,7 @@ function standingOf({ probe }: NodeView, { weakened }: QuorumState): Standing {
   if (!probe.isMaster) return "replica";
   const { marker, keepsAll, runId } = probe;
   if (marker === undefined) return "unmarked";
-  // If its disk was behind, so may be its marker.
+  // A node that once stopped syncing may have restarted from an older disk state, with an outdated marker.
   const kept = marker.keeps === "all" && !weakened.has(marker.generation);
   if (marker.runId === runId) {
     if (marker.kind !== "voting" || marker.keeps !== "all") return marker.kind;
@@ -94,8 +100,8 @@ function standingOf({ probe }: NodeView, { weakened }: QuorumState): Standing {
 }
 
 /**
- * True if no node knows any token, so that all may begin anew: either there never was one, or the clock keeps tokens
- * rising. A node that was emptied looks like a new one, so a new one waits too, until every lease of it must be over.
+ * True if no node has any token, and all may be initialized: either no token was ever issued, or the clock keeps tokens
+ * increasing. An emptied node looks like a new one, so a new one also waits until any lease must have expired.
  */
 function mayBeginAnew(views: readonly NodeView[], standings: readonly Standing[], of: QuorumState): boolean {
   const isNew = (standing: Standing) => standing === "unmarked" || standing === "first";
@@ -105,12 +111,12 @@ function mayBeginAnew(views: readonly NodeView[], standings: readonly Standing[]
   return of.clockFloor && standings.every((standing, n) => (isNew(standing) || standing === "joining") && waited(n));
 }
 
-/** True if an operator or the record store says so, or if the node has run for longer than any lease lasts. */
+/** True if an operator or the record store confirms that the node is new, or it has run longer than any lease lasts. */
 function mayBeNew(probe: NodeProbe | undefined, { waitMs, areFirst }: QuorumState): boolean {
   return probe !== undefined && (areFirst || probe.isNew || probe.ranForMs >= waitMs);
 }
 
-/** True if too few nodes vote to learn from, all others have waited, and the clock keeps forgotten tokens rising. */
+/** True if every node that does not vote has finished its wait, and the clock keeps tokens above the lost ones. */
 function mayRecover(views: readonly NodeView[], standings: readonly Standing[], of: QuorumState): boolean {
   const hasWaited = (n: number) => standings[n] === "joining" && (views[n]?.seenForMs ?? 0) >= of.waitMs;
   return of.clockFloor && standings.every((standing, n) => standing === "voting" || hasWaited(n));

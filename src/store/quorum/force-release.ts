@@ -6,19 +6,19 @@ import { findLease, readAll } from "./read.ts";
 import { FENCE_KEY, type LeaseKeys } from "./scripts/keys.ts";
 import { highest, nodeReplyTag, tokenOf } from "./scripts/replies.ts";
 
-/** Most proposals. Each loses only to a lease in the same bucket that is being acquired. */
+/** Maximum number of proposed tokens. One fails only against a concurrent acquisition that shares its counter. */
 const PROPOSALS_MAX = 8;
 
 interface Answer {
-  /** The node's higher counter; undefined = it has accepted the token. */
+  /** The node's counter if that is too high; undefined if the node has accepted the token. */
   readonly behind?: FencingToken;
   readonly wasHeld: boolean;
 }
 
 /**
- * Ends the current lease, no matter who holds it, and raises the fence above it: each node does both in one step, and a
- * majority must. A lease that is acquired meanwhile is ended too, or gets a higher token. The fence is raised even if
- * there was no lease.
+ * Ends the current lease, regardless of its holder, and raises the token counter above it. Each node does both atomically, and
+ * a majority must succeed. A lease that is acquired meanwhile is ended too, or gets a higher token. The counter is
+ * raised even if there was no lease.
  */
 export async function forceRelease(quorum: Quorum, keys: LeaseKeys): Promise<ForceReleaseOutcome> {
   const deadline = quorum.deadline();
@@ -49,14 +49,14 @@ async function forceReleaseOn(node: LeaseNode, keys: LeaseKeys, token: FencingTo
 }
 
 /**
- * Ends the lease with this token only. The fence is raised by one, which is not above the token of any later lease:
- * that one neither ends nor becomes stale.
+ * Ends only the lease with this token. The counter is raised to the next number, which does not exceed the token of any
+ * later lease, so a later lease neither ends nor becomes stale.
  */
 export async function endLease(quorum: Quorum, keys: LeaseKeys, token: FencingToken): Promise<ForceReleaseOutcome> {
   const known = await readAll(quorum, keys);
   const current = findLease(known, keys, quorum.majority);
   if (current !== undefined && current.token !== token) return { kind: "fenced" };
-  // Such a token was never given out, so it is a typing error. A fence above it could block all leases to come.
+  // Such a token was never issued, so it is a typo. Raising the counter above it could block all future leases.
   if (token > highest(known.map(({ counter }) => counter))) return { kind: "not_held" };
   const leaseId = known.find((one) => one.token === token)?.id ?? "";
   const count = await quorum.countAll({

@@ -10,12 +10,12 @@ export interface LeaseHistoryDeps {
 }
 
 /**
- * Finds out whether any lease can ever have been given out, since nodes that were emptied look like new ones. The
- * record store knows: the nodes are recorded there before the first one votes.
+ * Determines whether any lease can ever have been granted, because emptied nodes look like new ones. The record store
+ * knows that, because the nodes are recorded there before the first one votes.
  */
 export class LeaseHistory {
   readonly #deps: LeaseHistoryDeps;
-  /** When the record store has answered that there was no lease yet, by {@link monotonicMs}; undefined = it has not. */
+  /** When the record store was asked and reported no lease so far, by {@link monotonicMs}; otherwise undefined. */
   #firstSince: number | undefined;
   #asking = false;
   #answered = false;
@@ -25,14 +25,14 @@ export class LeaseHistory {
   }
 
   /**
-   * True if no lease was ever given out. Asks the record store if it has not answered yet; `onAnswer` is called then.
+   * True if no lease was ever granted. Queries the record store if it has not responded yet, and then calls `onAnswer`.
    */
   areFirst(views: readonly NodeView[]): boolean {
     const { majority } = this.#deps;
     if (views.filter(({ probe }) => probe !== undefined).length >= majority) void this.#ask();
     const since = this.#firstSince;
     if (since === undefined) return false;
-    // A sidecar that has given out a lease since has marked a majority, which a probe would have found.
+    // A sidecar that has granted a lease since then has marked a majority, which a probe would have found.
     const unused = views.filter(({ probe, seenForMs }) => {
       if (probe?.marker !== undefined) return probe.marker.kind === "first"; // it has not voted
       return probe?.isMaster === true && seenForMs >= monotonicMs() - since;
@@ -50,7 +50,7 @@ export class LeaseHistory {
       this.#answered = true;
       onAnswer();
     } catch {
-      // The store is not served yet, and is asked again at the next decision.
+      // The store is not serving yet, and is queried again at the next decision.
     } finally {
       this.#asking = false;
     }

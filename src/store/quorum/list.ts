@@ -11,7 +11,7 @@ const FIELDS_PER_LOCK = 6;
 
 interface Locks {
   readonly locks: readonly (Parameters<typeof findLease>[0][number] & { readonly resource: string })[];
-  /** The last name that the node has read; undefined = it has read all. */
+  /** The last name that the node has read; undefined if it has read all. */
   readonly lookedTo: string | undefined;
 }
 

@@ -1,23 +1,22 @@
 import { uniqueId } from "../../base/random.ts";
 
 /**
- * Says whether one run of a node's server has all data that it needs, and is stored in the node itself. Redlock's votes
- * and the fence depend on nodes that remember, and a server that came back without its data answers like any other.
- * Every script of a lease compares the whole text, so that a restart, a flush or an older snapshot stops the node's
- * votes at once.
+ * A value in each lease node that states whether the current run of its server has all its data. Votes and tokens
+ * depend on nodes that keep their data, and a server that restarted empty responds like any other. Every lease script
+ * compares the whole marker, so a restart, a flush or an older snapshot stops the node's votes immediately.
  *
- * `voting`: it has all data. `joining`: it may have lost some, and votes again once nothing depends on that. `first`:
- * it had no marker when no other node had one.
+ * `voting`: it has all its data. `joining`: it may have lost some, and votes again once nothing depends on that.
+ * `first`: it was initialized when no node had a marker.
  */
 export interface NodeMarker {
   readonly kind: NodeMarkerKind;
   /**
-   * `all`: the server syncs every write to disk before it answers. `some`: it never did in this generation. `less`: it
-   * did at first, and later did not; its disk may have the data of any time since.
+   * `all`: the server syncs every write to disk before it responds. `some`: it never did in this generation. `less`: it
+   * did at first and later stopped, so its disk may hold the state of any time since.
    */
   readonly keeps: "all" | "some" | "less";
   readonly runId: string;
-  /** Stays the same from marker to marker while the node has lost nothing. */
+  /** A random id that changes only when the node loses data. */
   readonly generation: string;
 }
 
@@ -25,16 +24,16 @@ export type NodeMarkerKind = "voting" | "joining" | "first";
 
 const MARKER = /^(voting|joining|first):(all|some|less):([0-9a-f]+):([\w-]+):[\w-]+$/;
 
-/** Returns the text that is stored; it is never the same twice. */
+/** Returns the string to store, which is unique each time. */
 export function markerText({ kind, keeps, runId, generation }: NodeMarker): string {
   return `${kind}:${keeps}:${runId}:${generation}:${uniqueId()}`;
 }
 
-/** Undefined for any other text, which proves as little as no marker. */
+/** Returns undefined for any other string, which counts as no marker. */
 export function parseMarker(text: string): NodeMarker | undefined {
   const [, kind, keeps, runId = "", generation = ""] = MARKER.exec(text) ?? [];
   if (kind === undefined) return undefined;
-  // The pattern names all kinds.
+  // The pattern matches only valid values.
   return { kind: kind as NodeMarkerKind, keeps: keeps as NodeMarker["keeps"], runId, generation };
 }
 

@@ -11,16 +11,18 @@ import type { NodeProbe } from "./probe.ts";
 
 /** How often nodes that do not vote are probed, ms. */
 const PROBE_AGAIN_MS = 500;
-/** How often nodes that vote are probed, ms: one that stops syncing every write must be marked before it restarts. */
+/** How often voting nodes are probed, ms. A node that stops syncing every write must be marked before it restarts. */
 const INSPECT_EVERY_MS = 1000;
-/** How often an opening store checks whether its nodes are decided, ms. */
+/** How often a starting store checks whether its nodes vote yet, ms. */
 const FIRST_DECISION_MS = 5;
 
 export interface NodeMonitorDeps extends Omit<QuorumState, "hasServed" | "weakened" | "areFirst"> {
   readonly nodes: readonly LeaseNode[];
-  /** Longest time for reading counters from several nodes, ms: shorter than a node that lost its data is kept out. */
+  /**
+   * The time limit for reading counters from several nodes, ms. It is shorter than the wait of a node that lost data.
+   */
   readonly readMs: number;
-  /** Asks the record store whether any lease was ever given out; absent = that is not known. */
+  /** Queries the record store whether no lease was ever granted; undefined if the store cannot tell. */
   readonly firstLeases: ((nodes: string) => Promise<boolean>) | undefined;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -33,7 +35,7 @@ export class NodeMonitor {
   readonly #deps: NodeMonitorDeps;
   readonly #stop: (() => void)[];
   readonly #since = new Map<string, EpochMs>();
-  /** Last logged reason why each node does not vote; empty = it votes. */
+  /** The last logged reason why each node does not vote; empty if it votes. */
   readonly #logged = new Map<LeaseNode, string>();
   /** All generations of {@link QuorumState.weakened}, from any node. */
   readonly #weakened = new Set<string>();
@@ -73,7 +75,7 @@ export class NodeMonitor {
     });
   }
 
-  /** Decides anew about all nodes, since a probe of one has found something else. */
+  /** Decides again about all nodes, because the state of one has changed. */
   nodeChanged(): void {
     this.#decideAgain = true;
     if (!this.#deciding) void this.#decideAll();
@@ -121,11 +123,11 @@ export class NodeMonitor {
     }
     if (nodes.filter((node) => node.votes).length >= majority) this.#hasServed = true;
     await Promise.all(marks);
-    // Until each was probed, a reason may only be that another was not.
+    // Log only once every node was probed. Before that, a reason may only be that another was not.
     if (nodes.every((node) => node.tried || node.view.probe !== undefined)) for (const node of nodes) this.#log(node);
   }
 
-  /** Logs one line when a reason comes or changes, and one when it is over. A wait that gets shorter is no change. */
+  /** Logs when a node starts voting, or its reason for not voting changes. A shrinking wait time is not a change. */
   #log(node: LeaseNode): void {
     const { reason } = node.status();
     const logged = reason.replace(/\d+ s\b/, "");
@@ -136,7 +138,9 @@ export class NodeMonitor {
     else this.#deps.logger.warn({ ...about, reason }, "a lease node does not vote");
   }
 
-  /** Stores weakened generations in a node: one whose disk was behind may have lost its own note of that. */
+  /**
+   * Copies the weakened generations to a node. A node that restarts from an older disk state may lose its own entry.
+   */
   async #shareWeakened(node: LeaseNode, probe: NodeProbe | undefined): Promise<void> {
     const missing = probe === undefined ? [] : [...this.#weakened.difference(new Set(probe.weakened))];
     if (missing.length === 0) return;
@@ -159,13 +163,13 @@ export class NodeMonitor {
     }
   }
 
-  /** Probes a node that joins when its wait is over, if that is before the next regular probe. */
+  /** Schedules a probe for the end of a joining node's wait, if that is before the next regular probe. */
   #probeWhenDue(node: LeaseNode): void {
     const left = this.#deps.waitMs - node.view.seenForMs;
     if (left > 0 && left < PROBE_AGAIN_MS) runAfter(left + 1, () => void node.probe());
   }
 
-  /** Replaces the marker that was probed, but no later one. The next probe decides, whichever sidecar has marked. */
+  /** Replaces the marker that was probed, unless another sidecar already has. The next probe decides in either case. */
   async #mark(node: LeaseNode, probed: NodeProbe, { as, copy, reason }: Mark): Promise<void> {
     const about = { node: node.address, as, reason };
     node.keepOut(reason);
@@ -180,7 +184,7 @@ export class NodeMonitor {
     await node.probe();
   }
 
-  /** Returns the highest counters of so many nodes that at least one of them has accepted each finished token. */
+  /** Returns the highest counters of enough nodes that at least one of them has accepted each issued token. */
   async #highestCounters(joining: LeaseNode, copy: Mark["copy"]): Promise<ReadonlyMap<string, string>> {
     if (copy === "nothing") return new Map();
     const { nodes, majority, readMs } = this.#deps;

@@ -15,46 +15,46 @@ import { inspectNode, NODE_PERMISSIONS, type NodeProbe, pairs } from "./probe.ts
 import { FENCE_KEY, FORGOTTEN_KEY, MARKER_KEY, NEW_KEY, WEAKENED_KEY } from "./scripts/keys.ts";
 import type { NodeScriptName, NodeScripts } from "./scripts/load.ts";
 
-/** Reply of a script: a tag, then the fields that its head lists under Returns. Byte strings are Buffers. */
+/** A script's reply: a tag, then the fields that its header lists under Returns. Strings are Buffers. */
 export type NodeReply = readonly [tag: Buffer, ...fields: unknown[]];
 
 export interface LeaseNodeDeps extends Pick<DriverDeps, "secrets" | "onNeedlessLogin"> {
   readonly endpoint: RedisEndpoint;
   readonly scripts: NodeScripts;
-  /** Longest that any single command may take. */
+  /** The timeout of a single command. */
   readonly nodeTimeout: DurationMs;
   readonly connectTimeout: DurationMs;
   readonly random: Random;
-  /** Called when a probe has found something else than the last one. */
+  /** Called after a probe, and when the node fails. */
   readonly onChange: () => void;
 }
 
 const UNREACHED = "it has not been reached yet";
 const PROBING = "it is being checked";
-/** Reasons that pass by themselves, and are not logged. */
+/** Temporary reasons, which are not logged. */
 export const PASSING: ReadonlySet<string> = new Set([UNREACHED, PROBING]);
 
 type Counters = ReadonlyMap<string, string>;
 
-/** One lease node. Scripts run on it only while it votes. It reconnects by itself, and is probed again then. */
+/** One lease node. Scripts run on it only while it votes. It reconnects automatically, and is then probed again. */
 export class LeaseNode {
   readonly address: string;
   readonly #deps: LeaseNodeDeps;
   readonly #connection: Connection;
   #lastProbe: NodeProbe | undefined;
-  /** Since when run and marker have been unchanged, by {@link monotonicMs}. */
+  /** Since when the server's run id and marker have been unchanged, by {@link monotonicMs}. */
   #seenSince = 0;
   #seenAs = "";
   #connected = false;
-  /** Counts connections: what was learnt on an older one does not count. */
+  /** Counts connections, so that the result of a probe on an earlier connection is ignored. */
   #epoch = 0;
   #probing: Promise<void> | undefined;
-  /** The probe after the one in flight, which may have begun too early. */
+  /** A probe that was requested while another was running. That one may have started too early to see the change. */
   #nextProbe: Promise<void> | undefined;
   #tried = false;
-  /** The last probe got no answer, although there is a connection. */
+  /** True if the last probe failed although the connection is open. */
   #missed = false;
-  /** The marker with which it votes; empty = it does not vote. */
+  /** The marker with which the node votes; empty if it does not vote. */
   #votingAs = "";
   #reason = UNREACHED;
   #refusal = "";
@@ -73,12 +73,12 @@ export class LeaseNode {
     });
   }
 
-  /** Why it gave no answer last, for an operator; empty = it did. */
+  /** Why the node does not vote, or why its last command failed, for an operator; otherwise empty. */
   get trouble(): string {
     return this.votes ? this.#fault : this.#reason;
   }
 
-  /** The error code with which it refuses, such as NOAUTH; empty = it does not refuse. */
+  /** The error code with which the server rejects commands, such as NOAUTH; empty if it does not. */
   get refusal(): string {
     return this.votes ? "" : this.#refusal;
   }
@@ -87,7 +87,7 @@ export class LeaseNode {
     return this.#votingAs !== "";
   }
 
-  /** It was probed, or could not be reached. */
+  /** True once the node was probed or found unreachable. */
   get tried(): boolean {
     return this.#tried;
   }
@@ -112,7 +112,7 @@ export class LeaseNode {
     return { address, state: joining ? "joining" : "unavailable", reason: this.#reason };
   }
 
-  /** Lets it vote with the marker that it has now. */
+  /** Lets the node vote with its current marker. */
   admit(): void {
     this.#tried = true;
     this.#votingAs = this.#lastProbe?.text ?? "";
@@ -126,9 +126,9 @@ export class LeaseNode {
   }
 
   /**
-   * Runs a script once, with the marker as its first key and argument. Rejects with STORE_UNAVAILABLE at once if the
-   * node does not vote, and within the node timeout if there is no answer. If the server does not know the script, the
-   * vote is lost: sent again, it would run after a later script on the same lock.
+   * Runs a script once, with the marker as its first key and argument. Rejects with STORE_UNAVAILABLE immediately if
+   * the node does not vote, and within the node timeout if it does not respond. A script that the server does not know
+   * is not sent again, because it could then run after a later script on the same lock.
    */
   async ask(script: NodeScriptName, keys: readonly string[], args: readonly Argument[]): Promise<NodeReply> {
     const marker = this.#votingAs;
@@ -166,7 +166,9 @@ export class LeaseNode {
     return this.#nextProbe;
   }
 
-  /** Replaces the marker that the probe found. False, with nothing changed, if marker or run are others by now. */
+  /**
+   * Replaces the marker that the probe found. Returns false, and changes nothing, if the marker or run id has changed.
+   */
   async mark(
     probe: NodeProbe,
     as: NodeMarkerKind,
@@ -177,20 +179,20 @@ export class LeaseNode {
     const given = JSON.stringify(Object.fromEntries(counters));
     const keys = [MARKER_KEY, FENCE_KEY, FORGOTTEN_KEY, NEW_KEY];
     const args = [text, runId, next, given, forgot ? 1 : 0];
-    const [tag] = (await this.#connection.run(this.#deps.scripts.mark, keys, args)) as NodeReply; // as all scripts do
+    const [tag] = (await this.#connection.run(this.#deps.scripts.mark, keys, args)) as NodeReply; // the form of every script's reply
     return String(tag) === "marked";
   }
 
-  /** Stores the generations of nodes that no longer sync every write. Rejects if there is no answer. */
+  /** Stores the generations of nodes that no longer sync every write. Rejects if the node does not respond. */
   async note(weakened: readonly string[]): Promise<void> {
     await this.#connection.send("sadd", WEAKENED_KEY, ...weakened);
   }
 
-  /** Returns the whole fence. Rejects if the marker is another one than at the last probe. */
+  /** Returns all token counters. Rejects if the marker has changed since the last probe. */
   async counters(): Promise<Counters> {
     const keys = [MARKER_KEY, FENCE_KEY];
     const reply = await this.#connection.run(this.#deps.scripts.counters, keys, [this.#lastProbe?.text ?? ""]);
-    const [tag, ...all] = reply as NodeReply; // every script answers so
+    const [tag, ...all] = reply as NodeReply; // the form of every script's reply
     if (String(tag) === "marker_changed") throw this.#unavailable("it has lost its marker");
     return new Map(pairs(all.map(String)));
   }
@@ -199,19 +201,19 @@ export class LeaseNode {
     const epoch = this.#epoch;
     if (!this.#connected) return;
     try {
-      // This comes first: Redis cuts off clients that send much before they are logged in.
+      // This comes before loading scripts, because Redis disconnects a client that sends much before it is logged in.
       const needed = this.votes ? [] : NODE_PERMISSIONS;
       const { probe, denied } = await checkPermissions(this.#connection, needed, inspectNode(this.#connection));
       if (denied !== undefined) throw denied;
-      const unloaded = this.votes ? [] : Object.values(this.#deps.scripts); // a node that votes has them
+      const unloaded = this.votes ? [] : Object.values(this.#deps.scripts); // a voting node has them already
       await Promise.all(unloaded.map((script) => this.#connection.load(script)));
       if (epoch === this.#epoch) this.#setProbe(probe);
       this.#missed = false;
     } catch (fault) {
-      const mayPass = this.votes && !this.#missed; // slow for a moment; each vote checks the marker
+      const mayPass = this.votes && !this.#missed; // one slow probe is safe: each vote checks the marker
       this.#missed = true;
       if (epoch !== this.#epoch || mayPass) return;
-      // If the connection has ended, onDown tells why.
+      // If the connection has closed, `onDown` reports why.
       const refusal = refusalIn(fault);
       if (refusal !== undefined || isTimeout(fault)) this.#clearProbe(causeOf(fault), refusal?.code);
     }
@@ -228,7 +230,9 @@ export class LeaseNode {
     this.#deps.onChange();
   }
 
-  /** Keeps the time for which a marker was unchanged, since no two are the same. A missing marker counts from anew. */
+  /**
+   * Keeps the time since which a marker was unchanged, because markers are unique. For a missing marker, it restarts.
+   */
   #clearProbe(reason: string, refusal?: string): void {
     this.#tried = true;
     this.#lastProbe = undefined;
@@ -262,7 +266,7 @@ export class LeaseNode {
   }
 }
 
-/** Returns the server's refusal, or the driver's message. */
+/** Returns the server's error, or else the driver's message. */
 function causeOf(fault: unknown): string {
   if (isTimeout(fault)) return "it timed out";
   const { cause = fault } = fault instanceof OncewardError ? fault : {};

@@ -13,24 +13,24 @@ import { operationMsOf, Quorum } from "./quorum.ts";
 import { readNodeScripts } from "./scripts/load.ts";
 import { QuorumLeases } from "./store.ts";
 
-/** Added to waits, since our clock may run faster than that of a node whose leases have to end. */
+/** Lengthens waits, because our clock may run faster than that of a node whose leases must expire first. */
 const WAIT_FACTOR = 1.02;
 
 export interface QuorumLeaseOptions {
   /** URLs of independent Redis masters, an odd number up to 7. The same for every sidecar. */
   readonly nodes: readonly string[];
-  /** Longest that one vote on one node may take. */
+  /** The timeout of one vote on one node. */
   readonly nodeTimeout: DurationMs;
   readonly connectTimeout: DurationMs;
-  /** Absent = none. */
+  /** The files with passwords and certificates, if any. */
   readonly files?: RedisFiles;
-  /** Longest lease, and shortest time that a node is kept out after a loss of data. The same for every sidecar. */
+  /** The maximum length of a lease, and so the minimum wait of a node that lost data. The same for every sidecar. */
   readonly ttlMax: DurationMs;
-  /** Keeps tokens from being below the nodes' time in µs, so that they rise even after all data is lost. */
+  /** Keeps tokens at or above the nodes' time in µs, so that they keep increasing even after all data is lost. */
   readonly clockFloor: boolean;
-  /** That of the record store: see {@link IdempotencyStore.firstLeases}. */
+  /** The record store's {@link IdempotencyStore.firstLeases}. */
   readonly firstLeases?: IdempotencyStore["firstLeases"] | undefined;
-  /** Longest wait until all nodes were probed. */
+  /** How long to wait at startup for the nodes to be probed. */
   readonly firstVerifyTimeout: DurationMs;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -40,9 +40,9 @@ export interface QuorumLeaseOptions {
 }
 
 /**
- * Opens leases on a majority of nodes. Returns within `firstVerifyTimeout`, served or not: nodes that are down are no
- * error, and vote as soon as they may.
- * @throws {StoreOpenError} when the nodes cannot make a quorum, and when one of the files is bad.
+ * Opens the lease store on a quorum of nodes. It returns within `firstVerifyTimeout`, whether or not it can serve. A
+ * node that is down is not an error, and votes as soon as it may.
+ * @throws {StoreOpenError} if the nodes cannot form a quorum, or a password or certificate file is invalid.
  */
 export async function openQuorumLeases(options: QuorumLeaseOptions): Promise<LeaseStore> {
   const endpoints = options.nodes.map(parseRedisUrl);

@@ -1,11 +1,13 @@
-/** Asks a lease node's server for its settings and its marker, and finds what an operator should know. */
+/** Reads a lease node's settings and marker, and finds the problems that an operator should know about. */
 
 import { type Connection, refusalIn } from "../redis-client/connection.ts";
 import type { Permission } from "../redis-client/permissions.ts";
 import { type NodeMarker, parseMarker } from "./marker.ts";
 import { MARKER_KEY, NEW_KEY, WEAKENED_KEY } from "./scripts/keys.ts";
 
-/** What the scripts need. No lock has this key, because a lock's key ends in a namespace and a resource. */
+/**
+ * The permissions that the scripts need. The test keys belong to no lock, because they lack a namespace and resource.
+ */
 export const NODE_PERMISSIONS: readonly Permission[] = [
   {
     pattern: "~onceward:lease:*",
@@ -27,28 +29,28 @@ interface Finding {
 export interface NodeProbe {
   readonly runId: string;
   readonly isMaster: boolean;
-  /** True if every write is known to be on disk before it is answered. */
+  /** True if every write is known to be on disk before the server responds. */
   readonly keepsAll: boolean;
-  /** Shortest time that the server can have been running, ms. */
+  /** A lower bound of the server's uptime, ms. */
   readonly ranForMs: number;
-  /** An operator has said that no lease of it can be left. */
+  /** True if an operator has confirmed that no lease of this node can still be held. */
   readonly isNew: boolean;
   /** Generations of nodes that no longer sync every write, as stored in this one. */
   readonly weakened: readonly string[];
-  /** The marker's text; empty = there is none. */
+  /** The stored marker; empty if there is none. */
   readonly text: string;
   readonly marker: NodeMarker | undefined;
   readonly findings: readonly Finding[];
 }
 
-/** @throws STORE_UNAVAILABLE when it gives no answer, or does not allow INFO. */
+/** @throws STORE_UNAVAILABLE if the node does not respond, or does not allow INFO. */
 export async function inspectNode(connection: Connection): Promise<NodeProbe> {
   const [info, marker, isNew, weakened, sync] = await Promise.all([
     connection.send("info"),
     connection.send("get", MARKER_KEY),
     connection.send("exists", NEW_KEY),
     connection.send("smembers", WEAKENED_KEY),
-    connection.send("config", "GET", "*appendfsync*").catch(unlessForbidden), // as mostly where Redis is rented
+    connection.send("config", "GET", "*appendfsync*").catch(unlessForbidden), // managed Redis often forbids it
   ]);
   const text = marker === null ? "" : String(marker);
   return {
@@ -60,13 +62,16 @@ export async function inspectNode(connection: Connection): Promise<NodeProbe> {
   };
 }
 
-/** Allows a refusal only: after any other fault the setting is not known to be hidden. @throws all other faults. */
+/** Treats a forbidden command as an empty reply. Any other error is thrown, because the setting may be readable. */
 function unlessForbidden(fault: unknown): readonly string[] {
   if (refusalIn(fault) !== undefined) return [];
   throw fault;
 }
 
-/** `sync` is the reply of CONFIG GET. A setting that the server does not report is not taken for a bad one. */
+/**
+ * `sync` is the reply of CONFIG GET. A role or eviction policy that the server does not report is not assumed to be
+ * wrong.
+ */
 export function serverOf(info: string, sync: unknown): Omit<NodeProbe, "text" | "marker" | "isNew" | "weakened"> {
   const field = (name: string) => new RegExp(`^${name}:(.*?)\\r?$`, "m").exec(info)?.[1] ?? "";
   const settings = new Map(Array.isArray(sync) ? pairs(sync.map(String)) : []);
@@ -85,7 +90,7 @@ export function serverOf(info: string, sync: unknown): Omit<NodeProbe, "text" | 
     const message = `maxmemory-policy is ${policy}: a full Redis may drop locks and the fence; set noeviction`;
     findings.push({ code: "MAXMEMORY_POLICY", message });
   }
-  const isMaster = role === "" || role === "master"; // a replica refuses every vote
+  const isMaster = role === "" || role === "master"; // a replica would reject every vote anyway
   if (!isMaster) {
     findings.push({ code: "NOT_MASTER", message: `its role is ${role}: lease nodes are independent masters` });
   }

@@ -6,7 +6,9 @@ import { FENCE_KEY } from "./scripts/keys.ts";
 import { atLeastOne, highest, leftOf, nodeReplyTag, textOf, tokenOf } from "./scripts/replies.ts";
 import type { AcquireTry, Vote } from "./vote.ts";
 
-/** Most proposals of one try. Each loses only to another lease in the same bucket that is being acquired. */
+/**
+ * Maximum number of proposed tokens per try. One fails only against a concurrent acquisition that shares its counter.
+ */
 const PROPOSALS_MAX = 8;
 
 export interface Proposal extends AcquireTry {
@@ -18,12 +20,12 @@ export interface Proposal extends AcquireTry {
 export type ProposalResult =
   | { readonly kind: "accepted"; readonly token: FencingToken }
   /**
-   * Another lease has the lock by now, or another try of this lease has set a token. `busy` is undefined if only a
-   * minority says so and other nodes are silent.
+   * Another lease has taken the lock, or another try of this lease has set a token. `busy` is undefined if only a
+   * minority reports that and other nodes do not respond.
    */
   | { readonly kind: "lost"; readonly busy: AcquireOutcome | undefined }
   | { readonly kind: "unanswered"; readonly why: string }
-  /** The time is over although every node has answered in time: this process was held up. */
+  /** The time ran out although every node responded in time, so this process stalled. */
   | { readonly kind: "late" };
 
 type Answer = { readonly kind: "accepted" | "taken" } | Behind | Lost;
@@ -35,18 +37,19 @@ interface Behind {
 
 interface Lost {
   readonly kind: "lost";
-  /** Empty = the lock is free. */
+  /** The id of the lease that has the lock; empty if the lock is free. */
   readonly id: string;
   readonly owner: string;
   readonly leftMs: number;
 }
 
 /**
- * Finds a token that a majority accepts, each node strictly above all it accepted before. Two majorities share a node,
- * and a node accepts a number once: so no two leases get the same token. A lease that begins after a token was accepted
- * needs a node that has accepted it: so tokens rise in real time. This is the write of ABD (Attiya, Bar-Noy, Dolev)
- * with a strict comparison; neither locks nor clocks are needed for it, and numbers given up on leave gaps. Kleppmann
- * ("How to do distributed locking") asks for just such a number, which Redlock does not have.
+ * Finds a token that a majority accepts. A node accepts only a number above all that it accepted before. Any two
+ * majorities share a node, so no two leases get the same token, and a later lease gets a higher one.
+ *
+ * This is the write phase of ABD (Attiya, Bar-Noy, Dolev) with a strict comparison. It needs neither locks nor clocks,
+ * and abandoned numbers leave gaps. It supplies the fencing token that Redlock lacks (Kleppmann, "How to do distributed
+ * locking").
  */
 export async function propose(
   quorum: Quorum,
@@ -73,7 +76,7 @@ export async function propose(
   return deadline.isNear ? { kind: "late" } : { kind: "unanswered", why: "competing tokens were always higher" };
 }
 
-/** Returns the outcome if one holder has a majority, or if every node has answered; otherwise undefined. */
+/** Returns the outcome if one holder has a majority, or if every node has responded; otherwise undefined. */
 function busyFrom(answers: readonly Answer[], quorum: Quorum, own: string): AcquireOutcome | undefined {
   const lost = answers.filter((answer): answer is Lost => answer.kind === "lost" && answer.id !== "");
   const [strongest = []] = [...Map.groupBy(lost, ({ id }) => id).values()].sort((a, b) => b.length - a.length);

@@ -8,15 +8,16 @@ import { RETRY_AFTER_MS } from "../redis-client/connection.ts";
 import type { LeaseNode } from "./node.ts";
 
 /**
- * Longest that an operation takes, in node timeouts: a vote and its undoing, two proposals with their repairs, and some
- * for the last step. A node that lost its data waits at least as long, so that no operation counts its old votes.
+ * The time limit of an operation, in node timeouts: a vote and its undo, two proposals with their repairs, and a
+ * reserve for the last step. A node that lost its data waits at least as long, so that no operation counts its old
+ * votes.
  */
 const OPERATION_NODE_TIMEOUTS = 8;
-/** Time that must be left for one more step, in node timeouts: the step, and its undoing. */
+/** The time that must be left for one more step, in node timeouts: one for the step, and one to undo it. */
 const STEP_NODE_TIMEOUTS = 2;
 
 export interface Ballot<Answer> {
-  /** Asks for one vote. Rejects within the node timeout if the node gives none. */
+  /** Requests one node's vote. Rejects within the node timeout if the node does not respond. */
   readonly ask: (node: LeaseNode) => Promise<Answer>;
   readonly isFor: (answer: Answer) => boolean;
   /** Called for every node if there is no majority. */
@@ -24,11 +25,11 @@ export interface Ballot<Answer> {
 }
 
 export interface VoteCount<Answer> {
-  /** True if a majority was for it, of all nodes and not only of those that answered. */
+  /** True if a majority of all nodes voted for it, and not only of those that responded. */
   readonly won: boolean;
-  /** Answers so far; more may come until `all` resolves. */
+  /** The replies so far; more may come until `all` resolves. */
   readonly answers: ReadonlyMap<LeaseNode, Answer>;
-  /** Resolves once every node has answered or has run out of time. */
+  /** Resolves once every node has responded or timed out. */
   readonly all: Promise<void>;
 }
 
@@ -44,9 +45,9 @@ export interface Deadline {
 }
 
 /**
- * Asks all nodes for a vote and counts until a majority has decided. The package `redlock` counts: each of its clients
- * is an adapter that gets the name of a ballot instead of a key, and answers 1 for a vote in favour. Its retries, its
- * scripts and its clock are not used; its undoing of a failed acquisition is.
+ * Requests a vote from every node, and counts until a majority has decided. The `redlock` package does the counting.
+ * Each of its clients is an adapter that gets a ballot's name instead of a key, and returns 1 for a vote in favor. We
+ * use its undoing of a failed acquisition, but not its retries, scripts or clock.
  */
 export class Quorum {
   readonly nodes: readonly LeaseNode[];
@@ -72,11 +73,11 @@ export class Quorum {
     this.#stepMs = deps.nodeTimeout * STEP_NODE_TIMEOUTS;
     const scripts = { acquireScript: "vote", extendScript: "ask", releaseScript: "undo" };
     const adapters = deps.nodes.map((node) => ({
-      // The package calls its scripts by name only.
+      // The package falls back to `eval` only after NOSCRIPT, and our scripts are loaded by the node.
       eval: () => Promise.reject(new Error("not a script")),
       evalsha: (sha: string, _keys: number, [name]: readonly string[]) => this.#answer(node, sha, name ?? ""),
     }));
-    // The package asks for whole clients, but uses these two members only.
+    // The package's type requires whole clients, but it uses only these two methods.
     this.#redlock = new Redlock(adapters as unknown as Redis[], { retryCount: 0 }, scripts);
   }
 
@@ -111,14 +112,14 @@ export class Quorum {
     return { won, answers, all };
   }
 
-  /** Like {@link count}, but resolves once every node has answered or has run out of time. */
+  /** Like {@link count}, but resolves once every node has responded or timed out. */
   async countAll<Answer>(ballot: Ballot<Answer>): Promise<VoteCount<Answer>> {
     const count = await this.count(ballot);
     await count.all;
     return count;
   }
 
-  /** The fault of an operation whose outcome is not known because answers are missing. */
+  /** The error for an operation whose outcome is unknown because too few nodes responded. */
   unavailable(why: string): OncewardError {
     const troubled = this.nodes.filter(({ trouble }) => trouble !== "");
     const reasons = inOneSentence(troubled.map(({ address, trouble }) => ({ address, reason: trouble })));
@@ -128,7 +129,7 @@ export class Quorum {
     return new OncewardError("STORE_UNAVAILABLE", message, { ...details, ...(others.length === 0 && { refusal }) });
   }
 
-  /** @throws STORE_UNAVAILABLE unless a majority has answered. */
+  /** @throws STORE_UNAVAILABLE unless a majority has responded. */
   assertMajority(answers: ReadonlyMap<LeaseNode, unknown>): void {
     if (answers.size >= this.majority) return;
     const { voting, majority, nodes } = this;
@@ -159,7 +160,7 @@ export class Quorum {
   }
 }
 
-/** Lists the nodes with their reasons. A reason that several have is given once, with the wait of the first. */
+/** Lists the nodes with their reasons. A reason that several share is given once, with the first node's wait time. */
 export function inOneSentence(nodes: ReadonlyArray<{ readonly address: string; readonly reason: string }>): string {
   const alike = Map.groupBy(nodes, ({ reason }) => reason.replace(/\d+ s\b/, ""));
   const said = [...alike.values()].map((same) => {
@@ -168,7 +169,7 @@ export function inOneSentence(nodes: ReadonlyArray<{ readonly address: string; r
   return said.join("; ");
 }
 
-/** Returns the longest time that an operation takes, ms. */
+/** Returns the time limit of an operation, ms. */
 export function operationMsOf(nodeTimeout: DurationMs): number {
   return nodeTimeout * OPERATION_NODE_TIMEOUTS;
 }

@@ -9,15 +9,15 @@ import { atLeastOne, highest, leftOf, leftOnMajority, textOf, tokenOf } from "./
 
 /** What one node knows of a resource. Tokens that it does not know are 0. */
 export interface NodeLease {
-  /** Highest token accepted in the resource's bucket. */
+  /** The highest token that the node accepted for any resource that shares this one's counter. */
   readonly counter: FencingToken;
   /** Last token that it accepted for this resource. */
   readonly last: FencingToken;
-  /** True if the node has lost nothing since then. Otherwise it may have lost a later token. */
+  /** True if the node has lost no data since it accepted `last`. Otherwise it may have lost a later token. */
   readonly isLastSure: boolean;
   /** The node may have lost tokens of this resource up to this one. */
   readonly forgottenTo: FencingToken;
-  /** Id of the lease that has the lock there; empty = the lock is free. */
+  /** The id of the lease that has the lock on this node; empty if the lock is free. */
   readonly id: string;
   readonly owner: string;
   readonly token: FencingToken;
@@ -25,7 +25,7 @@ export interface NodeLease {
   readonly leftMs: number;
 }
 
-/** Asks all nodes what they know of a resource. @throws STORE_UNAVAILABLE unless a majority answers. */
+/** Reads a resource's state from all nodes. @throws STORE_UNAVAILABLE unless a majority responds. */
 export async function readAll(quorum: Quorum, keys: LeaseKeys): Promise<readonly NodeLease[]> {
   const { answers } = await quorum.countAll({ ask: (node) => readOn(node, keys), isFor: () => true });
   quorum.assertMajority(answers);
@@ -70,7 +70,7 @@ export function findLease(locks: readonly Lock[], keys: Pick<LeaseKeys, "namespa
   return undefined;
 }
 
-/** @throws STORE_UNAVAILABLE if a lease would have a majority together with the silent nodes. */
+/** @throws STORE_UNAVAILABLE if a lease could have a majority together with the nodes that did not respond. */
 export async function inspectLease(quorum: Quorum, keys: LeaseKeys): Promise<HeldLease | undefined> {
   const known = await readAll(quorum, keys);
   const lease = findLease(known, keys, quorum.majority);
@@ -84,12 +84,12 @@ export async function inspectLease(quorum: Quorum, keys: LeaseKeys): Promise<Hel
 }
 
 /**
- * Decides whether a token is the resource's latest. It is stale on any sign of a later one, even of one that was only
- * proposed, since proposing takes the lock on a majority. It is current if a majority confirms that nothing later was
- * accepted, which a node does unless it may have lost a later one. A resource that no node knows has had no lease for a
- * day, so any token that its bucket has reached is stale.
- * @throws STORE_UNAVAILABLE in all other cases. A token above all known ones means that nodes have lost data, or that
- *   it was never given out here.
+ * Decides whether a token is the resource's latest. It is stale if any node has a later one, even one that was only
+ * proposed, because proposing takes the lock on a majority. It is current if a majority confirms that it accepted
+ * nothing later, which a node cannot do if it may have lost a later token. A resource that no node knows has had no
+ * lease for a day, so any token up to its counter is stale.
+ * @throws STORE_UNAVAILABLE in all other cases. A token above all known ones was either lost by the nodes, or never
+ * issued here.
  */
 export async function checkFence(quorum: Quorum, keys: LeaseKeys, token: FencingToken): Promise<CheckFenceOutcome> {
   const known = await readAll(quorum, keys);
@@ -104,8 +104,8 @@ export async function checkFence(quorum: Quorum, keys: LeaseKeys, token: Fencing
 }
 
 /**
- * Returns the lease with this id if a majority has it with one token. It only reads, so a free lock stays free.
- * @throws STORE_UNAVAILABLE if the lease would have a majority together with the silent nodes.
+ * Returns the lease with this id if a majority has it with the same token. It only reads, so a free lock stays free.
+ * @throws STORE_UNAVAILABLE if the lease could have a majority together with the nodes that did not respond.
  */
 export async function resume(quorum: Quorum, keys: LeaseKeys, leaseId: string): Promise<Acquired | undefined> {
   const askedAt = monotonicMs();

@@ -19,13 +19,13 @@ type Answer =
 
 export interface RenewResult {
   readonly outcome: LeaseRenewOutcome;
-  /** Stores the lease in nodes that miss it, and never rejects. Absent if the lease is lost. */
+  /** Stores the lease on the nodes that lack it, and never rejects. Absent if the lease is lost. */
   readonly repair?: () => Promise<void>;
 }
 
 /**
- * Extends a lease on a majority. The outcome is `lost` only if so many nodes answer that they do not have it that no
- * majority can. Silent nodes do not count as a loss.
+ * Extends a lease on a majority. The outcome is `lost` only if a majority reports that it does not have the lease.
+ * Nodes that do not respond do not count toward that.
  */
 export async function renew(quorum: Quorum, keys: LeaseKeys, command: LeaseRenewCommand): Promise<RenewResult> {
   const askedAt = monotonicMs();
@@ -90,8 +90,8 @@ async function extendOn(
 }
 
 /**
- * Releases a lease. The outcome is `released` if any node had it, or if none of a majority has the lock, so that the
- * call may be repeated. It is `lost` if another lease has the lock.
+ * Releases a lease. The outcome is `released` if any node had it, or if the lock is free on a majority, so that a retry
+ * succeeds. It is `lost` if another lease has the lock.
  */
 export async function release(quorum: Quorum, keys: LeaseKeys, proof: LeaseHandle): Promise<LeaseReleaseOutcome> {
   const { answers, won, all } = await quorum.count({ ask: (node) => releaseOn(node, keys, proof), isFor: () => true });

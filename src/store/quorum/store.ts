@@ -23,12 +23,12 @@ import { checkFence, inspectLease, resume } from "./read.ts";
 import { release, renew } from "./renew.ts";
 import { leaseKeysOf } from "./scripts/keys.ts";
 
-/** Leases on a majority of independent nodes. Each call has a file of its own. */
+/** Stores leases on a majority of independent Redis nodes. The calls are implemented in the files beside this one. */
 export class QuorumLeases implements LeaseStore {
   readonly #quorum: Quorum;
   readonly #monitor: NodeMonitor;
   readonly #ttlMax: DurationMs;
-  /** Calls in flight by lease: two calls for one lease at the same time would propose tokens against each other. */
+  /** The running acquisitions by lease. A concurrent retry joins one, because two would compete with their tokens. */
   readonly #acquiring = new Map<string, Promise<AcquireOutcome>>();
   /** Repairs in flight by lease. A release waits for them. */
   readonly #repairing = new Map<string, Promise<void>>();
@@ -87,7 +87,7 @@ export class QuorumLeases implements LeaseStore {
     return checkFence(this.#quorum, leaseKeysOf(at), token);
   }
 
-  /** Nodes do not report the end of a lease: most leases just expire, on each node by itself. */
+  /** Nodes cannot notify of a lease's end, because most leases simply expire on each node separately. */
   watch(): LeaseWatch {
     return { notifies: false, close: () => {} };
   }

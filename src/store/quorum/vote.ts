@@ -47,7 +47,7 @@ export function undoVote(node: LeaseNode, { keys, command, nonce }: AcquireTry):
   return node.ask("undo", [keys.lock, keys.index, keys.ends], [command.leaseId, nonce, keys.resource]);
 }
 
-/** Returns the first number to propose: above all that the voters have accepted. */
+/** Returns the first token to propose, which is above every token that the voters have accepted. */
 export function firstToken(votes: Iterable<Vote>, clockFloor: boolean): FencingToken {
   let token = 0n;
   for (const { counter, nowUs } of votes) {
@@ -76,7 +76,7 @@ export function findResumed(votes: Iterable<Vote>, majority: number): ResumedLea
   return undefined;
 }
 
-/** Returns the lease that most of the refusing nodes hold; `isSettled` = it has a majority. */
+/** Returns the other lease that has the lock on the most nodes. `isSettled` is true if that is a majority. */
 export function findHolder(
   votes: Iterable<Vote>,
   majority: number,

@@ -2,13 +2,13 @@
 end-lease: ends one lease and raises the fence above its token, in one step. Any other lease stays.
 KEYS[1]  marker of the node
 KEYS[2]  lock of the resource
-KEYS[3]  counters of the fence
+KEYS[3]  token counters (the fence)
 KEYS[4]  the namespace's locks by name
-KEYS[5]  the same by when they end
+KEYS[5]  the same locks by expiry time
 KEYS[6]  last token of the resource
 ARGV[1]  the marker with which the node votes
 ARGV[2]  bucket of the resource in the fence
-ARGV[3]  id of the lease; empty = no node knows a lease with that token
+ARGV[3]  id of the lease; empty if no node knows a lease with that token
 ARGV[4]  its token, decimal string
 ARGV[5]  the next number, to which the fence is raised: no later lease has a lower token, at most 2^53
 ARGV[6]  resource

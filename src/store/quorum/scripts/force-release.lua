@@ -2,9 +2,9 @@
 force-release: ends the current lease, if any, and raises the fence above it, in one step.
 KEYS[1]  marker of the node
 KEYS[2]  lock of the resource
-KEYS[3]  counters of the fence
+KEYS[3]  token counters (the fence)
 KEYS[4]  the namespace's locks by name
-KEYS[5]  the same by when they end
+KEYS[5]  the same locks by expiry time
 KEYS[6]  last token of the resource
 ARGV[1]  the marker with which the node votes
 ARGV[2]  bucket of the resource in the fence

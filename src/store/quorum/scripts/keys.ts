@@ -4,21 +4,21 @@
  * | key | holds |
  * |---|---|
  * | `onceward:lease:marker` | whether this run of the server has all its data, see marker.ts |
- * | `onceward:lease:new` | set by an operator: no lease of this node can be left, so it need not wait at first |
+ * | `onceward:lease:new` | set by an operator: no lease of this node is held, so it need not wait before voting |
  * | `onceward:lease:weakened` | a set: generations of nodes, this one or others, that no longer sync every write |
  * | `onceward:lease:fence` | a hash: highest token accepted, by bucket |
  * | `onceward:lease:forgotten` | a hash: the same as it was when the node last lost data about single resources |
  * | `onceward:lease:lock:<namespace>:<resource>` | a hash, gone when the lease ends: who holds it, and its token |
  * | `onceward:lease:last:<namespace>:<resource>` | last token and its marker's generation, kept for 26 hours |
  * | `onceward:lease:index:<namespace>` | a sorted set: names of resources that are or were held |
- * | `onceward:lease:ends:<namespace>` | the same by when the lease ends, for removing old names |
+ * | `onceward:lease:ends:<namespace>` | the same names by expiry time, for removing old names |
  */
 import { hash } from "node:crypto";
 import type { LeaseAddress } from "../../../domain/lease.ts";
 
 /**
- * Number of counters in a fence. All resources of a bucket share one, so that memory, and what a node that lost its
- * data has to copy, are bounded whatever the number of resources.
+ * The number of token counters per node, together called the fence. Resources share them by hash, which bounds both the
+ * memory and what a node must copy after losing its data.
  */
 const BUCKET_COUNT = 1024;
 
@@ -28,7 +28,7 @@ export const WEAKENED_KEY = "onceward:lease:weakened";
 export const FENCE_KEY = "onceward:lease:fence";
 export const FORGOTTEN_KEY = "onceward:lease:forgotten";
 
-/** A resource with its keys on every node, and the bucket of its counter. */
+/** A resource's keys, which are the same on every node, and the number (`bucket`) of its token counter. */
 export interface LeaseKeys {
   readonly namespace: string;
   readonly resource: string;

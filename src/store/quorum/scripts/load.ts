@@ -1,4 +1,4 @@
-/** Puts the Lua scripts of a lease node together. */
+/** Assembles the Lua scripts of a lease node. */
 import { type Script, ScriptLoader, scriptOf } from "../../redis-client/script.ts";
 
 const NAMES = [

@@ -3,11 +3,11 @@ propose: accepts a token for the lease that has the lock here, if the fence has 
 number once, and none below one it accepted before.
 KEYS[1]  marker of the node
 KEYS[2]  lock of the resource
-KEYS[3]  counters of the fence
+KEYS[3]  token counters (the fence)
 KEYS[4]  last token of the resource
 ARGV[1]  the marker with which the node votes
 ARGV[2]  id of the lease
-ARGV[3]  nonce of this try
+ARGV[3]  unique id of this try
 ARGV[4]  lease length, ms
 ARGV[5]  bucket of the resource in the fence
 ARGV[6]  token proposed, decimal string, at most 2^53

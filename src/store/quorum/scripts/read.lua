@@ -2,7 +2,7 @@
 read: returns what this node knows of one resource.
 KEYS[1]  marker of the node
 KEYS[2]  lock of the resource
-KEYS[3]  counters of the fence
+KEYS[3]  token counters (the fence)
 KEYS[4]  last token of the resource
 KEYS[5]  the counters as they were when the node last lost data about single resources
 ARGV[1]  the marker with which the node votes

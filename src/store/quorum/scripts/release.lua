@@ -3,7 +3,7 @@ release: releases a lease if this id has the lock with this token, or with none 
 KEYS[1]  marker of the node
 KEYS[2]  lock of the resource
 KEYS[3]  the namespace's locks by name
-KEYS[4]  the same by when they end
+KEYS[4]  the same locks by expiry time
 ARGV[1]  the marker with which the node votes
 ARGV[2]  id of the lease
 ARGV[3]  its token, decimal string

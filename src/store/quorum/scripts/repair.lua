@@ -1,15 +1,15 @@
 --[[
-repair: stores a lease that a majority has in a node that misses it, unless another lease is or was there later.
+repair: stores a lease that a majority has on a node that lacks it, unless a later lease is or was there.
 KEYS[1]  marker of the node
 KEYS[2]  lock of the resource
-KEYS[3]  counters of the fence
+KEYS[3]  token counters (the fence)
 KEYS[4]  the namespace's locks by name
-KEYS[5]  the same by when they end
+KEYS[5]  the same locks by expiry time
 KEYS[6]  last token of the resource
 ARGV[1]  the marker with which the node votes
 ARGV[2]  id of the lease
 ARGV[3]  its token, decimal string
-ARGV[4]  what is left of it, ms
+ARGV[4]  its remaining time, ms
 ARGV[5]  bucket of the resource in the fence
 ARGV[6]  owner
 ARGV[7]  namespace

@@ -6,22 +6,24 @@ export function nodeReplyTag(reply: NodeReply): string {
   return String(reply[0]);
 }
 
-/** Reads a text; empty = there is none. */
+/** Reads a string; empty if there is none. */
 export function textOf(field: unknown): string {
   return field === null || field === undefined ? "" : String(field);
 }
 
-/** Reads a token; 0 = there is none. */
+/** Reads a token; 0 if there is none. */
 export function tokenOf(field: unknown): FencingToken {
   return fencingToken(BigInt(textOf(field) || 0));
 }
 
-/** Reads a time to live, ms. Redis answers a negative number if there is no key, or no end; that is 0 here. */
+/**
+ * Reads a time to live, ms. Redis returns a negative number for a missing key or one without expiry, which becomes 0.
+ */
 export function leftOf(field: unknown): number {
   return Math.max(0, Number(field));
 }
 
-/** Rounds up what is left of a lease, to at least 1 ms, for outcomes. */
+/** Rounds the remaining time of a lease up, to at least 1 ms. */
 export function atLeastOne(ms: number): DurationMs {
   return durationMs(Math.max(1, Math.ceil(ms)));
 }

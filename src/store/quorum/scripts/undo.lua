@@ -3,10 +3,10 @@ undo: removes the lock that one try to acquire has set here, and no other.
 KEYS[1]  marker of the node
 KEYS[2]  lock of the resource
 KEYS[3]  the namespace's locks by name
-KEYS[4]  the same by when they end
+KEYS[4]  the same locks by expiry time
 ARGV[1]  the marker with which the node votes
 ARGV[2]  id of the lease
-ARGV[3]  nonce of the try
+ARGV[3]  unique id of the try
 ARGV[4]  resource
 Returns  {"undone"} | {"kept"} | {"marker_changed"}
 Writes   lock and indexes, on "undone"; nothing otherwise

@@ -2,12 +2,12 @@
 vote: grants a lock that is free, or that has this id already.
 KEYS[1]  marker of the node
 KEYS[2]  lock of the resource
-KEYS[3]  counters of the fence
+KEYS[3]  token counters (the fence)
 KEYS[4]  the namespace's locks by name
-KEYS[5]  the same by when they end
+KEYS[5]  the same locks by expiry time
 ARGV[1]  the marker with which the node votes
 ARGV[2]  id of the lease
-ARGV[3]  nonce of this try, by which it can undo its vote
+ARGV[3]  unique id of this try, by which it can undo its vote
 ARGV[4]  lease length, ms
 ARGV[5]  bucket of the resource in the fence
 ARGV[6]  owner

@@ -1,4 +1,4 @@
--- Adds a lock to both indexes, and removes up to two that have ended: more than are ever added, so they stay small.
+-- Adds a lock to both indexes, and removes up to two expired ones, so that the indexes stay small.
 -- Needs lock_key, index_key, ends_key, resource, ttl_ms, now_us
 local now_ms = math.floor(now_us / 1000)
 local lock_prefix = string.sub(lock_key, 1, -#resource - 1)

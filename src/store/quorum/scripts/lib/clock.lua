@@ -1,4 +1,4 @@
--- The node's clock, for people and as a lower bound of tokens; no lease is decided by it. A script reads it once.
+-- The node's clock, for display and as a lower bound of tokens. It decides no lease. A script reads it once.
 -- Sets  now_us  now, whole microseconds since 1970: exact as a Lua number until the year 2255
 -- A test may put its own text in place of this file, to move the clock without waiting.
 local time = redis.call('TIME')
