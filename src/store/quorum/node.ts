@@ -179,7 +179,7 @@ export class LeaseNode {
     const given = JSON.stringify(Object.fromEntries(counters));
     const keys = [MARKER_KEY, FENCE_KEY, FORGOTTEN_KEY, NEW_KEY];
     const args = [text, runId, next, given, forgot ? 1 : 0];
-    const [tag] = (await this.#connection.run(this.#deps.scripts.mark, keys, args)) as NodeReply; // the form of every script's reply
+    const [tag] = (await this.#connection.run(this.#deps.scripts.mark, keys, args)) as NodeReply; // as every script replies
     return String(tag) === "marked";
   }
 
@@ -192,7 +192,7 @@ export class LeaseNode {
   async counters(): Promise<Counters> {
     const keys = [MARKER_KEY, FENCE_KEY];
     const reply = await this.#connection.run(this.#deps.scripts.counters, keys, [this.#lastProbe?.text ?? ""]);
-    const [tag, ...all] = reply as NodeReply; // the form of every script's reply
+    const [tag, ...all] = reply as NodeReply; // as every script replies
     if (String(tag) === "marker_changed") throw this.#unavailable("it has lost its marker");
     return new Map(pairs(all.map(String)));
   }

@@ -3,32 +3,37 @@ import { type ShardKeys, TOKEN_BYTES } from "../scripts/keys.ts";
 import type { TransitionName } from "../scripts/load.ts";
 import type { StoreReply } from "../scripts/reply-values.ts";
 
-/** Most arguments of a call: their number is sent as one byte. Only a Begin with hundreds of old secrets comes near. */
+/**
+ * Maximum number of arguments of a call, because it is sent as one byte. Only a Begin with hundreds of secrets comes
+ * near.
+ */
 const ARGS_MAX = 255;
-/** Most calls in one batch: Redis serves nobody else meanwhile, which is a millisecond or two. */
+/** Maximum number of calls in one batch. Redis serves no other client while it runs, for a millisecond or two. */
 const CALLS_MAX = 100;
-/** Size of the arguments from which on a batch takes no more calls, bytes. */
+/** A batch accepts no more calls once its arguments exceed this size, bytes. */
 const BYTES_MAX = 256 * 1024;
-/** What a batch says about each call: index of its namespace, whether it has a stream, number of arguments. */
+/**
+ * The batch describes each call with three bytes: its namespace's index, whether it has a stream, its argument count.
+ */
 const BYTES_PER_CALL = 3;
 
 /** One call of a script. Exactly one of `settle`, `settleJoined` and `fail` is called, once. */
 export interface BatchedCall {
   readonly script: TransitionName;
   readonly namespace: string;
-  /** Key of the record's stream; undefined = it has none. */
+  /** The key of the record's stream; undefined if it has none. */
   readonly streamKey: string | undefined;
-  /** Writes the key of the record, or of the stream if the call is about that alone. */
+  /** Writes the key of the record, or of the stream if the call has no record. */
   writeKey(out: RespWriter): void;
   /**
-   * Returns the other keys that the script may use for this call, such as that of the body. A cluster needs every
-   * key in KEYS, and so do some standalone servers. The others are spared the cost.
+   * Returns the other keys that the script may use for this call, such as the body's. A cluster needs every key in
+   * KEYS, and so do some standalone servers. For other servers this is not called, to save CPU.
    */
   extraKeys?(keys: ShardKeys): readonly string[];
   /** Returns how many arguments were written. */
   writeArguments(out: RespWriter): number;
   settle(reply: StoreReply): void;
-  /** Settles with `length` bytes of `replies`, which has the replies of a whole batch. Absent = `settle` gets them. */
+  /** Like `settle`, for a reply that is `length` bytes within the joined replies of a batch. It avoids a copy. */
   settleJoined?(replies: DataView, at: number, length: number): void;
   fail(fault: unknown): void;
 }
@@ -49,7 +54,7 @@ export class Batch {
   readonly #args = new RespWriter();
   readonly #callBytes = new Uint8Array(BYTES_PER_CALL * CALLS_MAX + 1);
   #argCount = 0;
-  /** The calls' namespaces without repetition: nearly always there is one. */
+  /** The distinct namespaces of the calls; nearly always one. */
   #namespaces: string[] = [];
   #streams: string[] = [];
 

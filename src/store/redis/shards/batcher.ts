@@ -14,18 +14,17 @@ import type { LaneRoute } from "./shard-deps.ts";
 import { laneMoved } from "./state.ts";
 
 /**
- * Share of the time-out that an answer may take before new calls of `begin` are turned away. Later ones would be told
- * that there is no answer, although their attempts had started.
+ * New Begins are rejected while replies take longer than this share of the command timeout. They would otherwise time
+ * out although their attempts had started.
  */
 const BUSY_SHARE = 0.75;
 
 export interface BatcherDeps {
-  /** Name of the shard. */
+  /** The name of the shard. */
   readonly name: string;
   readonly scripts: StoreScripts;
-  /** Longest that an answer may take. */
   readonly commandTimeout: DurationMs;
-  /** Stamp of the shard table. */
+  /** The digest of the shard table, which the script compares with the shard's header. */
   readonly stamp: Buffer;
   readonly keys: ShardKeys;
   readonly lane?: LaneRoute;
@@ -45,15 +44,16 @@ export interface BatcherDeps {
 }
 
 /**
- * Sends the calls of one script that are made in one event-loop turn to Redis as one batch. Each is decided by itself,
- * in order, as if it had come alone. Calls are written as they come and answered by callbacks: with a promise for each,
- * a batch of a hundred spent most of its time on promises.
+ * Sends the calls of one script that are made in one event-loop turn to Redis as one batch. Each is decided separately
+ * and in order, as if it had come alone. Calls are encoded as they arrive and settled by callbacks, because with a
+ * promise for each, a batch of a hundred spent most of its time on promises.
  */
 export class Batcher implements Flushable {
   readonly #deps: BatcherDeps;
   readonly #open = new Map<TransitionName, Batch>();
   /**
-   * First argument of `lib/batch.lua`: stamp, highest token, whether records may be lost, lowest number of the write.
+   * The first argument of `lib/batch.lua`: the stamp, the highest token, whether records may be lost, and the lowest
+   * number for this write.
    */
   readonly #shardState: Buffer;
   /** The calls that were sent again after a redirect. That happens once per call. */
@@ -65,9 +65,9 @@ export class Batcher implements Flushable {
   }
 
   /**
-   * Sends a call with the next batch of its script. It fails, and nothing is done, while the shard is not served
-   * (STORE_UNAVAILABLE) or if it turns out to have another stamp (SHARD_TABLE_CHANGED).
-   * @throws what the call throws while it is written; then it is not sent.
+   * Sends a call with the next batch of its script. The call fails without any effect while the shard is not serving
+   * (STORE_UNAVAILABLE), or if the shard has another table's stamp (SHARD_TABLE_CHANGED).
+   * @throws what the call throws while it is encoded; it is then not sent.
    */
   add(call: BatchedCall): void {
     const { monitor, lane } = this.#deps;
@@ -96,7 +96,7 @@ export class Batcher implements Flushable {
     return error;
   }
 
-  /** The fault of a call that would start an attempt while answers take too long; undefined for all others. */
+  /** The error for a Begin while replies are too slow; undefined for any other call. */
   #overloaded({ script }: BatchedCall): OncewardError | undefined {
     const { name: shard, commandTimeout, monitor } = this.#deps;
     if (script !== "begin" || !monitor.node.flusher.isSlowerThan(commandTimeout * BUSY_SHARE)) return undefined;
@@ -121,7 +121,7 @@ export class Batcher implements Flushable {
       declaresKeys,
     });
     if (lane !== undefined && !monitor.isServed) {
-      this.#addAgain(calls); // the lane may be on a new server that is not checked yet
+      this.#addAgain(calls); // the lane may have moved to a server that is not checked yet
       return;
     }
     const notDurable = this.#notDurable(name); // the WAIT behind which these calls were queued may have failed
@@ -138,7 +138,7 @@ export class Batcher implements Flushable {
         if (lane !== undefined && lane.moves !== moves) this.#failAll(calls, laneMoved(this.#deps.name));
         else if (isWrongStamp(replies)) this.#failAll(calls, monitor.noteWrongStamp(replies));
         else if (Buffer.isBuffer(replies)) this.#settleJoined(calls, replies);
-        else this.#settleEach(calls, replies as readonly StoreReply[], script); // what batch.lua says under Returns
+        else this.#settleEach(calls, replies as readonly StoreReply[], script); // as batch.lua lists under Returns
       },
       (fault) => {
         if (lane?.noteError(fault, moves)) this.#redirect(calls, fault);
@@ -181,7 +181,7 @@ export class Batcher implements Flushable {
     for (const call of calls) call.fail(fault);
   }
 
-  /** Settles calls whose replies are byte strings of one length, joined, with the number of the write behind them. */
+  /** Settles calls whose replies are joined strings of equal length, followed by the number of the write. */
   #settleJoined(calls: readonly BatchedCall[], replies: Buffer): void {
     const view = dataViewOf(replies);
     const end = replies.length - TOKEN_BYTES;
@@ -209,7 +209,10 @@ export class Batcher implements Flushable {
     }
   }
 
-  /** Sends a call once more that a full Redis has refused, if there is a variant of its script that a full one runs. */
+  /**
+   * Handles a call that Redis rejected. If Redis is full, it is sent again with a script that a full Redis runs, if
+   * any.
+   */
   #refused(call: BatchedCall, [, message, hasRun]: readonly unknown[], script: Script): void {
     const { scripts, monitor, lane } = this.#deps;
     const fault = monitor.connection.refused(String(message), true);

@@ -1,12 +1,12 @@
 /**
- * What `onceward copy` writes into a shard. It keeps sidecars out by replacing the stamp in the header, which every
- * script checks, and explains that in a mark.
+ * What `onceward copy` writes into a shard. It keeps sidecars out by replacing the stamp (the digest of the shard table
+ * in the shard's header, which every script checks), and stores the reason in a copy mark.
  */
 import { movedReason } from "../../advice.ts";
 import type { ShardIdentity } from "./marker.ts";
 import type { Finding } from "./server-info.ts";
 
-/** As long as a table's stamp. */
+/** These have the length of a real stamp. */
 export const IMPORTING_STAMP: Buffer = Buffer.from("copy: importing ");
 export const MOVED_STAMP: Buffer = Buffer.from("copy: moved away");
 
@@ -33,7 +33,7 @@ interface CopyIdentity {
   readonly what: string;
 }
 
-/** Undefined unless a copy keeps sidecars out. Like any foreign shard, such a shard never fails open. */
+/** Undefined unless a copy has closed the shard. Like any shard of another table, such a shard never fails open. */
 export function copyIdentity(header: Buffer | undefined, markText: string): CopyIdentity | undefined {
   const stamp = header?.subarray(0, MOVED_STAMP.length);
   const { to, from = "another store", isAborted } = parseCopyMark(markText) ?? {};

@@ -1,27 +1,25 @@
 /**
- * Decides whether a shard may be served, from what was seen of it and of the others, and from what this process
+ * Decides whether a shard may be served, from the probes of it and of the other shards, and from what this process
  * remembers.
  *
- * The stamp follows from the shards' names, so a shard that is new under its name changes the table, and with it every
- * stamp. From that:
- * - Another stamp on any shard: some sidecars go by another table. Nobody with this one may serve, or one address would
- *   have two winners.
- * - Our stamp, whole, of a complete table, and the generation we knew: serve. A shard that is down does not matter to
- *   this one.
- * - Every shard of the table seen, each empty or stamped in a table that is not complete yet: nobody has used this
- *   table. Claim the first empty one, in the order of names: two tables meet on the first shard they share, and only
- *   one goes on from there.
- * - Our stamp, in a table that is not complete yet: once all shards carry it the table is complete, and each marker
- *   says so. Nothing is served before. Sidecars that lose the race leave their stamps where they are.
- * - Empty beside a shard of a complete table: it cannot be new, so it has lost its data, or what was seen of it is old.
- *   A second probe a moment later tells these apart.
- * - Empty, no stamped shard seen, and some shard not seen yet: the unseen one may carry another stamp (stamping
- *   here would claim somebody else's shard) or ours (then this one lost its data). Wait, and serve nothing from here.
- * - Not whole, not the data we knew, or without our last write: acknowledged writes are gone. That is a loss, and
- *   reported as one. Whatever became of the server, all that was acknowledged to us is there where our last write is.
+ * The shard table is the list of shard names. Its digest, the stamp, is stored in every shard's header, so adding a
+ * shard changes every stamp. A table is complete once all its shards have been seen with its stamp. The rules:
+ * - Any shard has another stamp: some sidecars use another table. Nothing is served, because one address could
+ *   otherwise start an attempt on two shards.
+ * - Our stamp, intact, in a complete table, with the generation that we knew: serve, even if other shards are down.
+ * - All shards were seen, and each is empty or stamped in an incomplete table: the table is unused. Stamp (claim) the
+ *   first empty shard in name order. Two competing tables meet on their first common shard, and only one continues.
+ * - Our stamp in an incomplete table: wait until all shards have it, and record that in each marker. A sidecar that
+ *   loses the race leaves its stamps in place.
+ * - Empty beside a shard of a complete table: it cannot be new, so it has lost its data, or the probe is outdated. A
+ *   second probe a moment later decides.
+ * - Empty, no stamped shard was seen, and some shard was not seen yet: wait. The unseen shard may have another stamp,
+ *   so that this one is not ours to claim, or our stamp, so that this one has lost its data.
+ * - Partly deleted, of another generation, or without our last write: acknowledged writes are gone, and a loss is
+ *   reported. If our last write is there, so are all earlier ones, whatever happened to the server.
  *
- * One loss cannot be noticed: a shard that was emptied while no sidecar was running looks like a new one. So a strict
- * sidecar takes no empty shard over without an operator's word, which a new store needs once.
+ * One loss cannot be detected: a shard that was emptied while no sidecar was running looks like a new one. In strict
+ * mode, an operator must therefore confirm each empty shard, including once for a new store.
  */
 
 import { assertNever } from "../../../base/assert.ts";
@@ -35,19 +33,19 @@ import { ADVISORY_FINDINGS, EVICTED } from "./server-info.ts";
 
 export interface ShardEvidence {
   readonly probe: Pick<ShardProbe, "identity" | "facts" | "findings" | "acceptLoss" | "writes" | "lastRun">;
-  /** Generation of the data that this process has served; undefined = it has served none. */
+  /** The generation of the data that this process has served; undefined if it has served none. */
   readonly servedGeneration: string | undefined;
-  /** From when on acknowledged writes are missing; undefined = this process's last write is there. */
+  /** The time from which acknowledged writes are missing; undefined if this process's last write is there. */
   readonly missingSince: EpochMs | undefined;
-  /** All sidecars that wrote to the server's last run have had the time to check whether this one has all. */
+  /** True once all sidecars have had time to check their writes after a restart or replacement of the server. */
   readonly isSettled: boolean;
   readonly others: readonly ShardIdentity[];
-  /** Those of the others that come before this shard in the table's order. */
+  /** The other shards that come before this one in the table's order. */
   readonly before: readonly ShardIdentity[];
-  /** The probe before this one found the shard empty too. */
+  /** True if the previous probe also found the shard empty. */
   readonly isStillEmpty: boolean;
   readonly strict: boolean;
-  /** True of a replica: it takes no writes, and what it answers may be old. */
+  /** True for a replica, which accepts no writes and may return outdated data. */
   readonly isReplica: boolean;
   /** The server has evicted keys that the shard's losses do not cover yet. */
   readonly hasEvicted?: boolean;
@@ -59,26 +57,28 @@ export interface ShardEvidence {
 /** The other shards of the table. */
 export interface ShardPeers {
   identitiesBeside(name: string): Pick<ShardEvidence, "others" | "before">;
-  /** A change of one shard can settle what another one waits for. */
+  /** Called when a shard changes, because another shard may be waiting for that. */
   shardChanged(): void;
 }
 
 export type ShardDecision =
-  /** `complete_table`: record that all shards were seen stamped, then serve. `loss` undefined = nothing is gone. */
+  /**
+   * `complete_table`: record that all shards were seen stamped, then serve. `loss` is undefined if nothing was lost.
+   */
   | { readonly kind: "serve" | "complete_table"; readonly loss: DataLoss | undefined }
-  /** Stamp anew after a loss; then serve, if the table is known to be complete. */
+  /** Stamp the shard again after a loss; then serve, if the table is known to be complete (`tableWon`). */
   | { readonly kind: "stamp"; readonly loss: DataLoss; readonly tableWon: boolean }
   /** Stamp for the first time, and probe again. */
   | { readonly kind: "claim" }
-  /** Probe again: `soon` if a moment decides, else when another shard has been seen. */
+  /** Probe again: shortly if `soon`, or else later or when another shard changes. */
   | { readonly kind: "wait"; readonly reason: string; readonly soon: boolean }
-  /** Connect anew: another server may stand at the address by now. */
+  /** Reconnect, because the address may lead to another server by now. */
   | { readonly kind: "reconnect"; readonly reason: string }
   | { readonly kind: "refuse"; readonly reason: string }
-  /** Refuse, and keep all other sidecars from serving too: nothing in the shard shows them the loss. */
+  /** Refuse, and also stop all other sidecars from serving, because they cannot detect this loss themselves. */
   | { readonly kind: "block"; readonly reason: string; readonly loss: DataLoss };
 
-/** A sidecar that wrote no longer than this before the last write that is there may have written after it too, ms. */
+/** A sidecar whose last surviving write is within this time of the newest one may have had later, lost writes, ms. */
 const ACTIVE_MS = { log: 60_000, snapshots: 3_600_000 };
 
 /** True if a shard that is refused for this reason only waits for an operator's confirmation. */
@@ -93,7 +93,7 @@ function howToConfirm({ isLane }: ShardEvidence): string {
 const SETTLING =
   "its server was restarted or replaced: waiting for the sidecars that wrote to it to check for lost writes";
 
-/** Start of a gap when nobody knows when it began. */
+/** The start of a gap window if it is unknown. */
 const UNKNOWN = epochMs(0);
 
 export function decideShardState(evidence: ShardEvidence): ShardDecision {
@@ -126,7 +126,7 @@ export function decideShardState(evidence: ShardEvidence): ShardDecision {
   }
   const dataLoss = dataLossOf(loss);
   const tableWon = evidence.servedGeneration !== undefined || [identity, ...others].some(isTableComplete);
-  // Stamping removes the operator's word too, so that it counts for this loss only.
+  // Stamping also removes the operator's confirmation, so that it applies to this loss only.
   if (!loss.stampedAnew && (loss.proven || strict)) return { kind: "stamp", loss: dataLoss, tableWon };
   return { kind: isTableComplete(identity) ? "serve" : "complete_table", loss: dataLoss };
 }
@@ -163,11 +163,11 @@ function decideWithoutLoss(evidence: ShardEvidence): ShardDecision {
 }
 
 interface Loss extends DataLoss {
-  /** Acknowledged writes are certainly gone. */
+  /** True if acknowledged writes are certainly gone. */
   readonly proven: boolean;
-  /** Another sidecar has noticed it, and has stamped the shard since. */
+  /** True if another sidecar has detected the loss, and has stamped the shard since. */
   readonly stampedAnew: boolean;
-  /** Nothing in the shard shows it to other sidecars. */
+  /** True if other sidecars cannot detect the loss from the shard. */
   readonly onlyWeKnow?: boolean;
 }
 
@@ -211,13 +211,13 @@ function lossOf(evidence: ShardEvidence): Loss | undefined {
 }
 
 /**
- * A loss that a restart of the server, or its replacement by a replica, may have brought. Each running sidecar checks
- * its own last write; in doubt are sidecars that wrote lately and have not been back since.
+ * A loss that a restart of the server, or a failover, may have caused. Each running sidecar checks its own last write.
+ * The writes of a sidecar that was recently active and has not returned cannot be checked.
  */
 function lossByRestart({ probe, isSettled }: ShardEvidence): Loss | undefined {
   const { facts, writes, lastRun } = probe;
   if (!isSettled || facts === undefined || lastRun === undefined) return undefined;
-  if (facts.runId === lastRun.id || facts.runId === "") return undefined; // some servers do not say
+  if (facts.runId === lastRun.id || facts.runId === "") return undefined; // some servers report no run id
   const goesOn = lastRun.history !== "" && [facts.history, facts.historyBefore].includes(lastRun.history);
   if (!goesOn && lastRun.persistence === "aof_always") return undefined;
   const activeMs = lastRun.persistence.startsWith("aof") ? ACTIVE_MS.log : ACTIVE_MS.snapshots;
@@ -231,7 +231,7 @@ function instantText(at: EpochMs): string {
   return at === 0 ? "an unknown time" : `${utcText(Math.floor(at / 1000))}Z`;
 }
 
-/** True of a shard of a complete table: no shard beside it can be new. */
+/** True for a shard of a complete table, beside which no shard can be new. */
 function isUsed(identity: ShardIdentity): boolean {
   return identity.kind === "partial" || isTableComplete(identity);
 }

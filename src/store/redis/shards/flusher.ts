@@ -4,30 +4,30 @@ import type { Script } from "../../redis-client/script.ts";
 import type { ShardKeys } from "../scripts/keys.ts";
 import type { Barrier } from "./durability/barrier.ts";
 
-/** Longest that a call is held back while Redis has others to answer, ms. Most answers come sooner. */
+/** The longest that a call is held back while Redis has other batches, ms. Most replies come sooner. */
 const HOLD_MS = 1;
 
-/** Number of unanswered batches from which on calls are held back: one is being run, and one waits behind it. */
+/** Calls are held back while this many batches have no reply: one is running, and one waits behind it. */
 const UNANSWERED_MAX = 2;
 
-/** Has batches that are not sent yet. */
+/** An object with batches that are not sent yet. */
 export interface Flushable {
   flush(): void;
 }
 
 /**
  * Decides when the batches for one server are sent, and sends those of all its shards or lanes in one write. While
- * Redis has other batches to answer, calls wait for those that come meanwhile, as in Nagle's algorithm (RFC 896): a
- * lone caller never waits, and many callers share what a message to Redis costs both sides.
- * With a barrier, each flush ends with WAIT, and the calls that arrive meanwhile form the next flush.
+ * Redis has other batches, calls wait to be sent together, as in Nagle's algorithm (RFC 896). A lone caller never
+ * waits, and many callers share the cost of one message. With a barrier, each flush ends with WAIT, and the calls that
+ * arrive meanwhile form the next flush.
  */
 export class Flusher {
-  /** Undefined = ONCEWARD_DURABILITY is none. */
+  /** Undefined if ONCEWARD_DURABILITY is none. */
   readonly barrier: Barrier | undefined;
   readonly #connection: Connection;
   #waiting: Flushable[] = [];
   #unanswered = 0;
-  /** How long the last answer took, ms. */
+  /** How long the last reply took, ms. */
   #tookMs = 0;
   #flushDue = false;
   #stopHolding: (() => void) | undefined;
@@ -37,7 +37,7 @@ export class Flusher {
     this.#connection = connection;
   }
 
-  /** True if a batch is unanswered, and the last answer took longer than `ms`. */
+  /** True if a batch has no reply yet, and the last reply took longer than `ms`. */
   isSlowerThan(ms: number): boolean {
     return this.#unanswered > 0 && this.#tookMs > ms;
   }

@@ -5,9 +5,9 @@ import type { RedisEndpoint } from "../../redis-client/url.ts";
 import type { DurableMode } from "./durability/mode.ts";
 import { type Finding, findingsOf, type ServerFacts, serverFacts } from "./server-info.ts";
 
-/** What a server says about itself. */
+/** What a server reports about itself. */
 export interface NodeReport {
-  /** Undefined where INFO is forbidden. */
+  /** Undefined if INFO is forbidden. */
   readonly facts: ServerFacts | undefined;
   readonly findings: readonly Finding[];
   /** The server's clock. */
@@ -71,6 +71,6 @@ function sentinelFindings(
 
 function configOf(replies: readonly unknown[]): ReadonlyMap<string, string> | undefined {
   if (replies.includes(undefined)) return undefined;
-  const flat = replies.flatMap((reply) => (reply as readonly Buffer[]).map(String)); // CONFIG GET answers name, value
+  const flat = replies.flatMap((reply) => (reply as readonly Buffer[]).map(String)); // CONFIG GET returns name, value
   return new Map(flat.flatMap((name, at) => (at % 2 === 0 ? [[name, flat[at + 1] ?? ""] as const] : [])));
 }

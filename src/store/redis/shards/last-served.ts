@@ -4,21 +4,21 @@ import type { ShardEvidence } from "./decide-state.ts";
 import type { LastWrites } from "./last-writes.ts";
 import type { ShardProbe } from "./probe.ts";
 
-/** How long all sidecars have to check whether another run of a server has all that they wrote to the last one, ms. */
+/** How long sidecars have after a restart or replacement of a server to check that their writes survived, ms. */
 const SETTLE_MS = 2000;
 
-/** What this process remembers of a shard that it has served, so that it notices a loss. */
+/** What this process remembers of a shard that it has served, so that it can detect a loss. */
 export class LastServed {
-  /** The highest token ever given out here. After a loss tokens go on above it, whatever the server's clock says. */
+  /** The highest token ever issued here. After a loss, tokens continue above it, whatever the server's clock. */
   #highestToken = 0;
-  /** Number of this process's last acknowledged write to the current data; 0 = none. */
+  /** The number of this process's last acknowledged write to the current data; 0 if there is none. */
   #lastWrite = 0;
   /** The number that was last reserved for a write, so that two writes in flight have different ones. */
   #lastReserved = 0;
   #generation = "";
-  /** When the shard was first found empty beside shards that are not, by {@link monotonicMs}. */
+  /** When the shard was first found empty while other shards had data, by {@link monotonicMs}. */
   #emptySince: number | undefined;
-  /** The server's run that was seen last, and since when, by {@link monotonicMs}. */
+  /** The server's last seen run id, and since when it has had it, by {@link monotonicMs}. */
   #run = { id: "", since: 0 };
   #isSettled = false;
 
@@ -35,7 +35,7 @@ export class LastServed {
     return this.#isSettled;
   }
 
-  /** Generation of the data that was served last; empty = none was. */
+  /** The generation of the data that was served last; empty if none was. */
   get generation(): string {
     return this.#generation;
   }
@@ -55,7 +55,7 @@ export class LastServed {
     this.#lastWrite = Math.max(this.#lastWrite, number);
   }
 
-  /** Notes that the shard is empty beside shards that are not; the first time counts. */
+  /** Notes that the shard is empty while other shards have data. Only the first time is kept. */
   noteEmpty(): void {
     this.#emptySince ??= monotonicMs();
   }
@@ -67,8 +67,8 @@ export class LastServed {
   }
 
   /**
-   * Compares a probe with what is remembered. `lastWrite` is the number of {@link lastWrite} before the probe began.
-   * The shard counts as still empty once it has been so for `emptyForMs`.
+   * Compares a probe with what is remembered. `lastWrite` is the value of {@link lastWrite} before the probe began.
+   * `isStillEmpty` is true once the shard has been empty for `emptyForMs`.
    */
   compare(
     probe: ShardProbe,
@@ -90,9 +90,9 @@ export class LastServed {
 }
 
 /**
- * Since when acknowledged writes may be missing; undefined = this process's last write is there, and all before it. If
- * it is not, everything may be missing that came after the latest older write that is there. A write with a higher
- * number than ours was made since, and proves nothing.
+ * Since when acknowledged writes may be missing; undefined if this process's last write is there, and so all earlier
+ * ones. Otherwise everything after the latest older write that survived may be missing. A write with a higher number
+ * than ours was made after the loss, and proves nothing.
  */
 function missingSince({ own, before, latest }: LastWrites, lastWrite: number): EpochMs | undefined {
   if (own >= lastWrite) return undefined;

@@ -1,29 +1,29 @@
 /**
- * The numbers of all sidecars' last writes, as a shard keeps them: 8 bytes for each sidecar index. A number is the time
- * of the write in µs; 0 = none. It needs only 7 bytes, so the first one says whether the sidecar has shut down in
- * order.
+ * Each sidecar has an index, under which a shard stores the number of that sidecar's last write in 8 bytes. The number
+ * is the time of the write in µs, or 0 for none. It needs only 7 bytes, so the first byte marks a sidecar that has shut
+ * down cleanly.
  */
 import type { Random } from "../../../base/random.ts";
 import { SIDECAR_INDEX_COUNT, TOKEN_BYTES } from "../scripts/keys.ts";
 
 export interface LastWrites {
-  /** Index of this process. */
+  /** The index of this process. */
   readonly sidecarIndex: number;
-  /** Number of this process's last write. */
+  /** The number of this process's last write. */
   readonly own: number;
   /** The highest number of any sidecar. */
   readonly latest: number;
-  /** The highest number when this run of the server began: the data has every older write. */
+  /** The highest number when the server was last started or replaced. The data has every older write. */
   readonly before: number;
   /**
-   * The highest number of the sidecars that neither shut down in order nor have looked at this run of the server. Their
+   * The highest number among the sidecars that neither shut down cleanly nor have checked the current server. Their
    * last writes may be missing.
    */
   readonly absent: number;
 }
 
 export interface LastWritesOptions {
-  /** Index of this process; negative = it has none yet, and one is picked. */
+  /** The index of this process; negative if it has none yet, so that one is picked. */
   readonly sidecarIndex: number;
   /** The server's run id. */
   readonly runId: string;
@@ -32,7 +32,7 @@ export interface LastWritesOptions {
 
 /**
  * `numbers` has the last writes by index. `present` is what `scripts/upkeep/mark-present.lua` stores: a run id, the
- * highest number when that run began, and a byte for each index, "1" = that sidecar has found all its writes.
+ * highest number when that run began, and a byte for each index, which is "1" if that sidecar has found all its writes.
  */
 export function readLastWrites(numbers: Buffer, present: Buffer, options: LastWritesOptions): LastWrites {
   const { runId } = options;
@@ -55,7 +55,7 @@ export function readLastWrites(numbers: Buffer, present: Buffer, options: LastWr
   return { sidecarIndex: ownIndex, own, latest, before, absent };
 }
 
-/** The number of the last write of each sidecar that has written and has not shut down in order. */
+/** The number of the last write of each sidecar that has written and has not shut down cleanly. */
 export function activeWriters(numbers: Buffer): { readonly index: number; readonly number: number }[] {
   return Array.from({ length: Math.floor(numbers.length / TOKEN_BYTES) }, (_, index) => {
     const hasEnded = numbers[index * TOKEN_BYTES] !== 0;
@@ -72,7 +72,7 @@ function numberAt(numbers: Buffer, index: number): number {
   return Number(BigInt.asUintN(NUMBER_BITS, numbers.readBigUInt64BE(index * TOKEN_BYTES)));
 }
 
-/** Draws until the index is free: two sidecars with one index would not notice that their own writes are lost. */
+/** Picks a free index at random. Two sidecars with the same index would not detect the loss of their own writes. */
 function pickIndex(numbers: Buffer, flags: Buffer | undefined, random: Random): number {
   let index = 0;
   for (let drawn = 0; drawn < DRAWS_MAX; drawn++) {
@@ -82,10 +82,10 @@ function pickIndex(numbers: Buffer, flags: Buffer | undefined, random: Random): 
   return index;
 }
 
-/** Most indexes that are tried: where thousands of sidecars were killed, hardly any may be free. */
+/** Maximum number of indexes that are tried. After thousands of killed sidecars, hardly any may be free. */
 const DRAWS_MAX = 100;
 
-/** First byte of the number of a sidecar that has shut down in order. A later write by it replaces this byte. */
+/** The first byte of the number of a sidecar that has shut down cleanly. A later write under its index replaces it. */
 export const HAS_ENDED = Buffer.from([0x80]);
 const NUMBER_BITS = 56;
 

@@ -7,12 +7,12 @@ import type { ServerFacts } from "./server-info.ts";
 import type { ShardTable } from "./shard-table.ts";
 
 /**
- * Names the data of a shard, from its first stamping or its last loss on. Stored as JSON, which people can read too, so
- * the names of these members are for good.
+ * Identifies a shard's data since it was first used or last lost. It is stored as JSON, which people can read too, so
+ * these field names must never change.
  */
 export interface ShardMarker {
   readonly layout: number;
-  /** Unique to one set of data: after a loss the shard gets another one. */
+  /** A unique id of the data. After a loss, the shard gets a new one. */
   readonly generation: string;
   readonly shard: string;
   /** The shards' names in format 1. Later formats have a hint for older versions here, and the names in `shards`. */
@@ -20,36 +20,39 @@ export interface ShardMarker {
   readonly shards?: readonly string[] | undefined;
   /** The store format; absent means 1. The header's stamp decides. */
   readonly format?: number | undefined;
-  /** The stamp of the shard table in this format, hexadecimal. */
+  /** The digest of the shard table for this format, in hex. The shard's header starts with the same bytes. */
   readonly stamp: string;
-  /** The run id of the server that was stamped. */
+  /** The run id of the server when the marker was written. */
   readonly runId: string;
-  /** An operator had accepted the loss of what was here before. */
+  /** True if an operator had accepted the loss of the shard's previous data. */
   readonly accepted: boolean;
   /**
-   * The shard's list of losses has what was lost before this marker. Absent = no loss, or an older version wrote it.
+   * True if the shard's list of losses has the loss before this marker. Absent without a loss, and in older versions.
    */
   readonly lossTold?: boolean;
-  /** This data was begun by a version that records here when leases are given out: `upkeep/record-lease-nodes.lua`. */
+  /** True if the data was created by a version that records the use of leases: `upkeep/record-lease-nodes.lua`. */
   readonly tellsLeases?: boolean;
   /** The id of the `onceward copy` that brought the data here. */
   readonly copyId?: string;
-  /** What a strict sidecar missed, and nobody has accepted. It removed the header, so that nobody serves the shard. */
+  /**
+   * A loss that a strict sidecar found and no operator has accepted. That sidecar removed the header, to stop all
+   * others.
+   */
   readonly lacks?: DataLoss;
-  /** Some sidecar has seen every shard of the table stamped: each may be served whatever becomes of the others. */
+  /** True once a sidecar has seen every shard of the table stamped. Each may then be served while others are down. */
   readonly tableWon: boolean;
 }
 
 /** Acknowledged writes that are gone, or may be. */
 export interface DataLoss {
   readonly what: string;
-  /** Everything acknowledged from here on may be gone; 0 = since ever. */
+  /** Everything acknowledged from this time on may be gone; 0 for all earlier writes. */
   readonly from: EpochMs;
   /** True if the shard's list of losses has it already. */
   readonly known?: boolean;
 }
 
-/** Undefined for anything that is not a marker of ours. */
+/** Returns undefined for anything that is not a valid marker. */
 export function parseShardMarker(text: string): ShardMarker | undefined {
   try {
     const marker: Partial<ShardMarker> | null = JSON.parse(text);
@@ -64,7 +67,7 @@ export function parseShardMarker(text: string): ShardMarker | undefined {
   }
 }
 
-/** The text of a marker of the same data, with some members replaced. */
+/** The JSON of a marker for the same data, with some fields replaced. */
 export function changeMarker(text: string, changes: Partial<Omit<ShardMarker, "generation" | "shard">>): string {
   return JSON.stringify({ ...parseShardMarker(text), ...changes });
 }
@@ -85,13 +88,13 @@ export function newShardMarker(
   return { ...data, shard, runId: facts?.runId ?? "", accepted, tableWon, lossTold: !isFirst, tellsLeases: isFirst };
 }
 
-/** Whose data a shard holds, as far as this process has seen. */
+/** Which data a shard holds, according to this process's last probe. */
 export type ShardIdentity =
   /** The shard was never reached since this process started. */
   | { readonly kind: "unseen" }
   /** It has neither header nor marker. */
   | { readonly kind: "empty" }
-  /** It is of this table, but header or marker is missing. */
+  /** It belongs to this table, but its header or marker is missing. */
   | {
       readonly kind: "partial";
       readonly lacks: DataLoss;
@@ -102,5 +105,5 @@ export type ShardIdentity =
       ShardMarker,
       "generation" | "accepted" | "lossTold" | "tableWon"
     >)
-  /** It belongs to another table, or is another shard of this one. `what` says whose it is. */
+  /** It belongs to another table, is another shard of this one, or is closed by a copy. `what` explains which. */
   | { readonly kind: "foreign"; readonly what: string; readonly copy?: "importing" | "moved" };

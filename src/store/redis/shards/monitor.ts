@@ -20,12 +20,12 @@ import { PROBING, type ShardState, StateTracker, tableChanged } from "./state.ts
 import { ShardWarnings } from "./warnings.ts";
 
 /**
- * Decides whether a shard or lane is served. It probes the shard at every connection of its server, stamps it, and
- * remembers what it takes to notice a loss.
+ * Decides whether a shard, or a lane of a cluster, is served. It probes the shard after each connection to its server,
+ * writes the shard table's stamp into a new one, and remembers enough to detect a loss.
  */
 export class ShardMonitor implements NodeListener {
   node: RedisNode;
-  /** Index of this process's last write in `onceward:tokens`; -1 = before the first probe. */
+  /** This process's index in `onceward:tokens`, where its last write is stored; -1 before the first probe. */
   sidecarIndex = -1;
   readonly lastServed = new LastServed();
   readonly format: ShardFormat;
@@ -36,9 +36,9 @@ export class ShardMonitor implements NodeListener {
   readonly #timer: ProbeTimer;
   #identity: ShardIdentity = { kind: "unseen" };
   #facts: ServerFacts | undefined;
-  /** Counts connections: what was learnt on an older one does not count. */
+  /** Counts connections, so that the result of a probe on an earlier connection is ignored. */
   #epoch = 0;
-  /** When the last refused call led to a probe, by {@link monotonicMs}. */
+  /** When a rejected call last caused a probe, by {@link monotonicMs}. */
   #refusedAt = Number.NEGATIVE_INFINITY;
   #isFull = false;
   #isProbing = false;
@@ -71,7 +71,7 @@ export class ShardMonitor implements NodeListener {
     return this.#identity;
   }
 
-  /** From the last inspection; undefined = not known. */
+  /** From the last inspection; undefined if they are unknown. */
   get facts(): ServerFacts | undefined {
     return this.#facts;
   }
@@ -89,12 +89,12 @@ export class ShardMonitor implements NodeListener {
     return evicts(this.#facts) || this.#stamper.hasUnrecordedLoss || !this.lastServed.isSettled;
   }
 
-  /** True if Redis is out of memory, but runs scripts that are allowed to write all the same: from version 7 on. */
+  /** True if Redis is out of memory and is version 7 or later, which still runs scripts that have `allow-oom`. */
   get isFull(): boolean {
     return this.#isFull && Number.parseInt(this.#facts?.version ?? "", 10) >= 7;
   }
 
-  /** The fault of a call that comes while the shard is not served. */
+  /** The error for a call while the shard is not served. */
   notServed(): OncewardError {
     return this.#tracker.notServed();
   }
@@ -112,7 +112,7 @@ export class ShardMonitor implements NodeListener {
     return isSameCause ? this.#tracker.unavailable(`rejected the call: ${reason}`, code) : fault;
   }
 
-  /** Notes a refused call. It may be the only one, all writes may be refused, or the server has become a replica. */
+  /** Notes a call that Redis rejected, and probes whether it rejects all writes or has become a replica. */
   noteRefusal({ refusal: code = "" }: OncewardError): void {
     this.#isFull ||= code === "OOM";
     // WRONGTYPE is about what the call found under its key, not about the server.
@@ -125,7 +125,7 @@ export class ShardMonitor implements NodeListener {
     else this.probe();
   }
 
-  /** Stops serving a shard that has another stamp, or none. Returns the fault of the calls that met it. */
+  /** Stops serving a shard that has another stamp, or none. Returns the error for the calls that found that. */
   noteWrongStamp(reply: WrongStamp): OncewardError {
     const [wasServed, isNew] = [this.isServed, reply !== null && this.#identity.kind !== "foreign"];
     // Do not wait for the probe: calls would get STORE_UNAVAILABLE meanwhile, which may fail open.
@@ -143,7 +143,7 @@ export class ShardMonitor implements NodeListener {
     this.#forgetConnection();
   }
 
-  /** Probes the shard now and decides anew, unless there is no connection. */
+  /** Probes the shard now and decides again, unless there is no connection. */
   probe(): void {
     this.#timer.cancel();
     if (this.state.kind === "down") return;
@@ -178,7 +178,7 @@ export class ShardMonitor implements NodeListener {
     if (this.#tracker.setDown(why)) this.#deps.peers.shardChanged();
     this.#forgetConnection();
     const identity = this.#identity;
-    // Other shards are stamped or served because of these two, so they count only while they can be checked.
+    // Other shards are stamped or served based on these two states, so they count only while they can be rechecked.
     const needsCheck = identity.kind === "empty" || (identity.kind === "ours" && !identity.tableWon);
     if (needsCheck) this.#setIdentity({ kind: "unseen" });
   }
@@ -227,7 +227,7 @@ export class ShardMonitor implements NodeListener {
     const { mergedAt } = this.#warnings;
     const decision = decideShardState({ ...evidence, hasEvicted, mergedAt, isLane: keys.isLane });
     const { refusal } = probe;
-    // A shard that is in use keeps serving the calls that still work. No other one is stamped.
+    // A shard that is in use keeps serving the calls that still work. Any other is not stamped.
     if (
       refusal?.isUnsupported &&
       probe.identity.kind !== "foreign" &&
@@ -260,7 +260,7 @@ export class ShardMonitor implements NodeListener {
         if (!(await this.#stamp(probe, { marker: JSON.stringify(marker), format, loss }, epoch))) return;
         if (isFirst) this.#logNewStore();
         else this.#setIdentity({ kind: "ours", ...marker, format });
-        // Another probe sees who has stamped the table.
+        // If the table is not complete yet, another probe shows which sidecar won the race to stamp it.
         return tableWon ? this.#serve(probe, marker.generation, format) : this.probe();
       }
       case "wait":
@@ -289,7 +289,10 @@ export class ShardMonitor implements NodeListener {
     );
   }
 
-  /** False if the connection has ended meanwhile, or another sidecar was faster; then the shard is probed again. */
+  /**
+   * Returns false if the connection has closed meanwhile, or another sidecar was faster. The shard is then probed
+   * again.
+   */
   async #stamp(probe: ShardProbe, change: Omit<StampOptions, "highestToken">, epoch: number): Promise<boolean> {
     const stamped = await this.#stamper.stamp(probe, { ...change, highestToken: this.lastServed.highestToken });
     if (!stamped && epoch === this.#epoch) this.probe();
@@ -307,11 +310,11 @@ export class ShardMonitor implements NodeListener {
     const reason = refusal === undefined ? "" : `it rejects writes: ${refusal.message}${replays}`;
     this.#setState({ kind: "serving", reason, code: refusal?.code, isUnsupported: refusal?.isUnsupported });
     // After a restart of the server another sidecar may still find that something is missing.
-    const runId = facts?.runId || lastRun?.id; // some servers do not say
+    const runId = facts?.runId || lastRun?.id; // some servers report no run id
     if (refusal !== undefined || runId !== lastRun?.id) this.#timer.probeIn(PROBE_AGAIN_MS);
   }
 
-  /** Between probes settings change, and another sidecar may notice a loss that this one did not. */
+  /** A periodic check between probes, because settings can change and another sidecar may have detected a loss. */
   async inspect(): Promise<void> {
     const isIdle = () => this.isServed && !this.#isProbing;
     if (!isIdle()) return;
@@ -328,7 +331,7 @@ export class ShardMonitor implements NodeListener {
       const isRefused = server.refusal !== undefined || isReplica(server) || hasFindings;
       if (hasOtherData || isRefused || server.copyMark !== "" || this.#stamper.hasUnrecordedLoss) this.probe();
     } catch {
-      // Calls notice by themselves, and a lost connection brings a probe.
+      // Calls detect a failure themselves, and a reconnection causes a probe.
     }
   }
 }

@@ -28,9 +28,9 @@ export interface NodeDeps
   readonly scripts: StoreScripts;
   readonly logger: Logger;
   readonly clock: Clock;
-  /** Absent = ONCEWARD_DURABILITY is none. */
+  /** Absent if ONCEWARD_DURABILITY is none. */
   readonly durable?: DurableMode | undefined;
-  /** Absent = the server has its own. */
+  /** A subscriber that is shared within a cluster. If absent, the server gets its own. */
   readonly subscriber?: Subscriber;
 }
 
@@ -50,7 +50,7 @@ export class RedisNode {
   readonly #deps: NodeDeps;
   readonly #listeners = new Set<NodeListener>();
   readonly #stopInspecting: () => void;
-  /** Why it is not connected; true = it is; undefined = the first attempt has not ended. */
+  /** True while connected, or else the reason why not; undefined until the first attempt has ended. */
   #link: Refusal | true | undefined;
   #connectedTo = "";
   #inspection: Promise<NodeReport> | undefined;
@@ -89,7 +89,7 @@ export class RedisNode {
     return this.isConnected ? this.#connectedTo : this.#deps.endpoint.address;
   }
 
-  /** Undefined unless sentinels name this server. */
+  /** Undefined unless the server is found through Sentinel. */
   get masterName(): string | undefined {
     return this.#deps.endpoint.discovery?.masterName;
   }
@@ -104,7 +104,7 @@ export class RedisNode {
     return this.#link === true;
   }
 
-  /** Tells the listener at once whether the server is connected, if that is known. */
+  /** Adds the listener, and immediately reports to it whether the server is connected, if that is known. */
   attach(listener: NodeListener): void {
     this.#listeners.add(listener);
     if (this.#link === true) listener.connected();
@@ -115,7 +115,7 @@ export class RedisNode {
     this.#listeners.delete(listener);
   }
 
-  /** Reads the server's clock and settings. Callers that ask while it is being read share the result. */
+  /** Reads the server's clock and settings. Concurrent callers share one read. */
   inspect(): Promise<NodeReport> {
     if (this.#inspection !== undefined) return this.#inspection;
     const noteFacts = (report: NodeReport) => {

@@ -1,11 +1,11 @@
 import { monotonicMs } from "../../../base/clock.ts";
 import { runAfter } from "../../../base/wait.ts";
 
-/** How often a shard that is connected but not served is probed, ms: an operator is waiting then. */
+/** How often a shard that is connected but not served is probed, ms. It is short because an operator is waiting. */
 export const PROBE_AGAIN_MS = 2000;
 /** Time for another sidecar to finish stamping the shards of a new table, and for a server to load some data, ms. */
 export const PROBE_SOON_MS = 500;
-/** Shortest time between two connections that are given up for another server, ms: an address may lead to a replica. */
+/** The minimum time between reconnections to find another server, ms. An address may keep leading to a replica. */
 const RECONNECT_EVERY_MS = 5000;
 
 /** Errors that usually end within moments. */
@@ -16,7 +16,7 @@ export interface ProbeTimerDeps {
   readonly reconnect: () => void;
 }
 
-/** Decides when a shard is probed next, or connected to anew. Each request replaces the one before. */
+/** Schedules a shard's next probe or reconnection. Each request replaces the previous one. */
 export class ProbeTimer {
   readonly #deps: ProbeTimerDeps;
   /** By {@link monotonicMs}. */
@@ -42,9 +42,7 @@ export class ProbeTimer {
     this.#cancel = runAfter(ms, this.#deps.probe);
   }
 
-  /**
-   * Connects anew as soon as {@link RECONNECT_EVERY_MS} allows: after a failover the address leads to another server.
-   */
+  /** Reconnects as soon as {@link RECONNECT_EVERY_MS} allows. After a failover, the address leads to another server. */
   reconnect(): void {
     this.#cancel();
     this.#cancel = runAfter(Math.max(0, this.#reconnectedAt + RECONNECT_EVERY_MS - monotonicMs()), () => {

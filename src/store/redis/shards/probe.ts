@@ -1,4 +1,4 @@
-/** Finds out whose data a shard holds, whether it is whole, and what the server says about itself. */
+/** Finds out which data a shard holds, whether it is intact, and what its server reports about itself. */
 
 import { OncewardError } from "../../../base/errors.ts";
 import type { Random } from "../../../base/random.ts";
@@ -19,7 +19,7 @@ import { parseServerRun, type ServerRun } from "./server-info.ts";
 import type { ShardTable } from "./shard-table.ts";
 import { runTrial } from "./trial.ts";
 
-/** Length of a header: the stamp, then the last token. */
+/** The length of a shard's header: the digest of the shard table (its stamp), then the last fencing token. */
 const HEADER_BYTES = 24;
 
 /** What the scripts need. PUBLISH and SUBSCRIBE are optional: without them, waiting calls poll. */
@@ -32,7 +32,10 @@ export function storePermissions(keys: ShardKeys): readonly Permission[] {
   ];
 }
 
-/** What every sidecar needs once a shard has compact tombstones. With GET, an error names commands, not the keys. */
+/**
+ * The permissions needed once a shard has compact tombstones. GET is included to tell a denied key from a denied
+ * command.
+ */
 export function tombstonePermissions({ unusedRecord: key }: ShardKeys): Permission {
   return { pattern: "~{ow*", key, commands: ["hget", "hset", "hdel", "hrandfield", "pttl", "get"] };
 }
@@ -45,9 +48,9 @@ interface InspectDeps {
 
 export interface ProbeDeps extends InspectDeps {
   readonly table: ShardTable;
-  /** Name of the shard. */
+  /** The name of the shard. */
   readonly name: string;
-  /** Index of this process; negative = it has none yet, and the probe picks one. */
+  /** The index of this process; negative if it has none yet, so that the probe picks one. */
   readonly sidecarIndex: number;
   readonly random: Random;
   /** True if any namespace is configured for compact tombstones. */
@@ -55,17 +58,17 @@ export interface ProbeDeps extends InspectDeps {
 }
 
 export interface ServerReport extends NodeReport {
-  /** The marker's text as it is stored; empty = there is none. */
+  /** The shard's marker (see marker.ts) as it is stored; empty if there is none. */
   readonly marker: string;
-  /** The mark of an unfinished copy as it is stored; empty = there is none. */
+  /** The mark of an unfinished copy as it is stored; empty if there is none. */
   readonly copyMark: string;
-  /** An operator has accepted a loss. */
+  /** True if an operator has accepted a loss. */
   readonly acceptLoss: boolean;
-  /** The shard's list of losses as it is stored; empty = there is none. */
+  /** The shard's list of losses as it is stored; empty if there is none. */
   readonly losses: Buffer;
-  /** The server's run in which sidecars served the data last; undefined = none is recorded. */
+  /** The run of the server in which sidecars last served the data; undefined if none is recorded. */
   readonly lastRun: ServerRun | undefined;
-  /** Why the server would reject a call that writes; undefined = it would not. */
+  /** Why the server would reject a call that writes; undefined if it would not. */
   readonly refusal: Refusal | undefined;
 }
 
@@ -74,7 +77,7 @@ export interface ShardProbe extends ServerReport {
   readonly writes: LastWrites;
 }
 
-/** Asks a server for its settings and the shard's marker: ten small commands, cheap enough for every minute. */
+/** Reads a server's settings and the shard's marker with ten small commands, which is cheap enough for every minute. */
 export async function inspectServer({ node, keys, scripts }: InspectDeps): Promise<ServerReport> {
   const { connection } = node;
   const text = (reply: unknown) => (Buffer.isBuffer(reply) ? reply.toString() : "");
@@ -104,12 +107,12 @@ export async function unconfirmedWrite(node: RedisNode, keys: ShardKeys, refusal
   return refusal === undefined || refusal.code === "OOM" ? node.flusher.barrier?.confirm(keys) : undefined;
 }
 
-/** False also if the server does not allow the question, or the key belongs to another node. */
+/** Also false if the server forbids EXISTS, or the key belongs to another cluster node. */
 export async function hasKey(connection: Connection, key: string): Promise<boolean> {
   return (await connection.send("exists", key).catch(requireRefusal)) === 1;
 }
 
-/** @throws any fault that is not a refusal by the server. */
+/** @throws any error that is not a rejection by the server. */
 function requireRefusal(fault: unknown): Refusal {
   const refusal = refusalIn(fault);
   if (refusal === undefined) throw fault;
@@ -123,9 +126,9 @@ function bytesOf(reply: unknown): Buffer {
 }
 
 /**
- * Probes a shard at every connection: what {@link inspectServer} reads, the header, and the last writes of all
- * sidecars. Header and marker are written in one step, and the marker is read first. So a header that is missing beside
- * a marker is truly gone; a marker that comes after it was read is noticed when the shard is stamped.
+ * Probes a shard after each connection: what {@link inspectServer} reads, the header, and the last writes of all
+ * sidecars. The header and marker are written atomically, and the marker is read first. So a header that is missing
+ * beside a marker is really gone. A marker that is written after the read is detected when the shard is stamped.
  */
 export async function probeShard(deps: ProbeDeps): Promise<ShardProbe> {
   const { keys, node } = deps;
@@ -183,7 +186,7 @@ export function identifyShard(
   }
   const ours = `this sidecar's table is ${table.names.join(", ")} (stamp ${table.stamp.toString("hex")})`;
   const stamp = header?.subarray(0, table.stamp.length);
-  // An upgrade may come between reading the marker and the header, so their formats may differ.
+  // An upgrade may happen between reading the marker and the header, so their formats may differ.
   const format = stamp === undefined ? markedFormat : formatOfStamp(table, stamp);
   if (stamp !== undefined && (header?.length !== HEADER_BYTES || format === undefined)) {
     return { kind: "foreign", what: `it is stamped for ${whose} (stamp ${stamp.toString("hex")}); ${ours}` };
@@ -220,17 +223,17 @@ function namesIn({ shards, table }: ShardMarker): readonly string[] {
   return Array.isArray(shards) ? shards : table;
 }
 
-/** True if the shard's marker says that every shard of its table was seen stamped once. */
+/** True if the shard's marker records that every shard of its table was once seen stamped. */
 export function isTableComplete(identity: ShardIdentity): boolean {
   return (identity.kind === "ours" || identity.kind === "partial") && identity.tableWon;
 }
 
-/** True of a server that takes no writes because it is a replica. */
+/** True if the server accepts no writes because it is a replica. */
 export function isReplica({ refusal, facts }: Pick<ServerReport, "refusal" | "facts">): boolean {
   return refusal?.code === "READONLY" || facts?.role === "slave";
 }
 
-/** Why a probe failed, for an operator. An empty reason = its connection has ended, and `onDown` has the reason. */
+/** Why a probe failed, for an operator. The reason is empty if the connection closed, because `onDown` reports that. */
 export function probeFailure(fault: unknown): { readonly reason: string; readonly code: string } {
   const { message: reason, code } = refusalIn(fault) ?? { code: "", message: "" };
   if (code !== "") return { reason, code };

@@ -1,4 +1,4 @@
-/** What a Redis says about itself with INFO, and with CONFIG where that is allowed, and findings for an operator. */
+/** Parses a Redis server's INFO, and its CONFIG if that is allowed, into facts and findings for an operator. */
 import type { RemovalCounts } from "../../port.ts";
 
 type FindingCode =
@@ -29,7 +29,7 @@ export interface Finding {
   readonly message: string;
 }
 
-/** What survives a crash. `aof_paused` = every write, except while the log is rewritten. */
+/** What survives a crash. `aof_paused` means every write, except while the log is being rewritten. */
 export type Persistence =
   | "aof_always"
   | "aof_paused"
@@ -42,7 +42,9 @@ export type Persistence =
 
 export interface ServerFacts {
   readonly runId: string;
-  /** Redis' replication id: names the history of writes. A replica that was promoted has its master's in the second. */
+  /**
+   * Redis's replication id, which names a history of writes. A promoted replica has its master's in `historyBefore`.
+   */
   readonly history: string;
   readonly historyBefore: string;
   readonly version: string;
@@ -58,26 +60,26 @@ export interface ServerFacts {
 }
 
 /**
- * One run of a server, and how well it keeps data. It is stored beside the data as JSON, so that a sidecar that starts
- * later can tell whether the server was restarted; the names of these members are for good.
+ * One run of a server, from its start, and how durably it keeps data. It is stored with the data as JSON, so that a
+ * sidecar that starts later can detect a restart. These field names must never change.
  */
 export interface ServerRun {
-  /** Redis' run id: a restart, or another server, has another one. */
+  /** Redis's run id, which differs after a restart and between servers. */
   readonly id: string;
-  /** The replication id, {@link ServerFacts.history}; empty = not known. */
+  /** The replication id, {@link ServerFacts.history}; empty if it is unknown. */
   readonly history: string;
   readonly persistence: Persistence;
-  /** The keys that this run had evicted, all of which the shard's losses cover. Absent if 0.1.0 wrote it. */
+  /** The number of keys that this run had evicted, all covered by the shard's losses. Absent if 0.1.0 wrote it. */
   readonly evicted?: number;
 }
 
-/** Undefined where the server does not say. */
+/** Undefined if the server reports no run id. */
 export function serverRunOf(facts: ServerFacts | undefined): ServerRun | undefined {
   if (facts === undefined || facts.runId === "") return undefined;
   return { id: facts.runId, history: facts.history, persistence: facts.persistence, evicted: facts.removed.evicted };
 }
 
-/** Undefined for anything that is not such a run. */
+/** Returns undefined for anything that is not a stored run. */
 export function parseServerRun(text: string): ServerRun | undefined {
   try {
     const run: Partial<ServerRun> | null = JSON.parse(text);
@@ -92,14 +94,15 @@ export function parseServerRun(text: string): ServerRun | undefined {
 const VERSION_MIN: readonly [major: number, minor: number] = [6, 2];
 
 /**
- * Difference of clocks from which on it is a finding, ms: log and gap windows mislead then. Nothing is decided by it.
+ * A larger difference between the clocks is reported, because it makes logs and gap windows misleading, ms. No decision
+ * depends on it.
  */
 const SKEW_MS_MAX = 1000;
 
 /** The order matters: a server that is restarted with AOF newly enabled ignores its snapshot and starts empty. */
 export const TURN_ON_AOF = "run CONFIG SET appendonly yes first, and only then set it in redis.conf";
 
-/** What an acknowledgement is worth, in words for an operator. */
+/** Describes for an operator what an acknowledged write survives. */
 export const DURABILITY: Readonly<Record<Persistence, string>> = {
   aof_always: "aof always: every acknowledged write is on disk",
   aof_paused:
@@ -113,7 +116,7 @@ export const DURABILITY: Readonly<Record<Persistence, string>> = {
   unknown: "not known: AOF is off, and CONFIG is unavailable, so snapshots cannot be checked",
 };
 
-/** `info` is the reply of INFO; `config` has the replies of CONFIG GET, and is undefined where that is forbidden. */
+/** `info` is the reply of INFO. `config` has the replies of CONFIG GET, and is undefined if that is forbidden. */
 export function serverFacts(info: string, config: ReadonlyMap<string, string> | undefined): ServerFacts {
   const fields = new Map(
     info.split(/\r?\n/).flatMap((line): [string, string][] => {
@@ -159,7 +162,7 @@ export function findingsOf(facts: ServerFacts, skewMs: number, errorMs: number):
   const findings: Finding[] = [];
   const find = (code: FindingCode, message: string) => findings.push({ code, message });
   const { maxmemoryPolicy: policy, role, version } = facts;
-  // What is not known is a finding of its own; the worst is not assumed.
+  // An unknown setting is reported as unknown, and not assumed to be bad.
   const unknown = [
     ...(policy === ""
       ? ["INFO does not report maxmemory_policy: cannot check whether a full Redis evicts records"]
@@ -173,7 +176,7 @@ export function findingsOf(facts: ServerFacts, skewMs: number, errorMs: number):
   if (facts.persistence === "none") {
     find("NO_PERSISTENCE", `neither AOF nor snapshots are on: a restart loses every record; ${TURN_ON_AOF}`);
   }
-  // Where INFO does not say, each probe tries whether the server takes writes.
+  // If INFO reports no role, each probe tests whether the server accepts writes.
   if (role !== "" && role !== "master") {
     find("NOT_MASTER", `its role is ${role}: it is read-only; connect to the master`);
   }
@@ -187,12 +190,12 @@ export function findingsOf(facts: ServerFacts, skewMs: number, errorMs: number):
   return findings;
 }
 
-/** True if the server drops records when it is full. False where it does not say. */
+/** True if the server drops records when it is full. False if it reports no policy. */
 export function evicts(facts: ServerFacts | undefined): boolean {
   return !["", "noeviction"].includes(facts?.maxmemoryPolicy ?? "");
 }
 
-/** Describes the loss by evictions, which grows for as long as they go on. */
+/** Describes the loss by evictions, whose gap window grows for as long as they continue. */
 export const EVICTED = "Redis has evicted keys, so any earlier record may be lost: set maxmemory-policy noeviction";
 
 /**

@@ -23,7 +23,7 @@ export interface ShardDeps extends ShardWarningsDeps, Pick<ShardFormatDeps, "for
   readonly peers: ShardPeers;
 }
 
-/** What a shard needs in addition if it is a lane of a cluster, which can move to another server. */
+/** What a shard also needs if it is a lane: a group of slots in a Redis Cluster, which can move to another server. */
 export interface LaneRoute {
   /**
    * Counts the lane's changes of server. A reply from an earlier server must not be acknowledged: that may be a deposed
@@ -39,6 +39,9 @@ export interface LaneRoute {
    * be, or the command timeout has passed.
    */
   hold(resume: () => void): boolean;
-  /** Notes the error of a command that was sent at this count of `moves`. True if it did not run, and may be resent. */
+  /**
+   * Notes the error of a command that was sent at this count of `moves`. Returns true if it did not run, and may be
+   * resent.
+   */
   noteError(error: unknown, moves: number): boolean;
 }

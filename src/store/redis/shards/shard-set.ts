@@ -25,7 +25,7 @@ interface ShardAddress {
 
 export interface ShardSetDeps extends Pick<NodeDeps, "secrets" | "durable"> {
   readonly shards: readonly ShardAddress[];
-  /** Absent = announced addresses are used as they are. */
+  /** If absent, the addresses that servers announce are used unchanged. */
   readonly addressMap?: AddressMap;
   readonly sentinelUsername?: string;
   readonly commandTimeout: DurationMs;
@@ -35,7 +35,7 @@ export interface ShardSetDeps extends Pick<NodeDeps, "secrets" | "durable"> {
   readonly format?: StoreFormat;
   /** True if any namespace is configured for compact tombstones. */
   readonly compacts?: boolean;
-  /** Longest that any namespace keeps a result. */
+  /** The longest result retention of any namespace. */
   readonly retentionMax: DurationMs;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -45,7 +45,7 @@ export interface ShardSetDeps extends Pick<NodeDeps, "secrets" | "durable"> {
 
 export type ShardsReport = Pick<StoreStatus, "shards" | "warnings" | "gaps">;
 
-/** A Redis Cluster, whose lanes take the place of the shards that the settings name. */
+/** A Redis Cluster. Its lanes (fixed groups of slots) replace the shards that the settings would name. */
 export interface Cluster {
   readonly table: ShardTable;
   readonly shards: readonly Shard[];
@@ -55,13 +55,13 @@ export interface Cluster {
   close(): void;
 }
 
-/** All shards of one table. Each serves by itself, but none serves while any carries another table's stamp. */
+/** All shards of one shard table. Each serves independently, but none serves while any has another table's stamp. */
 export class ShardSet implements ShardPeers {
   readonly table: ShardTable;
   /** In the table's order. */
   readonly all: readonly Shard[];
   readonly #cluster: Cluster | undefined;
-  /** What the waiting shards knew of the others when they were last probed. */
+  /** A summary of all shards' states when the waiting shards were last probed. */
   #progress = "";
   #conflict: Shard | undefined;
   readonly #opened = new AbortController();
@@ -92,7 +92,7 @@ export class ShardSet implements ShardPeers {
     return shard;
   }
 
-  /** A shard that carries another stamp; undefined = none does. */
+  /** A shard that has another table's stamp, if any. */
   get conflict(): Shard | undefined {
     return this.#conflict;
   }
@@ -136,7 +136,7 @@ export class ShardSet implements ShardPeers {
     const identities = (shards: readonly Shard[]) => shards.map(({ monitor }) => monitor.identity);
     const at = this.table.names.indexOf(name);
     const [before, after] = [identities(this.all.slice(0, at)), identities(this.all.slice(at + 1))];
-    // Lanes belong to one table only, so all can be claimed at once after the first.
+    // Lanes belong to one table only, so after the first, all can be stamped concurrently.
     return { others: [...before, ...after], before: this.#cluster === undefined ? before : before.slice(0, 1) };
   }
 

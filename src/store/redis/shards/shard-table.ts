@@ -1,24 +1,24 @@
 /**
- * Which shard holds which slot. The table follows from the shards' names alone, by rendezvous hashing: for each slot
- * every name has a weight, and the highest one holds it. So the order in which shards are given, and their addresses,
- * do not matter, and adding or removing a name moves only that name's share. A slot that moves loses its records, which
- * is why the header of every shard carries the table's stamp and every script compares it.
+ * Which shard holds which slot. The table follows from the shards' names alone, by rendezvous hashing: each name has a
+ * weight for each slot, and the highest weight wins. The order and addresses of the shards therefore do not matter, and
+ * adding or removing a name moves only that name's share. A slot that moves loses its records, so every shard's header
+ * has a digest of the table, its stamp, which every script compares.
  */
 import { hash } from "node:crypto";
 import { invariant } from "../../../base/assert.ts";
 import { SLOT_COUNT, type Slot, slot } from "../../../base/units.ts";
 import { LAYOUT_VERSION } from "../../format/record.ts";
 
-/** Raised when slots are assigned in another way: tables of two versions are two tables. */
+/** Increase it when slots are assigned differently, so that the stamp changes. */
 const TABLE_VERSION = 1;
 
-/** Raised when keys.ts names or fills keys in another way: sidecars of two such versions must not share a shard. */
+/** Increase it when keys.ts names or fills keys differently, because two such versions must not share a shard. */
 const KEYS_VERSION = 2;
 
 /** Length of a stamp, bytes: enough that no two tables share one. */
 const STAMP_BYTES = 16;
 
-/** Weights of 32 bits that one SHA-256 yields. */
+/** The number of 32-bit weights in one SHA-256 digest. */
 const WEIGHTS_PER_DIGEST = 8;
 
 export interface ShardTable {
@@ -46,7 +46,7 @@ export function shardTable(given: readonly string[]): ShardTable {
   };
 }
 
-/** Returns the owner of every slot. Of equal weights, which is one slot in a million tables, the first name wins. */
+/** Returns the owner of every slot. If two weights are equal, which is very rare, the first name wins. */
 function assignSlots(names: readonly string[]): Uint16Array {
   const weights = names.map(weightsOf);
   return Uint16Array.from({ length: SLOT_COUNT }, (_, at) => {

@@ -10,7 +10,7 @@ import type { RedisNode } from "./node.ts";
 import type { ShardDeps } from "./shard-deps.ts";
 import { laneMoved } from "./state.ts";
 
-/** One Redis of the table, or one lane of a cluster. It answers calls while its monitor says that it is served. */
+/** One Redis of the shard table, or one lane of a cluster. It serves calls while its monitor allows that. */
 export class Shard {
   readonly keys: ShardKeys;
   readonly monitor: ShardMonitor;
@@ -39,7 +39,7 @@ export class Shard {
     return { ...about, state, reason, ...(removed && { removed }), ...(masterName && { masterName }) };
   }
 
-  /** Runs a script by itself. @throws STORE_UNAVAILABLE unless the shard is served. */
+  /** Runs a script outside of a batch. @throws STORE_UNAVAILABLE unless the shard is served. */
   run(script: StoreScriptName, keys: readonly string[], args: readonly Argument[]): Promise<unknown> {
     return this.use(({ connection }) => connection.run(this.#deps.scripts[script], keys, args));
   }
@@ -80,9 +80,7 @@ export class Shard {
     }
   }
 
-  /**
-   * Records first that this process writes no more, so that none of its writes is in doubt after a restart of Redis.
-   */
+  /** First records a clean shutdown, so that this process's writes are not suspected lost after a restart of Redis. */
   async close(): Promise<void> {
     const { sidecarIndex, lastServed } = this.monitor;
     const hasWritten = lastServed.lastWrite > 0;

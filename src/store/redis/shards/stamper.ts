@@ -20,20 +20,21 @@ export interface StamperDeps {
 }
 
 export interface StampOptions {
-  /** The marker's new text; the one that the probe read if it stays. */
+  /** The marker's new JSON; the one that the probe read if it is unchanged. */
   readonly marker: string;
-  /** Undefined = nothing is gone. */
+  /** Undefined if nothing was lost. */
   readonly loss: DataLoss | undefined;
-  /** The highest token that this process was ever given here; 0 = none. */
+  /** The highest token that this process ever got from the shard; 0 if none. */
   readonly highestToken: number;
   readonly format: StoreFormat;
 }
 
-/** The entry for a shard that was empty: tokens from before its first stamping belong to other data. */
+/** The loss entry for a new shard. Tokens from before its first use belong to other data. */
 export const BEGINNING: DataLoss = { what: "", from: epochMs(0) };
 
 /**
- * Writes what a shard records about itself: its table, which data it has, what it has lost, and on which server run.
+ * Writes a shard's metadata: its table's digest (the stamp), the marker that identifies its data, its losses, and its
+ * server's run id.
  */
 export class Stamper {
   readonly #deps: StamperDeps;
@@ -44,12 +45,12 @@ export class Stamper {
     this.#deps = deps;
   }
 
-  /** True if Redis refused to record a loss. Until it has, any record that is missing may have been lost. */
+  /** True if Redis rejected the write that records a loss. Until it succeeds, any missing record may have been lost. */
   get hasUnrecordedLoss(): boolean {
     return this.#unrecorded !== undefined;
   }
 
-  /** Records marker and loss. False, with nothing written, if another sidecar has stamped the shard since the probe. */
+  /** Writes the marker and loss. Returns false, and writes nothing, if another sidecar has done so since the probe. */
   async stamp(probe: ShardProbe, { marker, loss: noticed, ...header }: StampOptions): Promise<boolean> {
     const { warnings } = this.#deps;
     const loss = merge(noticed, this.#unrecorded);
@@ -61,14 +62,14 @@ export class Stamper {
       if (losses !== undefined) this.#unrecorded = undefined;
     } catch (fault) {
       if (loss === undefined || marker !== probe.marker) throw fault;
-      this.#unrecorded = loss; // recorded later: what is there can be served meanwhile
+      this.#unrecorded = loss; // it is recorded later, and the remaining data is served meanwhile
       losses = warnings.withLoss(probe.losses, loss, epochUs(probe.now * 1000));
     }
     if (losses !== undefined && loss !== undefined) warnings.setLosses(losses, true);
     return losses !== undefined;
   }
 
-  /** Records in the shard what is missing, and removes its header, so that no sidecar serves it. */
+  /** Records the loss in the shard's marker and removes its header, so that no sidecar serves it. */
   async block({ marker }: ShardProbe, { what, from }: DataLoss): Promise<void> {
     const { connection, keys, scripts } = this.#deps;
     const args = [marker, changeMarker(marker, { lacks: { what, from } })];
@@ -76,8 +77,8 @@ export class Stamper {
   }
 
   /**
-   * Records once in each run of the server that this sidecar has looked at it, and under its index that none of its
-   * writes is missing, if that is so. Best effort: a failure is ignored.
+   * Records that this sidecar has checked the current run of the server, and, if true, that none of its writes is
+   * missing. A failure is ignored.
    */
   markPresent({ facts, writes }: ShardProbe, hasAllWrites: boolean): void {
     const runId = facts?.runId ?? "";
@@ -92,7 +93,7 @@ export class Stamper {
       .then(noted, () => {});
   }
 
-  /** Records which run of the server keeps the data, for sidecars that start later. Best effort, too. */
+  /** Records the server's current run, for sidecars that start later. A failure is ignored. */
   recordRun({ facts, lastRun }: ServerReport): void {
     // The run's count of evictions must not be stored before the loss that covers them.
     const run = this.hasUnrecordedLoss ? undefined : serverRunOf(facts);
@@ -106,7 +107,7 @@ export class Stamper {
   /** Returns the shard's new list of losses; undefined if another sidecar was faster. */
   async #write(probe: ShardProbe, { marker, loss, highestToken, format }: StampOptions): Promise<Buffer | undefined> {
     const { connection, keys, scripts, table, warnings } = this.#deps;
-    // Read after the probe: between a loss of the header and the next stamping no token is given out.
+    // The time is read after the probe. No token is issued while the header is missing, so it is above all lost ones.
     const now = Number(await connection().run(scripts.time, [keys.header], []));
     const last = epochUs(Math.max(now, highestToken));
     const losses = loss === undefined || loss.known ? probe.losses : warnings.withLoss(probe.losses, loss, last);

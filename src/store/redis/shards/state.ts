@@ -8,11 +8,11 @@ import { LOGIN_CODES, type Refusal } from "../../redis-client/refusal.ts";
 import type { ShardIdentity } from "./marker.ts";
 
 export interface ShardState {
-  /** `serving`: calls go to it. `waiting`: it is connected, and probed again before long. */
+  /** `serving`: it gets calls. `waiting`: it is connected, and will soon be probed again. */
   readonly kind: "down" | "probing" | "waiting" | "refused" | "serving";
-  /** Why it is not served or, while it is, why it takes no writes; empty = nothing is wrong. */
+  /** Why it is not served, or why it rejects writes although it is served; empty if nothing is wrong. */
   readonly reason: string;
-  /** The error code of Redis or of the system behind the reason, if there is one. */
+  /** The Redis or system error code behind the reason, if there is one. */
   readonly code?: string | undefined;
   /** True if the reason is that the server cannot run the scripts. */
   readonly isUnsupported?: boolean | undefined;
@@ -23,7 +23,9 @@ export const NOT_DURABLE = "NOT_DURABLE";
 
 export const PROBING: ShardState = { kind: "probing", reason: "it is being checked" };
 
-/** The error of every call while a shard has another stamp. Unlike STORE_UNAVAILABLE, it never fails open. */
+/**
+ * The error for every call while a shard belongs to another shard table. Unlike STORE_UNAVAILABLE, it never fails open.
+ */
 export function tableChanged(shard: string, identity?: ShardIdentity): OncewardError {
   const message =
     identity?.kind === "foreign" && identity.copy !== undefined
@@ -32,14 +34,14 @@ export function tableChanged(shard: string, identity?: ShardIdentity): OncewardE
   return new OncewardError("SHARD_TABLE_CHANGED", message, { shard, retryAfterMs: RETRY_AFTER_MS });
 }
 
-/** The error of a call that was answered by a server that no longer holds its lane. It may have run. */
+/** The error for a call whose reply came from a server that no longer holds its lane. The call may have run. */
 export function laneMoved(shard: string): OncewardError {
   const message = `shard ${shard} moved to another master during the call`;
   return new OncewardError("STORE_UNAVAILABLE", message, { shard, retryAfterMs: RETRY_AFTER_MS });
 }
 
 export interface StateTrackerDeps {
-  /** Name of the shard. */
+  /** The name of the shard. */
   readonly name: string;
   /** Returns the address of its server. */
   readonly address: () => string;
@@ -48,13 +50,13 @@ export interface StateTrackerDeps {
 }
 
 /**
- * The state of one shard, which only its monitor changes. The log has one line when a reason comes or changes, and one
- * when it is over, however often the shard is tried meanwhile.
+ * The state of one shard, which only its monitor changes. It logs one line when a problem appears or changes, and one
+ * when it ends, however often the shard is retried meanwhile.
  */
 export class StateTracker {
   readonly #deps: StateTrackerDeps;
   #state: ShardState = { kind: "down", reason: "it has not been reached yet" };
-  /** The state that was logged last; undefined = none was. */
+  /** The state that was logged last, if any. */
   #logged: { readonly state: ShardState; readonly since: EpochMs } | undefined;
   #unsupported: ShardState | undefined;
   #isLoginRejected = false;
@@ -88,13 +90,13 @@ export class StateTracker {
     return [{ code: served ? code : "NOT_SERVED", message, since }];
   }
 
-  /** Ends serving for good, whatever becomes of the connection. */
+  /** Stops serving permanently, whatever happens to the connection. */
   close(): void {
     this.#closed = true;
     this.#state = { kind: "down", reason: "the store is closed" };
   }
 
-  /** Returns whether the state is another one than before. */
+  /** Returns whether the state has changed. */
   set(state: ShardState): boolean {
     if (this.#closed) return false;
     const before = this.#state;
@@ -103,7 +105,7 @@ export class StateTracker {
       this.#unsupported = state.isUnsupported ? state : undefined;
       this.#isLoginRejected = LOGIN_CODES.includes(state.code ?? "");
     }
-    // A lost connection is mostly back at once, so only what comes of the next one is logged.
+    // A lost connection is usually restored immediately, so only the result of the reconnection is logged.
     const wasInUse = before.kind === "serving" && state.kind === "down";
     if (!wasInUse && state.kind !== "probing" && state.reason !== this.#logged?.state.reason) this.#log(state);
     return before.kind !== state.kind || before.reason !== state.reason;
@@ -117,7 +119,7 @@ export class StateTracker {
     return this.set({ ...(staysKnown ? known : { reason: message, code }), kind: "down" });
   }
 
-  /** The fault of a call that comes while the shard is not served. */
+  /** The error for a call while the shard is not served. */
   notServed(): OncewardError {
     const { reason, code } = this.#state;
     return this.unavailable(`is not served: ${reason}`, code);

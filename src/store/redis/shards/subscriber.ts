@@ -5,19 +5,19 @@ import type { Watch } from "../../port.ts";
 import { type DriverDeps, newDriver } from "../../redis-client/driver.ts";
 import { ENDED_CHANNEL } from "../scripts/keys.ts";
 
-/** Pause before subscribing again after a refusal, ms. Calls that wait have their own timers meanwhile. */
+/** The pause before a rejected SUBSCRIBE is retried, ms. Waiting calls poll meanwhile. */
 const RESUBSCRIBE_MS = 5000;
 
 export interface SubscriberDeps extends Omit<DriverDeps, "onReady" | "onDown" | "onNeedlessLogin"> {
-  /** Name of the shard, for the log. */
+  /** The name of the shard, for the log. */
   readonly name: string;
   readonly logger: Logger;
 }
 
 /**
- * Hears of ended attempts on one shard, and wakes the calls that wait for them. It connects at the first watch and
- * stays connected: a sidecar whose callers never wait needs no second connection. After every connection it wakes all
- * watchers, which makes up for what was missed.
+ * Subscribes to the ends of attempts on one shard, and wakes the calls that wait for them. It connects on the first
+ * watch and stays connected, so a sidecar whose callers never wait needs no second connection. After every connection
+ * it wakes all watchers, in case they missed a message.
  */
 export class Subscriber {
   #deps: SubscriberDeps;
@@ -69,7 +69,7 @@ export class Subscriber {
     });
     this.#redis = redis;
     redis.on("message", (_channel: string, id: string) => this.#wake(id));
-    redis.connect().catch(() => {}); // the driver tries again by itself
+    redis.connect().catch(() => {}); // the driver retries automatically
   }
 
   async #subscribe(redis: Redis): Promise<void> {

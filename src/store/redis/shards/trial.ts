@@ -15,7 +15,7 @@ const LOCATION = { slot: slot(0), id: "A".repeat(ID_LENGTH) };
 /** It is ahead of the clock until the year 2112, so the token of the trial's attempt is known in advance. */
 const LAST_TOKEN = 2n ** 52n;
 const STAMP_BYTES = 16;
-/** The header, the record, the last writes and the index. */
+/** The keys that must always be declared: the header, the record, the last writes and the index. */
 const NEEDED_KEYS = 4;
 const MINUTE = durationMs(60_000);
 
@@ -67,7 +67,7 @@ export async function runTrial(
 ): Promise<Refusal | undefined> {
   const run = (declared: readonly string[]) => connection.run(scripts.trial, declared, trialArguments());
   try {
-    // Declaring every key costs up to 15% more CPU, so it is only done where the trial fails otherwise.
+    // Declaring every key costs up to 15% more CPU, so it is done only if the trial fails otherwise.
     const undeclared = keys.isLane ? [] : await run(trialKeys(keys).slice(0, NEEDED_KEYS)).catch(refusedOnly);
     connection.allowsUndeclaredKeys = !Array.isArray(undeclared);
     if (connection.allowsUndeclaredKeys) return undefined;

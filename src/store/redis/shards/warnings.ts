@@ -10,22 +10,20 @@ import type { ServerReport } from "./probe.ts";
 import { EVICTED, type Finding } from "./server-info.ts";
 
 export interface ShardWarningsDeps {
-  /** Name of the shard. */
+  /** The name of the shard. */
   readonly name: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Longest that any namespace keeps a result: a loss that ended earlier matters to nobody. */
+  /** The longest result retention of any namespace. A loss that ended longer ago no longer matters. */
   readonly retentionMax: DurationMs;
 }
 
-/**
- * What an operator should know of one shard: findings about its server, and losses, which the shard itself remembers.
- */
+/** The warnings for one shard: findings about its server, and the losses that are stored in the shard. */
 export class ShardWarnings {
   readonly #deps: ShardWarningsDeps;
   readonly #warnings = new Map<string, Warning>();
   #gaps: readonly GapWindow[] = [];
-  /** Where the data began when the shard was last seen with a marker, or completely empty. */
+  /** The start time of the shard's data when it was last seen with a marker, or completely empty. */
   #knownBeginning = Number.POSITIVE_INFINITY;
   #mergedAt: EpochMs | undefined;
 
@@ -46,12 +44,13 @@ export class ShardWarnings {
     return this.#mergedAt;
   }
 
-  /** Replaces findings and losses by those of a new inspection. */
+  /** Replaces the findings and losses with those of a new inspection. */
   update(report: Pick<ServerReport, "findings" | "losses" | "copyMark" | "marker">): void {
     const { findings, losses, copyMark, marker } = report;
     this.#setFindings([...findings, ...copyFindings(copyMark)]);
     this.setLosses(losses);
-    // Only a merge records a later beginning without a marker. An old list that has outlived its marker does not count.
+    // Only a merge records a later start time without a marker. An old list that has outlived its marker does not
+    // count.
     const beginning = readLosses(losses.toString()).findLast(({ what }) => what === "")?.to ?? epochUs(0);
     if (marker !== "" || beginning === 0) this.#knownBeginning = beginning;
     this.#mergedAt = beginning > this.#knownBeginning ? toEpochMs(beginning) : undefined;
@@ -68,7 +67,7 @@ export class ShardWarnings {
     }
   }
 
-  /** Replaces the losses by the shard's own list. With `isNew` the log has the latest one once more. */
+  /** Replaces the losses with the shard's stored list. With `isNew`, the latest one is logged again. */
   setLosses(losses: Buffer, isNew = false): void {
     const { gaps, warnings } = lossReport(this.#recent(losses), this.#deps.name);
     this.#gaps = gaps;

@@ -23,17 +23,17 @@ const CONNECTION_LOST = new Refusal(NOT_DURABLE, "the connection to Redis failed
 const LANE_MOVING = new Refusal(NOT_DURABLE, "the lane moved to another node before the write was confirmed");
 
 export interface BarrierDeps {
-  /** Name of the shard, or address of the cluster node. */
+  /** The name of the shard, or the address of the cluster node. */
   readonly name: string;
   readonly connection: Connection;
   readonly durability: Durability;
   readonly commandTimeout: DurationMs;
   readonly scripts: Pick<StoreScripts, "barrier">;
-  /** Asks for a flush, which calls {@link Barrier.send}. */
+  /** Requests a flush, which calls {@link Barrier.send}. */
   readonly requestFlush: () => void;
 }
 
-/** Undefined = confirmed. */
+/** The reason why the writes are not confirmed; undefined if they are. */
 type Result = Refusal | undefined;
 /** The shards or lanes that wait for one WAIT. */
 type Round = Map<ShardKeys, PromiseWithResolvers<Result>>;
@@ -54,7 +54,7 @@ export class Barrier {
     return this.#inFlight !== undefined;
   }
 
-  /** The error for a call that should not be sent, because it could not be confirmed; undefined = send it. */
+  /** The error for a call that should not be sent, because it could not be confirmed; otherwise undefined. */
   rejection(): OncewardError | undefined {
     return this.#shortfall && this.#error(this.#shortfall);
   }
@@ -95,7 +95,7 @@ export class Barrier {
     });
   }
 
-  /** The next connection may reach another server, whose WAIT says nothing about the replies of this one. */
+  /** Fails all waiting calls. The next connection may reach another server, whose WAIT would not cover their writes. */
   disconnected(): void {
     const rounds = [this.#inFlight, this.#next];
     this.#inFlight = undefined;

@@ -11,9 +11,9 @@ import { formatMembers, formatOfStamp, stampOfFormat } from "./stamps.ts";
 
 /** A sidecar counts as running for this long after its last write, ms. */
 const RUNNING_MS = 10 * 60_000;
-/** A registration covers this long of its index's later writes, ms. After that, another sidecar may have the index. */
+/** A sidecar's registration applies to writes under its index for this long, ms. Later, another may have that index. */
 const REGISTRATION_MS = 3 * 60_000;
-/** How often an upgrade is tried if other sidecars change the marker meanwhile. */
+/** How many times an upgrade is tried if other sidecars change the marker meanwhile. */
 const UPGRADE_TRIES = 5;
 
 export interface ShardFormatDeps {

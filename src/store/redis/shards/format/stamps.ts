@@ -1,6 +1,7 @@
 /**
- * The stamp of each store format. That of format 1 is the table's own, which the first releases compare. Each later
- * format adds 1 to its last byte, so a script tells the format from the table's stamp: `record/store-format.lua`.
+ * The stamp in a shard's header, for each store format. Format 1 uses the shard table's digest unchanged, which the
+ * first releases compare. Each later format adds 1 to its last byte, so that `record/store-format.lua` can derive the
+ * format.
  */
 import { LATEST_FORMAT, type StoreFormat } from "../../../../domain/store-format.ts";
 import type { ShardTable } from "../shard-table.ts";
@@ -10,12 +11,12 @@ export function stampOfFormat({ stamp }: ShardTable, format: StoreFormat): Buffe
   return Buffer.concat([stamp.subarray(0, -1), Buffer.of((last + format - 1) % 256)]);
 }
 
-/** Undefined if the stamp is that of another table, or of a format that this version does not support. */
+/** Undefined if the stamp belongs to another table, or to a format that this version does not support. */
 export function formatOfStamp(table: ShardTable, stamp: Buffer): StoreFormat | undefined {
   return ([1, LATEST_FORMAT] as const).find((format) => stampOfFormat(table, format).equals(stamp));
 }
 
-/** The members of a marker that depend on the format. */
+/** The fields of a shard's marker that depend on the format. */
 export function formatMembers(table: ShardTable, format: StoreFormat) {
   const stamp = stampOfFormat(table, format).toString("hex");
   if (format === 1) return { stamp, table: table.names };
